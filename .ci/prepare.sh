@@ -1,4 +1,4 @@
-# Read by `.ci/run`, `.ci/deep` and `.ci/ship`: the same surroundings everywhere, and what a machine lacks is installed.
+# Read by the scripts beside it: the same surroundings everywhere, and what a machine lacks is installed.
 #
 # Needs: a Rust toolchain with rustfmt and clippy, and a C compiler. Installs PostgreSQL when the
 # machine has none (as root on Debian or Ubuntu); with it, no test that needs a full server is
@@ -46,3 +46,9 @@ command -v cargo >/dev/null 2>&1 || fail "cargo is missing: install Rust from ht
 has_compiler || apt_install gcc
 has_postgres || apt_install postgresql
 command -v openssl >/dev/null 2>&1 || apt_install openssl # the tests make certificates with it
+
+cargo_tool() {
+  command -v "$1" >/dev/null 2>&1 && return 0
+  step "install $1"
+  cargo install --locked --quiet "$@"
+}

@@ -132,6 +132,7 @@ fn model() -> Model {
         normals: BTreeMap::new(),
         second: SecondOperator::None,
         practice: Practice::default(),
+        team: console::world::team::Team::default(),
     };
     let mut model = Model::new(setup);
     let seen = SEEN.get().expect("polled before").clone();

@@ -18,9 +18,11 @@ pub mod settings;
 pub mod show;
 pub mod triage;
 
+use crate::shell::signals;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
+use ::console::world::team::Seat;
 use clap::error::ErrorKind;
 use clap::{CommandFactory as _, Parser, Subcommand};
 
@@ -30,7 +32,7 @@ use args::{
 };
 use config::ConfigInputs;
 use out::{CommandResult, ExitCode, Failure, Out};
-use payments::time::Instant;
+use payments::time::stamp;
 use settings::Settings;
 use store::address::Variable;
 
@@ -38,8 +40,8 @@ use store::address::Variable;
 #[derive(Debug, Clone, PartialEq, Eq, Parser)]
 #[command(
     name = "unstuck",
-    // A release says here which commit it was built from.
-    version = option_env!("UNSTUCK_VERSION").unwrap_or(env!("CARGO_PKG_VERSION")),
+    // build.rs adds the commit.
+version = env!("UNSTUCK_VERSION"),
     about,
     after_help = "Without a command the console opens.\n\
         Exit codes of check: 0 ok, 1 warning, 2 critical, 3 not known. \
@@ -66,6 +68,8 @@ pub enum Command {
     Show(ShowArgs),
     /// Was this customer charged twice, and why? The verdict, what proves it, and what to say
     Triage(TriageArgs),
+    /// The ticket screen alone, for support: it writes no file and changes no payment
+    Ticket,
     /// Load settlement reports, and say where they and our books disagree
     Reconcile(ReconcileArgs),
     /// What the console can and cannot do here, each with its fix
@@ -135,6 +139,7 @@ fn start(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
 async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     let variable: Variable<'_> = &|name| std::env::var(name).ok();
     let common = &cli.common;
+    signals::survive_file_size_limit()?;
     // These read no configuration: two make their own world, one is for administrators, two need no world.
     match &cli.command {
         Some(Command::Demo(args)) => return Box::pin(crate::demo::run(args, common, variable, out)).await,
@@ -151,37 +156,44 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
             return Ok(ExitCode::Ok);
         }
         Some(Command::Replay { file }) => return replay::run(file, common, variable, out).await,
-        Some(Command::Triage(args)) if let Some(file) = &args.from => return triage::from_bundle(args, file, out),
         Some(_) | None => {}
     }
     let config = config::load(common.config.as_deref(), &ConfigInputs::usual(variable)).map_err(Failure::from);
-    let settings = config.and_then(|config| Ok(Settings::resolve(common, config, variable)?)).inspect_err(|_| {
+    if let Some(Command::Triage(args)) = &cli.command
+        && let Some(file) = &args.from
+    {
+        return triage::from_bundle(args, file, &config?.team.languages, out);
+    }
+    let all = config.and_then(|config| Ok(Settings::resolve_all(common, &config, variable)?)).inspect_err(|_| {
         // Monitoring reads one line of the answer, whatever is wrong; the whole list is a complaint.
         if let Some(Command::Check(args)) = &cli.command {
             check::unusable(args, out);
         }
     })?;
-    match &cli.command {
-        Some(Command::Init(args)) => Box::pin(init::run(args, common, &settings, variable, out)).await,
-        Some(Command::Check(args)) => Ok(check::run(args, &settings, out).await),
-        Some(Command::Show(args)) => Box::pin(show::run(args, &settings, out)).await,
-        Some(Command::Audit(args)) => Box::pin(audit::run(args, &settings, out)).await,
-        Some(Command::Triage(args)) => Box::pin(triage::run(args, &settings, variable, out)).await,
-        Some(Command::Reconcile(args)) => Box::pin(reconcile::run(args, &settings, out)).await,
-        Some(Command::Doctor) => Ok(doctor::run(&settings, variable, out).await),
-        Some(
-            Command::Demo(_)
-            | Command::Lab(_)
-            | Command::Install(_)
-            | Command::Uninstall(_)
-            | Command::Completions { .. }
-            | Command::Replay { .. },
+    let record = common.record.as_deref();
+    match (&cli.command, all.as_slice()) {
+        (None, _) => console::run(&all, Seat::OnCall, record, variable, out).await,
+        (Some(Command::Check(args)), _) => Ok(check::run(args, &all, variable, out).await),
+        (Some(Command::Show(args)), _) => Box::pin(show::run(args, &all, out)).await,
+        (Some(Command::Triage(args)), _) => Box::pin(triage::run(args, &all, variable, out)).await,
+        (Some(Command::Ticket), [_]) => console::run(&all, Seat::Support, record, variable, out).await,
+        (Some(Command::Init(args)), [one]) => Box::pin(init::run(args, common, one, variable, out)).await,
+        (Some(Command::Audit(args)), [one]) => Box::pin(audit::run(args, one, out)).await,
+        (Some(Command::Reconcile(args)), [one]) => Box::pin(reconcile::run(args, one, out)).await,
+        (Some(Command::Doctor), [one]) => Ok(doctor::run(one, variable, out).await),
+        (
+            Some(
+                Command::Demo(_)
+                | Command::Lab(_)
+                | Command::Install(_)
+                | Command::Uninstall(_)
+                | Command::Completions { .. }
+                | Command::Replay { .. },
+            ),
+            _,
         )
-        | None => console::run(&settings, common.record.as_deref(), variable, out).await,
+        | (Some(_), [] | [_, _, ..]) => {
+            Err(Failure::not_known("this command works on one database. Name one: -e NAME"))
+        }
     }
-}
-
-/// A time as every command writes it: UTC, to the second.
-fn stamp(at: Instant) -> String {
-    at.format("%Y-%m-%d %H:%M:%SZ").to_string()
 }

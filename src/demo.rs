@@ -14,9 +14,12 @@ use crate::cli::settings;
 use crate::shell::clock;
 use crate::shell::film::FilmFile;
 use crate::shell::open::Console;
+use crate::shell::outside::Outside;
+use crate::shell::{open, terminal};
 use console::signals::alarm;
 use console::ui::Look;
 use console::world::lesson::Practice;
+use console::world::team::Team;
 use console::world::{Acting, SecondOperator, Setup};
 use demo::incident::Incident;
 use demo::provider::{Keys, ProviderFeatures};
@@ -57,7 +60,7 @@ pub async fn run(args: &DemoArgs, common: &Common, variable: Variable<'_>, out: 
     let look = settings::look(common, None, variable)?;
     let record = common.record.as_deref();
     can_record(record)?;
-    let terminal = std::io::stdout().is_terminal();
+    let terminal = std::io::stdout().is_terminal() && !terminal::is_dumb();
     if args.drill.is_some() && !terminal {
         return Err(Failure::not_known("A drill is played at a console: it needs a terminal."));
     }
@@ -113,8 +116,8 @@ impl Demo {
     /// Opens the console and runs it until it is left. Returns the debrief, when it was a drill.
     async fn open(self, film: Option<FilmFile>) -> Result<Option<String>, Failure> {
         let greeting = self.greeting();
-        let left = self.console.open(Some(greeting), film).await;
-        let debrief = left.as_ref().ok().and_then(|model| drill::after(model, &self.world));
+        let left = open::open(vec![self.console], Some(greeting), film).await;
+        let debrief = left.as_ref().ok().and_then(|models| drill::after(models.first()?, &self.world));
         self.world.shutdown().await?;
         left?;
         Ok(debrief)
@@ -180,8 +183,11 @@ impl Seat {
             normals: BTreeMap::new(),
             second,
             practice: self.practice,
+            team: Team::default(),
         };
-        Ok(Console { setup, providers: vec![Arc::new(provider)], store: Arc::new(PgStore::new(store)) })
+        let (provider, store, mut outside) = (Arc::new(provider), Arc::new(PgStore::new(store)), Outside::default());
+        outside.sweeper.add(&provider, vec![Arc::clone(&store)]);
+        Ok(Console { setup, providers: vec![provider], store, outside })
     }
 }
 

@@ -79,9 +79,9 @@ fn a_filter_keeps_rows_that_have_every_word() {
         "!beta",
         "status:unknown",
     ] {
-        assert!(matches(&record, kept), "{kept}");
+        assert!(matches(&crate::support::console::Console::at("").model.world, &record, kept), "{kept}");
     }
     for hidden in ["beta", "provider:beta", "!acme", "at:charged", "7q4k 2mz0", "!status:unknown"] {
-        assert!(!matches(&record, hidden), "{hidden}");
+        assert!(!matches(&crate::support::console::Console::at("").model.world, &record, hidden), "{hidden}");
     }
 }

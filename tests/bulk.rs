@@ -3,7 +3,8 @@
 mod marks;
 
 use console::dialog::Dialog;
-use console::dialog::bulk::{Bulk, Phase};
+use console::dialog::many::Many;
+use console::dialog::plan::Subject;
 use console::keys::key::{Chord, Key};
 use console::model::Leave;
 use console::msg::GuardMsg;
@@ -43,9 +44,9 @@ fn shows(console: &Console, text: &str) {
 }
 
 #[track_caller]
-fn flow(console: &Console) -> &Bulk {
+fn flow(console: &Console) -> &Many {
     match &console.model.dialog {
-        Some(Dialog::Bulk(bulk)) => bulk,
+        Some(Dialog::Plan(plan)) if let Subject::Many(many) = &plan.subject => many,
         other => panic!("no bulk: {other:?}"),
     }
 }
@@ -121,7 +122,7 @@ fn three_are_looked_up_and_adopted_with_the_canary_first() {
     assert!(!picture(&console).contains("WRITE"));
     let adopted: Vec<String> = (0..3).map(|place| format!("adopt {}", nth(place))).collect();
     assert_eq!(sent(&console)[3..], adopted);
-    assert!(console.model.marks.is_empty(), "what is done is no longer marked");
+    assert!(console.model.world.marks.is_empty(), "what is done is no longer marked");
     console.keys("y");
     assert!(
         console.copied[0].contains("read back: ok yes  SUCCEEDED, stored charge is ch_7Q4K91"),
@@ -159,7 +160,7 @@ fn a_record_that_changed_in_between_stops_the_run_and_nothing_else_is_sent() {
     shows(&console, "STOPPED AT, 1");
     shows(&console, "NOT SENT");
     shows(&console, "NOT STARTED: nothing was sent for these, 1");
-    assert_eq!(console.model.marks.len(), 2, "what was not done is still marked");
+    assert_eq!(console.model.world.marks.len(), 2, "what was not done is still marked");
     console.keys("nr");
     console.run_for(9);
     assert_eq!(console.acts, 1, "n only plans");
@@ -267,7 +268,7 @@ fn escape_stops_after_the_one_on_its_way_and_twice_asks_whether_to_leave() {
     console.send(Msg::Guard(run, GuardMsg::Acted(Box::new(acted))));
     console.run_for(9);
     assert_eq!(console.acts, 1);
-    assert!(matches!(flow(&console).phase, Phase::Result(Progress::Stopped(_))));
+    assert!(matches!(flow(&console).progress(), Some(Progress::Stopped(_))));
     // Between two of them it stops at once.
     let mut console = canary_done("dark");
     console.keys("<Esc>");
@@ -343,7 +344,7 @@ fn a_planned_record_with_a_newer_version_refuses_the_plan_aloud() {
         value[2].version = Version::new("e".repeat(64));
     }
     console.poll(world);
-    shows(&console, "REFUSED. shop-eu/ord-88231-B81C55 changed while you read.");
+    shows(&console, "REFUSED. shop-eu/ord-88231-B81C55 changed while you read (");
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
 }
@@ -353,7 +354,7 @@ fn a_reason_of_dots_and_a_missing_ticket_are_not_accepted() {
     let mut console = planned("dark");
     console.keys("<Enter>").write("....................").keys("<Enter>");
     shows(&console, "The reason has 0 letters");
-    console.keys("<S-Tab><C-u>").write("look-ups show them captured").keys("<Tab><C-u>").write("later").keys("<Enter>");
+    console.keys("<C-u>").write("look-ups show them captured").keys("<Tab><C-u>").write("later").keys("<Enter>");
     shows(&console, "The ticket is not an incident or ticket id.");
     assert_eq!(console.acts, 0);
 }
@@ -408,7 +409,7 @@ fn without_act_look_ups_are_kept_for_the_session_and_nothing_else_is_planned() {
     console.keys("2 j a");
     shows(&console, "Start with --act to plan it.");
     console.keys("r");
-    assert!(matches!(flow(&console).phase, Phase::Menu));
+    assert!(matches!(&console.model.dialog, Some(Dialog::Menu(menu)) if menu.id.is_none()));
     console.keys("l<Enter>");
     console.run_for(3);
     shows(&console, "CAPTURED (NOT STORED)");
@@ -421,7 +422,7 @@ fn two_currencies_are_typed_side_by_side() {
     let yen = Money::new(1_200, "JPY");
     let dossier = console.records.get_mut(&nth(1)).expect("a record");
     dossier.detail.record.money = Some(yen.clone());
-    console.model.setup.context.policy.approval_limits.set(Money::new(50_000, "JPY"));
+    console.model.world.setup.context.policy.approval_limits.set(Money::new(50_000, "JPY"));
     console.keys("al<Enter>");
     console.run_for(3);
     console.keys("<Esc>ar");
@@ -438,5 +439,5 @@ fn what_cannot_be_adopted_is_left_out_by_name_and_enter_on_nothing_closes() {
     shows(&console, "shop-eu/ord-88219-2MZ017  No look-up has been made");
     console.keys("<Enter>");
     assert!(console.model.dialog.is_none());
-    assert_eq!((console.acts, console.model.marks.len()), (0, 3));
+    assert_eq!((console.acts, console.model.world.marks.len()), (0, 3));
 }

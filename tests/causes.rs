@@ -44,10 +44,10 @@ fn a_worker_that_died_with_the_lease_is_the_cause_of_all_it_held() {
     let changes = [(80, "deploy", "pod-b was killed: out of memory"), (120, "deploy", "payments 2.14.0")];
     let snapshot = picture(records, &changes);
     let groups = groups(&snapshot, LATE);
-    let why = "pod-b was killed: out of memory after calling acme-psp";
-    assert_eq!(told(&groups), [(2, why), (1, "no answer of acme-psp is stored")]);
-    let (change, earlier) = changed_before(&groups[0], &snapshot).unwrap();
-    assert_eq!((change.what.as_str(), earlier), ("payments 2.14.0", Seconds(20)));
+    let why = "pod-b was killed: out of memory, after calling acme-psp";
+    assert_eq!(told(&groups), [(2, why), (1, "no answer of acme-psp is stored; no common cause found")]);
+    let before: Vec<_> = changed_before(groups[0].since, &snapshot).iter().map(|change| &change.what).collect();
+    assert_eq!(before, ["payments 2.14.0"], "what came later is not among them");
 }
 
 #[test]
@@ -68,7 +68,10 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
     records.extend([open("old", 200_000, "stripe"), open("other", 700, "adyen"), open("young", 35, "stripe")]);
     let mut snapshot = Snapshot { unknown: Answer::known(records, noon()), ..picture(Vec::new(), &[]) };
     snapshot.signals_off.insert(Signal::Stuck, "no table of keys is mapped".to_owned());
-    let expected =
-        [(5, "no answer of stripe is stored"), (1, "open for more than a day"), (1, "no common cause found")];
+    let expected = [
+        (5, "no answer of stripe is stored; no common cause found"),
+        (1, "open for more than a day"),
+        (1, "no common cause found"),
+    ];
     assert_eq!(told(&groups(&snapshot, LATE)), expected);
 }

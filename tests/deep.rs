@@ -12,8 +12,10 @@ mod deep {
     mod bulk;
     mod cli;
     mod cluster;
+    mod databases;
     mod drill;
     mod faults;
+    mod first_screen;
     mod handback;
     mod keys;
     mod lab;
@@ -21,6 +23,7 @@ mod deep {
     mod lost;
     mod model;
     mod outage;
+    mod pages;
     mod polling;
     mod pooler;
     mod proof;
@@ -29,9 +32,11 @@ mod deep {
     mod recording;
     mod refunds;
     mod second;
+    mod soak;
     mod standby;
     mod story;
     mod tape;
+    mod team;
     mod terminal;
     mod ticket;
 }

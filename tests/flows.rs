@@ -47,7 +47,7 @@ const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
 fn the_main_job_from_the_first_sentence_to_read_back() {
     let mut console = Console::showing(incident());
     shows(&console, "!! 9 PAYMENTS STUCK    Customers may have been charged. Retries get 409.");
-    shows(&console, "EUR 1,086.70      since 13:41:17Z (22 min)      5 of them in the last 10 min");
+    shows(&console, "EUR 1,086.70    since 13:41:17Z (22 min)    5 of them in the last 10 min");
     console.keys("2");
     shows(&console, "9 STUCK    EUR 1,086.70");
     console.keys("<Enter>");
@@ -192,7 +192,10 @@ fn a_lost_database_keeps_the_picture_and_says_how_old_it_is() {
     let mut console = Console::showing(incident());
     console.wait(2);
     console.fail();
-    assert!(!matches!(console.model.freshness(console.now), Freshness::Lost(_)), "one failed poll is not lost yet");
+    assert!(
+        !matches!(console.model.world.freshness(console.now), Freshness::Lost(_)),
+        "one failed poll is not lost yet"
+    );
     console.wait(2);
     console.fail();
     shows(&console, "XX DATABASE LOST");
@@ -257,11 +260,11 @@ fn filter_sort_and_history() {
     console.keys("/<C-u><Enter>o");
     shows(&console, "Sort: MONEY");
     console.keys("gj<Enter>[");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::Stuck));
+    assert_eq!(console.model.place, Place::Screen(ScreenId::STUCK));
     console.keys("]");
     assert!(matches!(console.model.place, Place::Record(..)));
     console.keys("J<Esc>5-");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::Stuck));
+    assert_eq!(console.model.place, Place::Screen(ScreenId::STUCK));
 }
 
 #[test]
@@ -298,9 +301,9 @@ fn five_then_enter_opens_the_worst_rule_that_broke_though_all_held_before() {
 fn a_cursor_on_a_rule_stays_where_it_was_put_while_the_screen_is_read() {
     let mut console = Console::showing(calm());
     console.keys("5jj");
-    let under = console.model.screens.invariants.list.cursor().cloned();
+    let under = console.screen::<console::screen::invariants::State>(ScreenId::RULES).list.cursor().cloned();
     console.poll(incident());
-    assert_eq!(console.model.screens.invariants.list.cursor().cloned(), under);
+    assert_eq!(console.screen::<console::screen::invariants::State>(ScreenId::RULES).list.cursor().cloned(), under);
     // From another screen, a rule that is broken is left under the cursor, the worst or not.
     console.keys("gG").keys("1");
     let mut broken = incident();
@@ -310,19 +313,19 @@ fn a_cursor_on_a_rule_stays_where_it_was_put_while_the_screen_is_read() {
         }
     }
     console.poll(broken.clone());
-    let first = console.model.screens.invariants.list.cursor().cloned();
+    let first = console.screen::<console::screen::invariants::State>(ScreenId::RULES).list.cursor().cloned();
     let worse = &mut broken.rules[0];
     let breaches = incident().rules[2].breaches().to_vec();
     worse.state = RuleState::Violated { checked_at: console.now.0, breaches, since: console.now.0 };
     console.poll(broken);
-    assert_eq!(console.model.screens.invariants.list.cursor().cloned(), first);
+    assert_eq!(console.screen::<console::screen::invariants::State>(ScreenId::RULES).list.cursor().cloned(), first);
 }
 
 #[test]
 fn the_command_line_opens_screens_and_records_and_nothing_else() {
     let mut console = Console::showing(incident());
     console.keys(":invariants<Enter>");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::Invariants));
+    assert_eq!(console.model.place, Place::Screen(ScreenId::RULES));
     console.keys(":open shop-eu ord-88213-7Q4K91<Enter>");
     shows(&console, "We asked acme-psp");
     console.keys(":resume shop-eu ord-88213-7Q4K91<Enter>");
@@ -384,8 +387,8 @@ fn an_answer_for_another_run_is_ignored() {
     let old = console.model.last_run;
     console.keys("<Esc>al");
     console.send(Msg::Guard(old, GuardMsg::Prepared(Ok(None))));
-    let Some(Dialog::Guard(guard)) = &console.model.dialog else { panic!("the guard is open") };
-    assert!(guard.plan.is_some(), "the plan of the newer run is still there");
+    let Some(Dialog::Plan(guard)) = &console.model.dialog else { panic!("the guard is open") };
+    assert!(guard.plans().len() == 1, "the plan of the newer run is still there");
 }
 
 #[test]
@@ -399,8 +402,8 @@ fn a_key_without_letters_is_confirmed_by_the_plan_hash() {
     console.poll(snapshot);
     console.keys("2ao<Enter>");
     console.write("keeping the sweeper off for now").keys("<Tab>").write("INC-2291").keys("<Enter>");
-    let Some(Dialog::Guard(guard)) = &console.model.dialog else { panic!("the guard is open") };
-    let plan = guard.plan.as_ref().expect("a plan");
+    let Some(Dialog::Plan(guard)) = &console.model.dialog else { panic!("the guard is open") };
+    let plan = guard.plans().first().expect("a plan");
     assert!(plan.phrase().shown().contains(&plan.hash().short()));
 }
 
@@ -428,6 +431,9 @@ fn a_note_carries_no_ticket_nobody_typed() {
     let mut console = at_the_phrase();
     console.write(PHRASE).keys("<Enter><Enter>");
     console.keys("an<Enter>").write("the customer called about it");
-    let Some(Dialog::Guard(guard)) = &console.model.dialog else { panic!("no guard") };
-    assert_eq!((guard.words().ticket.as_str(), guard.form.ticket.text()), ("", "INC-2291"));
+    let Some(Dialog::Plan(guard)) = &console.model.dialog else { panic!("no guard") };
+    assert_eq!(
+        (guard.steps.form.words().ticket.as_str(), guard.steps.form.text(console::dialog::form::FieldName::Ticket)),
+        ("", "INC-2291")
+    );
 }

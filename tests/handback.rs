@@ -323,7 +323,7 @@ fn one_that_vanishes_is_not_known_and_told_once() {
 #[test]
 fn one_that_ended_before_it_was_first_seen_is_told_all_the_same() {
     let mut console = Console::showing(incident());
-    console.model.hand_backs.expect(id(), Some(ResumeId(6)));
+    console.model.world.hand_backs.expect(id(), Some(ResumeId(6)));
     let older = ResumeRequest { number: ResumeId(6), ..handed_back(ResumeState::Refused) };
     console.poll(with(std::slice::from_ref(&older), noon()));
     assert_eq!(notice(&console), "", "an earlier one of the same record is not it");
@@ -509,11 +509,11 @@ fn a_demo_shows_the_way_to_its_second_seat_and_nobody_else_has_one() {
     let mut console = Console::showing(incident());
     console.keys(":second<Enter>");
     assert_eq!(notice(&console), "Only a demo has a second seat. Here the second person has a console of their own.");
-    console.model.setup.second = SecondOperator::Here;
+    console.model.world.setup.second = SecondOperator::Here;
     console.keys(":second<Enter>");
     assert!(notice(&console).starts_with("This is the second seat:"), "{}", notice(&console));
     let command = "/opt/unstuck demo --join /tmp/unstuck-lab-a1B2c3";
-    console.model.setup.second = SecondOperator::Free(command.into());
+    console.model.world.setup.second = SecondOperator::Free(command.into());
     console.keys(":second<Enter>");
     shows(&console, command);
     console.keys("y");
@@ -535,5 +535,5 @@ fn hostile_words_of_a_recoverer_stay_words() {
             assert!(!c.is_control() && !['\u{202e}', '\u{200b}'].contains(&c), "{keys}: {c:?}");
         }
     }
-    assert!(handed::next_word(&console.model, &id(), console.now).is_none());
+    assert!(handed::next_word(&console.model.world, &id(), console.now).is_none());
 }

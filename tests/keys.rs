@@ -135,7 +135,7 @@ fn fifty_newer_records_leave_the_cursor_where_it_was() {
     snapshot.stuck = Answer::known(records, noon());
     console.poll(snapshot);
     assert_eq!(console.model.target(), on, "50 older and newer ones came in");
-    assert_eq!(console.model.screens.stuck.list.arrived(), 50);
+    assert_eq!(console.model.screens.list(console::place::ScreenId::STUCK).unwrap().list.arrived(), 50);
     console.keys("al");
     assert!(
         console.effects.last().is_some_and(|e| e.contains(&on.as_ref().expect("a record").to_string())),

@@ -19,7 +19,11 @@ mod docs;
 #[cfg(test)]
 mod drill;
 #[cfg(test)]
+mod fleet;
+#[cfg(test)]
 mod flows;
+#[cfg(test)]
+mod habits;
 #[cfg(test)]
 mod handback;
 #[cfg(test)]

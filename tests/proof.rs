@@ -302,7 +302,8 @@ fn every_test_that_opens_a_console_is_watched() {
         let text = std::fs::read_to_string(&path).unwrap();
         let opens = ["PgStore::new(", "console_url()", "console_options()"].iter().any(|word| text.contains(word));
         if opens {
-            let guarded = ["LogGuard", "Ground", "Scene", "not-the-console"].iter().any(|word| text.contains(word));
+            let guarded =
+                ["LogGuard", "Ground", "Scene", "Team::", "not-the-console"].iter().any(|word| text.contains(word));
             assert!(guarded, "{} opens a console and ends without a look at what it did", path.display());
             watched += 1;
         }

@@ -40,7 +40,7 @@ fn at_six(snapshot: Snapshot) -> Console {
 }
 
 fn order(console: &Console) -> Vec<i64> {
-    console.model.screens.reconciliation.list.order().to_vec()
+    settlement(console).list.order().to_vec()
 }
 
 #[test]
@@ -93,15 +93,15 @@ fn the_overview_counts_what_is_older_than_a_day_and_leads_here() {
     let mut console = Console::showing(incident());
     let wide = picture(&console, 140, 40);
     assert!(wide.contains(" ! 2 settlement mismatches older than a day"), "{wide}");
-    while !picture(&console, 140, 40).is_empty() && console.model.screen() == ScreenId::Overview {
-        let at = console.model.screens.overview.list.position().expect("a row");
-        if at + 1 == console.model.screens.overview.list.order().len() {
+    while !picture(&console, 140, 40).is_empty() && console.model.place.screen() == ScreenId::OVERVIEW {
+        let at = console.screen::<console::screen::overview::State>(ScreenId::OVERVIEW).list.position().expect("a row");
+        if at + 1 == console.screen::<console::screen::overview::State>(ScreenId::OVERVIEW).list.order().len() {
             console.keys("<Enter>");
             break;
         }
         console.keys("j");
     }
-    assert_eq!(console.model.screen(), ScreenId::Reconciliation);
+    assert_eq!(console.model.place.screen(), ScreenId::SETTLEMENT);
     assert!(!picture(&Console::showing(calm()), 140, 40).contains("mismatch"), "quiet when there is none");
 }
 
@@ -112,7 +112,7 @@ fn f_shows_one_kind_after_the_other_and_then_all() {
     let mut seen = vec![];
     for _ in 0..5 {
         console.keys("f");
-        seen.push((console.model.screens.reconciliation.kind, order(&console)));
+        seen.push((settlement(&console).kind, order(&console)));
     }
     let wanted = [
         (Some(K::Orphan), vec![71]),
@@ -128,7 +128,7 @@ fn f_shows_one_kind_after_the_other_and_then_all() {
     let mut all = breaks();
     all.breaks.retain(|one| one.kind != K::Orphan);
     console.poll(with(all));
-    assert_eq!((console.model.screens.reconciliation.kind, order(&console)), (None, vec![64, 66, 68]));
+    assert_eq!((settlement(&console).kind, order(&console)), (None, vec![64, 66, 68]));
 }
 
 #[test]
@@ -141,7 +141,7 @@ fn o_sorts_and_a_poll_does_not_move_rows() {
     console.keys("O");
     assert_eq!(order(&console), [68, 66, 64, 71]);
     console.keys("Ojj");
-    let under = console.model.screens.reconciliation.list.cursor().copied();
+    let under = settlement(&console).list.cursor().copied();
     let mut all = breaks();
     let mut newer = all.breaks[0].clone();
     newer.number = 90;
@@ -149,7 +149,7 @@ fn o_sorts_and_a_poll_does_not_move_rows() {
     all.breaks.retain(|one| one.number != 64);
     console.poll(with(all));
     assert_eq!(order(&console), [71, 66, 68]);
-    assert_eq!(console.model.screens.reconciliation.list.cursor().copied(), under, "the cursor is on an identity");
+    assert_eq!(settlement(&console).list.cursor().copied(), under, "the cursor is on an identity");
     shows(&console, "i 1 new: press R to take them in.");
     console.keys("R");
     assert_eq!(order(&console), [71, 90, 66, 68]);
@@ -161,14 +161,14 @@ fn enter_opens_the_record_when_there_is_one_and_the_menu_acts_on_it() {
     console.keys("<Enter>");
     shows(&console, "No record of ours is known for this break.");
     console.keys("a");
-    shows(&console, "nothing to act on");
+    shows(&console, "none is under the cursor");
     assert!(console.model.dialog.is_none());
     let id: RecordId = stuck_records().remove(0).id;
     console.keys("G<Enter>");
-    assert_eq!(console.model.place, Place::Record(id, ScreenId::Reconciliation));
+    assert_eq!(console.model.place, Place::Record(id, ScreenId::SETTLEMENT));
     console.keys("<Esc>");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::Reconciliation));
-    assert_eq!(console.model.screens.reconciliation.list.cursor(), Some(&71), "back on the same row");
+    assert_eq!(console.model.place, Place::Screen(ScreenId::SETTLEMENT));
+    assert_eq!(settlement(&console).list.cursor(), Some(&71), "back on the same row");
     console.keys("ah");
     shows(&console, "Escalate");
     assert_eq!((console.acts, console.lookups), (0, 0));
@@ -194,7 +194,7 @@ fn y_copies_the_break_in_words_that_are_safe_to_paste() {
 }
 
 #[test]
-fn e_writes_the_breaks_that_are_listed_and_other_lists_say_where_to() {
+fn e_writes_the_breaks_that_are_listed() {
     let mut console = at_six(incident());
     console.keys("e");
     let file = &console.desk.exported[0];
@@ -203,7 +203,7 @@ fn e_writes_the_breaks_that_are_listed_and_other_lists_say_where_to() {
     assert_eq!(file.text.lines().count(), 5, "{}", file.text);
     assert!(file.text.lines().nth(1).is_some_and(|line| line.starts_with("\"rb_64\"")), "{}", file.text);
     console.keys("fe");
-    let of_one_kind = &console.desk.exported[1];
+    let of_one_kind = &console.desk.exported[2];
     assert!(of_one_kind.text.lines().count() < 5, "what f hides is not written: {}", of_one_kind.text);
     let mut console = at_six(with(hostile_breaks()));
     console.keys("e");
@@ -211,9 +211,7 @@ fn e_writes_the_breaks_that_are_listed_and_other_lists_say_where_to() {
     assert!(!text.contains('\u{1b}') && text.lines().skip(1).all(|line| line.starts_with("\"rb_")), "{text}");
     let mut console = at_six(with(Reconciliation { breaks: vec![], ..breaks() }));
     console.keys("e");
-    shows(&console, "There is no open break to be exported.");
-    console.keys("2e");
-    shows(&console, "This list is not exported: 6 writes its breaks to a file");
+    shows(&console, "There is no row to export here.");
     assert!(console.desk.exported.is_empty() && console.acts == 0);
 }
 
@@ -221,17 +219,17 @@ fn e_writes_the_breaks_that_are_listed_and_other_lists_say_where_to() {
 fn v_judges_the_customer_of_a_break() {
     let mut console = at_six(incident());
     console.keys("v");
-    match console.model.screens.reconciliation.target(&console.model) {
-        Some(id) => assert_eq!(console.model.place, Place::Ticket(id, ScreenId::Reconciliation)),
+    match console.model.target() {
+        Some(id) => assert_eq!(console.model.place, Place::Ticket(id, ScreenId::SETTLEMENT)),
         None => shows(&console, "There is no record under the cursor."),
     }
     let with_record = breaks().breaks.iter().position(|one| one.record.is_some());
     assert!(with_record.is_some(), "the scene has a break with a record");
     console.keys("<Esc>6g");
     for _ in 0..order(&console).len() {
-        if let Some(id) = console.model.screens.reconciliation.target(&console.model) {
+        if let Some(id) = console.model.target() {
             console.keys("v");
-            assert_eq!(console.model.place, Place::Ticket(id, ScreenId::Reconciliation));
+            assert_eq!(console.model.place, Place::Ticket(id, ScreenId::SETTLEMENT));
             return;
         }
         console.keys("j");
@@ -245,7 +243,7 @@ fn screens_without_kinds_say_so() {
     console.keys("4f");
     shows(&console, "2, 3 and 6 have several.");
     console.keys("6/");
-    shows(&console, "f shows one kind of them at a time.");
+    shows(&console, "This screen has no filter.");
     assert!(console.model.line.is_none());
 }
 
@@ -281,4 +279,8 @@ fn a_recording_from_before_reports_were_asked_for_still_plays() {
     shows(&at_six(read), "it was not asked about");
     let new = serde_json::to_value(incident()).expect("a value");
     assert_eq!(serde_json::from_value::<Snapshot>(new).expect("a picture"), incident());
+}
+
+fn settlement(console: &Console) -> &console::screen::reconciliation::State {
+    console.screen(ScreenId::SETTLEMENT)
 }

@@ -132,7 +132,7 @@ fn a_command_that_opens_a_record_leads_there_without_its_arguments() {
     let id = stuck_records().remove(2).id;
     let mut console = filmed(incident());
     console.keys(&format!("5:open {} {}<Enter>", id.scope, id.key));
-    assert_eq!(console.model.place, Place::Record(id.clone(), ScreenId::Invariants));
+    assert_eq!(console.model.place, Place::Record(id.clone(), ScreenId::RULES));
     let film = film(console);
     let (shown, filmed) = film.pictures.last().expect("a picture");
     assert_eq!(words(filmed), words(shown));

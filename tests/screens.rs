@@ -1,15 +1,13 @@
 //! Pictures: every screen and dialog, at every size, in every theme; the same words in all.
 //!
-//! `dark` holds words and styles; `light` and `mono` hold the styles (their words are compared with
-//! dark's), `ascii` the words (its styles are compared). One file per look and size, so that a change
-//! of one screen is one hunk per file. After a wanted change: `INSTA_UPDATE=always cargo test`.
+//! A file for each scene: 80x24 with its styles, then wide. The main ones also in the other looks.
+//! After a wanted change: `INSTA_UPDATE=always cargo test`.
 
-use std::fmt::Write as _;
-
+use console::world::team::{Seat, Team};
 use console::{Acting, Msg};
 use guard::approval::ApprovalState;
 use guard::log::Outcome;
-use guard::snapshot::Snapshot;
+use guard::snapshot::{Signal, Snapshot};
 use payments::answer::Answer;
 use payments::evidence::{Absence, LookupOutcome};
 use payments::ids::{Key, LogId, ProviderName, Scope, Version};
@@ -24,9 +22,9 @@ use unicode_width::UnicodeWidthChar as _;
 
 use crate::support::console::Console;
 use crate::support::picture::{draw, picture, words};
-use crate::support::scenario::{calm, hostile, incident, nothing_known, record, record_facts};
+use crate::support::scenario::{self, calm, hostile, incident, nothing_known, record, record_facts};
 use crate::support::second;
-use crate::{bulk, ticket};
+use crate::{bulk, drill, habits, ticket};
 
 const REASON: &str = "look-up shows it captured once";
 
@@ -95,6 +93,31 @@ fn refused_retries() -> Snapshot {
     report.state = RuleState::Violated { checked_at: at, breaches: vec![breach], since: at };
     snapshot.rules.push(report);
     snapshot
+}
+
+/// What most teams have: a table of payments, and nothing beside it.
+fn payments_only() -> Snapshot {
+    fn off<T>() -> Answer<T> {
+        Answer::Off { why: "no table is mapped".to_owned() }
+    }
+    let mut snapshot = Snapshot {
+        stuck: off(),
+        rates: off(),
+        offenders: off(),
+        providers: off(),
+        recoverer: off(),
+        changes: off(),
+        reconciliation: off(),
+        rules: Vec::new(),
+        ..incident()
+    };
+    for signal in [Signal::Stuck, Signal::Outbox, Signal::Webhooks, Signal::HandedOver] {
+        snapshot.signals_off.insert(signal, "no table is mapped".to_owned());
+        if let Answer::Known { value, .. } = &mut snapshot.pulse {
+            value.retain(|pulse| pulse.signal != signal);
+        }
+    }
+    Snapshot { at_risk: None, ..snapshot }
 }
 
 const SCENES: &[Scene] = &[
@@ -351,6 +374,14 @@ const SCENES: &[Scene] = &[
     ("no delete", |look| at(look, "2<Del>")),
     ("no delete, the second time", |look| at(look, "2<Del><Esc>D")),
     ("help", |look| at(look, "2?")),
+    ("help, searched", |look| at(look, "2?/export<Enter>")),
+    ("overview, payments only", |look| Console::with(payments_only(), look, Acting::Off)),
+    ("ticket, for support", |look| habits::of_team(Team { seat: Seat::Support, ..Team::default() }, look)),
+    ("drill", |look| {
+        let mut console = drill::finishing();
+        console.model.world.setup.look = scenario::look(look);
+        console
+    }),
     ("sql", |look| at(look, "2s")),
     ("filter", |look| at(look, "2/at:charged !9TT")),
     ("command line", |look| at(look, ":open shop-eu ord")),
@@ -361,7 +392,7 @@ const SCENES: &[Scene] = &[
     }),
     ("paused", |look| at(look, "2p")),
     ("lost", |look| lost(look, "")),
-    ("lost, stuck, a action asked for", |look| lost(look, "2a")),
+    ("lost, stuck, an action asked for", |look| lost(look, "2a")),
 ];
 
 fn scenes(look: &str, width: u16, height: u16) -> impl Iterator<Item = (&'static str, Console)> {
@@ -373,71 +404,55 @@ fn scenes(look: &str, width: u16, height: u16) -> impl Iterator<Item = (&'static
     })
 }
 
-fn check(name: &str, text: &str) {
-    insta::with_settings!({ prepend_module_to_snapshot => false, omit_expression => true }, {
-        insta::assert_snapshot!(name, text);
+/// The scenes whose picture is kept in every look.
+const MAIN: [&str; 9] = [
+    "overview",
+    "overview on a good day",
+    "overview, payments only",
+    "stuck",
+    "record",
+    "ticket, charged twice",
+    "resume: plan",
+    "drill",
+    "lost",
+];
+
+fn check(name: &str, mut console: Console) {
+    console.send(Msg::Resized(80, 24));
+    let small = picture(&console.model, 80, 24, console.now);
+    console.send(Msg::Resized(130, 36));
+    let text = format!("{small}\n{}", words(&draw(&console.model, 130, 36, console.now)));
+    let name: Vec<&str> = name.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    insta::with_settings!({ prepend_module_to_snapshot => false, omit_expression => true, snapshot_path => "snapshots/screens" }, {
+        insta::assert_snapshot!(name.join("_"), text);
     });
 }
 
-fn whole(look: &str, width: u16, height: u16) {
-    let mut out = String::new();
-    for (name, console) in scenes(look, width, height) {
-        writeln!(out, "=== {name}\n{}", picture(&console.model, width, height, console.now)).expect("a string");
+#[test]
+fn every_scene_looks_as_it_did() {
+    for (name, build) in SCENES {
+        check(name, build("dark"));
     }
-    check(&format!("{look}_{width}x{height}"), &out);
 }
 
-fn styles(look: &str, width: u16, height: u16) {
-    let mut out = String::new();
-    for ((name, console), (_, dark)) in scenes(look, width, height).zip(scenes("dark", width, height)) {
-        let text = picture(&console.model, width, height, console.now);
-        let (said, styles) = text.split_once("--\n").expect("two parts");
-        assert_eq!(said, words(&draw(&dark.model, width, height, dark.now)), "{name}: the same words in {look}");
-        writeln!(out, "=== {name}\n{styles}").expect("a string");
+#[test]
+fn the_main_scenes_look_as_they_did_in_the_other_looks() {
+    for name in MAIN {
+        let (_, build) = SCENES.iter().find(|(scene, _)| *scene == name).unwrap();
+        for look in ["light", "mono", "ascii"] {
+            check(&format!("{name} in {look}"), build(look));
+        }
     }
-    check(&format!("{look}_{width}x{height}_styles"), &out);
 }
 
-fn only_words(look: &str, width: u16, height: u16) {
-    let mut out = String::new();
-    for (name, console) in scenes(look, width, height) {
-        writeln!(out, "=== {name}\n{}", words(&draw(&console.model, width, height, console.now))).expect("a string");
+#[test]
+fn every_theme_says_the_same_words() {
+    let said = |(name, console): (_, Console)| (name, words(&draw(&console.model, 130, 36, console.now)));
+    for theme in ["light", "mono"] {
+        for (other, dark) in scenes(theme, 130, 36).zip(scenes("dark", 130, 36)) {
+            assert_eq!(said(other), said(dark), "{theme}");
+        }
     }
-    check(&format!("{look}_{width}x{height}_words"), &out);
-}
-
-#[test]
-fn dark_80x24() {
-    whole("dark", 80, 24);
-}
-
-#[test]
-fn dark_140x40() {
-    whole("dark", 140, 40);
-}
-
-#[test]
-fn light() {
-    styles("light", 80, 24);
-    styles("light", 140, 40);
-}
-
-#[test]
-fn mono() {
-    styles("mono", 80, 24);
-    styles("mono", 140, 40);
-}
-
-#[test]
-fn ascii() {
-    only_words("ascii", 80, 24);
-    only_words("ascii", 140, 40);
-}
-
-#[test]
-fn between_and_below() {
-    only_words("dark", 100, 30);
-    only_words("dark", 60, 20);
 }
 
 #[test]

@@ -82,7 +82,7 @@ fn shows_not(console: &Console, text: &str) {
 }
 
 fn verdict(console: &Console) -> Verdict {
-    console.model.screens.ticket.answered.as_ref().expect("an answer").triage.verdict
+    console.model.screens.answer.triage().expect("an answer").verdict
 }
 
 #[test]
@@ -130,13 +130,13 @@ fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
     let mut console = several("dark");
     shows(&console, "3 records may be meant.");
     shows(&console, "They are of 2 scopes: ");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::Ticket));
+    assert_eq!(console.model.place, Place::Screen(ScreenId::TICKET));
     console.keys("<Enter>");
     shows(&console, "NOT KNOWN  the answer: nothing is known about it any more");
     console.keys("<Esc>k<Enter>");
     shows(&console, "ANSWER  Charged TWICE.");
     console.keys("<Esc>");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::Ticket));
+    assert_eq!(console.model.place, Place::Screen(ScreenId::TICKET));
     shows(&console, "3 records may be meant.");
 }
 
@@ -176,17 +176,17 @@ fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record()
         console.keys("R");
         shows(&console, "ANSWER  Charged TWICE.");
         console.keys("<Esc>");
-        assert!(!matches!(console.model.place, Place::Ticket(..) | Place::Screen(ScreenId::Ticket)), "{keys}");
+        assert!(!matches!(console.model.place, Place::Ticket(..) | Place::Screen(ScreenId::TICKET)), "{keys}");
     }
     let mut console = with("dark", Desk::telling("twice"), Acting::On);
     console.keys("1v");
-    assert_eq!(console.model.place, Place::Screen(ScreenId::Overview));
+    assert_eq!(console.model.place, Place::Screen(ScreenId::OVERVIEW));
 }
 
 #[test]
 fn what_is_copied_is_what_may_be_said_in_the_language_on_screen() {
     let mut console = answered("dark", "hold");
-    shows(&console, "ANSWER  Charged ONCE. The other line is a hold that was never captured");
+    shows(&console, "ANSWER  Charged ONCE.  The other line is a hold that was never captured");
     console.keys("y");
     let english = console.copied.last().expect("a text").clone();
     assert!(english.contains("EUR 35.50"), "{english}");

@@ -11,7 +11,6 @@ use payments::ids::{EvidenceId, LogId};
 use payments::time::Seconds;
 use provider::declared;
 use provider::settlement::format::FORMATS;
-use triage::reply::Language;
 use values::{Since, intent, look_up, no_queries, since};
 
 pub(super) mod values;
@@ -22,8 +21,8 @@ pub struct Common {
     /// Configuration file [default: ./unstuck.toml, then ~/.config/unstuck/, then /etc/unstuck/]
     #[arg(long, value_name = "FILE", global = true)]
     pub config: Option<PathBuf>,
-    /// Environment of the configuration to work in
-    #[arg(long, value_name = "NAME", global = true)]
+    /// Environment of the configuration to work in; the console, check, triage and show also take eu,us or all
+    #[arg(long, short, value_name = "NAME", global = true)]
     pub environment: Option<String>,
     /// Let guarded actions change records; without it they are only shown
     #[arg(long, global = true)]
@@ -31,7 +30,7 @@ pub struct Common {
     /// Draw with ASCII characters only
     #[arg(long, global = true)]
     pub ascii: bool,
-    /// Colours: dark, light or mono
+    /// Colours: a shipped theme such as dark or light, or themes/NAME.toml beside the configuration
     #[arg(long, value_name = "NAME", global = true)]
     pub theme: Option<String>,
     /// Gone: a schema of your own is described, not programmed
@@ -107,7 +106,7 @@ pub struct CheckArgs {
     /// Write it into this file, whole or not at all, instead of printing it
     #[arg(long, value_name = "FILE")]
     pub output: Option<PathBuf>,
-    /// Read every invariant in full, not only what changed in the last minute
+    /// Read every rule in full, not only what changed in the last minute
     #[arg(long)]
     pub audit: bool,
 }
@@ -218,8 +217,8 @@ pub struct TriageArgs {
     #[arg(long, value_name = "TIME", default_value = "7d", value_parser = declared::length)]
     pub since: Seconds,
     /// The language of the text for the customer
-    #[arg(long, value_name = "LANGUAGE", default_value = "en", value_parser = Language::find)]
-    pub language: Language,
+    #[arg(long, value_name = "LANGUAGE", default_value = "en")]
+    pub language: String,
 }
 
 /// In which form the answer is wanted; without one, as text to read.
@@ -232,7 +231,7 @@ pub struct Form {
     /// The whole page as Markdown
     #[arg(long)]
     pub md: bool,
-    /// The timeline as a picture (SVG)
+    /// What happened as a picture (SVG)
     #[arg(long)]
     pub svg: bool,
 }

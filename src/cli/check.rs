@@ -5,138 +5,204 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
+use futures_util::future::join_all;
 use serde_json::{Value, json};
+use store::address::Variable;
 
 use super::args::{CheckArgs, CheckFormat};
+use super::out::Hearing;
 use super::out::{ExitCode, Out, safe_json};
 use super::settings::{Settings, connect};
-use console::signals::alarm::{self, Assessment, Level, Normals};
+use crate::shell::open::Console;
+use crate::shell::{clock, poll};
+use console::Setup;
+use console::signals::alarm::{self, Assessment, Level};
+use console::signals::cause::{self, Group};
+use console::signals::together::{self, Part};
 use guard::approval::{waiting, waiting_sentence};
 use guard::snapshot::Snapshot;
 use guard::store_error::StoreError;
 use payments::money::{AtRisk, Totals};
 use payments::text::safe_text;
-use payments::time::{self, Instant};
+use payments::time::{self};
 use store::background::Background;
-use store::postgres::PgStore;
 
 mod metrics;
 
 /// The most pieces of work one full check does: every rule, and the hour of requests in slices.
 const PIECES: usize = 400;
 
-/// Asks once and says how bad it is.
-pub async fn run(args: &CheckArgs, settings: &Settings, out: &mut Out<'_>) -> ExitCode {
-    let verdict = match connect::patient_store(settings) {
-        Ok(store) => match look(&store, args).await {
-            Ok(snapshot) => Verdict::assess(snapshot, &settings.normals),
-            // Its text says what to do.
-            Err(error @ StoreError::CannotAnswer { .. }) => Verdict::not_known(&error.to_string()),
-            Err(error) => Verdict::not_known(&doctor_knows(&error.to_string())),
-        },
-        Err(error) => Verdict::not_known(&error.to_string()),
-    };
-    let environment = settings.environment.as_ref().map(|place| place.name.as_str());
-    verdict.print(args, environment, out)
+/// Asks every database once, side by side, and says how bad it is.
+pub async fn run(args: &CheckArgs, all: &[Settings], variable: Variable<'_>, out: &mut Out<'_>) -> ExitCode {
+    let (consoles, _) = connect::consoles(all, connect::patient_store, variable);
+    let asked = consoles.into_iter().zip(all).map(async |(console, settings)| {
+        let name = settings.environment.as_ref().map(|place| place.name.clone());
+        match console {
+            Ok(mut console) => Verdict::new(name, look(&mut console, args).await, &console.setup),
+            Err(error) => Verdict::not_known(name, &error.to_string()),
+        }
+    });
+    print(&join_all(asked).await, args, out)
 }
 
 /// The one line when nothing could even be started; what is wrong is told beside it.
 pub fn unusable(args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
-    let why = doctor_knows("the configuration or the command line has mistakes, nothing was asked");
-    Verdict::not_known(&why).print(args, None, out)
+    let why = "the configuration or the command line has mistakes, nothing was asked. Run: unstuck doctor";
+    print(&[Verdict::not_known(None, why)], args, out)
 }
 
-fn doctor_knows(why: &str) -> String {
-    format!("{}. Run: unstuck doctor", why.trim_end_matches('.'))
-}
-
-async fn look(store: &PgStore, args: &CheckArgs) -> Result<Snapshot, StoreError> {
-    let first = store.poll().await?;
-    if !args.audit {
-        return Ok(first);
-    }
-    for _ in 0..PIECES {
-        // A piece that failed is NOT KNOWN in the next picture; the others are still worth reading.
-        if matches!(store.run_background().await, Ok(Background::Idle)) {
-            break;
+/// The console of a terminal that only shows lines: a line whenever the level changes, and once a minute.
+pub async fn watch(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
+    out.line("TERM is dumb: lines instead of screens. Ctrl-c ends it; unstuck show and unstuck triage tell more.");
+    let nobody = || tokio::sync::mpsc::channel(1).0;
+    let start = |one: Console| (poll::start(one.store, one.setup.poll_every, one.outside, nobody()), one.setup, None);
+    let mut all: Vec<_> = consoles.into_iter().map(start).collect();
+    while out.hearing() == Hearing::Listens {
+        for (polling, setup, said) in &mut all {
+            let Some(polled) = polling.latest.borrow().clone() else { continue };
+            let (verdict, now) = (Verdict::new(None, polled.result.map(|snapshot| *snapshot), setup), clock::now().0);
+            if said.replace((verdict.part().level(), now.timestamp() / 60)) != *said {
+                out.line(&format!("{} {} {}", time::clock(now), setup.context.environment.name, verdict.line));
+            }
         }
+        clock::pause(std::time::Duration::from_secs(1)).await;
     }
-    store.poll().await
+    ExitCode::Ok
 }
 
-/// What `check` says.
+async fn look(Console { store, outside, .. }: &mut Console, args: &CheckArgs) -> Result<Snapshot, StoreError> {
+    let mut snapshot = store.poll().await?;
+    if args.audit {
+        for _ in 0..PIECES {
+            // A piece that failed is NOT KNOWN in the next picture; the others are still worth reading.
+            if matches!(store.run_background().await, Ok(Background::Idle)) {
+                break;
+            }
+        }
+        snapshot = store.poll().await?;
+    }
+    outside.read().await.add_to(&mut snapshot);
+    Ok(snapshot)
+}
+
+/// What `check` says of one database.
 struct Verdict {
+    environment: Option<String>,
     line: String,
-    code: ExitCode,
-    /// Plans that wait for a second person; `None`: not known. They do not change the level: nothing is wrong.
-    waiting: Option<usize>,
     assessed: Option<(Assessment, Snapshot)>,
+    causes: Vec<Group>,
+    runbooks: std::collections::BTreeMap<String, String>,
 }
 
 impl Verdict {
-    fn assess(snapshot: Snapshot, normals: &Normals) -> Self {
-        let assessment = alarm::assess(&snapshot, normals);
-        Self {
-            line: with_waiting(alarm::check_line(&assessment, snapshot.db_now), &snapshot),
-            waiting: waiting(&snapshot).map(|waiting| waiting.len()),
-            code: code_of(assessment.level),
-            assessed: Some((assessment, snapshot)),
-        }
-    }
-
-    fn not_known(why: &str) -> Self {
-        Self {
-            line: format!("{}: {why}", Level::NotKnown.word()),
-            code: ExitCode::NotKnown,
-            waiting: None,
-            assessed: None,
-        }
-    }
-
-    fn print(&self, args: &CheckArgs, environment: Option<&str>, out: &mut Out<'_>) -> ExitCode {
-        let snapshot = self.assessed.as_ref().map(|(_, snapshot)| snapshot);
-        let text = match (args.json, args.format) {
-            (true, _) | (_, CheckFormat::Json) => safe_json(&self.as_json(environment).to_string()),
-            (false, CheckFormat::Prometheus) => metrics::prometheus(self.code, self.waiting, snapshot),
-            (false, CheckFormat::Text) => match snapshot.map(metrics::performance) {
-                Some(values) => safe_text(&format!("{} | {values}", self.line.replace('|', "/"))).into_owned(),
-                None => safe_text(&self.line).into_owned(),
-            },
-        };
-        let Some(file) = &args.output else {
-            out.block(&text);
-            return self.code;
-        };
-        match replace(file, &text) {
-            Ok(()) => self.code,
-            Err(why) => {
-                out.error(&format!("{}: {why}. Name a file in a folder that may be written to.", file.display()));
-                ExitCode::NotKnown
+    fn new(environment: Option<String>, polled: Result<Snapshot, StoreError>, setup: &Setup) -> Self {
+        let snapshot = match polled {
+            Ok(snapshot) => snapshot,
+            // Its text says what to do.
+            Err(error @ StoreError::CannotAnswer { .. }) => return Self::not_known(environment, &error.to_string()),
+            Err(error) => {
+                return Self::not_known(
+                    environment,
+                    &format!("{}. Run: unstuck doctor", error.to_string().trim_end_matches('.')),
+                );
             }
+        };
+        let assessment = alarm::assess(&snapshot, &setup.normals);
+        let causes: Vec<Group> = assessment
+            .waiting
+            .iter()
+            .flat_map(|_| cause::groups(&snapshot, setup.context.policy.stuck_after))
+            .collect();
+        let why = causes.first().map(|first| format!("{} of them: {}", first.count(), first.why));
+        let more = why.into_iter().chain(waiting_sentence(&snapshot, snapshot.db_now));
+        let line = more.fold(alarm::check_line(&assessment, snapshot.db_now), |line, more| format!("{line} {more}."));
+        Self {
+            environment,
+            line,
+            assessed: Some((assessment, snapshot)),
+            causes,
+            runbooks: setup.team.runbooks.clone(),
         }
+    }
+
+    fn not_known(environment: Option<String>, why: &str) -> Self {
+        Self { environment, line: format!("NOT KNOWN: {why}"), assessed: None, causes: Vec::new(), runbooks: [].into() }
+    }
+
+    fn part(&self) -> Part<'_> {
+        let assessment = self.assessed.as_ref().map(|(assessment, _)| assessment);
+        Part { name: self.environment.as_deref().unwrap_or("unnamed"), assessment, causes: &self.causes }
+    }
+
+    fn snapshot(&self) -> Option<&Snapshot> {
+        self.assessed.as_ref().map(|(_, snapshot)| snapshot)
+    }
+
+    /// Plans that wait for a second person; `None`: not known. They do not change the level: nothing is wrong.
+    fn waiting(&self) -> Option<usize> {
+        Some(waiting(self.snapshot()?)?.len())
     }
 
     /// The same as an object. What is not known is null, never zero and never an empty list.
-    fn as_json(&self, environment: Option<&str>) -> Value {
-        let (level, as_of, at_risk, alarms) = match &self.assessed {
-            Some((assessment, snapshot)) => {
-                let at = snapshot.db_now;
-                let alarms = assessment.alarms.iter().map(|alarm| one(alarm, at)).collect();
-                (assessment.level, json!(at), risk(&assessment.at_risk), alarms)
-            }
-            None => (Level::NotKnown, Value::Null, Value::Null, Value::Null),
+    fn as_json(&self) -> Value {
+        let part = self.part();
+        let alarm = |alarm: &alarm::Alarm| {
+            json!({
+                "key": format!("{}/{}", part.name, alarm.key),
+                "level": alarm.level,
+                "what": alarm.sentence(),
+                "signal": alarm.signal,
+                "money": sums(&alarm.money),
+                "since": alarm.since,
+                "age_s": alarm.since.zip(self.snapshot()).map(|(since, snapshot)| time::age(since, snapshot.db_now)),
+                "next": alarm.next,
+                "runbook": self.runbooks.get(&alarm.key),
+            })
         };
+        let cause = |group: &Group| json!({ "why": group.why, "listed": group.records.len(), "since": group.since });
         json!({
-            "level": level,
-            "exit_code": self.code.number(),
+            "level": part.level(),
+            "exit_code": code_of(part.level()).number(),
             "line": self.line,
-            "environment": environment,
-            "as_of": as_of,
-            "waiting_for_approval": self.waiting,
-            "at_risk": at_risk,
-            "alarms": alarms,
+            "environment": self.environment,
+            "as_of": self.snapshot().map(|snapshot| snapshot.db_now),
+            "waiting_for_approval": self.waiting(),
+            "at_risk": part.assessment.map(|all| risk(&all.at_risk)),
+            "alarms": part.assessment.map(|all| all.alarms.iter().map(alarm).collect::<Value>()),
+            "causes": part.assessment.map(|_| self.causes.iter().map(cause).collect::<Value>()),
         })
     }
+}
+
+fn print(all: &[Verdict], args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
+    let parts: Vec<Part<'_>> = all.iter().map(Verdict::part).collect();
+    let (level, sentence) = together::sentence(&parts);
+    let (code, causes) = (code_of(level), together::causes(&parts));
+    let line =
+        causes.iter().take(1).fold(format!("{}: {sentence}", level.word()), |line, why| format!("{line} {why}."));
+    let plain = |line: &str| safe_text(&line.replace('|', "/")).into_owned();
+    let text = match (if args.json { CheckFormat::Json } else { args.format }, all) {
+        (CheckFormat::Prometheus, _) => metrics::prometheus(all),
+        (CheckFormat::Json, [one]) => safe_json(&one.as_json().to_string()),
+        (CheckFormat::Json, _) => {
+            let each: Value = all.iter().map(Verdict::as_json).collect();
+            let whole = json!({ "level": level, "exit_code": code.number(), "line": line, "databases": each });
+            safe_json(&whole.to_string())
+        }
+        (CheckFormat::Text, [one]) => plain(&one.line) + &metrics::performance(all),
+        (CheckFormat::Text, _) => all.iter().fold(plain(&line) + &metrics::performance(all), |text, one| {
+            format!("{text}\n{} {}", one.part().name, plain(&one.line))
+        }),
+    };
+    match &args.output {
+        None => out.block(&text),
+        Some(file) if let Err(why) = replace(file, &text) => {
+            out.error(&format!("{}: {why}. Name a file in a folder that may be written to.", file.display()));
+            return ExitCode::NotKnown;
+        }
+        Some(_) => {}
+    }
+    code
 }
 
 /// Puts a text in the place of a file at once: whoever reads it meanwhile sees the old one or the new one, whole.
@@ -150,14 +216,6 @@ fn replace(file: &Path, text: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// The line, with what waits for a second person behind it.
-fn with_waiting(line: String, snapshot: &Snapshot) -> String {
-    match waiting_sentence(snapshot, snapshot.db_now) {
-        Some(waits) => format!("{line} {waits}."),
-        None => line,
-    }
-}
-
 /// The money of everything stuck and unknown. `unknown_amounts`: how many have no known one.
 fn risk(at_risk: &AtRisk) -> Value {
     json!({ "money": sums(&at_risk.money), "unknown_amounts": at_risk.unpriced, "sum": at_risk.money.over() })
@@ -165,19 +223,6 @@ fn risk(at_risk: &AtRisk) -> Value {
 
 fn sums(money: &Totals) -> Value {
     money.iter().map(|sum| json!({ "currency": sum.currency, "minor": sum.minor })).collect()
-}
-
-/// One alarm: amounts in minor units by currency, ages in seconds.
-fn one(alarm: &alarm::Alarm, now: Instant) -> Value {
-    json!({
-        "level": alarm.level,
-        "what": alarm.sentence(),
-        "signal": alarm.signal,
-        "money": sums(&alarm.money),
-        "since": alarm.since,
-        "age_s": alarm.since.map(|since| time::age(since, now)),
-        "next": alarm.next,
-    })
 }
 
 /// critical over not known over warning over ok, in the numbers monitoring reads.

@@ -8,11 +8,13 @@ mod providers;
 mod schemas;
 mod secrets;
 mod source;
+mod team;
 
 use std::path::{Path, PathBuf};
 
 use console::signals::alarm::Normals;
 use console::ui::theme::Theme;
+use console::world::team::Team;
 use guard::snapshot::Signal;
 use payments::environment::Environment;
 use payments::evidence::Mode;
@@ -47,6 +49,11 @@ pub struct Config {
     /// Time between two polls.
     pub poll: Option<Seconds>,
     pub theme: Option<String>,
+    /// The files of the folder `themes` beside the configuration: name and text.
+    pub themes: Vec<(String, String)>,
+    pub team: Team,
+    /// The command that prints what changed.
+    pub changes: Option<String>,
 }
 
 /// One environment as configured.
@@ -127,7 +134,11 @@ pub fn read(
 ) -> Result<Config, ConfigError> {
     let reading = Reading::new(text);
     let mut others = Vec::new();
-    let config = whole(file, reading.top(), read_file, &mut others);
+    let mut config = whole(file, reading.top(), beside(file, "themes")?, read_file, &mut others);
+    for (code, text) in beside(file, "replies")? {
+        let unreadable = |why| ConfigError::Unreadable(file.with_file_name(format!("replies/{code}.toml")), why);
+        config.team.languages.add(&code, &text).map_err(unreadable)?;
+    }
     secrets::look_for(text, &reading);
     let mut mistakes: Vec<Located> =
         reading.mistakes().into_iter().map(|mistake| Located { file: file.to_owned(), mistake }).collect();
@@ -135,17 +146,29 @@ pub fn read(
     if mistakes.is_empty() { Ok(config) } else { Err(ConfigError::Wrong(mistakes)) }
 }
 
+/// The TOML files of a folder beside the configuration: name without its ending, and text.
+fn beside(file: &Path, folder: &str) -> Result<Vec<(String, String)>, ConfigError> {
+    let found = std::fs::read_dir(file.with_file_name(folder)).into_iter().flatten().flatten();
+    let named = found.filter_map(|one| Some((one.file_name().to_str()?.strip_suffix(".toml")?.to_owned(), one.path())));
+    let named: std::collections::BTreeMap<String, PathBuf> = named.filter(|(name, _)| !name.starts_with('.')).collect();
+    named.into_iter().map(|(name, path)| Ok((name, source::text_of(&path)?))).collect()
+}
+
 fn whole(
     file: &Path,
     mut top: Section<'_>,
+    themes: Vec<(String, String)>,
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
     others: &mut Vec<Located>,
 ) -> Config {
     let default = top.text("environment");
-    let theme = top.parsed("theme", |name| {
-        Theme::named(name)
-            .map(|_| name.to_owned())
-            .map_err(|_| "there is no such theme; try dark, light or mono".to_owned())
+    let theme = top
+        .parsed("theme", |name| Theme::with_own(name, &themes).map(|_| name.to_owned()).map_err(|why| why.to_string()));
+    let team = team::read(&mut top);
+    let changes = top.section("changes").and_then(|mut section| {
+        let command = section.required("command");
+        section.close();
+        command.map(toml::Spanned::into_inner)
     });
     let poll = top.parsed("poll", |text| {
         let length = provider::declared::length(text)?;
@@ -183,17 +206,20 @@ fn whole(
         providers: providers.into_iter().filter_map(|known| known.adapter).collect(),
         poll: poll.map(toml::Spanned::into_inner),
         theme: theme.map(toml::Spanned::into_inner),
+        themes,
+        team,
+        changes,
     }
 }
 
 /// `[normal]`: a number per signal.
 fn normals(mut section: Section<'_>) -> Normals {
     let mut normals = Normals::new();
+    let words = [&Signal::ALL.map(Signal::word)[..], &["409", "422", "503", "answers"]].concat();
     for (key, number) in section.rest_numbers() {
-        if key.get_ref().parse::<Signal>().is_ok() {
+        if words.contains(&key.get_ref().as_str()) {
             normals.insert(key.into_inner(), number);
         } else {
-            let words: Vec<&str> = Signal::ALL.into_iter().map(Signal::word).collect();
             let what = format!("`{}` in [normal] is not a signal; the signals are {}", key.get_ref(), words.join(", "));
             section.wrong(&key.span(), what);
         }

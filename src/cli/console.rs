@@ -2,54 +2,55 @@
 
 use std::io::IsTerminal as _;
 use std::path::Path;
-use std::sync::Arc;
 
+use super::check;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::{Settings, connect};
 use crate::shell::film::{CannotRecord, FilmFile};
-use crate::shell::open::Console;
-use console::world::{Acting, SecondOperator, Setup};
-use provider::HttpProvider;
+use crate::shell::{open, terminal};
+use console::world::Acting;
+use console::world::team::Seat;
 use store::address::Variable;
 
 /// Opens the console and runs it until it is left.
 ///
 /// A database that is away is a screen; only what can never work ends here, before the screen is taken.
 pub async fn run(
-    settings: &Settings,
+    all: &[Settings],
+    seat: Seat,
     record: Option<&Path>,
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    if settings.environment.is_none() && settings.acting == Acting::On {
+    if all.iter().any(|settings| settings.environment.is_none() && settings.acting == Acting::On) {
         return Err(Failure::not_known(
             "--act needs to know where it is: write [environments.NAME] with its kind into unstuck.toml (see \
              unstuck.example.toml). The database has to agree with the name.",
         ));
     }
-    let store = Arc::new(connect::store(settings)?);
-    let mut providers: Vec<Arc<HttpProvider>> = Vec::new();
-    for (_, opened) in connect::providers(settings, variable) {
-        match opened {
-            Ok(provider) => providers.push(Arc::new(provider)),
-            // The others can still be asked; the look-up of this one's records says that it is not configured.
-            Err(error) => out.error(&error.to_string()),
-        }
+    if record.is_some() && all.len() > 1 {
+        return Err(Failure::not_known("--record films one database. Name one: -e NAME"));
+    }
+    let (consoles, troubles) = connect::consoles(all, connect::store, variable);
+    let mut consoles = consoles.into_iter().collect::<Result<Vec<_>, _>>()?;
+    // The other providers can still be asked.
+    for why in &troubles {
+        out.error(why);
+    }
+    if terminal::is_dumb() && seat == Seat::OnCall && record.is_none() && std::io::stdout().is_terminal() {
+        return Ok(check::watch(consoles, out).await);
+    }
+    for console in &mut consoles {
+        (console.setup.team.seat, console.setup.practice) = (seat, crate::demo::offered());
     }
     can_record(record)?;
-    let film = film_file(record)?;
-    let setup = Setup {
-        context: settings.context(),
-        acting: settings.acting,
-        look: settings.look.clone(),
-        poll_every: settings.poll,
-        normals: settings.normals.clone(),
-        second: SecondOperator::None,
-        practice: crate::demo::offered(),
-    };
-    let opened = Console { setup, store, providers }.open(None, film).await;
-    let no_terminal = |error| format!("the terminal cannot be used: {error}. Without one: unstuck check");
-    opened.map_err(|error| Failure::not_known(no_terminal(error)))?;
+    let opened = Box::pin(open::open(consoles, troubles.into_iter().next(), film_file(record)?)).await;
+    let way_out = if seat == Seat::Support { "Over SSH, use: ssh -t" } else { "Without one: unstuck check" };
+    let left =
+        opened.map_err(|error| Failure::not_known(format!("the terminal cannot be used: {error}. {way_out}")))?;
+    for (id, request, outcome) in left.into_iter().filter_map(|model| model.last_outcome) {
+        out.error(&format!("{} of {id}: {}. See: unstuck audit export", request.title(), outcome.word()));
+    }
     Ok(ExitCode::Ok)
 }
 

@@ -4,6 +4,7 @@
 //! settled here: it never reads an address.
 
 pub mod connect;
+pub mod several;
 
 use std::path::PathBuf;
 
@@ -13,10 +14,13 @@ use super::args::Common;
 use super::config::{Config, EnvironmentConfig, Pooling};
 use crate::shell::account;
 use console::signals::alarm::Normals;
+use console::ui::theme::ThemeError;
 use console::ui::{Look, Theme};
 use console::world::Acting;
+use console::world::team::Team;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::Operator;
+use payments::ids::ProviderName;
 use payments::policy::{Context, Policy};
 use payments::text::glyphs::Charset;
 use payments::time::Seconds;
@@ -60,6 +64,11 @@ pub struct Settings {
     pub look: Look,
     /// Who is at the console.
     pub operator: Operator,
+    pub team: Team,
+    /// The command that prints what changed.
+    pub changes: Option<String>,
+    /// The environments of the same kind as this one, itself among them.
+    siblings: Vec<EnvironmentConfig>,
 }
 
 /// Why a command cannot run with what it was given.
@@ -69,11 +78,14 @@ pub enum SettingsError {
     #[error("there is no environment {asked} in the configuration; it names {known}")]
     NoSuchEnvironment { asked: String, known: String },
     /// Several are configured and none was asked for.
-    #[error("which environment? The configuration names {known}. Add: --environment NAME")]
+    #[error("which environment? The configuration names {known}. Add: --environment NAME, or -e all")]
     WhichEnvironment { known: String },
-    /// The theme does not exist.
-    #[error("there is no theme {0}; try dark, light or mono")]
-    NoSuchTheme(String),
+    #[error(transparent)]
+    Theme(#[from] ThemeError),
+    #[error(
+        "{0} and {1} both read the address in {2}: one database would count twice. Give each its own `database_url_env`"
+    )]
+    SameDatabase(String, String, String),
     #[error(
         "no database: the environment variable {0} is not set. Set it to the address of the payment service's \
          database, such as postgres://unstuck_console@host/payments or whatever psql takes; or practise with: \
@@ -85,14 +97,58 @@ pub enum SettingsError {
 }
 
 impl Settings {
+    /// The environment's name.
+    pub fn name(&self) -> &str {
+        self.environment.as_ref().map_or("unnamed", |place| &place.name)
+    }
+
+    /// The environments in whose books a provider's charges may stand, by name.
+    pub fn sharing(&self, provider: &ProviderName) -> Vec<String> {
+        let uses = |place: &&EnvironmentConfig| {
+            place.providers.iter().all(|listed| listed.iter().any(|name| name == provider.as_str()))
+        };
+        let names: Vec<String> =
+            self.siblings.iter().filter(uses).map(|place| place.environment.name.clone()).collect();
+        if names.is_empty() { vec![self.name().to_owned()] } else { names }
+    }
+
+    /// The settings of each environment that `-e` names: one, `eu,us`, or `all`.
+    pub fn resolve_all(common: &Common, config: &Config, variable: Variable<'_>) -> Result<Vec<Self>, SettingsError> {
+        let known: Vec<&str> = config.environments.iter().map(|known| known.environment.name.as_str()).collect();
+        let names = match common.environment.as_deref() {
+            None => return Ok(vec![Self::resolve(common, config.clone(), variable)?]),
+            Some("all") if !known.is_empty() && !known.contains(&"all") => known,
+            Some(listed) => listed.split(',').map(str::trim).collect(),
+        };
+        let mut all: Vec<Self> = Vec::new();
+        for name in names {
+            let one = Self::resolve(
+                &Common { environment: Some(name.to_owned()), ..common.clone() },
+                config.clone(),
+                variable,
+            )?;
+            let address =
+                |settings: &Self| variable(&settings.database_variable).ok_or(settings.database_variable.clone());
+            match all.iter().find(|other| address(other) == address(&one)).map(Self::name) {
+                Some(other) if other == name => {}
+                Some(other) => {
+                    return Err(SettingsError::SameDatabase(other.into(), name.into(), one.database_variable));
+                }
+                None => all.push(one),
+            }
+        }
+        Ok(all)
+    }
+
     /// Who acts, where, under which policy. A place that nobody named is treated like production.
     pub fn context(&self) -> Context {
-        let unnamed = || Environment { name: "unnamed".to_owned(), kind: EnvironmentKind::Production };
+        let is_alone = self.providers.iter().all(|adapter| self.sharing(&adapter.name).len() == 1);
+        let unnamed = || Environment { name: self.name().to_owned(), kind: EnvironmentKind::Production };
         Context {
             environment: self.environment.clone().unwrap_or_else(unnamed),
             operator: self.operator.clone(),
             role: String::new(),
-            policy: self.policy.clone(),
+            policy: Policy { unique_orders: self.policy.unique_orders.or(Some(is_alone)), ..self.policy.clone() },
             terms: self.providers.iter().map(|adapter| (adapter.name.clone(), adapter.terms)).collect(),
         }
     }
@@ -100,7 +156,9 @@ impl Settings {
     /// Settles a command line over a configuration; `variable` reads the environment.
     pub fn resolve(common: &Common, config: Config, variable: Variable<'_>) -> Result<Self, SettingsError> {
         let place = environment(common, &config)?.cloned();
-        let look = look(common, config.theme.as_deref(), variable)?;
+        let look = look(common, Some(&config), variable)?;
+        let mut siblings = config.environments;
+        siblings.retain(|other| place.as_ref().is_some_and(|place| place.environment.kind == other.environment.kind));
         let (database_variable, database) = database(place.as_ref(), variable);
         let mut policy = config.policy;
         let mut providers = config.providers;
@@ -128,6 +186,9 @@ impl Settings {
             acting: if common.act { Acting::On } else { Acting::Off },
             look,
             operator: operator(variable),
+            team: config.team,
+            changes: config.changes,
+            siblings,
         })
     }
 }
@@ -182,11 +243,11 @@ fn mapping(place: Option<&EnvironmentConfig>, mut schemas: Vec<Mapping>) -> Opti
 }
 
 /// Theme and characters. `NO_COLOR` and a locale without UTF-8 are respected unless something else is asked for.
-pub fn look(common: &Common, configured: Option<&str>, variable: Variable<'_>) -> Result<Look, SettingsError> {
+pub fn look(common: &Common, config: Option<&Config>, variable: Variable<'_>) -> Result<Look, SettingsError> {
     let no_color = variable("NO_COLOR").is_some_and(|value| !value.is_empty());
-    let default = if no_color { "mono" } else { configured.unwrap_or("dark") };
+    let default = if no_color { "mono" } else { config.and_then(|config| config.theme.as_deref()).unwrap_or("dark") };
     let name = common.theme.as_deref().unwrap_or(default);
-    let theme = Theme::named(name).map_err(|_| SettingsError::NoSuchTheme(name.to_owned()))?;
+    let theme = Theme::with_own(name, config.map_or(&[], |config| &config.themes))?;
     let charset = if common.ascii || !speaks_utf8(variable) { Charset::Ascii } else { Charset::Unicode };
     Ok(Look::new(theme, charset))
 }

@@ -5,24 +5,31 @@ mod text;
 use serde_json::{Value, json};
 
 use super::args::ShowArgs;
-use super::out::{CommandResult, ExitCode, Failure, Out};
+use super::out::{CommandResult, Failure, Out};
+use super::settings::several::{self, Found, Place};
 use super::settings::{Settings, connect};
-use super::triage::inquiry::Inquiry;
+use crate::shell::inquiry::Inquiry;
 use ::guard::record_facts::RecordFacts;
 use ::guard::store_error::StoreError;
 use ::guard::{action, plan};
 use payments::ids::RecordId;
 use payments::recovery::Decision;
-use store::postgres::PgStore;
 use triage::verdict::Triage;
 
 /// Reads the record again and prints it.
-pub async fn run(args: &ShowArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
+pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> CommandResult {
     let id = RecordId::new(args.scope.as_str(), args.key.as_str());
-    let store = connect::patient_store(settings).map_err(Failure::no_answer)?;
-    let Some((dossier, triage)) = read(&store, &id, settings).await.map_err(Failure::no_answer)? else {
-        let why = format!("There is no record {id}. A key belongs to its scope: unstuck show SCOPE KEY");
-        return Err(Failure::finding(why));
+    let ask = async |settings: &Settings| match read(&id, settings).await {
+        Ok(read) => read.map_or(Found::Nothing, Found::Here),
+        Err(failure) => Found::NotKnown(failure.why),
+    };
+    let Place { found: (dossier, triage), settings, at_best } = match several::find(all, out, ask).await {
+        Found::Here(place) => place,
+        Found::NotKnown(why) => return Err(Failure::no_answer(why)),
+        Found::Nothing => {
+            let why = format!("There is no record {id}. A key belongs to its scope: unstuck show SCOPE KEY");
+            return Err(Failure::finding(why));
+        }
     };
     let decision = plan::step_of(&dossier, &settings.context());
     if args.json {
@@ -30,15 +37,12 @@ pub async fn run(args: &ShowArgs, settings: &Settings, out: &mut Out<'_>) -> Com
     } else {
         out.block(&text::page(&dossier, &decision).plain());
     }
-    Ok(ExitCode::Ok)
+    Ok(at_best)
 }
 
 /// Reads the record, and the case of its order with it. A profile that has no case has no verdict.
-async fn read(
-    store: &PgStore,
-    id: &RecordId,
-    settings: &Settings,
-) -> Result<Option<(RecordFacts, Option<Triage>)>, StoreError> {
+async fn read(id: &RecordId, settings: &Settings) -> Result<Option<(RecordFacts, Option<Triage>)>, Failure> {
+    let store = &connect::patient_store(settings)?;
     let Some(dossier) = store.record_facts(id).await? else { return Ok(None) };
     let inquiry = match Inquiry::read(store, std::slice::from_ref(id)).await {
         Err(StoreError::CannotAnswer { .. }) => None,

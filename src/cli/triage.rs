@@ -2,21 +2,20 @@
 
 mod find;
 mod gather;
-pub mod inquiry;
 mod open_bundle;
 mod others;
 mod refunds;
 
-use std::fs::OpenOptions;
-use std::io::Write as _;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use serde_json::{Value, json};
+use triage::reply::Languages;
 
 use super::args::{self, TriageArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::Settings;
+use super::settings::several::{self, Found, Place};
+use crate::shell::export;
 use ::triage::candidates::Candidate;
 use ::triage::case::Case;
 use ::triage::case::file::to_json;
@@ -27,49 +26,68 @@ use ::triage::verdict::{self, Cause, Confidence, OrderAnswer, Triage, Verdict};
 use find::Refused;
 use store::address::Variable;
 
-/// Judges a bundle: without a database, a provider or a configuration.
-pub fn from_bundle(args: &TriageArgs, file: &Path, out: &mut Out<'_>) -> CommandResult {
+/// Judges a bundle: without a database or a provider.
+pub fn from_bundle(args: &TriageArgs, file: &Path, languages: &Languages, out: &mut Out<'_>) -> CommandResult {
     let read = open_bundle::read(file).map_err(Failure::no_answer)?;
     read.passed_over.iter().for_each(|said| out.error(said));
-    answer(args, &read.case, &format!("unstuck triage --from {}", file.display()), out)
+    let language = languages.find(&args.language).map_err(Failure::not_known)?;
+    answer(args, &read.case, language, &format!("unstuck triage --from {}", file.display()), out)
 }
 
 /// Finds what was asked for in the database, and judges it.
-pub async fn run(args: &TriageArgs, settings: &Settings, variable: Variable<'_>, out: &mut Out<'_>) -> CommandResult {
+pub async fn run(args: &TriageArgs, all: &[Settings], variable: Variable<'_>, out: &mut Out<'_>) -> CommandResult {
+    let languages = all.first().map(|settings| settings.team.languages.clone()).unwrap_or_default();
+    let language = languages.find(&args.language).map_err(Failure::not_known)?;
     let what = args.what.as_deref().unwrap_or_default();
-    let gathered = gather::gather(args, what, settings, variable).await.map_err(|refused| {
+    let ask = async |settings: &Settings| match gather::gather(args, what, settings, variable).await {
+        Err(Refused::Nothing(_)) => Found::Nothing,
+        Err(Refused::NotKnown(why)) => Found::NotKnown(why),
+        found => Found::Here(found),
+    };
+    let found = match several::find(all, out, ask).await {
+        Found::Here(Place { found, settings, at_best }) => found.map(|found| (found, settings, at_best)),
+        Found::Nothing => Err(Refused::Nothing(what.to_owned())),
+        Found::NotKnown(why) => Err(Refused::NotKnown(why)),
+    };
+    let (gathered, settings, at_best) = found.map_err(|refused| {
         if args.form.json {
-            out.json(&no_answer(what, &refused));
+            out.json(&no_answer(what, &refused, language));
         }
         refused.into_failure()
     })?;
     gathered.unanswered.iter().for_each(|said| out.error(said));
-    if let Some(file) = &args.refunds {
-        return refunds::write(args, file, &gathered, settings, variable, out).await;
+    let place = if all.len() > 1 { format!(" -e {}", settings.name()) } else { String::new() };
+    if all.len() > 1 && (args.refunds.is_some() || args.others) {
+        out.error(&format!(
+            "Others are looked for in {} only. Ask again with a payment of each database.",
+            settings.name()
+        ));
     }
-    if args.others {
-        return others::list(args, &gathered, out).await;
-    }
-    answer(args, &gathered.case, &gathered.link(), out)
+    let code = match &args.refunds {
+        Some(file) => refunds::write(args, file, &gathered, out).await?,
+        None if args.others => others::list(args, &gathered, out).await?,
+        None => answer(args, &gathered.case, language, &(gathered.link() + &place), out)?,
+    };
+    Ok(if code == ExitCode::Ok { at_best } else { code })
 }
 
 /// The answer in the form that was asked for.
-fn answer(args: &TriageArgs, case: &Case, link: &str, out: &mut Out<'_>) -> CommandResult {
+fn answer(args: &TriageArgs, case: &Case, language: &Language, link: &str, out: &mut Out<'_>) -> CommandResult {
     if let Some(file) = &args.export {
         write_new(file, &to_json(case)?)?;
     }
     let masked = case.clone().masked();
     let is = verdict::judge(&masked);
     if args.form.json {
-        out.json(&as_json(&masked, &is, args.language, &[]));
+        out.json(&as_json(&masked, &is, language, &[]));
     } else if args.form.md {
-        out.block(&page::answer(&masked, &is, args.language, link).markdown());
+        out.block(&page::answer(&masked, &is, language, link).markdown());
     } else if args.form.svg {
         let title = masked.asked.clone().unwrap_or_else(|| "A case".to_owned());
         let subtitle = format!("Verdict: {}. Confidence: {}.", is.verdict.word(), is.confidence.word());
         out.block(&svg(&Lanes::from_case(&masked), &title, &subtitle));
     } else {
-        out.block(&page::answer(&masked, &is, args.language, link).plain());
+        out.block(&page::answer(&masked, &is, language, link).plain());
     }
     if let Some(file) = &args.export {
         out.error(&format!("The evidence is in {}, customers masked.", file.display()));
@@ -78,7 +96,7 @@ fn answer(args: &TriageArgs, case: &Case, link: &str, out: &mut Out<'_>) -> Comm
 }
 
 /// Everything as one object: what is not known is null, nothing is left out.
-fn as_json(case: &Case, is: &Triage, language: Language, candidates: &[Candidate]) -> Value {
+fn as_json(case: &Case, is: &Triage, language: &Language, candidates: &[Candidate]) -> Value {
     let only = |orders: &[OrderAnswer]| match orders {
         [one] => one.order.clone(),
         [] | [..] => None,
@@ -105,10 +123,10 @@ fn as_json(case: &Case, is: &Triage, language: Language, candidates: &[Candidate
 }
 
 /// The same object when nothing or several things were found: nobody is told anything but that it is being checked.
-fn no_answer(what: &str, refused: &Refused) -> Value {
+fn no_answer(what: &str, refused: &Refused, language: &Language) -> Value {
     let case = Case { asked: Some(what.to_owned()), ..Case::default() }.masked();
     let is = Triage { because: vec![refused.why()], ..verdict::judge(&Case::default()) };
-    as_json(&case, &is, Language::default(), refused.candidates())
+    as_json(&case, &is, language, refused.candidates())
 }
 
 fn code(is: &Triage) -> ExitCode {
@@ -126,13 +144,9 @@ fn code(is: &Triage) -> ExitCode {
     }
 }
 
-/// Writes a new file that only its owner reads. One that is there stays as it is.
 fn write_new(file: &Path, text: &str) -> Result<(), Failure> {
-    let written = OpenOptions::new().write(true).create_new(true).mode(0o600).open(file).and_then(|mut to| {
-        to.write_all(text.as_bytes())?;
-        to.sync_all()
-    });
-    written.map_err(|why| Failure::not_known(format!("{} was not written: {why}", file.display())))
+    let failed = |why| format!("{} was not written: {why}. Name a new file in a folder of your own.", file.display());
+    export::write_new(file, text).map_err(|why| Failure::not_known(failed(why)))
 }
 
 #[cfg(test)]

@@ -1,13 +1,11 @@
 //! `unstuck demo --drill INCIDENT`: the incident as a lesson for the console, and the debrief when it is left.
 
-use std::fs::OpenOptions;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use super::program;
 use crate::cli::out::{ExitCode, Failure, Out};
 use crate::shell::clock;
-use console::drill::{Drill, debrief};
+use console::drill::debrief;
 use console::model::Model;
 use console::world::lesson::{Lesson, Offer, Practice};
 use demo::incident::{self, Incident, StuckRecord};
@@ -56,7 +54,7 @@ pub fn can_debrief(file: Option<&Path>) -> Result<(), Failure> {
 
 /// The debrief of a drill that was left, with what only the provider knew. `None`: it was no drill.
 pub fn after(model: &Model, world: &World) -> Option<String> {
-    let mut page = debrief::page(model, clock::now())?;
+    let mut page = debrief::page(model.drill.as_ref()?, &model.world, model.delete_presses, clock::now())?;
     if let Some(story) = world.told() {
         let truth = |record| truth(record, stands(model, record), world.provider().charges_for_order(&record.order));
         page.list("What the provider knew", &story.records.iter().map(truth).collect::<Vec<_>>());
@@ -74,11 +72,11 @@ enum Stands {
 }
 
 fn stands(model: &Model, record: &StuckRecord) -> Stands {
-    let Some(left) = Drill::left(model) else { return Stands::NotKnown };
+    let Some(left) = console::drill::stuck(&model.world) else { return Stands::NotKnown };
     let id = RecordId::new(&record.scope, &record.key);
     if left.iter().any(|seen| seen.id == id) {
         Stands::Stuck
-    } else if model.drill.as_ref().is_some_and(|drill| drill.met(&id)) {
+    } else if model.drill.as_ref().is_some_and(|drill| drill.met.contains(&id)) {
         Stands::NotAnyMore
     } else {
         Stands::NeverWas
@@ -105,11 +103,10 @@ fn truth(record: &StuckRecord, stands: Stands, charges: usize) -> String {
 pub fn print(text: &str, file: Option<&PathBuf>, out: &mut Out<'_>) -> ExitCode {
     out.block(text);
     let Some(file) = file else {
-        out.line("That was the debrief. In the console :debrief shows it as a page; --debrief FILE keeps it.");
+        out.line("That was the debrief. --debrief FILE keeps it.");
         return ExitCode::Ok;
     };
-    let written = OpenOptions::new().write(true).create_new(true).open(file);
-    match written.and_then(|mut file| file.write_all(text.as_bytes())) {
+    match crate::shell::export::write_new(file, text) {
         Ok(()) => {
             out.line(&format!("Written to {}.", file.display()));
             ExitCode::Ok

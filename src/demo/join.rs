@@ -36,7 +36,7 @@ pub async fn run(directory: &Path, common: &Common, variable: Variable<'_>) -> C
         return Err(Failure::not_known("The second seat is a console: it needs a terminal."));
     }
     let film = film_file(record)?;
-    let opened = Box::pin(console.open(Some(greeting), film)).await;
+    let opened = Box::pin(crate::shell::open::open(vec![console], Some(greeting), film)).await;
     opened.map_err(|error| Failure::not_known(format!("the terminal cannot be used: {error}")))?;
     Ok(ExitCode::Ok)
 }

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::{Mutex, Notify, mpsc};
 use tokio::task::JoinSet;
 
 use super::export;
 #[cfg(debug_assertions)]
 use super::fault::{self, Fault};
 use super::poll::StoreSlot;
+use super::{clock, refunds};
 use console::effect::{Effect, Run, TicketWish};
 use console::msg::{Acted, GuardMsg, Msg, TicketMsg};
 use guard::action::Change;
@@ -18,12 +19,15 @@ use guard::plan::Armed;
 use guard::record_facts::RecordFacts;
 use guard::store_error::StoreError;
 use payments::evidence::Evidence;
-use payments::ids::{LogId, Operator, ProviderName, RecordId};
+use payments::ids::{LogId, ProviderName, RecordId};
+use payments::policy::Context;
 use payments::query::Query;
+use payments::time::Instant;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 use triage::candidates::Candidate;
 use triage::search_term::SearchTerm;
+use triage::verdict::Cause;
 
 /// Where evidence of a look-up goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,29 +40,32 @@ pub enum Keeping {
 
 /// What carries effects out.
 pub struct EffectRunner {
-    store: StoreSlot,
-    providers: Vec<Arc<HttpProvider>>,
-    operator: Operator,
+    work: Work,
     nudge: Arc<Notify>,
     msgs: mpsc::Sender<Msg>,
+    /// What writes something. Leaving waits for these, and for no reading.
     tasks: JoinSet<()>,
 }
 
 impl EffectRunner {
-    /// Hands for this operator.
     pub fn new(
         store: StoreSlot,
         providers: Vec<Arc<HttpProvider>>,
-        operator: Operator,
+        context: Context,
         nudge: Arc<Notify>,
         msgs: mpsc::Sender<Msg>,
     ) -> Self {
         #[cfg(debug_assertions)]
         fault::listen();
-        Self { store, providers, operator, nudge, msgs, tasks: JoinSet::new() }
+        Self {
+            work: Work { store, providers, context: Arc::new(context), sheet: Arc::default() },
+            nudge,
+            msgs,
+            tasks: JoinSet::new(),
+        }
     }
 
-    /// Starts an effect. Effects of the loop itself (quit, redraw, copy) are not for the hands.
+    /// Starts an effect. Effects of the loop itself (quit, redraw, copy) do nothing here.
     pub fn start(&mut self, effect: Effect, keeping: Keeping) {
         while self.tasks.try_join_next().is_some() {}
         match effect {
@@ -78,17 +85,17 @@ impl EffectRunner {
                 self.answer(move |work| async move { Msg::Guard(run, GuardMsg::Checked(work.dossier(&id).await)) });
             }
             Effect::Act(run, armed) => {
-                let (id, work) = (armed.id(), self.work());
+                let (id, work) = (armed.id(), self.work.clone());
                 self.change(run, id, work.act(*armed, keeping));
             }
             Effect::ApprovalAction(run, consent) => {
-                let (id, work) = (consent.id(), self.work());
+                let (id, work) = (consent.id(), self.work.clone());
                 self.change(run, id, work.consent(*consent));
             }
             Effect::ReadBack(run, intent) => self.answer(move |work| async move {
                 Msg::Guard(run, GuardMsg::ReadBack(work.read_back(intent).await.map(|entry| entry.map(Box::new))))
             }),
-            Effect::Refused(event) => self.answer(move |work| async move {
+            Effect::Refused(event) => self.write(move |work| async move {
                 let written = async { work.store()?.refused(&event).await };
                 Msg::Said(match written.await {
                     Ok(()) => "The refusal was written to the log.".to_owned(),
@@ -96,7 +103,7 @@ impl EffectRunner {
                 })
             }),
             Effect::Ticket(wish) => self.answer(move |work| work.ticket(wish)),
-            Effect::Export(files) => self.answer(move |_| async move { Msg::Said(export::write(files).await) }),
+            Effect::Export(files) => self.write(move |_| async move { Msg::Said(export::write(files).await) }),
             Effect::Quit | Effect::Redraw | Effect::Copy(_) => {}
         }
     }
@@ -116,25 +123,12 @@ impl EffectRunner {
         while self.tasks.join_next().await.is_some() {}
     }
 
-    fn work(&self) -> Work {
-        Work { store: self.store.clone(), providers: self.providers.clone(), operator: self.operator.clone() }
+    fn answer<A: Future<Output = Msg> + Send + 'static>(&self, task: impl FnOnce(Work) -> A) {
+        tokio::spawn(deliver(task(self.work.clone()), self.msgs.clone()));
     }
 
-    fn answer<F, A>(&mut self, task: F)
-    where
-        F: FnOnce(Work) -> A,
-        A: Future<Output = Msg> + Send + 'static,
-    {
-        let msgs = self.msgs.clone();
-        let work = task(self.work());
-        self.tasks.spawn(async move {
-            let msg = match tokio::spawn(work).await {
-                Ok(msg) => msg,
-                Err(_) => Msg::Said("A background task died; the log has the details.".to_owned()),
-            };
-            // The console is gone: nobody to tell.
-            let _ = msgs.send(msg).await;
-        });
+    fn write<A: Future<Output = Msg> + Send + 'static>(&mut self, task: impl FnOnce(Work) -> A) {
+        self.tasks.spawn(deliver(task(self.work.clone()), self.msgs.clone()));
     }
 
     /// Starts what may change something about a record, and reads the record back when it ended, however it did.
@@ -143,7 +137,7 @@ impl EffectRunner {
         A: Future<Output = (Outcome, Option<Evidence>)> + Send + 'static,
     {
         let msgs = self.msgs.clone();
-        let reader = self.work();
+        let reader = self.work.clone();
         let changing = async move {
             let (outcome, evidence) = match tokio::spawn(watched(sending)).await {
                 Ok(done) => done,
@@ -158,6 +152,13 @@ impl EffectRunner {
         };
         self.tasks.spawn(watched(changing));
     }
+}
+
+/// Runs a task, and sends its answer or the news of its death.
+async fn deliver(task: impl Future<Output = Msg> + Send + 'static, msgs: mpsc::Sender<Msg>) {
+    let died = |_| Msg::Said("A background task died; the log has the details.".to_owned());
+    // The console may be gone.
+    let _ = msgs.send(tokio::spawn(task).await.unwrap_or_else(died)).await;
 }
 
 /// A task of an action: a test may stop it at every await.
@@ -190,7 +191,9 @@ fn stored_twin(after: &Result<Option<RecordFacts>, StoreError>, heard: &Evidence
 struct Work {
     store: StoreSlot,
     providers: Vec<Arc<HttpProvider>>,
-    operator: Operator,
+    context: Arc<Context>,
+    /// Held while a refund sheet is made.
+    sheet: Arc<Mutex<()>>,
 }
 
 impl Work {
@@ -219,11 +222,26 @@ impl Work {
                 let read = async { self.store()?.case(&id).await }.await;
                 TicketMsg::Case(id, read)
             }
+            TicketWish::Refunds(cause, since, asked) => {
+                let Ok(_alone) = self.sheet.try_lock() else {
+                    return Msg::Said("The last sheet is still being made.".into());
+                };
+                let written = Box::pin(self.refunds(cause, since, &asked)).await;
+                return Msg::Said(written.unwrap_or_else(|why| format!("No sheet was written: {why}.")));
+            }
             TicketWish::Others(cause, since) => {
                 let others = async { self.store()?.others(cause, since).await };
                 TicketMsg::Others(cause, since, others.await)
             }
         })
+    }
+
+    async fn refunds(&self, cause: Cause, since: Instant, asked: &RecordId) -> Result<String, StoreError> {
+        let store = self.store()?;
+        let others = store.others(cause, since).await?;
+        let found = refunds::find(&store, &self.providers, &self.context, &others, asked).await?;
+        let written = export::write(refunds::files(&found, clock::now())).await;
+        Ok(format!("{} {written}", refunds::sentence(&found, &others)))
     }
 
     async fn act(self, armed: Armed, keeping: Keeping) -> (Outcome, Option<Evidence>) {
@@ -253,7 +271,7 @@ impl Work {
     ) -> Result<(Outcome, Option<Evidence>), String> {
         let read = store.record_facts(&armed.id()).await.map_err(|why| format!("{why}."))?;
         let dossier = read.ok_or("the record is not there.")?;
-        let query = Query::about(&dossier.detail, self.operator.clone());
+        let query = Query::about(&dossier.detail, self.context.operator.clone());
         let source = self.source(store, dossier.detail.record.provider.as_ref(), &query).await?;
         match keeping {
             Keeping::ForTheSession => {

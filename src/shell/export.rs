@@ -1,8 +1,6 @@
 //! Writing what is exported: new files in the current folder, for their owner alone. Nothing is ever overwritten.
 
-use std::fs::OpenOptions;
 use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use console::effect::ExportFile;
@@ -44,6 +42,15 @@ fn said(folder: &Path, written: &[PathBuf]) -> String {
     format!("Written to {}: {}", folder.display(), names.join(", "))
 }
 
+/// Writes a file that only its owner reads, whole or not at all. A file that is there stays as it is.
+pub fn write_new(path: &Path, text: &str) -> io::Result<()> {
+    let mut new = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
+    new.as_file_mut().write_all(text.as_bytes())?;
+    new.as_file().sync_all()?;
+    new.persist_noclobber(path)?;
+    Ok(())
+}
+
 fn write_one(folder: &Path, file: &ExportFile) -> io::Result<PathBuf> {
     let name = Path::new(&file.name);
     if name.file_name() != Some(name.as_os_str()) {
@@ -53,12 +60,8 @@ fn write_one(folder: &Path, file: &ExportFile) -> io::Result<PathBuf> {
     for nth in 1..=TRIES {
         let name = if nth == 1 { file.name.clone() } else { format!("{stem}-{nth}.{ending}") };
         let path = folder.join(name);
-        match OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path) {
-            Ok(mut open) => {
-                open.write_all(file.text.as_bytes())?;
-                open.sync_all()?;
-                return Ok(path);
-            }
+        match write_new(&path, &file.text) {
+            Ok(()) => return Ok(path),
             Err(why) if why.kind() == io::ErrorKind::AlreadyExists => {}
             Err(why) => return Err(why),
         }

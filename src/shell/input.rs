@@ -1,7 +1,10 @@
 //! What the terminal sends, in the console's own words. Presses only; a repeat counts only for movement;
 //! a release never does anything.
 
-use crossterm::event::{Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
+use std::time::Duration;
+
+use crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
+use tokio::sync::mpsc;
 
 use console::keys::key::{Chord, Held, Key};
 use console::msg::Msg;
@@ -14,6 +17,21 @@ pub enum Input {
     /// Ctrl-z: in raw mode it is a key, not a signal.
     Suspend,
     Nothing,
+}
+
+/// What the terminal sends, until it is gone. A thread of its own reads it: on a terminal that was closed, a read
+/// never returns.
+pub fn listen() -> mpsc::Receiver<Input> {
+    let (sender, receiver) = mpsc::channel(1);
+    std::thread::spawn(move || {
+        while !sender.is_closed() {
+            if event::poll(Duration::from_millis(250)).ok()? {
+                sender.blocking_send(translate(event::read().ok()?)).ok()?;
+            }
+        }
+        Some(())
+    });
+    receiver
 }
 
 pub fn translate(event: Event) -> Input {

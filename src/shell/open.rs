@@ -1,54 +1,58 @@
-//! Opening a console: terminal, poller, hands and loop joined, and everything given back at the end.
+//! Opens the consoles of one or more databases on this terminal, each with a poller and an effect runner of its own.
 
 use std::io;
 use std::sync::Arc;
 
-use crossterm::event::EventStream;
+use futures_util::{StreamExt as _, stream};
 use tokio::sync::mpsc;
 
 use super::act::EffectRunner;
 use super::film::FilmFile;
+use super::outside::Outside;
 use super::poll;
-use super::run::{self, Sources};
+use super::run::Session;
 use super::terminal::Screen;
-use console::model::Model;
-use console::msg::Msg;
-use console::world::Setup;
+use console::fleet::Fleet;
+use console::{Model, Msg, Setup};
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
-/// How many answers may wait for the loop. A task that finds it full waits; the loop never does.
+/// How many answers of one database may wait for the loop. A task that finds no room waits; the loop never does.
 const ANSWERS: usize = 256;
 
-/// What a console is opened with.
+/// What the console of one database is opened with.
 pub struct Console {
     pub setup: Setup,
     pub store: Arc<PgStore>,
     pub providers: Vec<Arc<HttpProvider>>,
+    pub outside: Outside,
 }
 
-impl Console {
-    /// Opens the console on this terminal and runs it until it is left.
-    ///
-    /// Draws before it connects: a database that is away is a screen, not an exit.
-    ///
-    /// `greeting` is said once, on the first frame. What is shown is recorded to `film`.
-    ///
-    /// # Errors
-    /// Only what the terminal itself does wrong.
-    pub async fn open(self, greeting: Option<String>, film: Option<FilmFile>) -> io::Result<Model> {
-        let Self { setup, store, providers } = self;
-        let (msgs, answers) = mpsc::channel(ANSWERS);
-        let operator = setup.context.operator.clone();
-        let mut screen = Screen::enter()?;
-        if let Some(greeting) = greeting {
-            // The channel is new: there is room.
-            let _ = msgs.try_send(Msg::Said(greeting));
-        }
-        let film = film.map(|file| file.begin(&setup, msgs.clone()));
-        let polling = poll::start(store, setup.poll_every, &providers, msgs.clone());
-        let hands = EffectRunner::new(polling.store, providers, operator, polling.nudge, msgs);
-        let sources = Sources { msgs: answers, polls: polling.latest };
-        run::run(Model::new(setup), &mut screen, || Box::new(EventStream::new()), sources, hands, film).await
+/// Runs until the person leaves, and returns the models as they were then. Fails only when there is no terminal: a
+/// database that is away is a screen.
+///
+/// The first console says `greeting` on its first frame, and is recorded to `film`.
+pub async fn open(
+    consoles: Vec<Console>,
+    mut greeting: Option<String>,
+    mut file: Option<FilmFile>,
+) -> io::Result<Vec<Model>> {
+    let screen = Screen::enter()?;
+    let (mut models, mut runners, mut heard, mut film) = (Vec::new(), Vec::new(), Vec::new(), None);
+    for (place, Console { setup, store, providers, outside }) in consoles.into_iter().enumerate() {
+        let (msgs, mut answers) = mpsc::channel(ANSWERS);
+        film = film.or_else(|| Some(file.take()?.begin(&setup, msgs.clone())));
+        let polling = poll::start(store, setup.poll_every, outside, msgs.clone());
+        runners.push(EffectRunner::new(polling.store, providers, setup.context.clone(), polling.nudge, msgs));
+        models.push(Model::new(setup));
+        let polls = stream::unfold(polling.latest, async |mut latest| {
+            latest.changed().await.ok()?;
+            let polled = latest.borrow_and_update().clone()?;
+            Some((Msg::Polled(polled), latest))
+        });
+        let answers =
+            stream::iter(greeting.take().map(Msg::Said)).chain(stream::poll_fn(move |task| answers.poll_recv(task)));
+        heard.push(stream::select(answers, polls).map(move |msg| (place, msg)).boxed());
     }
+    Session { fleet: Fleet::new(models), screen, runners, film }.run(stream::select_all(heard)).await
 }

@@ -6,14 +6,13 @@ use std::time::Duration;
 
 use tokio::sync::{Notify, mpsc, watch};
 
-use super::{clock, sweep};
+use super::clock;
+use super::outside::{Outside, Seen};
 use console::msg::{Msg, Polled};
 use guard::snapshot::{PanelOff, ServerFacts};
 use guard::store_error::StoreError;
 use payments::environment::Environment;
-use payments::rule::RuleReport;
 use payments::time::Seconds;
-use provider::HttpProvider;
 use store::background::Background;
 use store::postgres::PgStore;
 
@@ -34,8 +33,8 @@ pub struct Polling {
     pub nudge: Arc<Notify>,
 }
 
-/// Starts the poller. If its task dies it says so and is started again. What providers list comes with each poll.
-pub fn start(store: Arc<PgStore>, every: Seconds, providers: &[Arc<HttpProvider>], said: mpsc::Sender<Msg>) -> Polling {
+/// Starts the poller. If its task dies it says so and is started again. What is read outside comes with each poll.
+pub fn start(store: Arc<PgStore>, every: Seconds, outside: Outside, said: mpsc::Sender<Msg>) -> Polling {
     let (publish, latest) = watch::channel(None);
     let (keep, answers) = watch::channel(None);
     let nudge = Arc::new(Notify::new());
@@ -45,7 +44,7 @@ pub fn start(store: Arc<PgStore>, every: Seconds, providers: &[Arc<HttpProvider>
         publish: Arc::new(publish),
         keep: Arc::new(keep),
         nudge: Arc::clone(&nudge),
-        swept: sweep::start(providers, answers.clone()),
+        outside: outside.start(answers.clone()),
         said: said.clone(),
     };
     tokio::spawn(async move {
@@ -105,7 +104,7 @@ struct Poller {
     publish: Arc<watch::Sender<Option<Polled>>>,
     keep: Arc<watch::Sender<Option<Arc<PgStore>>>>,
     nudge: Arc<Notify>,
-    swept: watch::Receiver<Vec<RuleReport>>,
+    outside: watch::Receiver<Seen>,
     said: mpsc::Sender<Msg>,
 }
 
@@ -137,7 +136,7 @@ impl Poller {
         let attempt = async {
             let mut snapshot = self.store.poll().await?;
             self.keep.send_if_modified(|known| known.replace(Arc::clone(&self.store)).is_none());
-            snapshot.rules.extend(self.swept.borrow().iter().cloned());
+            self.outside.borrow().add_to(&mut snapshot);
             Ok(Box::new(snapshot))
         };
         match tokio::time::timeout(DEADLINE, attempt).await {

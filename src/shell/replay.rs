@@ -5,8 +5,6 @@ use std::io;
 use std::num::NonZeroU16;
 use std::time::Duration;
 
-use crossterm::event::EventStream;
-use futures_util::StreamExt as _;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use tokio::time::Instant;
@@ -36,14 +34,14 @@ pub async fn play(film: Film, look: &Look) -> io::Result<()> {
     let mut player = Player::new(film);
     let mut screen = Screen::enter()?;
     let mut ending = Ending::listen()?;
-    let mut events = EventStream::new();
+    let mut input = input::listen();
     let mut seen = Instant::now();
     loop {
         screen.draw(|frame| player.view(frame, look))?;
         tokio::select! {
             biased;
             () = ending.recv() => return Ok(()),
-            event = events.next() => match event.transpose()?.map(input::translate) {
+            event = input.recv() => match event {
                 Some(Input::Msg(msg)) => {
                     if let Msg::Key(chord) = *msg
                         && player.key(chord) == Playing::Left
@@ -52,9 +50,7 @@ pub async fn play(film: Film, look: &Look) -> io::Result<()> {
                     }
                 }
                 Some(Input::Suspend) => {
-                    drop(events);
                     screen.pause(signals::stop_here)?;
-                    events = EventStream::new();
                     // The pause is not part of the film.
                     seen = Instant::now();
                 }
@@ -150,7 +146,7 @@ impl Player {
             Some(Command::Replay(ReplayCommand::Restart)) => self.restart(),
             Some(
                 Command::App(_)
-                | Command::Go(_)
+                | Command::Go
                 | Command::Row(_)
                 | Command::Ticket(_)
                 | Command::Guard(_)
@@ -187,7 +183,7 @@ impl Player {
         let width = u16::try_from(how.width(canvas.charset())).unwrap_or(u16::MAX);
         canvas.line(last, &how);
         let rest = Rect { x: width.min(area.width), width: area.width.saturating_sub(width), ..last };
-        footer::draw(&mut canvas, rest, &keymap::footer(&[Scope::Replay]));
+        footer::draw(&mut canvas, rest, &keymap::footer(&[Scope::Replay], |_| true));
     }
 
     fn how(&self, film: (u16, u16), window: Rect) -> Line {

@@ -1,13 +1,10 @@
-//! The loop: wait for the first thing to happen, turn it into a message, update, start the effects, draw if
-//! something visible changed. Idle on a still screen = no frames beyond the ticking ages.
+//! The loop: waits for the first thing to happen, turns it into a message, updates, starts the effects, and draws.
 
 use std::io;
 use std::time::Duration;
 
-use crossterm::event::Event;
-use futures_util::{Stream, StreamExt};
-use tokio::sync::{mpsc, watch};
-use tokio::time::Instant;
+use futures_util::{FutureExt as _, Stream, StreamExt as _};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::act::{EffectRunner, Keeping};
 use super::clock;
@@ -15,163 +12,122 @@ use super::film::FilmWriter;
 use super::input::{self, Input};
 use super::signals::{self, Ending};
 use super::terminal::{Copied, Screen};
-use console::effect::Effect;
-use console::model::Model;
-use console::msg::{Msg, Polled};
-use console::update::update;
-use console::view::view;
-use console::world::Acting;
+use console::fleet::Fleet;
+use console::model::Leave;
+use console::world::team::Seat;
+use console::{Acting, Effect, Model, Msg};
 use payments::time::Now;
 
 /// The shortest time between two frames. What changes after a longer rest is drawn at once.
-const FRAME: Duration = Duration::from_millis(33);
+const FRAME: Duration = Duration::from_millis(16);
 
-/// Messages taken in one go before the next frame: a burst is one picture.
-const BURST: usize = 32;
-
-/// What the loop listens to.
-pub struct Sources {
-    pub msgs: mpsc::Receiver<Msg>,
-    pub polls: watch::Receiver<Option<Polled>>,
+pub struct Session {
+    pub fleet: Fleet,
+    pub screen: Screen,
+    /// One for each console, in their order.
+    pub runners: Vec<EffectRunner>,
+    pub film: Option<FilmWriter>,
 }
 
-/// Runs the console until it is left. Gives the model back, so that its end can be looked at.
-pub async fn run(
-    mut model: Model,
-    screen: &mut Screen,
-    events: impl Fn() -> Box<dyn Stream<Item = io::Result<Event>> + Send + Unpin>,
-    mut sources: Sources,
-    mut hands: EffectRunner,
-    mut film: Option<FilmWriter>,
-) -> io::Result<Model> {
-    let mut ending = Ending::listen()?;
-    let mut input = events();
-    let (columns, rows) = screen.size()?;
-    let mut pending = vec![Msg::Resized(columns, rows)];
-    let mut frame_due: Option<Instant> = Some(Instant::now());
-    let mut next_frame = Instant::now();
-    loop {
-        let mut leaving = false;
-        for msg in pending.drain(..) {
-            for effect in take(&mut model, &mut film, msg, clock::now()) {
-                match effect {
-                    Effect::Quit => leaving = true,
-                    Effect::Redraw => {
-                        #[cfg(debug_assertions)]
-                        hands.fault();
-                        screen.clear()?;
-                    }
-                    Effect::Copy(text) => {
-                        let note = match screen.copy(&text)? {
-                            Copied::Asked => {
-                                format!("Copied by OSC 52 (your terminal must allow it): {text}")
-                            }
-                            Copied::TooLong => {
-                                "Too long for the clipboard: terminals cut it. Nothing was copied.".to_owned()
-                            }
-                        };
-                        take(&mut model, &mut film, Msg::Said(note), clock::now());
-                    }
-                    other @ (Effect::PollNow
-                    | Effect::Open(_)
-                    | Effect::Find(_)
-                    | Effect::Prepare(..)
-                    | Effect::Check(..)
-                    | Effect::Act(..)
-                    | Effect::ApprovalAction(..)
-                    | Effect::ReadBack(..)
-                    | Effect::Ticket(_)
-                    | Effect::Export(_)
-                    | Effect::Refused(_)) => hands.start(other, keeping(&model)),
-                }
+impl Session {
+    /// Runs until the console is left. `heard` brings answers and polls, each with the place of its console.
+    ///
+    /// A terminal that fails is the same as being asked to end: an action that was sent still gets its answer.
+    pub async fn run(mut self, mut heard: impl Stream<Item = (usize, Msg)> + Unpin) -> io::Result<Vec<Model>> {
+        let (mut ending, mut input, mut failure) = (Ending::listen()?, input::listen(), None);
+        let (columns, rows) = self.screen.size()?;
+        let (mut place, mut msg) = (0, Msg::Resized(columns, rows));
+        let (mut next_frame, mut is_drawn) = (Instant::now(), false);
+        loop {
+            // What other databases say is drawn with the next second, however many they are.
+            let is_news = matches!(msg, Msg::Polled(_)) && (self.fleet.on_view().is_none() || place != self.fleet.at);
+            is_drawn = matches!(msg, Msg::Drawn) || (is_drawn && is_news);
+            if self.take(place, msg) == Leave::Now {
+                break;
             }
-            frame_due.get_or_insert(next_frame);
+            let is_due = !is_drawn && failure.is_none();
+            if is_due && Instant::now() >= next_frame {
+                (place, msg, next_frame) = (self.fleet.at, or_end(self.draw(), &mut failure), Instant::now() + FRAME);
+                continue;
+            }
+            let (at, Now(now)) = (self.fleet.at, clock::now());
+            let wake = self.fleet.consoles.get(at).map_or(now, |console| console.next_wake(Now(now)));
+            // Answers come before input, so that a key never acts on a state that is known to be old.
+            (place, msg) = tokio::select! {
+                biased;
+                () = ending.recv() => (at, Msg::Terminate),
+                Some(answer) = heard.next() => answer,
+                event = input.recv(), if failure.is_none() => (at, or_end(self.on_input(event), &mut failure)),
+                () = sleep_until(next_frame), if is_due => (at, Msg::Wake),
+                () = sleep((wake - now).to_std().unwrap_or_default()) => (at, Msg::Wake),
+            };
         }
-        if leaving {
-            break;
+        for runner in std::mem::take(&mut self.runners) {
+            runner.finish().await;
         }
-        let wake = model.next_wake(clock::now());
-        // Answers are looked at before input, so that a key never acts on a state already known to be old.
-        tokio::select! {
-            biased;
-            () = ending.recv() => pending.push(Msg::Terminate),
-            Some(msg) = sources.msgs.recv() => {
-                pending.push(msg);
-                while pending.len() < BURST && let Ok(msg) = sources.msgs.try_recv() {
-                    pending.push(msg);
-                }
-            }
-            Ok(()) = sources.polls.changed() => {
-                let newest = sources.polls.borrow_and_update().clone();
-                pending.extend(newest.map(Msg::Polled));
-            }
-            event = input.next() => match event.transpose()?.map(input::translate) {
-                Some(Input::Msg(msg)) => pending.push(*msg),
-                Some(Input::Suspend) => {
-                    drop(input);
-                    screen.pause(signals::stop_here)?;
-                    input = events();
-                    pending.push(Msg::Resumed);
-                    frame_due = Some(Instant::now());
-                }
-                Some(Input::Nothing) => {}
-                // The terminal is gone: the same as being asked to end.
-                None => pending.push(Msg::Terminate),
-            },
-            () = until(frame_due) => {
-                let now = clock::now();
-                screen.draw(|frame| view(&model, frame, now))?;
-                frame_due = None;
-                next_frame = soon(FRAME);
-                if let Some(film) = &mut film {
-                    film.frame(now);
-                }
-                take(&mut model, &mut film, Msg::Drawn, now);
-            }
-            () = sleep_to(wake), if frame_due.is_none() => pending.push(Msg::Wake),
+        while let Some(Some((place, msg))) = heard.next().now_or_never() {
+            self.take(place, msg);
+        }
+        self.film.into_iter().for_each(FilmWriter::finish);
+        failure.map_or(Ok(self.fleet.consoles), Err)
+    }
+
+    fn on_input(&mut self, event: Option<Input>) -> io::Result<Msg> {
+        // Behind the forced command of an SSH key there is no shell to come back from.
+        let has_shell = self.fleet.on_view().is_none_or(|console| console.world.setup.team.seat == Seat::OnCall);
+        match event {
+            Some(Input::Msg(msg)) => Ok(*msg),
+            Some(Input::Suspend) if has_shell => self.screen.pause(signals::stop_here).map(|()| Msg::Resumed),
+            Some(Input::Suspend | Input::Nothing) => Ok(Msg::Wake),
+            None => Err(io::ErrorKind::UnexpectedEof.into()),
         }
     }
-    hands.finish().await;
-    while let Ok(msg) = sources.msgs.try_recv() {
-        take(&mut model, &mut film, msg, clock::now());
+
+    fn draw(&mut self) -> io::Result<Msg> {
+        let now = clock::now();
+        let drawn = self.screen.draw(|frame| self.fleet.view(frame, now));
+        self.film.iter_mut().for_each(|film| film.frame(now));
+        drawn.map(|()| Msg::Drawn)
     }
-    if let Some(film) = film {
-        film.finish();
+
+    /// Gives a message to the film, then to its console, and starts the effects.
+    fn take(&mut self, place: usize, msg: Msg) -> Leave {
+        let (now, mut leave) = (clock::now(), Leave::No);
+        if let (Some(film), Some(model), 0) = (&mut self.film, self.fleet.consoles.first(), place) {
+            film.hear(model, &msg, now);
+        }
+        for effect in self.fleet.update(place, msg, now) {
+            match (effect, self.runners.get_mut(place).zip(self.fleet.consoles.get(place))) {
+                (Effect::Quit, _) | (_, None) => leave = Leave::Now,
+                (Effect::Redraw, _) => {
+                    #[cfg(debug_assertions)]
+                    self.runners.iter_mut().for_each(EffectRunner::fault);
+                    // The next frame finds a terminal that is gone.
+                    let _ = self.screen.clear();
+                }
+                (Effect::Copy(text), _) => {
+                    let note = match self.screen.copy(&text) {
+                        Ok(Copied::Asked) => format!("Copied by OSC 52 (your terminal must allow it): {text}"),
+                        Ok(Copied::TooLong) => {
+                            "Too long for the clipboard: terminals cut it. Nothing was copied.".into()
+                        }
+                        Err(why) => format!("Nothing was copied: {why}."),
+                    };
+                    self.take(place, Msg::Said(note));
+                }
+                (effect, Some((runner, model))) => runner.start(effect, keeping(model)),
+            }
+        }
+        leave
     }
-    Ok(model)
 }
 
-/// Takes a message; a film gets it first.
-fn take(model: &mut Model, film: &mut Option<FilmWriter>, msg: Msg, now: Now) -> Vec<Effect> {
-    if let Some(film) = film {
-        film.hear(model, &msg, now);
-    }
-    update(model, msg, now)
+fn or_end(msg: io::Result<Msg>, failure: &mut Option<io::Error>) -> Msg {
+    msg.map_err(|why| failure.insert(why)).unwrap_or(Msg::Terminate)
 }
 
 /// Whether a look-up's evidence is stored: only by a console that acts, on a database that lets it.
-fn keeping(model: &Model) -> Keeping {
-    let writable = model.facts.as_ref().is_some_and(|facts| facts.read_only.is_none());
-    match model.setup.acting {
-        Acting::On if writable => Keeping::Stored,
-        Acting::On | Acting::Off => Keeping::ForTheSession,
-    }
-}
-
-/// Waits for the frame's time; for ever when no frame is due.
-async fn until(frame_due: Option<Instant>) {
-    match frame_due {
-        Some(due) => tokio::time::sleep_until(due).await,
-        None => std::future::pending().await,
-    }
-}
-
-fn soon(pause: Duration) -> Instant {
-    let now = Instant::now();
-    now.checked_add(pause).unwrap_or(now)
-}
-
-async fn sleep_to(instant: payments::time::Instant) {
-    let pause = instant.signed_duration_since(clock::now().0).to_std().unwrap_or(Duration::ZERO);
-    tokio::time::sleep(pause.max(Duration::from_millis(5))).await;
+fn keeping(Model { world, .. }: &Model) -> Keeping {
+    let is_writable = world.facts.as_ref().is_some_and(|facts| facts.read_only.is_none());
+    if is_writable && world.setup.acting == Acting::On { Keeping::Stored } else { Keeping::ForTheSession }
 }

@@ -32,3 +32,9 @@ pub fn stop_here() {
     // To ourselves, not to the group: a parent that waits for us (a shell) sees us stop either way.
     let _ = kill(Pid::this(), Signal::SIGTSTP);
 }
+
+/// Makes a write beyond the limit for file sizes an error. Its signal would kill the process with the terminal raw.
+pub fn survive_file_size_limit() -> io::Result<()> {
+    // The handler stays when its listener is dropped.
+    signal(SignalKind::from_raw(nix::libc::SIGXFSZ)).map(drop)
+}

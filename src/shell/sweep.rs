@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
+use futures_util::future::{join_all, try_join_all};
 
 use super::clock;
-use super::poll::StoreSlot;
 use payments::evidence::Observed;
 use payments::ids::ProviderRef;
 use payments::query::Window;
 use payments::rule::RuleReport;
-use payments::sweep::{self, Sweep};
+use payments::rule::RuleState;
+use payments::sweep::{self, Books, Sweep};
 use payments::time::{Instant, Seconds};
 use provider::HttpProvider;
 use store::postgres::PgStore;
@@ -28,42 +28,55 @@ const BUSY: Duration = Duration::from_mins(1);
 const QUIET: Duration = Duration::from_mins(5);
 const ACTIVE: Seconds = Seconds(900);
 
-/// Starts sweeping. What was found last is in the channel; it is empty while nobody was asked.
-pub fn start(providers: &[Arc<HttpProvider>], store: StoreSlot) -> watch::Receiver<Vec<RuleReport>> {
-    let (publish, found) = watch::channel(Vec::new());
-    let providers: Vec<_> = providers.iter().filter(|provider| provider.can_sweep()).cloned().collect();
-    if !providers.is_empty() {
-        tokio::spawn(run(providers, store, publish));
-    }
-    found
+#[derive(Default)]
+pub struct Sweeper {
+    providers: Vec<Charges>,
+    /// Why a provider is not swept.
+    pub off: Option<String>,
 }
 
-async fn run(providers: Vec<Arc<HttpProvider>>, mut store: StoreSlot, publish: watch::Sender<Vec<RuleReport>>) {
-    let mut seen: Vec<Charges> = providers.into_iter().map(Charges::of).collect();
-    while !publish.is_closed() {
-        let Ok(Some(known)) = store.wait_for(Option::is_some).await.map(|known| known.clone()) else { return };
-        let mut sweeps = Vec::new();
-        for charges in &mut seen {
-            sweeps.push(charges.sweep(&known).await);
+impl Sweeper {
+    /// Sweeps a provider that can list its charges. `books` are all databases that its charges may be booked in.
+    pub fn add(&mut self, provider: &Arc<HttpProvider>, books: Vec<Arc<PgStore>>) {
+        if provider.can_sweep() {
+            self.providers.push(Charges::new(Arc::clone(provider), books));
         }
-        publish.send_replace(sweep::reports(&sweeps));
+    }
+
+    pub async fn sweep(&mut self) -> Vec<RuleReport> {
+        let sweeps = join_all(self.providers.iter_mut().map(Charges::sweep)).await;
+        let state = |state| match (state, &self.off) {
+            // What holds for one provider says nothing about one that was left out.
+            (RuleState::Holds { .. } | RuleState::Off { .. }, Some(why)) => Some(RuleState::Off { why: why.clone() }),
+            (RuleState::Off { .. }, None) => None,
+            (state, _) => Some(state),
+        };
+        sweep::reports(&sweeps)
+            .into_iter()
+            .filter_map(|one| Some(RuleReport { state: state(one.state)?, ..one }))
+            .collect()
+    }
+
+    /// How long to wait for the next sweep.
+    pub fn pause(&self) -> Duration {
         let since = ACTIVE.before(clock::now().0);
-        let busy = seen.iter().any(|charges| charges.newest() > Some(since));
-        tokio::time::sleep(if busy { BUSY } else { QUIET }).await;
+        let is_busy = |charges: &Charges| charges.listed_to.is_none() || charges.newest() > Some(since);
+        if self.providers.iter().any(is_busy) { BUSY } else { QUIET }
     }
 }
 
 /// The charges of one provider that are young enough to look at.
 pub struct Charges {
     provider: Arc<HttpProvider>,
+    books: Vec<Arc<PgStore>>,
     by_ref: BTreeMap<ProviderRef, Observed>,
     /// Up to when they were listed.
     listed_to: Option<Instant>,
 }
 
 impl Charges {
-    pub fn of(provider: Arc<HttpProvider>) -> Self {
-        Self { provider, by_ref: BTreeMap::new(), listed_to: None }
+    pub fn new(provider: Arc<HttpProvider>, books: Vec<Arc<PgStore>>) -> Self {
+        Self { provider, books, by_ref: BTreeMap::new(), listed_to: None }
     }
 
     fn newest(&self) -> Option<Instant> {
@@ -71,13 +84,13 @@ impl Charges {
     }
 
     /// Lists what is new, and compares all of it with our books.
-    pub async fn sweep(&mut self, store: &PgStore) -> Sweep {
+    pub async fn sweep(&mut self) -> Sweep {
         let now = clock::now().0;
-        let found = self.compared(store, now).await;
+        let found = self.compared(now).await;
         Sweep { provider: self.provider.name().clone(), at: now, found }
     }
 
-    async fn compared(&mut self, store: &PgStore, now: Instant) -> Result<sweep::Found, String> {
+    async fn compared(&mut self, now: Instant) -> Result<sweep::Found, String> {
         let oldest = BACK.before(now);
         let from = self.listed_to.map_or(oldest, |to| AGAIN.before(to).max(oldest));
         let listed = self.provider.charges_made(Window { from, to: now }).await?;
@@ -85,7 +98,9 @@ impl Charges {
         self.by_ref.extend(listed.into_iter().map(|charge| (charge.provider_ref.clone(), charge)));
         self.by_ref.retain(|_, charge| charge.created_at.is_some_and(|made| made >= oldest));
         let charges: Vec<Observed> = self.by_ref.values().cloned().collect();
-        let (booked, paid_once, at) = store.booked(&charges).await.map_err(|why| why.to_string())?;
-        Ok(sweep::compare(self.provider.name(), &charges, &booked, paid_once, at))
+        let books =
+            try_join_all(self.books.iter().map(|store| store.booked(&charges))).await.map_err(|why| why.to_string())?;
+        let books: Vec<_> = books.into_iter().map(|(rows, paid_once, at)| Books { rows, paid_once, at }).collect();
+        Ok(sweep::compare(self.provider.name(), &charges, &books))
     }
 }

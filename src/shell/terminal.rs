@@ -5,6 +5,7 @@
 //! own errors (there is nobody left to tell) and is called by the guard's drop, the panic hook and suspend.
 
 use std::io::{self, BufWriter, Stdout, Write as _};
+use std::mem::ManuallyDrop;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{panic, thread};
 
@@ -15,6 +16,7 @@ use crossterm::terminal::{
     enable_raw_mode,
 };
 use crossterm::{cursor, execute, queue};
+use payments::text::safe_text;
 use ratatui::Frame;
 use ratatui::backend::CrosstermBackend;
 use ratatui::layout::{Position, Rect};
@@ -27,24 +29,21 @@ const COPY_LIMIT: usize = 8 * 1024;
 
 /// The terminal while the console owns it. Dropping it gives it back.
 pub struct Screen {
-    inner: ratatui::Terminal<CrosstermBackend<BufWriter<Stdout>>>,
+    /// Never dropped: on a terminal that was closed, its drop prints a complaint, and printing panics there.
+    inner: ManuallyDrop<ratatui::Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
 }
 
 impl Screen {
     /// Takes the terminal over.
     pub fn enter() -> io::Result<Self> {
+        if is_dumb() {
+            return Err(io::Error::other("TERM is dumb"));
+        }
         // Our own themes handle NO_COLOR; crossterm would also drop bold and reverse.
         crossterm::style::force_color_output(true);
         enter()?;
         let backend = CrosstermBackend::new(BufWriter::with_capacity(64 * 1024, io::stdout()));
-        let inner = match ratatui::Terminal::new(backend) {
-            Ok(terminal) => terminal,
-            Err(error) => {
-                restore();
-                return Err(error);
-            }
-        };
-        Ok(Self { inner })
+        Ok(Self { inner: ManuallyDrop::new(ratatui::Terminal::new(backend).inspect_err(|_| restore())?) })
     }
 
     /// Draws one frame as one update, so that no half frame is shown over a slow line.
@@ -70,6 +69,8 @@ impl Screen {
 
     /// Asks the terminal to put `text` on the clipboard (OSC 52). The terminal must allow it and does not answer.
     pub fn copy(&mut self, text: &str) -> io::Result<Copied> {
+        // An escape in the clipboard would end a bracketed paste, and the rest would be typed.
+        let text = text.split('\n').map(safe_text).collect::<Vec<_>>().join("\n");
         if text.len() > COPY_LIMIT {
             return Ok(Copied::TooLong);
         }
@@ -99,6 +100,11 @@ pub enum Copied {
     Asked,
     /// The text is longer than terminals take.
     TooLong,
+}
+
+/// Whether the terminal says that it shows nothing but lines.
+pub fn is_dumb() -> bool {
+    std::env::var_os("TERM").is_some_and(|name| name == "dumb")
 }
 
 fn enter() -> io::Result<()> {

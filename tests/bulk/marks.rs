@@ -48,7 +48,7 @@ fn marks_outlive_polls_sorting_filters_and_other_screens() {
     shows(&console, "Marked: 4");
     console.keys("U");
     shows(&console, "4 unmarked. Nothing is marked now.");
-    assert!(console.model.marks.is_empty());
+    assert!(console.model.world.marks.is_empty());
 }
 
 #[test]
@@ -63,18 +63,21 @@ fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
     });
     shows(&console, "Marked: 3, EUR 789.40   1 changed since (~)   1 left the lists");
     shows(&console, "!!~shop-eu");
-    let mark = console.model.marks.get(&nth(0)).expect("still marked");
+    let mark = console.model.world.marks.get(&nth(0)).expect("still marked");
     assert_ne!(mark.target.version, Version::new("e".repeat(64)), "as it was seen");
     console.keys("g ");
     shows(&console, "Unmarked: it had changed since. Space once more marks it as it is now.");
     console.keys(" ");
-    assert_eq!(console.model.marks.get(&nth(0)).map(|m| m.target.version.clone()), Some(Version::new("e".repeat(64))));
+    assert_eq!(
+        console.model.world.marks.get(&nth(0)).map(|m| m.target.version.clone()),
+        Some(Version::new("e".repeat(64)))
+    );
     change(&mut console, |world| {
         world.stuck = Answer::not_known("the role may not read it");
         world.unknown = Answer::known(vec![], noon());
     });
     shows(&console, "NOT KNOWN: a list was not read");
-    assert_eq!(console.model.marks.len(), 3, "nothing is dropped");
+    assert_eq!(console.model.world.marks.len(), 3, "nothing is dropped");
 }
 
 #[test]
@@ -84,12 +87,12 @@ fn twenty_five_are_the_most() {
     for _ in 0..26 {
         console.keys(" j");
     }
-    assert_eq!(console.model.marks.len(), 25);
+    assert_eq!(console.model.world.marks.len(), 25);
     shows(&console, "25 are marked: no more at once. Act on these (a) or clear all (U).");
     console.keys("k ");
-    assert_eq!(console.model.marks.len(), 25, "the 26th row has no mark to take away");
+    assert_eq!(console.model.world.marks.len(), 25, "the 26th row has no mark to take away");
     console.keys("k ");
-    assert_eq!(console.model.marks.len(), 24);
+    assert_eq!(console.model.world.marks.len(), 24);
 }
 
 #[test]
@@ -97,16 +100,15 @@ fn with_marks_the_menu_is_theirs_and_a_record_page_still_acts_on_one() {
     let mut console = three_marked("dark");
     console.keys("a");
     shows(&console, "Actions for the 3 MARKED (PROD)");
-    shows(&console, "For one record instead: Esc, Enter on its row, then a.");
-    shows(&console, "not for several");
+    shows(&console, "All other actions are for one record: Esc, Enter on its row, then a.");
     console.keys("<Enter>o");
-    assert!(matches!(flow(&console).phase, console::dialog::bulk::Phase::Menu), "Enter confirms nothing");
+    assert_eq!((flow(&console).progress(), console.lookups), (None, 0), "Enter leads to a plan and confirms nothing");
     console.keys("<Esc><Enter>a");
-    assert!(matches!(console.model.dialog, Some(Dialog::Menu(_))));
+    assert!(matches!(console.model.dialog, Some(Dialog::Menu(ref menu)) if menu.id.is_some()));
     console.keys("<Esc><Esc>aU");
-    assert!(console.model.marks.is_empty() && console.model.dialog.is_none());
+    assert!(console.model.world.marks.is_empty() && console.model.dialog.is_none());
     console.keys("a");
-    assert!(matches!(console.model.dialog, Some(Dialog::Menu(_))));
+    assert!(matches!(console.model.dialog, Some(Dialog::Menu(ref menu)) if menu.id.is_some()));
     assert_eq!((console.acts, console.lookups), (0, 0));
 }
 

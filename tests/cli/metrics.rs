@@ -18,7 +18,7 @@ async fn what_is_known_has_a_sample_and_what_is_not_has_none() {
     let written = std::fs::read_to_string(place.path().join("unstuck.prom")).unwrap();
     for sample in [
         "unstuck_level 2\n",
-        "unstuck_signal_count{signal=\"stuck\"} 2\n",
+        "unstuck_signal_rows{signal=\"stuck\"} 2\n",
         "unstuck_signal_not_known{signal=\"stuck\"} 0\n",
         "unstuck_signal_money_minor_units{signal=\"unknown\",currency=\"EUR\"} 4200\n",
     ] {
@@ -28,7 +28,7 @@ async fn what_is_known_has_a_sample_and_what_is_not_has_none() {
     ground.run("REVOKE SELECT ON outbox FROM PUBLIC; ALTER TABLE webhook_events RENAME TO gone").await;
     place.run(&metrics);
     let written = std::fs::read_to_string(place.path().join("unstuck.prom")).unwrap();
-    assert!(!written.contains("unstuck_signal_count{signal=\"webhooks\"}"), "{written}");
+    assert!(!written.contains("unstuck_signal_rows{signal=\"webhooks\"}"), "{written}");
 
     let away = Place::new().with("UNSTUCK_DATABASE_URL", "postgres://me@127.0.0.1:1/payments");
     let ran = away.run(&["check", "--format", "prometheus"]);

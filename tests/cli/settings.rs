@@ -90,9 +90,11 @@ fn the_variables_of_psql_count_where_no_address_is_set() {
 #[test]
 fn the_look_follows_what_was_asked_last() {
     let of = |common: &Common, vars: &[(&str, &str)]| {
-        let look = look(common, Some("light"), &|name| {
-            vars.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned())
-        });
+        let look = look(
+            common,
+            Some(&unstuck::cli::config::Config { theme: Some("light".into()), ..Default::default() }),
+            &|name| vars.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned()),
+        );
         look.map(|look| (look.theme.name().to_owned(), look.charset()))
     };
     let plain = Common::default();

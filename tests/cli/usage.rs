@@ -38,7 +38,10 @@ fn help_and_version_are_answers() {
     }
     assert_eq!(place.run(&["help", "check"]).code, 0);
     let version = place.run(&["--version"]);
-    assert_eq!((version.code, version.said.trim()), (0, concat!("unstuck ", env!("CARGO_PKG_VERSION"))));
+    assert!(
+        version.code == 0 && version.said.starts_with(concat!("unstuck ", env!("CARGO_PKG_VERSION"), " (")),
+        "{version:?}"
+    );
 }
 
 #[test]

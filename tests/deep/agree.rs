@@ -7,7 +7,6 @@ use std::path::Path;
 
 use console::effect::Effect;
 use console::model::Model;
-use console::screen::ticket::answer_on_view;
 use console::update;
 use payments::ids::RecordId;
 use serde_json::{Value, json};
@@ -163,14 +162,15 @@ async fn on_screen(desk: &mut Console, settings: &Settings, place: Place) -> Val
         normals: settings.normals.clone(),
         second: SecondOperator::None,
         practice: unstuck::demo::practice(None),
+        team: console::world::team::Team::default(),
     });
-    let mut wished = model.go(place, clock::now());
+    let mut wished = model.apply(console::out::Out::to(place), clock::now());
     while let Some(effect) = wished.pop() {
         assert!(matches!(effect, Effect::Open(_) | Effect::Ticket(_)), "{effect:?}");
         let read = desk.answer(effect).await;
         wished.extend(update(&mut model, read, clock::now()));
     }
-    let is = answer_on_view(&model).expect("an answer");
+    let is = model.screens.answer.triage().expect("an answer");
     json!({"verdict": is.verdict, "next": is.next, "confidence": is.confidence})
 }
 
@@ -206,8 +206,8 @@ async fn five_places_give_one_answer() {
             desk.look_up(&row.stuck()).await;
         }
         let answers = [
-            ("record page", on_screen(&mut desk, &settings, Place::Record(first.id.clone(), ScreenId::Stuck)).await),
-            ("screen 7", on_screen(&mut desk, &settings, Place::Ticket(first.id.clone(), ScreenId::Ticket)).await),
+            ("record page", on_screen(&mut desk, &settings, Place::Record(first.id.clone(), ScreenId::STUCK)).await),
+            ("screen 7", on_screen(&mut desk, &settings, Place::Ticket(first.id.clone(), ScreenId::TICKET)).await),
             ("triage", printed(&place, &["triage", &first.order, "--json"])),
             ("triage --lookup", printed(&place, &["triage", &first.order, "--lookup", "--json"])),
             ("show", printed(&place, &["show", scope, key, "--json"])),

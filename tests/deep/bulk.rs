@@ -2,7 +2,7 @@
 
 mod desk;
 
-use console::dialog::bulk::Phase;
+use console::dialog::steps::Phase;
 use console::keys::key::Key;
 use demo::sql;
 use guard::plan::Progress;
@@ -61,7 +61,7 @@ async fn three_are_adopted_with_the_canary_first_in_two_currencies() {
     assert_eq!(kim.sent.len(), 4, "three look-ups and the canary: {:?}", kim.sent);
     let succeeded = "SELECT count(*) FROM payments WHERE status = 'succeeded'";
     assert_eq!(scene.number(succeeded).await, 1, "the canary alone");
-    kim.until_shown("[5 Result]").await;
+    kim.until_shown("Enter close").await;
     let picture = kim.picture();
     assert!(picture.contains("ok DONE  3 of 3, EUR 85.00 + JPY 1,200."), "{picture}");
     for stuck in &records {
@@ -75,7 +75,7 @@ async fn three_are_adopted_with_the_canary_first_in_two_currencies() {
     let reasons = "SELECT count(*) FROM unstuck.action_log WHERE action = 'adopt' AND entry = 'intent' \
         AND ticket = 'INC-2291' AND reason ~ '^the workers died after the charge \\[bulk [0-9a-f]{6}, [123] of 3\\]$'";
     assert_eq!(scene.number(reasons).await, 3);
-    assert!(kim.model.marks.is_empty());
+    assert!(kim.model.world.marks.is_empty());
     kim.leave().await;
     every_intent_ended(&scene).await;
     let seen = scene.close().await;
@@ -96,14 +96,14 @@ async fn a_record_that_somebody_else_takes_in_between_stops_the_run() {
     // A pod takes the lease after the plan was confirmed.
     let key = sql::literal(second.key.as_str());
     scene.run(&format!("UPDATE idempotency_keys SET attempt = attempt + 1, locked_by = 'pod-b', locked_until = now() + interval '1 hour' WHERE key = {key}")).await;
-    kim.until("the end", |model| matches!(&model.dialog, Some(console::dialog::Dialog::Bulk(bulk)) if matches!(bulk.phase, Phase::Result(_)))).await;
+    kim.until("the end", |model| model.plan().is_some_and(|plan| plan.steps.phase == Phase::Result)).await;
     let picture = kim.picture();
     assert!(picture.contains("STOPPED. 1 of 3 done") && picture.contains("attempt 1 -> 2"), "{picture}");
     assert_eq!(kim.sent.iter().filter(|(_, what)| what.starts_with("adopt")).count(), 1, "{:?}", kim.sent);
     let succeeded = "SELECT count(*) FROM payments WHERE status = 'succeeded'";
     assert_eq!(scene.number(succeeded).await, 1);
     assert!(scene.log.calls(scene.database.name(), "do_adopt").is_none_or(|calls| calls == 1));
-    assert_eq!(kim.model.marks.len(), 2);
+    assert_eq!(kim.model.world.marks.len(), 2);
     let story = scene.story(&second).await;
     assert_eq!(story, "intent lookup, outcome lookup found", "not even an intent");
     assert_eq!(records.len(), 3);
@@ -159,7 +159,7 @@ async fn a_connection_cut_in_the_middle_is_unknown_and_the_last() {
     assert!(wire.is_whole(), "the wire was cut");
     let picture = kim.picture();
     assert!(picture.contains("STOPPED. 1 of 3 done") && picture.contains("Do NOT repeat it"), "{picture}");
-    assert!(matches!(&kim.flow().phase, Phase::Result(Progress::Stopped(_))));
+    assert!(matches!(&kim.flow().progress(), Some(Progress::Stopped(_))));
     assert_eq!(kim.sent.iter().filter(|(_, what)| what.starts_with("adopt")).count(), 2, "{:?}", kim.sent);
     let third = kim.flow().entries[2].id.clone();
     let untouched = records.iter().find(|stuck| stuck.id == third).expect("the third");

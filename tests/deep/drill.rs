@@ -1,21 +1,13 @@
 //! A drill in a real terminal, on the real lab, to the debrief.
 
-use std::time::Duration;
-use std::{fs, thread};
+use std::fs;
 
 use crate::support::demo::{Place, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
-use crate::support::pty::{Ended, Line, Pty};
-
-/// A step that asks for a key takes it only after it was on screen for a moment.
-const READING: Duration = Duration::from_millis(700);
-
-#[track_caller]
-fn step(pty: &mut Pty, pattern: &str) {
-    pty.wait_for(pattern);
-    thread::sleep(READING);
-}
+use crate::support::pty::{Ended, Line};
+use crate::support::seat::step;
+use crate::support::tape::still;
 
 #[test]
 fn the_oom_kill_drill_is_played_to_its_debrief() {
@@ -23,33 +15,26 @@ fn the_oom_kill_drill_is_played_to_its_debrief() {
     let file = folder.path().join("debrief.md");
     let name = file.to_str().expect("a name in UTF-8");
     let launch = Launch::unstuck(&["demo", "--drill", "oom-kill", "--debrief", name]);
-    let mut pty = place.at_home(launch).size(80, 24).start();
+    let mut pty = place.at_home(launch).size(110, 32).start();
     wait_for_console(&mut pty);
     pty.wait_for(r"COACH \d\d:\d\d  Something is wrong\.");
     pty.wait_for("2 Stuck 6");
     pty.press(Key::Char('2'));
-    step(&mut pty, "6 stuck. Which customer has been waiting longest");
+    step(&mut pty, "6 stuck, the oldest on top");
     pty.press(Key::Enter);
-    pty.wait_for("TIMELINE|WHAT HAPPENED");
     pty.wait_for("Was this customer charged");
     pty.press(Key::Delete);
-    pty.wait_for("Nothing was deleted: this record is what stops a second charge");
+    pty.wait_for("Deleting is not possible here");
     pty.press(Key::Escape);
     pty.wait_gone("Deleting is not possible here");
-    pty.press(Key::Char('a'));
-    // The coach's line takes one from the menu: its last line may be below.
-    step(&mut pty, "Provider look-up +asks what happened");
     pty.press(Key::Char('l'));
-    step(&mut pty, "Enter asks the provider now");
+    step(&mut pty, "ok DONE");
     pty.press(Key::Enter);
-    step(&mut pty, "The provider took the money. So charge nothing");
-    pty.press(Key::Enter);
-    pty.wait_for("NEXT +resume");
-    pty.type_text(":debrief");
-    pty.press(Key::Enter);
-    pty.wait_for("Debrief: oom-kill");
-    pty.press(Key::Escape);
-    pty.wait_gone("Debrief: oom-kill");
+    step(&mut pty, "The provider took the money. a r finishes it");
+    still::keep("drill", &pty.view());
+    pty.press(Key::Char('8'));
+    pty.wait_for("lookup .* found");
+    pty.press(Key::Char('['));
     // From the record to the list, and out.
     pty.press(Key::Char('q'));
     pty.wait_for(r"\[2 Stuck");
@@ -61,13 +46,11 @@ fn the_oom_kill_drill_is_played_to_its_debrief() {
     let text = fs::read_to_string(&file).expect("a debrief");
     for said in [
         "# Debrief: oom-kill",
-        "- to see it (2 Stuck opened): 0",
-        "- to the first look-up: 0",
-        "- to the first resume: never",
-        "Delete, once: nothing was deleted",
-        "look-up of ",
-        "the charge could have been adopted",
-        "never looked up",
+        "from the first alarm",
+        "you reached for Delete (1)",
+        "lookup of shop-eu/",
+        "next: adopt the charge",
+        "next: look up first",
         "- I5: No payment within the key's retention has lost its record",
         "## What the provider knew",
         "1 charge that took money, or still may; still stuck",

@@ -25,7 +25,8 @@ fn no_pair_changes_anything(places: &[&str]) {
                 assert_eq!(console.acts, 0, "{place:?} {first} {second}: {:?}", console.effects);
                 // `l` and `L` ask the provider, and Enter does on a plan of look-ups: that only reads.
                 let asks = [first, second].into_iter().any(|key| [Chord::char('l'), Chord::char('L')].contains(key))
-                    || place.ends_with("al");
+                    || place.ends_with("al")
+                    || (place.ends_with('a') && first == second && first.to_string() == "Enter");
                 assert!(console.lookups == 0 || asks, "{place:?} {first} {second}");
             }
         }

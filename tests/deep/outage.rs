@@ -32,7 +32,7 @@ impl Screen {
         let login = scene.login("kim").await;
         let store = Arc::new(PgStore::new(Scene::store_options(scene.options(&login))));
         let (said, answers) = mpsc::channel(64);
-        let polling = poll::start(store, Seconds(1), &[], said);
+        let polling = poll::start(store, Seconds(1), unstuck::shell::outside::Outside::default(), said);
         let mut setup = scenario::setup(scenario::look("dark"), Acting::On);
         setup.poll_every = Seconds(1);
         Self { model: Model::new(setup), polling, answers }
@@ -44,7 +44,7 @@ impl Screen {
     }
 
     fn freshness(&self) -> Freshness {
-        self.model.freshness(clock::now())
+        self.model.world.freshness(clock::now())
     }
 
     /// Takes what comes until the model is as wanted, drawing a frame after everything.
@@ -69,46 +69,48 @@ impl Screen {
             }
         };
         let came = tokio::time::timeout(PATIENCE, watching).await.is_ok();
-        assert!(came, "never {what}; errors {:?}; the screen:\n{}", self.model.picture.errors, self.picture());
+        assert!(came, "never {what}; errors {:?}; the screen:\n{}", self.model.world.picture.errors, self.picture());
     }
 
     async fn until_fresh(&mut self) {
         self.until("fresh", |model| {
-            matches!(model.freshness(clock::now()), Freshness::Fresh(_)) && model.picture.failures() == 0
+            matches!(model.world.freshness(clock::now()), Freshness::Fresh(_)) && model.world.picture.failures() == 0
         })
         .await;
     }
 
     /// The banner stands two failed polls after the first, over the picture of before.
     async fn until_lost(&mut self) {
-        let before = self.model.picture.as_of();
+        let before = self.model.world.picture.as_of();
         let mut failures = 0;
         while !matches!(self.freshness(), Freshness::Lost(_)) {
             assert!(failures < 2, "two polls failed and no banner:\n{}", self.picture());
-            let seen = self.model.picture.failures();
-            self.until("another poll", |model| model.picture.failures() != seen || model.picture.as_of() != before)
-                .await;
-            failures = self.model.picture.failures();
+            let seen = self.model.world.picture.failures();
+            self.until("another poll", |model| {
+                model.world.picture.failures() != seen || model.world.picture.as_of() != before
+            })
+            .await;
+            failures = self.model.world.picture.failures();
             if failures == 0 {
                 // A poll that was under way still came through.
                 return Box::pin(self.until_lost()).await;
             }
         }
-        assert_eq!(self.model.picture.as_of(), before, "the last picture is kept");
+        assert_eq!(self.model.world.picture.as_of(), before, "the last picture is kept");
         let picture = self.picture();
         assert!(
             picture.contains(&format!("as of {before}")) || picture.contains(&before),
             "as of {before}:\n{picture}"
         );
         assert!(picture.to_lowercase().contains("database"), "the banner:\n{picture}");
-        let why = self.model.why_not(Request::Resume, clock::now()).expect("actions are off");
+        let why = self.model.world.why_not(Request::Resume, clock::now()).expect("actions are off");
         assert!(why.contains("Actions are off: the database does not answer"), "{why}");
-        assert_eq!(self.model.why_not(Request::LookUp, clock::now()), Some(why));
+        assert_eq!(self.model.world.why_not(Request::LookUp, clock::now()), Some(why));
     }
 }
 
 fn stuck(model: &Model) -> Option<u64> {
-    model.picture.snapshot()?.pulse_of(Signal::Stuck).map(|pulse| pulse.count.least())
+    model.world.picture.snapshot()?.pulse_of(Signal::Stuck).map(|pulse| pulse.count.least())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -124,18 +126,18 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
     let mut screen = Screen::open(&mut scene).await;
     screen.until("two stuck", |model| stuck(model) == Some(2)).await;
     // What the database allows is looked at after the first numbers.
-    screen.until("ready to act", |model| model.why_not(Request::Resume, clock::now()).is_none()).await;
+    screen.until("ready to act", |model| model.world.why_not(Request::Resume, clock::now()).is_none()).await;
     cluster.kill9().unwrap();
     screen.until_lost().await;
     assert_eq!(stuck(&screen.model), Some(2), "what was known is still shown");
     // Still gone two polls later: still there, nothing queued, nothing given up.
-    let failures = screen.model.picture.failures();
-    screen.until("two more failures", |model| model.picture.failures() >= failures + 2).await;
-    assert!(screen.model.picture.next_try.is_some());
+    let failures = screen.model.world.picture.failures();
+    screen.until("two more failures", |model| model.world.picture.failures() >= failures + 2).await;
+    assert!(screen.model.world.picture.next_try.is_some());
     cluster.restart().await.unwrap();
     screen.until_fresh().await;
     assert!(screen.model.notice.as_ref().is_some_and(|n| format!("{n:?}").contains("answers again")));
-    assert_eq!((stuck(&screen.model), screen.model.why_not(Request::Resume, clock::now())), (Some(2), None));
+    assert_eq!((stuck(&screen.model), screen.model.world.why_not(Request::Resume, clock::now())), (Some(2), None));
     scene.close().await;
 }
 
@@ -146,21 +148,21 @@ async fn connections_that_are_cut_are_made_again() {
     screen.until_fresh().await;
     let cut = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
     for _ in 0..3 {
-        let before = screen.model.picture.as_of();
+        let before = screen.model.world.picture.as_of();
         scene.until_cut(cut).await;
         screen
             .until("a failed poll or a new one", |model| {
-                model.picture.failures() > 0 || model.picture.as_of() != before
+                model.world.picture.failures() > 0 || model.world.picture.as_of() != before
             })
             .await;
         screen.until_fresh().await;
-        assert_eq!(screen.model.why_not(Request::Resume, clock::now()), None);
+        assert_eq!(screen.model.world.why_not(Request::Resume, clock::now()), None);
     }
     // As long as every new connection is cut, too, the database counts as lost.
     let name = scene.database.name().to_owned();
     scene.run(&format!("ALTER DATABASE {name} CONNECTION LIMIT 0")).await;
     scene.until_cut(cut).await;
-    screen.until("lost", |model| matches!(model.freshness(clock::now()), Freshness::Lost(_))).await;
+    screen.until("lost", |model| matches!(model.world.freshness(clock::now()), Freshness::Lost(_))).await;
     screen.until_lost().await;
     scene.run(&format!("ALTER DATABASE {name} CONNECTION LIMIT -1")).await;
     screen.until_fresh().await;
@@ -180,14 +182,16 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
     let mut locker = scene.admin().await;
     let mut locked = locker.begin().await.unwrap();
     locked.execute("LOCK TABLE payments IN ACCESS EXCLUSIVE MODE").await.unwrap();
-    screen.until("not known", |model| model.picture.snapshot().is_some_and(|s| s.pulse.why_not().is_some())).await;
+    screen
+        .until("not known", |model| model.world.picture.snapshot().is_some_and(|s| s.pulse.why_not().is_some()))
+        .await;
     // A few polls more, all of which come back.
-    let before = screen.model.picture.as_of();
-    screen.until("the next picture", |model| model.picture.as_of() != before).await;
-    let snapshot = screen.model.picture.snapshot().unwrap();
+    let before = screen.model.world.picture.as_of();
+    screen.until("the next picture", |model| model.world.picture.as_of() != before).await;
+    let snapshot = screen.model.world.picture.snapshot().unwrap();
     let why = snapshot.stuck.why_not().expect("the list of the locked table").to_owned();
     assert!(why.contains("somebody holds a lock on the table"), "{why}");
-    assert_eq!((snapshot.rates.why_not(), screen.model.picture.failures()), (None, 0), "the rest is known");
+    assert_eq!((snapshot.rates.why_not(), screen.model.world.picture.failures()), (None, 0), "the rest is known");
     let picture = screen.picture();
     assert!(picture.contains("NOT KNOWN"), "{picture}");
     assert!(matches!(screen.freshness(), Freshness::Fresh(_) | Freshness::Ageing(_)));

@@ -35,7 +35,7 @@ fn a_demo_is_recorded_and_played_without_it() {
     pty.wait_for(r"\[2 Stuck");
     pty.press(Key::Enter);
     pty.wait_for("TIMELINE|WHAT HAPPENED");
-    pty.wait_for("POST /payments");
+    pty.wait_for("record created");
     pty.press(Key::Char('q'));
     pty.wait_for(r"\[2 Stuck");
     pty.press(Key::Char('q'));
@@ -52,11 +52,11 @@ fn a_demo_is_recorded_and_played_without_it() {
     pty.wait_for("PAUSED");
     for _ in 0..400 {
         pty.press(Key::Char('c'));
-        if pty.screen().contains("POST /payments") {
+        if pty.screen().contains("record created") {
             break;
         }
     }
-    pty.wait_for("POST /payments");
+    pty.wait_for("record created");
     pty.press(Key::Char('0'));
     pty.wait_for(r"x1");
     pty.press(Key::Char('q'));

@@ -228,7 +228,7 @@ fn timeless(screen: &str) -> String {
         (r"\d+ of \d+ +J/K next", ""),
         (r"\d\d:\d\d(:\d\d(\.\d+)?)?Z?", "T"),
         (r"\+?\b\d+(\.\d+)?(ms|s|m|h|d)(\d+(s|m))?\b", "A"),
-        (r"\bdata \d+ s old", "A"),
+        (r"\bdata \d+ s old|\(\d+ s\)|\b\d+ s earlier|just before", "A"),
         (r"unstuck_lab_\w+", "D"),
         // The line about the provider is read less often than the counts above it.
         (r"(!!|[ !]!)? *\blabpay  +unknown.*", "N"),

@@ -7,9 +7,13 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use portable_pty::{MasterPty, PtySize, native_pty_system};
 
+use super::team::{Team, ask, world};
 use crate::support::demo::{Place, wait_for_console};
 use crate::support::keys::Key;
+use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Line, Pty};
+use crate::support::seat::step;
+use crate::support::tape::still;
 use crate::support::{PATIENCE, now};
 
 const SIZE: PtySize = PtySize { rows: 24, cols: 80, pixel_width: 0, pixel_height: 0 };
@@ -129,7 +133,7 @@ fn ctrl_z_stops_it_and_fg_brings_it_back() {
     enter(&pty, "fg");
     // The whole picture again, with nothing of the shell on it, and new numbers.
     wait_for_console(&mut pty);
-    pty.wait_for("a actions");
+    pty.wait_for(r"\? keys");
     assert_taken_over(&pty);
     assert!(!pty.screen().contains("Stopped"), "{}", pty.screen());
     // Whoever comes back types on: letters count a moment later.
@@ -190,6 +194,8 @@ fn a_terminal_that_is_gone_ends_it() {
         assert!(now() < deadline, "it runs on without a terminal");
         thread::sleep(Duration::from_millis(50));
     }
+    let ended = demo.wait().expect("it has ended");
+    assert!(ended.signal().is_none() && ended.exit_code() != 101, "{ended}");
     place.assert_nothing_left();
 }
 
@@ -227,4 +233,61 @@ fn assert_cooked(pty: &mut Pty, when: &str) {
     let wrong = r"stty -a | grep -Eo -- '-(icanon|echo|isig|opost|icrnl)\b' | wc -l";
     enter(pty, &format!("echo \"wrong when {when}:\" $({wrong})"));
     pty.wait_for(&format!("^wrong when {when}: 0$"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_dumb_terminal_gets_lines_and_a_full_disk_a_notice() {
+    let world = world("oom-kill", 7).await;
+    world.story().await.unwrap();
+    let team = Team::for_world(&world).await;
+    let mut dumb = team.console(&[]).env("TERM", "dumb").start();
+    dumb.wait_for("CRITICAL: 6 payments stuck");
+    assert!(!dumb.transcript().contains(&0x1b));
+
+    let mut pty = team.at_home(Launch::shell()).start();
+    enter(&pty, "ulimit -f 0; unstuck");
+    step(&mut pty, "6 PAYMENTS STUCK");
+    pty.type_text("2e");
+    pty.wait_for(r"File\s+too\s+large");
+    pty.press(Key::Char('q'));
+    pty.wait_for("^> $|^>$");
+    assert_cooked(&mut pty, "left");
+    assert_eq!(team.folder.path().read_dir().unwrap().count(), 2, "no half file is left");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn support_gets_the_ticket_screen_and_no_way_out_of_it() {
+    let world = world("tight-fingerprint", 7).await;
+    let order = world.story().await.unwrap().records.remove(0).order;
+    let team = Team::for_world(&world).await;
+    let mut pty = team.at_home(Launch::shell()).size(130, 36).start();
+    enter(&pty, "unstuck ticket");
+    step(&mut pty, r"data \d s old");
+    pty.type_text(&format!("{order}\r"));
+    step(&mut pty, "ANSWER");
+    pty.press(Key::Char('l'));
+    step(&mut pty, "Enter close");
+    pty.press(Key::Enter);
+    step(&mut pty, "HIGH");
+    still::keep("ticket", &pty.view());
+    pty.press(Key::Ctrl('z'));
+    pty.type_text("2a");
+    pty.wait_quiet(Duration::from_millis(300));
+    assert_taken_over(&pty);
+    pty.wait_for("Ticket > charged twice");
+    assert!(!pty.screen().contains("2 Stuck"), "{}", pty.screen());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn no_escape_of_a_database_reaches_the_clipboard() {
+    let world = world("oom-kill", 7).await;
+    world.story().await.unwrap();
+    ask(&world, r"UPDATE service_events SET what = what || E'\033[201~\rtouch it'").await;
+    let team = Team::for_world(&world).await;
+    let mut pty = team.console(&[]).start();
+    step(&mut pty, "6 PAYMENTS STUCK");
+    pty.press(Key::Char('y'));
+    pty.wait_for("Copied by OSC 52");
+    let copied = pty.said().copied.concat();
+    assert!(copied.contains("touch it") && !copied.contains(['\x1b', '\r']), "{copied:?}");
 }

@@ -54,12 +54,8 @@ fn answer(pty: &mut Pty, what: &str) -> String {
     pty.type_text(what);
     pty.press(Key::Enter);
     step(pty, "ANSWER +");
-    if said(pty, "NEXT").contains("a l") {
-        pty.press(Key::Char('a'));
-        step(pty, "Nothing has been sent");
+    if said(pty, "NEXT").contains("l charges nothing") {
         pty.press(Key::Char('l'));
-        step(pty, "WHAT WILL NOT HAPPEN|Enter asks the provider now");
-        pty.press(Key::Enter);
         // The answer behind the dialog may say NOT KNOWN, too.
         step(pty, r"│ +(ok |!! | \? |\? )?(DONE|STOPPED|NOT KNOWN)");
         pty.press(Key::Escape);

@@ -87,6 +87,7 @@ fn charged(context: &Context, started_at: DateTime<chrono::Utc>) -> Evidence {
             answered: "200".to_owned(),
             body_sha256: None,
             retry_after_s: None,
+            request_id: None,
         }],
     }
 }

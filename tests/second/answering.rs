@@ -121,8 +121,8 @@ fn nobody_decides_about_their_own_plan_and_takes_it_back_instead() {
 fn the_same_name_at_another_login_and_the_same_login_under_another_name_decide_nothing() {
     for (name, role) in [("Dana ", "ops_lee"), ("lee", "ops_dana")] {
         let mut console = asked("dark");
-        console.model.setup.context.operator = Operator::new(name);
-        console.model.setup.context.role = role.to_owned();
+        console.model.world.setup.context.operator = Operator::new(name);
+        console.model.world.setup.context.role = role.to_owned();
         console.keys("8<Enter>R");
         shows(&console, "off: ");
         console.keys("<Enter>");
@@ -252,7 +252,7 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
 fn a_console_that_only_reads_shows_the_request_and_answers_nothing() {
     let mut console = asked("dark");
     sits_down(&mut console, "lee");
-    console.model.setup.acting = Acting::Off;
+    console.model.world.setup.acting = Acting::Off;
     console.keys("8<Enter>R");
     shows(&console, "Start with --act");
     console.keys("<Enter>");

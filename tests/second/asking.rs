@@ -208,7 +208,7 @@ fn the_glass_is_broken_only_after_the_wait_with_an_incident_and_the_phrase() {
     shows(&console, "Logged in red, for ever");
     console.write("soon").keys("<Tab>").write(REASON).keys("<Tab>").write("INC-2291").keys("<Enter>");
     shows(&console, "The incident is not an incident or ticket id.");
-    console.keys("<S-Tab><S-Tab><C-u>").write("INC-7").keys("<Enter>");
+    console.keys("<C-u>").write("INC-7").keys("<Enter>");
     shows(&console, "!! BREAK GLASS");
     console.send(Msg::Paste(PHRASE.into()));
     shows(&console, "Pasting is off here");

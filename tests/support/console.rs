@@ -7,7 +7,9 @@ use chrono::TimeDelta;
 use console::effect::Effect;
 use console::keys::key::{Chord, Key};
 use console::msg::{Acted, GuardMsg, Polled};
+use console::place::ScreenId;
 use console::signals::trend::History;
+use console::tab::Screen;
 use console::{Acting, Model, Msg, update};
 use guard::approval::ApprovalRequest;
 use guard::log::Outcome;
@@ -69,7 +71,7 @@ impl Console {
         static HISTORIES: OnceLock<BTreeMap<Signal, History>> = OnceLock::new();
         let mut console = Self::blank(look_name, acting);
         let is_incident = snapshot == incident();
-        console.model.histories =
+        console.model.world.histories =
             if is_incident { HISTORIES.get_or_init(|| histories(&snapshot)).clone() } else { histories(&snapshot) };
         console.send(Msg::Connected(Box::new(facts())));
         console.poll(snapshot);
@@ -321,11 +323,11 @@ impl Console {
                 let action = armed.order().action;
                 let mut evidence = None;
                 if action == "lookup" {
-                    let stored = self.model.setup.acting == Acting::On;
+                    let stored = self.model.world.setup.acting == Acting::On;
                     let newest = self.records[&id].evidence.iter().filter_map(|e| Some(e.id?.0)).max().unwrap_or(0);
                     let found = Evidence {
                         id: stored.then_some(EvidenceId(newest.max(30) + 1)),
-                        operator: self.model.setup.context.operator.clone(),
+                        operator: self.model.world.setup.context.operator.clone(),
                         provider: ProviderName::new("acme-psp"),
                         started_at: self.now.0,
                         outcome: match self.each {
@@ -338,6 +340,7 @@ impl Console {
                             answered: "200".into(),
                             body_sha256: None,
                             retry_after_s: None,
+                            request_id: Some("req_8Kq2".into()),
                         }],
                     };
                     if stored {
@@ -354,7 +357,7 @@ impl Console {
                 self.send(Msg::Guard(run, GuardMsg::Acted(Box::new(Acted { outcome, evidence, after }))));
             }
             Effect::ApprovalAction(run, consent) => {
-                let (id, login) = (consent.id(), self.model.setup.context.role.clone());
+                let (id, login) = (consent.id(), self.model.world.setup.context.role.clone());
                 if self.verdict.is_none() {
                     let dossier = self.records.get_mut(&id).expect("a record");
                     consented(dossier, consent.order(), &login, self.now.0);
@@ -412,6 +415,28 @@ impl Console {
             }
             _ => {}
         }
+    }
+
+    /// The state of a screen.
+    pub fn screen<S: Screen>(&self, id: ScreenId) -> &S {
+        self.model.screens.state(id).expect("such a screen")
+    }
+
+    /// The words on a wide terminal.
+    pub fn words(&self) -> String {
+        super::picture::words(&super::picture::draw(&self.model, 130, 36, self.now))
+    }
+
+    #[track_caller]
+    pub fn shows(&mut self, text: &str) -> &mut Self {
+        assert!(self.words().contains(text), "not on screen: {text}\n{}", self.words());
+        self
+    }
+
+    #[track_caller]
+    pub fn shows_not(&mut self, text: &str) -> &mut Self {
+        assert!(!self.words().contains(text), "on screen: {text}\n{}", self.words());
+        self
     }
 
     /// Types a text into a field.

@@ -58,7 +58,7 @@ impl Desk {
                 let case = self.cases.get(&id).cloned().map(Box::new);
                 TicketMsg::Case(id, Ok(case))
             }
-            TicketWish::Others(cause, since) => {
+            TicketWish::Others(cause, since) | TicketWish::Refunds(cause, since, _) => {
                 let since_then = self.others.iter().filter(|other| other.at >= since).cloned().collect();
                 TicketMsg::Others(cause, since, Ok(since_then))
             }

@@ -21,7 +21,7 @@ pub struct Filmed {
 
 impl Filmed {
     pub fn new(model: &Model) -> Self {
-        Self { masked: Box::new(MaskedConsole::new(model.setup.clone())), pictures: Vec::new() }
+        Self { masked: Box::new(MaskedConsole::new(model.world.setup.clone())), pictures: Vec::new() }
     }
 
     pub fn hear(&mut self, model: &Model, msg: &Msg, now: Now) {

@@ -81,6 +81,7 @@ pub fn setup(look: Look, acting: Acting) -> Setup {
         poll_every: Seconds(2),
         second: SecondOperator::None,
         practice: Practice::default(),
+        team: console::world::team::Team::default(),
         normals: BTreeMap::from([("stuck".into(), 2), ("409".into(), 5), ("422".into(), 2), ("answers".into(), 400)]),
     }
 }

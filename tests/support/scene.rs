@@ -307,9 +307,7 @@ impl Scene {
 
     /// The adapter for this scene's provider, which may be asked as fast as a test can.
     pub fn adapter(&self) -> HttpProvider {
-        let adapter = ::provider::built_in("lab").expect("the lab's adapter");
-        let adapter = adapter.named(ProviderName::new(PROVIDER)).at(self.provider.url());
-        HttpProvider::open(adapter, &|_| None, Limits { per_second: 500, ..Limits::default() }).expect("an adapter")
+        adapter_at(&self.provider.url())
     }
 
     /// A person at a console.
@@ -392,7 +390,7 @@ impl Console {
         let port: Arc<PgStore> = store.clone();
         let (keep, slot) = watch::channel(Some(port));
         let provider: Arc<HttpProvider> = Arc::new(adapter);
-        let hands = EffectRunner::new(slot, vec![provider], Operator::new(operator), Arc::new(Notify::new()), send);
+        let hands = EffectRunner::new(slot, vec![provider], context.clone(), Arc::new(Notify::new()), send);
         Self { store, context, hands, answers, _keep: keep }
     }
 
@@ -519,4 +517,10 @@ pub async fn intended(connection: &mut PgConnection, mut order: Value) -> Value 
     assert_eq!(begun.outcome, "done", "{begun:?}");
     order["intent"] = json!(begun.log_id);
     order
+}
+
+pub fn adapter_at(url: &str) -> HttpProvider {
+    let adapter = ::provider::built_in("lab").expect("the lab's adapter");
+    let adapter = adapter.named(ProviderName::new(PROVIDER)).at(url.to_owned());
+    HttpProvider::open(adapter, &|_| None, Limits { per_second: 500, ..Limits::default() }).expect("an adapter")
 }

@@ -23,22 +23,22 @@ const GLASS: Seconds = Seconds(600);
 
 /// Somebody else sits down at another console on the same database, with a login of their own.
 pub fn sits_down(console: &mut Console, name: &str) {
-    let mut setup = console.model.setup.clone();
+    let mut setup = console.model.world.setup.clone();
     setup.context.operator = Operator::new(name);
     setup.context.role = format!("ops_{name}");
     let role = setup.context.role.clone();
-    let size = console.model.size;
-    let histories = std::mem::take(&mut console.model.histories);
+    let size = console.model.world.size;
+    let histories = std::mem::take(&mut console.model.world.histories);
     console.model = Model::new(setup);
-    console.model.histories = histories;
-    console.model.size = size;
+    console.model.world.histories = histories;
+    console.model.world.size = size;
     console.send(Msg::Connected(Box::new(ServerFacts { role, ..facts() })));
     console.poll_now();
 }
 
 /// In production every amount needs a second person here.
 pub fn strict(console: &mut Console) {
-    console.model.setup.context.policy.approval_limits = ApprovalLimits::default();
+    console.model.world.setup.context.policy.approval_limits = ApprovalLimits::default();
 }
 
 /// Records and a time: what a new console finds.

@@ -18,6 +18,15 @@ use triage::verdict::Cause;
 #[serde(transparent)]
 pub struct Run(pub u64);
 
+impl Run {
+    /// Becomes the next run, and returns it.
+    #[must_use]
+    pub fn advance(&mut self) -> Self {
+        self.0 = self.0.saturating_add(1);
+        *self
+    }
+}
+
 /// One question of the find box. An answer that carries an older one is ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -32,6 +41,8 @@ pub enum TicketWish {
     Case(RecordId),
     /// Others to whom the same happened, since a time.
     Others(Cause, Instant),
+    /// Asks the provider about all of them, and writes the charges to give back to a file; answered by `Msg::Said`.
+    Refunds(Cause, Instant, RecordId),
 }
 
 /// A file to be written beside the console.

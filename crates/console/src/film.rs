@@ -3,6 +3,7 @@
 //! A second model gets every message of the real one. What must not be seen is replaced in the message, so nothing has
 //! to be found and covered on the picture. Its effects are dropped: it only draws.
 
+use crate::out::Out;
 use crate::place::Place;
 use crate::world::Setup;
 use ratatui::Frame;
@@ -36,7 +37,7 @@ impl MaskedConsole {
     }
 
     pub fn size(&self) -> (u16, u16) {
-        self.model.size
+        self.model.world.size
     }
 
     /// Draws the picture of the real console with everything private masked.
@@ -51,8 +52,8 @@ impl MaskedConsole {
             drop(update(&mut self.model, msg, now));
         }
         if let Some(id) = opened {
-            let from = self.model.screen();
-            self.model.go(Place::Record(id, from), now);
+            self.model.commands.push(format!("open {} {}", id.scope, id.key));
+            self.model.apply(Out::to(Place::Record(id, self.model.place.screen())), now);
         }
     }
 
@@ -78,8 +79,8 @@ impl MaskedConsole {
             }
             Msg::RecordFacts(id, read) => {
                 let mut read = read.clone();
-                if let Ok(Some(dossier)) = &mut read {
-                    free_text::of_dossier(dossier);
+                if let Ok(Some(facts)) = &mut read {
+                    free_text::of_facts(facts);
                 }
                 Msg::RecordFacts(self.masked(id)?, self.masked(&read)?)
             }

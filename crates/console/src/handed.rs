@@ -1,9 +1,9 @@
 //! What is said about a hand back, in the same words wherever it is said: on the record, on the result page, in the
 //! NEXT column, on the Overview and on the Audit screen.
 
-use crate::screen::not_known;
 use crate::screen::record::next_lines;
 use crate::sides::{Meant, sides};
+use crate::ui::widgets::rows::not_known;
 use crate::ui::{Line, Role, Span};
 use crate::world::World;
 use crate::world::hand_backs::Seen;
@@ -144,7 +144,7 @@ pub fn came_of_lines(world: &World, id: &RecordId, width: usize, now: Now) -> Ve
     if !came_to_something || world.hand_back_doubt(seen, now).is_some() {
         return Vec::new();
     }
-    let Some(after) = world.dossiers.get(id).filter(|dossier| dossier.at >= request.state_at) else {
+    let Some(after) = world.records.get(id).filter(|facts| facts.at >= request.state_at) else {
         let why = world.trouble_of(id).unwrap_or("it is being read again");
         return vec![not_known("what the record says now", why)];
     };

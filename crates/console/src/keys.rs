@@ -4,3 +4,4 @@ pub mod field;
 pub mod input;
 pub mod key;
 pub mod keymap;
+pub mod own;

@@ -7,26 +7,24 @@
 //! For the shell: after each frame that was written, send [`msg::Msg::Drawn`]; sleep no longer than
 //! until `Model::next_wake`, then send [`msg::Msg::Wake`]; run the effects; never await one.
 
-pub mod command;
 pub mod dialog;
 pub mod drill;
 pub mod effect;
 pub mod film;
+pub mod fleet;
 pub mod handed;
 pub mod keys;
-pub mod line;
 pub mod list;
 pub mod model;
 pub mod msg;
-mod nav;
 pub mod notice;
 pub mod out;
-mod paste;
 pub mod place;
 pub mod screen;
 pub mod sheet;
 pub mod sides;
 pub mod signals;
+pub mod tab;
 pub mod ui;
 pub mod update;
 pub mod view;

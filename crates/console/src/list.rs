@@ -73,20 +73,29 @@ impl<Id: Clone + PartialEq> ListState<Id> {
         self.arrived
     }
 
-    /// True once, after the row under the cursor left.
-    pub fn take_gone(&mut self) -> bool {
-        std::mem::take(&mut self.gone)
-    }
-
     /// Puts the cursor on a row, if it is there.
     pub fn select(&mut self, id: &Id) {
         if self.order.contains(id) {
             self.cursor = Some(id.clone());
         }
     }
+}
 
+/// What the console does with any list, whatever its rows are.
+pub trait Cursor {
     /// Moves the cursor; `page` is how many rows are on screen.
-    pub fn go(&mut self, motion: Motion, page: usize) {
+    fn go(&mut self, motion: Motion, page: usize);
+
+    /// True once, after the row under the cursor left.
+    fn take_gone(&mut self) -> bool;
+}
+
+impl<Id: Clone + PartialEq> Cursor for ListState<Id> {
+    fn take_gone(&mut self) -> bool {
+        std::mem::take(&mut self.gone)
+    }
+
+    fn go(&mut self, motion: Motion, page: usize) {
         let last = self.order.len().saturating_sub(1);
         let to = moved(self.position().unwrap_or(0), motion, page, last);
         self.cursor = self.order.get(to).cloned();

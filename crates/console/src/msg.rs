@@ -16,6 +16,9 @@ use triage::case::Case;
 use triage::others::Other;
 use triage::verdict::Cause;
 
+/// A record that was read whole; `None` when there is none.
+pub type Read = Result<Option<Box<RecordFacts>>, StoreError>;
+
 #[derive(Debug)]
 pub enum Msg {
     /// A key was pressed.
@@ -37,7 +40,7 @@ pub enum Msg {
     /// A poll came back. An older generation than the last one taken is ignored.
     Polled(Polled),
     /// A record was read whole; `None` when there is none.
-    RecordFacts(RecordId, Result<Option<Box<RecordFacts>>, StoreError>),
+    RecordFacts(RecordId, Read),
     /// What was found for an id.
     Found(String, Result<Vec<Candidate>, StoreError>),
     Guard(Run, GuardMsg),
@@ -64,9 +67,9 @@ pub struct Polled {
 #[serde(rename_all = "snake_case")]
 pub enum GuardMsg {
     /// The record, re-read to draw up a plan.
-    Prepared(Result<Option<Box<RecordFacts>>, StoreError>),
+    Prepared(Read),
     /// The record, re-read right before arming.
-    Checked(Result<Option<Box<RecordFacts>>, StoreError>),
+    Checked(Read),
     /// The result of an action or an approval.
     Acted(Box<Acted>),
     /// The result of an intent whose outcome was not known.

@@ -1,46 +1,119 @@
-//! What a screen asks for. Data only: one function, [`crate::Model::apply`], does it.
+//! What a screen or dialog asks for. Data only: `update/apply.rs` does it.
 
-use super::effect::Effect;
-use super::notice::Notice;
-use crate::place::{Place, ScreenId};
-use payments::ids::{RecordId, Target};
+use crate::effect::Effect;
+use crate::notice::Notice;
+use crate::place::{Focus, Place, ScreenId};
+use guard::action::Request;
+use guard::plan::BulkRequest;
+use payments::ids::{ApprovalId, RecordId, Target};
+use payments::time::Now;
 
 #[derive(Debug, Default)]
+#[must_use]
 pub struct Out {
     pub effects: Vec<Effect>,
     pub go: Option<Go>,
+    pub open: Option<Open>,
     pub say: Option<Notice>,
-    /// Ask the provider about these, in this order.
-    pub look_up: Vec<Target>,
     pub mark: Option<MarkChange>,
 }
 
-/// What becomes of the marks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MarkChange {
     /// Marks a record, or takes its mark away.
     Toggle(RecordId),
+    Remove(RecordId),
     Clear,
 }
 
-/// Where to go.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Go {
     To(Place),
-    /// To a list, of which only the records with this cause are shown.
-    Group(ScreenId, String),
+    /// To a part of a screen.
+    Into(ScreenId, Focus),
     /// So many records on in the list that the record was opened from.
     Neighbour(isize),
-    /// To the rows that break a rule.
-    Rule(String),
 }
 
+/// What lies over the screen next.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Open {
+    Nothing,
+    /// The request for approval from which this record's menu was opened; else nothing.
+    Before(RecordId),
+    Menu(RecordId),
+    Plan(Request, RecordId, Start),
+    PlanMany(BulkRequest, Vec<Target>, Start),
+    /// Somebody's request for approval.
+    Approval(RecordId, ApprovalId),
+    NoDelete,
+    FindBox,
+}
+
+/// When a dialog goes on from its plan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Start {
+    /// When a person has read the plan and presses Enter.
+    Confirmed,
+    /// By itself. Only a look-up does that: it only reads.
+    AtOnce,
+}
+
+/// So many records are looked up without a question.
+const AT_ONCE: usize = 25;
+
 impl Out {
-    pub fn to(place: Place) -> Self {
-        Self { go: Some(Go::To(place)), ..Self::default() }
+    pub fn none() -> Self {
+        Self::default()
     }
 
-    pub fn say(notice: Notice) -> Self {
-        Self { say: Some(notice), ..Self::default() }
+    pub fn to(place: Place) -> Self {
+        Go::To(place).into()
+    }
+
+    pub fn info(text: impl Into<String>, now: Now) -> Self {
+        Self { say: Some(Notice::info(text, now)), ..Self::none() }
+    }
+
+    pub fn caution(text: impl Into<String>, now: Now) -> Self {
+        Self { say: Some(Notice::caution(text, now)), ..Self::none() }
+    }
+
+    /// Opens a record, or says why the row has none.
+    pub fn record_or(id: Option<RecordId>, from: ScreenId, why_not: &str, now: Now) -> Self {
+        id.map_or_else(|| Self::info(why_not, now), |id| Self::to(Place::Record(id, from)))
+    }
+
+    /// Asks the provider about these records, in this order.
+    pub fn look_up(records: Vec<Target>) -> Self {
+        let start = if records.len() <= AT_ONCE { Start::AtOnce } else { Start::Confirmed };
+        Open::PlanMany(BulkRequest::LookUp, records, start).into()
+    }
+
+    pub fn and(mut self, effects: impl IntoIterator<Item = Effect>) -> Self {
+        self.effects.extend(effects);
+        self
+    }
+
+    pub fn closing(self) -> Self {
+        Self { open: Some(Open::Nothing), ..self }
+    }
+}
+
+impl From<Effect> for Out {
+    fn from(effect: Effect) -> Self {
+        Self::none().and([effect])
+    }
+}
+
+impl From<Go> for Out {
+    fn from(go: Go) -> Self {
+        Self { go: Some(go), ..Self::none() }
+    }
+}
+
+impl From<Open> for Out {
+    fn from(open: Open) -> Self {
+        Self { open: Some(open), ..Self::none() }
     }
 }

@@ -2,16 +2,32 @@
 
 use payments::ids::RecordId;
 
+/// A screen, by the digit that opens it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum ScreenId {
-    Overview,
-    Stuck,
-    Unknown,
-    Conflicts,
-    Invariants,
-    Reconciliation,
-    Ticket,
-    Audit,
+pub struct ScreenId(pub char);
+
+/// The screens that others lead to.
+impl ScreenId {
+    pub const OVERVIEW: Self = Self('1');
+    pub const STUCK: Self = Self('2');
+    pub const UNKNOWN: Self = Self('3');
+    pub const CONFLICTS: Self = Self('4');
+    pub const RULES: Self = Self('5');
+    pub const SETTLEMENT: Self = Self('6');
+    pub const TICKET: Self = Self('7');
+    pub const LOG: Self = Self('8');
+}
+
+/// The part of a screen that is to be shown.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Focus {
+    Whole,
+    /// The records with this cause.
+    Cause(String),
+    Rule(String),
+    Record(RecordId),
+    /// The rows that this filter leaves.
+    Filter(String),
 }
 
 /// What is on screen under any dialog.
@@ -25,6 +41,19 @@ pub enum Place {
 }
 
 impl Place {
+    /// The record that is open.
+    pub fn record(&self) -> Option<&RecordId> {
+        match self {
+            Self::Record(id, _) | Self::Ticket(id, _) => Some(id),
+            Self::Screen(_) => None,
+        }
+    }
+
+    /// Whether typed or pasted text is a customer's question here.
+    pub fn takes_question(&self) -> bool {
+        matches!(self, Self::Screen(ScreenId::TICKET) | Self::Ticket(..))
+    }
+
     /// The screen that is shown, or that the shown record was opened from.
     pub fn screen(&self) -> ScreenId {
         match self {

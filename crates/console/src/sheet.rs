@@ -1,12 +1,62 @@
-//! Tables as files of comma-separated values (RFC 4180), for whoever goes on in a spreadsheet. They leave the screen:
-//! customers are masked in every cell.
+//! A list as files: comma-separated values (RFC 4180) for a spreadsheet, Markdown for a report. Customers are masked.
 
+use crate::effect::ExportFile;
+use crate::ui::Span;
+use crate::ui::widgets::table::Column;
 use payments::mask::Masks;
+use payments::money::Money;
+use payments::text::page::Page;
 use payments::text::safe_value;
+use payments::time::Now;
 
-/// One line of a table.
-pub fn line<const N: usize>(cells: [String; N], masks: &mut Masks) -> String {
-    let mut line = cells.map(|cell| quoted(&masks.hide_in_id(&cell))).join(",");
+#[derive(Debug)]
+pub struct Sheet {
+    /// The names of its files begin so.
+    pub name: &'static str,
+    pub heads: Vec<&'static str>,
+    pub rows: Vec<Vec<String>>,
+}
+
+impl Sheet {
+    /// `heads` are separated by commas.
+    pub fn new(name: &'static str, heads: &'static str, rows: impl Iterator<Item = Vec<String>>) -> Self {
+        Self { name, heads: heads.split(',').collect(), rows: rows.collect() }
+    }
+
+    /// A table as a screen shows it, without the signs and with nothing cut.
+    pub fn from_table(name: &'static str, columns: &[Column], rows: impl Iterator<Item = Vec<Span>>) -> Self {
+        let rows = rows.map(|row| row.into_iter().skip(1).map(|cell| cell.text).collect()).collect();
+        Self { name, heads: columns.iter().map(|column| column.title).collect(), rows }
+    }
+
+    pub fn csv(&self) -> String {
+        let mut masks = Masks::default();
+        self.rows.iter().fold(self.heads.join(",") + "\r\n", |text, row| text + &line(row, &mut masks))
+    }
+
+    pub fn files(&self, now: Now) -> Vec<ExportFile> {
+        let name = format!("{}-{}", self.name, now.0.format("%Y%m%dT%H%M%SZ"));
+        let (mut page, mut masks) = (Page::new(&name), Masks::default());
+        let masked = |row: &Vec<String>| row.iter().map(|cell| masks.hide_in_id(cell).into_owned()).collect();
+        page.table(&self.heads, self.rows.iter().map(masked).collect());
+        [("csv", self.csv()), ("md", page.markdown())]
+            .map(|(end, text)| ExportFile { name: format!("{name}.{end}"), text })
+            .into()
+    }
+}
+
+/// The cell of a value that may be missing.
+pub fn cell(value: Option<impl ToString>) -> String {
+    value.map(|value| value.to_string()).unwrap_or_default()
+}
+
+/// Amount and currency, so that a spreadsheet can add.
+pub fn money_cells(money: Option<Money>) -> [String; 2] {
+    [cell(money.as_ref().map(Money::amount)), cell(money.map(|money| money.currency))]
+}
+
+fn line(cells: &[String], masks: &mut Masks) -> String {
+    let mut line = cells.iter().map(|cell| quoted(&masks.hide_in_id(cell))).collect::<Vec<_>>().join(",");
     line.push_str("\r\n");
     line
 }
@@ -27,9 +77,9 @@ mod tests {
     #[test]
     fn nobodys_address_leaves_in_a_cell() {
         let mut masks = Masks::default();
-        let all = line(["anna@example.com-17".to_owned(), "paid by anna@example.com".to_owned()], &mut masks);
+        let all = line(&["anna@example.com-17".to_owned(), "paid by anna@example.com".to_owned()], &mut masks);
         assert!(!all.contains("anna"), "{all}");
-        assert!(line(["4111111111111111".to_owned()], &mut masks).contains("4111"), "an order may be a number");
+        assert!(line(&["4111111111111111".to_owned()], &mut masks).contains("4111"), "an order may be a number");
     }
 
     #[test]
@@ -37,6 +87,6 @@ mod tests {
         assert_eq!(quoted("=HYPERLINK(\"x\")"), "\"'=HYPERLINK(\"\"x\"\")\"");
         let broken = quoted("a,b\r\nc\u{202e}d\u{1b}[2J");
         assert!(!broken.contains(['\r', '\n', '\u{202e}', '\u{1b}']), "{broken}");
-        assert_eq!(line(["a".to_owned(), "b".to_owned()], &mut Masks::default()), "\"a\",\"b\"\r\n");
+        assert_eq!(line(&["a".to_owned(), "b".to_owned()], &mut Masks::default()), "\"a\",\"b\"\r\n");
     }
 }

@@ -3,4 +3,5 @@
 pub mod alarm;
 pub mod axis;
 pub mod cause;
+pub mod together;
 pub mod trend;

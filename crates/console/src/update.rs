@@ -1,343 +1,141 @@
-//! What happens: one message in, the model changed, wishes out. No IO, no clock, no runtime.
+//! What happens: one message in, the model changed, effects out. No IO, no clock, no runtime.
 
-use super::dialog::{self, Dialog, menu, no_delete, reader};
-use super::effect::Effect;
-use super::list::Reading;
-use super::model::{Leave, Model};
-use super::msg::{GuardMsg, Msg};
-use super::notice::Notice;
-use super::screen::{overview, reconciliation, record, screen, sync_all, ticket};
-use super::{drill, line, paste};
-use crate::keys::input::Verdict;
-use crate::keys::key::Chord;
-use crate::keys::keymap::{self, AppCommand, Command, RowCommand, Scope};
+use crate::dialog::steps::Wish;
+use crate::dialog::{Dialog, reader};
+use crate::effect::{Effect, Run};
+use crate::model::{Leave, Model};
+use crate::msg::{GuardMsg, Msg, Read, TicketMsg};
+use crate::out::Open;
+use crate::out::Out;
 use crate::place::{Place, ScreenId};
 use crate::world::Acting;
-use ::guard::record_facts::RecordFacts;
-use ::guard::store_error::StoreError;
+use crate::world::team::Seat;
+use guard::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::time::Now;
+use triage::candidates::Candidate;
 
-mod news;
+mod apply;
+pub mod command;
+mod keys;
+pub mod line;
 mod polls;
 
-/// Takes a message. A drill looks on and changes nothing of it.
 pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
-    let before = drill::Before::from_msg(model, &msg);
-    let effects = take(model, msg, now);
-    drill::follow(model, before, &effects, now);
+    model.notice.take_if(|notice| !notice.is_current(now));
+    let out = take(model, msg, now);
+    let effects = model.apply(out, now);
+    if effects.iter().any(|effect| matches!(effect, Effect::Quit)) {
+        model.leave = Leave::Now;
+    }
     effects
 }
 
-fn take(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
-    if model.notice.as_ref().is_some_and(|n| !n.is_current(now)) {
-        model.notice = None;
-        if model.card == super::model::CardSeen::LineShown {
-            model.card = super::model::CardSeen::Once;
-        }
-    }
+fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
     match msg {
-        Msg::Key(chord) => key(model, chord, now),
-        Msg::Paste(text) => paste::take(model, &text, now),
-        Msg::Focus => {
-            model.input.focus(now);
-            vec![]
-        }
+        Msg::Key(chord) => return keys::press(model, chord, now),
+        Msg::Paste(text) => return line::paste(model, &text, now),
+        Msg::Focus => model.input.focus(now),
         Msg::Resumed => {
             // The picture is as old as the pause was long, and whoever came back types on.
             model.input.focus(now);
-            vec![Effect::PollNow]
+            return Effect::PollNow.into();
         }
-        Msg::Resized(width, height) => {
-            model.size = (width, height);
-            vec![]
-        }
-        Msg::Drawn => {
-            dialog::drawn(model, now);
-            vec![]
-        }
-        Msg::Wake => dialog::wake(model, now),
+        Msg::Resized(width, height) => model.world.size = (width, height),
+        Msg::Drawn => model.in_plan(|plan, _| plan.steps.on_screen.drawn(now)),
+        Msg::Wake => return model.in_plan(|plan, world| plan.on_wake(world, now)),
         Msg::Connected(facts) => {
-            model.setup.context.role.clone_from(&facts.role);
-            if let Some(why) = facts.read_only.as_ref().filter(|_| model.setup.acting == Acting::On) {
-                model.notice = Some(Notice::caution(format!("Only reading here: {why}"), now));
+            model.world.setup.context.role.clone_from(&facts.role);
+            if model.world.facts.is_none() && model.world.setup.team.seat == Seat::Support && model.line.is_none() {
+                model.world.facts = Some(*facts);
+                return Open::FindBox.into();
             }
-            model.facts = Some(*facts);
-            vec![]
+            if let (Some(why), Acting::On) = (&model.world.facts.insert(*facts).read_only, model.world.setup.acting) {
+                return Out::caution(format!("Only reading here: {why}"), now);
+            }
         }
-        Msg::Polled(polled) => polls::take(model, polled, now),
-        Msg::RecordFacts(id, read) => dossier(model, &id, read, now),
-        Msg::Found(text, found) => match found {
-            Err(error) => {
-                model.notice = Some(Notice::caution(format!("Nothing could be looked for: {error}."), now));
-                vec![]
-            }
-            // A plan, or records on their way, are not taken from under a person's eyes.
-            Ok(candidates) if model.dialog.is_some() => {
-                model.say(format!("{} found for {text}. Ask again when this is closed.", candidates.len()), now);
-                vec![]
-            }
-            Ok(candidates) => match candidates.as_slice() {
-                [] => {
-                    model.say(format!("Nothing carries {text}."), now);
-                    vec![]
-                }
-                [one] => {
-                    let from = model.screen();
-                    model.go(Place::Record(one.id.clone(), from), now)
-                }
-                several => {
-                    model.dialog = Some(Dialog::Reader(reader::found(&text, several)));
-                    vec![]
-                }
-            },
-        },
-        Msg::Guard(run, msg) => {
-            let ended = matches!(msg, GuardMsg::Acted(_));
-            let mut effects = dialog::on_answer(model, run, msg, now);
-            if ended {
-                effects.extend(ticket::after_action(model));
-            }
-            effects
+        Msg::Polled(polled) => return polls::take(model, polled, now),
+        Msg::RecordFacts(id, read) => return record(model, id, read, now),
+        Msg::Found(text, result) => return found(model, &text, result.as_deref(), now),
+        Msg::Guard(run, msg) => return answer(model, run, msg, now),
+        Msg::Ticket(TicketMsg::Found(question, found)) => {
+            let out = model.screens.find_box().map(|find| find.on_found(question, found)).unwrap_or_default();
+            // Somebody who types, reads a plan or went on is not taken to another page.
+            let waits = model.place == Place::Screen(ScreenId::TICKET) && model.is_browsing();
+            return Out { go: out.go.filter(|_| waits), ..out };
         }
-        Msg::Ticket(heard) => ticket::on_message(model, heard, now),
-        Msg::Said(text) => {
-            model.say(text, now);
-            vec![]
+        Msg::Ticket(TicketMsg::Case(id, read)) if model.place.record() == Some(&id) => {
+            return model.screens.answer.on_case(&model.world, id, read, now);
         }
-        Msg::Terminate => terminate(model, now),
+        Msg::Ticket(TicketMsg::Case(..)) => {}
+        Msg::Ticket(TicketMsg::Others(cause, since, found)) => model.screens.answer.on_others(cause, since, found),
+        Msg::Said(text) => return Out::info(text, now),
+        Msg::Terminate if model.plan().is_some_and(|plan| plan.sent().is_some()) => {
+            model.in_plan(|plan, _| plan.steps.wish = Wish::Stop);
+            model.leave = Leave::WhenSettled;
+            return Out::caution("Asked to end: waiting for the outcome of the running action first.", now);
+        }
+        // Without its dialog, a reading that is on its way leads to no action.
+        Msg::Terminate => return Out::from(Effect::Quit).closing(),
     }
+    Out::none()
 }
 
-fn terminate(model: &mut Model, now: Now) -> Vec<Effect> {
-    if dialog::settles(model) == dialog::Settles::Later {
-        model.leave = Leave::WhenSettled;
-        model.notice = Some(Notice::caution("Asked to end: waiting for the outcome of the running action first.", now));
-        return vec![];
-    }
-    model.leave = Leave::Now;
-    vec![Effect::Quit]
-}
-
-fn dossier(
-    model: &mut Model,
-    id: &RecordId,
-    read: Result<Option<Box<RecordFacts>>, StoreError>,
-    now: Now,
-) -> Vec<Effect> {
-    let trouble = match read {
-        Ok(Some(dossier)) => {
-            model.keep(*dossier);
-            ticket::read_whole(model, id);
+fn record(model: &mut Model, id: RecordId, read: Read, now: Now) -> Out {
+    model.world.trouble = match read {
+        Ok(Some(mut facts)) => {
+            model.world.keep(&mut facts);
+            model.screens.answer.judge_again(&model.world);
             None
         }
-        Ok(None) => Some("there is no record with this scope and key".to_owned()),
-        Err(error) => Some(error.to_string()),
+        Ok(None) => Some((id, "there is no record with this scope and key".to_owned())),
+        Err(error) => Some((id, error.to_string())),
     };
-    model.trouble = trouble.map(|why| (id.clone(), why));
-    news::notify(model, now)
+    polls::hand_back_news(model, now)
 }
 
-fn key(model: &mut Model, chord: Chord, now: Now) -> Vec<Effect> {
-    let scopes = model.scopes(now);
-    let typing = scopes.iter().any(|s| matches!(s, Scope::Line | Scope::Reason | Scope::Answer | Scope::Phrase));
-    match model.input.judge(chord, now) {
-        Verdict::Counts => {}
-        Verdict::TooSoonAfterFocus => return vec![],
-        Verdict::Burst(count) => {
-            if scopes.contains(&Scope::Phrase) {
-                if let Some(phrase) = dialog::field(model) {
-                    phrase.clear();
-                }
-                model.notice =
-                    Some(Notice::caution("Too fast for typing: the phrase was cleared. Type it again.", now));
-                return vec![];
-            }
-            if !typing {
-                dialog::forget_look_up(model);
-                let said = format!("Ignored {count} fast keys, looks like pasted text.");
-                model.notice = Some(Notice::caution(said, now));
-                return vec![];
-            }
+fn found(model: &mut Model, text: &str, found: Result<&[Candidate], &StoreError>, now: Now) -> Out {
+    match found {
+        Err(error) => Out::caution(format!("Nothing could be looked for: {error}."), now),
+        // A plan is not taken from under a person's eyes.
+        Ok(all) if model.dialog.is_some() => {
+            Out::info(format!("{} found for {text}. Ask again when this is closed.", all.len()), now)
         }
-    }
-    if typing && text(model, chord, &scopes) {
-        return vec![];
-    }
-    match keymap::lookup(&scopes, chord) {
-        Some(asked) => command(model, asked, now),
-        None => vec![],
+        Ok([]) => Out::info(format!("Nothing carries {text}."), now),
+        Ok([one]) => Out::to(Place::Record(one.id.clone(), model.place.screen())),
+        Ok(several) => model.read(reader::found(text, several)),
     }
 }
 
-/// Gives a key to the field that is being written; keys of the scope that are no text win.
-fn text(model: &mut Model, chord: Chord, scopes: &[Scope]) -> bool {
-    if chord.typed().is_none() && keymap::lookup(scopes, chord).is_some() {
-        return false;
-    }
-    if let Some(line) = &mut model.line {
-        let taken = line.field.key(chord);
-        line::typed(model);
-        return taken;
-    }
-    dialog::field(model).is_some_and(|field| field.key(chord))
-}
-
-fn command(model: &mut Model, asked: Command, now: Now) -> Vec<Effect> {
-    if asked != Command::App(AppCommand::Interrupt) && matches!(model.leave, Leave::AskedOnce(_)) {
-        model.leave = Leave::No;
-    }
-    if model.line.is_some() {
-        return line::on_command(model, asked, now);
-    }
-    if model.dialog.is_some() {
-        return dialog::on_command(model, asked, now);
-    }
-    match asked {
-        Command::Go(id) => {
-            // Its number shows a list whole.
-            if let Some(list) = model.screens.list(id) {
-                list.only(&model.world, None);
-            }
-            model.go(Place::Screen(id), now)
+/// Gives an answer to the plan dialog that asked for it, after the world has learned from it.
+fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
+    let plan = match (&mut model.dialog, &msg) {
+        (Some(Dialog::Plan(plan)), _) if plan.steps.run == run => plan,
+        // The dialog is gone, the outcome is not.
+        (_, GuardMsg::Acted(acted)) => {
+            return Out::info(format!("An action ended: {}.", acted.outcome.word()), now).and([Effect::PollNow]);
         }
-        Command::Ticket(asked) => ticket::turn(model, asked, now),
-        Command::Row(asked) => rows(model, asked, now),
-        Command::App(asked) => app(model, asked, now),
-        Command::Guard(_) | Command::Replay(_) | Command::Ask(_) => vec![],
-    }
-}
-
-fn rows(model: &mut Model, asked: RowCommand, now: Now) -> Vec<Effect> {
-    let handled = match model.place {
-        Place::Record(ref id, _) => {
-            let page = record::Page { world: &model.world, id, answer: None, now };
-            model.screens.record.on(page, asked).map(|out| model.apply(out, now))
-        }
-        Place::Ticket(..) => ticket::on_answer(model, asked, now),
-        Place::Screen(id) => (screen(id).on_command)(model, asked, now),
+        _ => return Out::none(),
     };
-    if let Some(effects) = handled {
-        return effects;
+    let (GuardMsg::Acted(acted), Some(id)) = (&msg, plan.sent().cloned()) else {
+        model.world.keep_from(&mut msg);
+        return plan.on_answer(&model.world, msg, now);
+    };
+    if let Some(made) = plan.one().and_then(|one| one.handed_back(&acted.outcome)) {
+        model.world.hand_backs.expect(id.clone(), made.after);
     }
-    match asked {
-        RowCommand::Back => back(model, now),
-        RowCommand::Sort | RowCommand::Reverse => {
-            model.say("This screen has one order.", now);
-            vec![]
-        }
-        RowCommand::Mark | RowCommand::Unmark => {
-            model.say("Marks are for records on 2 and 3.", now);
-            vec![]
-        }
-        RowCommand::LookUp => {
-            if let Some(id) = model.target() {
-                return dialog::guard::look_up(model, id, now);
-            }
-            model.say("l asks about one payment: put the cursor on it. L asks about all.", now);
-            vec![]
-        }
-        RowCommand::LookUpAll => {
-            model.say("L asks about all that 1, 2 or 3 shows.", now);
-            vec![]
-        }
-        RowCommand::Only => {
-            model.say("Rows here are of one kind. 2, 3 and 6 have several.", now);
-            vec![]
-        }
-        RowCommand::Move(_) | RowCommand::Enter | RowCommand::Next | RowCommand::Previous | RowCommand::Raw => vec![],
+    if let Some(unstored) = acted.evidence.clone().filter(|evidence| evidence.id.is_none()) {
+        model.world.session_evidence.entry(id.clone()).or_default().push(unstored);
     }
-}
-
-/// Esc: a record closes to its list; at the top level nothing happens.
-fn back(model: &mut Model, now: Now) -> Vec<Effect> {
-    match model.place.clone() {
-        Place::Record(id, from) | Place::Ticket(id, from) => {
-            let before = Place::Screen(from);
-            let came_from = [before.clone(), Place::Record(id.clone(), from), Place::Ticket(id, from)];
-            if model.past.back.last().is_some_and(|last| came_from.contains(last)) {
-                model.back(now).unwrap_or_default()
-            } else {
-                model.replace(before, now)
-            }
-        }
-        Place::Screen(_) => vec![],
+    if let Some(ticket) = Some(plan.steps.form.words().ticket.trim()).filter(|ticket| !ticket.is_empty()) {
+        ticket.clone_into(&mut model.last_ticket);
     }
-}
-
-fn app(model: &mut Model, asked: AppCommand, now: Now) -> Vec<Effect> {
-    match asked {
-        AppCommand::Quit => match model.place {
-            Place::Record(..) | Place::Ticket(..) => return back(model, now),
-            Place::Screen(_) => {
-                model.leave = Leave::Now;
-                return vec![Effect::Quit];
-            }
-        },
-        AppCommand::Interrupt if matches!(model.leave, Leave::AskedOnce(_)) => {
-            model.leave = Leave::Now;
-            return vec![Effect::Quit];
-        }
-        AppCommand::Interrupt => {
-            model.leave = Leave::AskedOnce(now);
-            model.say("Ctrl-c once more leaves the console.", now);
-        }
-        AppCommand::Help => model.dialog = Some(Dialog::Reader(reader::help(model, now))),
-        AppCommand::CommandLine => line::open_command(model),
-        AppCommand::Filter => return line::open_filter(model, now),
-        AppCommand::Resort => {
-            sync_all(model, Reading::No);
-            let mut effects = vec![Effect::PollNow];
-            effects.extend(ticket::again(model));
-            return effects;
-        }
-        AppCommand::Pause => {
-            model.picture.toggle_pause(now);
-            if model.picture.is_paused() {
-                model.say("Paused: this picture stays. Actions are off. p for now.", now);
-            } else {
-                sync_all(model, Reading::Yes);
-            }
-        }
-        AppCommand::Copy if model.place == Place::Screen(ScreenId::Ticket) && model.target().is_none() => {
-            model.say("There is nothing to copy yet.", now);
-        }
-        AppCommand::Copy => return vec![Effect::Copy(copied(model, now))],
-        AppCommand::Sql => model.dialog = Some(Dialog::Reader(reader::sql(model))),
-        AppCommand::TimeFormat => model.zone = model.zone.other(),
-        AppCommand::HistoryBack => return moved(model, now, Model::back),
-        AppCommand::HistoryForward => return moved(model, now, Model::forward),
-        AppCommand::LastView => return moved(model, now, Model::last_view),
-        AppCommand::Redraw => return vec![Effect::Redraw],
-        AppCommand::Reconnect => {
-            model.say("Trying the database now.", now);
-            return vec![Effect::PollNow];
-        }
-        AppCommand::Actions => return menu::open(model, now),
-        AppCommand::NoDelete => return no_delete::press(model, now),
-        AppCommand::Hint => {
-            if let Some(drill) = &mut model.drill {
-                drill.speak_plainly(now);
-            }
-        }
-    }
-    vec![]
-}
-
-fn moved(model: &mut Model, now: Now, go: impl Fn(&mut Model, Now) -> Option<Vec<Effect>>) -> Vec<Effect> {
-    go(model, now).unwrap_or_else(|| {
-        model.say("There is no further place in the history.", now);
-        vec![]
-    })
-}
-
-/// What `y` copies: the break or the record under the cursor, else the sentence.
-fn copied(model: &Model, now: Now) -> String {
-    if let Some(text) = ticket::copied(model).or_else(|| reconciliation::copied(model)) {
-        return text;
-    }
-    if let Some(id) = model.target() {
-        return id.to_string();
-    }
-    format!("{}\n{}", model.setup.context.environment, overview::sentence(model, now))
+    let leaves = matches!(model.leave, Leave::WhenSettled | Leave::Now);
+    model.last_outcome = leaves.then(|| (id, plan.steps.request, acted.outcome.clone()));
+    model.world.keep_from(&mut msg);
+    let out = plan.on_answer(&model.world, msg, now).and(leaves.then_some(Effect::Quit));
+    // A new answer is read from its first line.
+    model.screens.answer.from = 0;
+    model.screens.answer.judge_again(&model.world);
+    out.and(model.read_case())
 }

@@ -2,22 +2,23 @@
 //!
 //! Pure: the same model at the same moment is the same picture. Must not change anything.
 
-use crate::place::Place;
-use crate::world::Acting;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
-use super::dialog::{self, Dialog};
-use super::drill;
-use super::model::{Model, Typing};
-use super::screen::{SCREENS, record, screen, ticket};
-use crate::keys::keymap::{self, Scope};
+use crate::dialog::plan::PlanDialog;
+use crate::drill::coach::hint;
+use crate::keys::keymap::{self, AppCommand, Command, RowCommand, TicketCommand};
+use crate::model::{Model, Typing};
+use crate::place::{Place, ScreenId};
+use crate::screen::record;
 use crate::ui::layout::{LayoutSize, Page, bottom, inset, top};
 use crate::ui::widgets::band::{self, Band};
 use crate::ui::widgets::footer;
 use crate::ui::widgets::panel::wrapped;
 use crate::ui::widgets::tabs::{self, Here, Tab};
 use crate::ui::{Canvas, Line, Role};
+use crate::update::line::completions;
+use crate::world::Acting;
 use crate::world::picture::Freshness;
 use guard::store_error::StoreError;
 use payments::environment::EnvironmentKind;
@@ -25,36 +26,33 @@ use payments::text::wide::{Keep, cut};
 use payments::time::{Now, clock, spoken, words};
 
 pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
-    let area = frame.area();
-    let mut canvas = Canvas::new(frame.buffer_mut(), &model.setup.look);
+    let (area, world) = (frame.area(), &model.world);
+    let mut canvas = Canvas::new(frame.buffer_mut(), &model.world.setup.look);
     canvas.clear(area, Role::Normal);
     let mut page = Page::for_area(area);
     let coach = coach(model, &mut page, &canvas, now);
-    let freshness = model.freshness(now);
+    let freshness = model.world.freshness(now);
     band::draw(&mut canvas, page.band, &band_of(model, freshness, now));
     where_we_are(model, &mut canvas, page.tabs);
     rule(model, &mut canvas, page.rule, freshness, now);
-    let covered = match &model.dialog {
-        Some(Dialog::Bulk(bulk)) => bulk.scope() != Scope::Marked,
-        Some(Dialog::Guard(_)) => true,
-        Some(Dialog::Menu(_) | Dialog::NoDelete(_) | Dialog::Reader(_)) | None => false,
-    };
-    if !covered {
+    if model.plan().is_none() {
         let mut body = page.body;
-        if freshness.is_old() && model.picture.snapshot().is_some() {
+        if freshness.is_old() && model.world.picture.snapshot().is_some() {
             let (head, rest) = top(body, 1);
-            let as_of = Line::new(Role::Stale, format!(" as of {} ", model.picture.as_of()));
+            let as_of = Line::new(Role::Stale, format!(" as of {} ", model.world.picture.as_of()));
             canvas.line(head, &as_of.then("  Numbers and ages are of that moment. Trend: not known now."));
             body = rest;
         }
         canvas.lay_over(freshness.is_old().then_some(Role::Old));
         match &model.place {
-            Place::Screen(id) => (screen(*id).view)(model, &mut canvas, body, page.room, now),
+            Place::Screen(id) => {
+                model.screens.get(*id).into_iter().for_each(|screen| screen.view(world, &mut canvas, body, now));
+            }
             Place::Record(id, _) => {
-                let record = record::Page { world: model, id, answer: ticket::answer_on_view(model), now };
+                let record = record::Page { world, id, answer: model.screens.answer.triage(), now };
                 model.screens.record.view(record, &mut canvas, body);
             }
-            Place::Ticket(id, _) => ticket::view_answer(model, id, &mut canvas, body, page.room, now),
+            Place::Ticket(..) => model.screens.answer.view(world, &mut canvas, body),
         }
         canvas.lay_over(None);
     }
@@ -62,17 +60,41 @@ pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
         // Too narrow for a dialog beside anything: scraps of the screen around it only distract.
         canvas.clear(page.body, Role::Normal);
     }
-    dialog::view(model, &mut canvas, inset(page.body), now);
+    if let Some(dialog) = &model.dialog {
+        dialog.view(world, &mut canvas, inset(page.body), now);
+    }
     if let Some((place, rows)) = coach {
         canvas.lines(place, &rows);
     }
     notice(model, &mut canvas, page.notice, freshness, now);
-    footer::draw(&mut canvas, page.footer, &keymap::footer(&model.scopes(now)));
+    footer::draw(&mut canvas, page.footer, &keymap::footer(&model.scopes(now), |command| is_offered(model, command)));
+}
+
+/// Whether the footer offers a key: not where all it does is to say that it is for another screen.
+fn is_offered(model: &Model, command: Command) -> bool {
+    let only_on: [(Command, &[ScreenId]); 4] = [
+        (Command::Row(RowCommand::Mark), &[ScreenId::STUCK, ScreenId::UNKNOWN]),
+        (Command::Row(RowCommand::Sort), &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::SETTLEMENT]),
+        (Command::Row(RowCommand::LookUpAll), &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::OVERVIEW]),
+        (Command::App(AppCommand::Filter), &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::TICKET]),
+    ];
+    let is_idle = match model.place {
+        Place::Screen(ScreenId::OVERVIEW)
+            if matches!(command, Command::App(AppCommand::Actions) | Command::Ticket(TicketCommand::Export)) =>
+        {
+            true
+        }
+        Place::Screen(here) => only_on.iter().any(|(only, screens)| *only == command && !screens.contains(&here)),
+        Place::Record(..) | Place::Ticket(..) => false,
+    };
+    model.world.setup.team.seat.allows(command) && !(is_idle && model.is_browsing())
 }
 
 /// The coach's rows and their place, which a drill takes from the body: one row where it fits, two in a narrow window.
 fn coach(model: &Model, page: &mut Page, canvas: &Canvas<'_>, now: Now) -> Option<(Rect, Vec<Line>)> {
-    let line = drill::line(model, page.body.width, now)?;
+    // A dialog says itself what its keys do.
+    let clock = model.drill.as_ref().filter(|_| model.dialog.is_none())?.clock(now);
+    let line = Line::new(Role::Info, format!(" COACH {clock}  ")).then(hint(&model.world, &model.place, now)?);
     let mut rows = wrapped(&[line], usize::from(page.body.width), canvas);
     rows.truncate(2);
     let (body, place) = bottom(page.body, u16::try_from(rows.len()).unwrap_or(1).min(page.body.height / 3));
@@ -80,21 +102,17 @@ fn coach(model: &Model, page: &mut Page, canvas: &Canvas<'_>, now: Now) -> Optio
     Some((place, rows))
 }
 
-fn band_of(model: &Model, freshness: Freshness, now: Now) -> Band {
-    let environment = &model.setup.context.environment;
-    let role = match environment.kind {
+pub fn band_role(kind: EnvironmentKind) -> Role {
+    match kind {
         EnvironmentKind::Production => Role::BandProduction,
         EnvironmentKind::Staging => Role::BandStaging,
         EnvironmentKind::Development => Role::BandDevelopment,
         EnvironmentKind::Demo => Role::BandDemo,
-    };
-    let writes = match &model.dialog {
-        Some(Dialog::Bulk(bulk)) => bulk.writes(),
-        Some(Dialog::Guard(guard)) => guard.writes(),
-        Some(Dialog::Menu(_) | Dialog::NoDelete(_) | Dialog::Reader(_)) | None => false,
-    };
-    let mode = if writes { ("WRITE (this plan only)".to_owned(), Role::Write) } else { (String::new(), Role::Normal) };
-    let age = match freshness {
+    }
+}
+
+pub fn data_age(freshness: Freshness) -> (String, Role) {
+    match freshness {
         Freshness::Waiting => ("data NOT KNOWN".to_owned(), Role::Unknown),
         Freshness::Fresh(old) => (format!("data {} old", spoken(old)), Role::Dim),
         Freshness::Ageing(old) => (format!("data {} old", spoken(old)), Role::Caution),
@@ -102,15 +120,21 @@ fn band_of(model: &Model, freshness: Freshness, now: Now) -> Band {
         Freshness::Lost(Some(old)) => (format!("data STALE {}", words(old)), Role::Lost),
         Freshness::Lost(None) => ("data NOT KNOWN".to_owned(), Role::Lost),
         Freshness::Paused(old) => (format!("PAUSED {}", words(old)), Role::Stale),
-    };
-    let mut extra = vec![model.setup.context.operator.to_string()];
-    let read_only = model.facts.as_ref().is_some_and(|facts| facts.read_only.is_some());
-    if read_only || model.setup.acting == Acting::Off {
+    }
+}
+
+fn band_of(model: &Model, freshness: Freshness, now: Now) -> Band {
+    let (environment, age) = (&model.world.setup.context.environment, data_age(freshness));
+    let writes = model.plan().is_some_and(PlanDialog::writes);
+    let mode = (if writes { "WRITE (this plan only)" } else { "" }.to_owned(), Role::Write);
+    let mut extra = vec![model.world.setup.context.operator.to_string()];
+    let read_only = model.world.facts.as_ref().is_some_and(|facts| facts.read_only.is_some());
+    if read_only || model.world.setup.acting == Acting::Off {
         extra.push("read only".into());
     }
     Band {
-        environment: (environment.kind.band().to_owned(), role),
-        database: model.facts.as_ref().map_or_else(|| "not connected".to_owned(), |f| f.database.clone()),
+        environment: (environment.badge(), band_role(environment.kind)),
+        database: model.world.facts.as_ref().map_or_else(|| "not connected".to_owned(), |f| f.database.clone()),
         mode,
         extra,
         age,
@@ -121,8 +145,8 @@ fn band_of(model: &Model, freshness: Freshness, now: Now) -> Band {
 fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     match &model.place {
         Place::Record(id, from) | Place::Ticket(id, from) => {
-            let from_title = screen(*from).titles.first().copied().unwrap_or_default();
-            let order = model.screens.records(*from);
+            let from_title = model.screens.get(*from).map_or("", |screen| screen.name().titles[0]);
+            let order = model.screens.list(*from).map_or(&[][..], |list| list.list.order());
             let mut right = Line::empty();
             let walks = matches!(model.place, Place::Record(..));
             if let Some(place) = order.iter().position(|other| other == id).filter(|_| walks) {
@@ -141,14 +165,14 @@ fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             canvas.line_right(area, &right);
         }
         Place::Screen(here) => {
-            let row: Vec<Tab> = SCREENS
-                .iter()
-                .map(|screen| {
-                    let (count, role) = (screen.count)(model);
-                    let on = if screen.id == *here { Here::Yes } else { Here::No };
-                    Tab { digit: screen.digit, titles: screen.titles, count, role, here: on }
-                })
-                .collect();
+            let goes = model.world.setup.team.seat.allows(Command::Go);
+            let shown = model.screens.tabs.iter().filter(|screen| goes || screen.name().id == *here);
+            let row = shown.map(|screen| {
+                let ((count, role), name) = (screen.count(&model.world), screen.name());
+                let here = if name.id == *here { Here::Yes } else { Here::No };
+                Tab { digit: name.id.0, titles: name.titles, count, role, here }
+            });
+            let row: Vec<Tab> = row.collect();
             tabs::draw(canvas, area, &row);
         }
     }
@@ -162,7 +186,7 @@ fn rule(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness
         }
         Freshness::Stale(_) | Freshness::Paused(_) => {
             canvas.clear(area, Role::Stale);
-            let why = model.picture.why_no_action(model.setup.poll_every, now).unwrap_or_default();
+            let why = model.world.picture.why_no_action(model.world.setup.poll_every, now).unwrap_or_default();
             canvas.line(area, &Line::new(Role::Stale, format!(" {why}")));
         }
         Freshness::Waiting | Freshness::Fresh(_) | Freshness::Ageing(_) => {}
@@ -171,15 +195,16 @@ fn rule(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness
 
 fn lost_banner(model: &Model, now: Now) -> String {
     // It answers; nobody has said what its tables mean.
-    if let Some(StoreError::CannotAnswer { .. }) = model.picture.errors.back().map(|last| &last.why) {
+    if let Some(StoreError::CannotAnswer { .. }) = model.world.picture.errors.back().map(|last| &last.why) {
         return "XX THE DATABASE ANSWERS, ITS TABLES DO NOT FIT. Nothing is known. XX".to_owned();
     }
     let since = model
+        .world
         .picture
         .lost_since()
         .map_or_else(String::new, |since| format!(" {} ago", words(payments::time::age(since.0, now.0))));
-    let seen = if model.picture.snapshot().is_some() {
-        format!("Numbers are as of {}.", model.picture.as_of())
+    let seen = if model.world.picture.snapshot().is_some() {
+        format!("Numbers are as of {}.", model.world.picture.as_of())
     } else {
         "Nothing has been seen yet.".to_owned()
     };
@@ -189,9 +214,11 @@ fn lost_banner(model: &Model, now: Now) -> String {
 fn notice(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness, now: Now) {
     // What is to be found is typed in the box at the top of its screen.
     if let Some(line) = model.line.as_ref().filter(|line| !matches!(line.typing, Typing::Find)) {
+        let names = completions(model, line).join(" ");
         let (sign, hint) = match line.typing {
-            Typing::Filter { .. } => ("/", "words, or field:value; ! turns it round"),
-            Typing::Command | Typing::Find => (":", "a screen, open SCOPE KEY, find TEXT"),
+            Typing::Filter(_) => ("/", format!("word field:value amount>100 age>1h !not {names}")),
+            Typing::Command(_) | Typing::Find if names.is_empty() => (":", names),
+            Typing::Command(_) | Typing::Find => (":", format!("Tab: {names}")),
         };
         let shown =
             Line::new(Role::Key, sign).and(Role::Field, line.field.shown()).and(Role::Dim, format!("   {hint}"));

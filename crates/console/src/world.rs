@@ -4,6 +4,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::keys::keymap::Command;
+use crate::msg::GuardMsg;
 use crate::place::TimeFormat;
 use crate::signals::alarm::Normals;
 use crate::signals::cause::{self, Group};
@@ -24,14 +26,16 @@ pub mod hand_backs;
 pub mod lesson;
 pub mod marks;
 pub mod picture;
+pub mod team;
 
 use hand_backs::HandBacks;
 use lesson::Practice;
-use marks::{MOST, Marks};
+use marks::Marks;
 use picture::{Freshness, LatestPoll};
+use team::Team;
 
 /// Records that are kept after they were read whole; the oldest readings go.
-const KEPT: usize = 200;
+const KEPT: usize = 500;
 
 /// Whether the console was started to act.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,6 +71,7 @@ pub struct Setup {
     pub second: SecondOperator,
     /// What there is to practise, and the drill this console was started for.
     pub practice: Practice,
+    pub team: Team,
 }
 
 #[derive(Debug)]
@@ -83,7 +88,7 @@ pub struct World {
     /// How times are shown.
     pub zone: TimeFormat,
     /// Records read whole, the newest reading of each.
-    pub dossiers: BTreeMap<RecordId, RecordFacts>,
+    pub records: BTreeMap<RecordId, RecordFacts>,
     /// The record that could not be read whole, the last time that was tried, and why.
     pub trouble: Option<(RecordId, String)>,
     /// What was handed back to the service's recoverer, and what became of it.
@@ -104,7 +109,7 @@ impl World {
             histories: BTreeMap::new(),
             marks: Marks::default(),
             zone: TimeFormat::Ages,
-            dossiers: BTreeMap::new(),
+            records: BTreeMap::new(),
             trouble: None,
             hand_backs: HandBacks::default(),
             session_evidence: BTreeMap::new(),
@@ -132,7 +137,7 @@ impl World {
 
     /// A record by id, from the newest reading there is.
     pub fn record(&self, id: &RecordId) -> Option<&Record> {
-        let read = self.dossiers.get(id).map(|d| &d.detail.record);
+        let read = self.records.get(id).map(|d| &d.detail.record);
         match (self.picture.record(id), read) {
             (Some(polled), Some(read)) if read.changed_at > polled.changed_at => Some(read),
             (Some(polled), _) => Some(polled),
@@ -147,10 +152,10 @@ impl World {
 
     /// What may be done next with a record, when it was read whole.
     pub fn step(&self, id: &RecordId, now: Now) -> Option<Step> {
-        let dossier = self.dossiers.get(id)?;
+        let facts = self.records.get(id)?;
         let context = &self.setup.context;
-        let at = self.db_now(now).max(dossier.at);
-        Some(step_for(dossier, context, &context.holder(), at).step)
+        let at = self.db_now(now).max(facts.at);
+        Some(step_for(facts, context, &context.holder(), at).step)
     }
 
     /// Why payments wait: groups with one cause each, the largest first.
@@ -165,10 +170,10 @@ impl World {
 
     /// Whom the provider is asked about in one go: those it was not asked about lately first, then the oldest.
     pub fn to_look_up<'r>(&self, records: impl Iterator<Item = &'r Record>) -> Vec<Target> {
-        let asked = |id: &RecordId| Some(self.dossiers.get(id)?.evidence.first()?.started_at);
+        let asked = |id: &RecordId| Some(self.records.get(id)?.evidence.first()?.started_at);
         let mut all: Vec<&Record> = records.collect();
         all.sort_by_key(|record| (asked(&record.id), record.created_at));
-        all.into_iter().take(MOST).map(Record::target).collect()
+        all.into_iter().map(Record::target).collect()
     }
 
     /// Why a request cannot be started at all, with a way out. What depends on the record is
@@ -180,6 +185,10 @@ impl World {
         if request == Request::LookUp {
             return None;
         }
+        let seat = self.setup.team.seat;
+        if !seat.allows(Command::Ask(request)) || (seat == team::Seat::Support && self.setup.acting == Acting::Off) {
+            return Some("That is for payments on-call. Y on the answer copies the facts to send them.".into());
+        }
         if self.setup.acting == Acting::Off {
             return Some("This console was started to read. Start with --act to plan it.".into());
         }
@@ -189,26 +198,41 @@ impl World {
         }
     }
 
-    /// Keeps a record that was read whole, with the session's own look-ups added, and returns it.
-    pub fn keep(&mut self, mut dossier: RecordFacts) -> RecordFacts {
-        let id = dossier.detail.record.id.clone();
+    /// The rows of a list that fit one page.
+    pub fn page_rows(&self) -> usize {
+        usize::from(self.size.1.saturating_sub(12)).max(1)
+    }
+
+    /// Keeps the record that an answer to the plan dialog carries.
+    pub fn keep_from(&mut self, answer: &mut GuardMsg) {
+        match answer {
+            GuardMsg::Prepared(read) | GuardMsg::Checked(read) => {
+                read.iter_mut().flatten().for_each(|facts| self.keep(facts));
+            }
+            GuardMsg::Acted(acted) => acted.after.iter_mut().flatten().for_each(|facts| self.keep(facts)),
+            GuardMsg::ReadBack(_) => {}
+        }
+    }
+
+    /// Adds the session's own look-ups to a record that was read whole, and keeps it.
+    pub fn keep(&mut self, facts: &mut RecordFacts) {
+        let id = facts.detail.record.id.clone();
         if let Some(own) = self.session_evidence.get(&id) {
-            let stored: Vec<_> = dossier.evidence.iter().map(|e| e.started_at).collect();
-            dossier.evidence.extend(own.iter().filter(|e| !stored.contains(&e.started_at)).cloned());
-            dossier.evidence.sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
+            let stored: Vec<_> = facts.evidence.iter().map(|e| e.started_at).collect();
+            facts.evidence.extend(own.iter().filter(|e| !stored.contains(&e.started_at)).cloned());
+            facts.evidence.sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
         }
-        self.hand_backs.read_whole(&dossier, &self.setup.context.operator);
-        let newer_is_kept = self.dossiers.get(&id).is_some_and(|kept| kept.at > dossier.at);
+        self.hand_backs.read_whole(facts, &self.setup.context.operator);
+        let newer_is_kept = self.records.get(&id).is_some_and(|kept| kept.at > facts.at);
         if !newer_is_kept {
-            self.dossiers.insert(id, dossier.clone());
+            self.records.insert(id, facts.clone());
         }
-        while self.dossiers.len() > KEPT {
-            let oldest = self.dossiers.iter().min_by_key(|(_, d)| d.at).map(|(id, _)| id.clone());
+        while self.records.len() > KEPT {
+            let oldest = self.records.iter().min_by_key(|(_, d)| d.at).map(|(id, _)| id.clone());
             match oldest {
-                Some(oldest) => self.dossiers.remove(&oldest),
+                Some(oldest) => self.records.remove(&oldest),
                 None => break,
             };
         }
-        dossier
     }
 }

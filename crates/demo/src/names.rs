@@ -56,9 +56,9 @@ impl Shop {
 const STORY_ORDERS: u64 = 88_213;
 const TRAFFIC_ORDERS: u64 = 91_000;
 
-/// The nth purchase of the incident.
+/// The nth purchase of the incident. Neighbouring seeds share no order.
 pub(super) fn story(seed: u64, nth: u64, shop: Shop) -> Purchase {
-    purchase(seed, STORY_ORDERS + nth * 4, shop)
+    purchase(seed, STORY_ORDERS + nth * 4 + seed.wrapping_add(1) % 4, shop)
 }
 
 /// The nth purchase of the background traffic, and dice for what its client does.

@@ -17,6 +17,7 @@ use tokio::sync::{Mutex, watch};
 use super::carrier::CarrierControl;
 use super::client::Clients;
 use super::cluster::{Cluster, LabDatabase, ServerSource};
+use super::incident::Incident;
 use super::incident::{Ended, Ending, Setting, Stage, Story};
 use super::provider::{Keys, LabProvider, ProviderControl};
 use super::service::{Service, ServiceBehaviour, ServiceOptions};
@@ -52,7 +53,7 @@ pub struct World {
     telling: Task,
     traffic: Traffic,
     told: watch::Receiver<Telling>,
-    service: Arc<Mutex<Service>>,
+    stage: Stage,
     surroundings: Surroundings,
     provider: LabProvider,
     login: ConsoleLogin,
@@ -98,23 +99,22 @@ impl World {
         let clients = Clients::new(service.urls(), asked.conduct)?;
         let baskets = if surroundings.has(System::Checkouts) { Baskets::Some } else { Baskets::None };
         let traffic = Traffic::start(clients.clone(), provider.desk(), options.seed, options.traffic, baskets);
-        let service = Arc::new(Mutex::new(service));
         let stage = Stage {
             seed: options.seed,
-            service: Arc::clone(&service),
+            service: Arc::new(Mutex::new(service)),
             provider: provider.desk(),
             carrier: surroundings.carrier(),
             clients,
             database: owner.application_name("unstuck-lab-story"),
         };
         let (tell, told) = watch::channel(None);
-        let telling = Task::spawn(tell_incident(stage, options.clone(), tell));
+        let telling = Task::spawn(tell_incident(stage.clone(), options.clone(), tell));
         let source = cluster.source().clone();
         Ok(Self {
             telling,
             traffic,
             told,
-            service,
+            stage,
             surroundings,
             provider,
             login,
@@ -139,6 +139,15 @@ impl World {
             Some(Err(error)) => Err(LabError::Story(error.to_string())),
             None => Err(ended()),
         }
+    }
+
+    /// Tells another incident in this world. The service keeps the flaws that it was started with.
+    pub async fn tell_also(&self, incident: &Incident, seed: u64) -> Result<Story, LabError> {
+        (incident.tell)(&Stage { seed, ..self.stage.clone() }).await
+    }
+
+    pub fn service(&self) -> &Mutex<Service> {
+        &self.stage.service
     }
 
     /// Which records are stuck, when that is known by now: never waits.
@@ -232,10 +241,10 @@ impl World {
     /// # Errors
     /// When the database could not be removed from a server that is not ours.
     pub async fn shutdown(self) -> Result<(), LabError> {
-        let Self { telling, traffic, service, surroundings, provider, database, cluster, .. } = self;
+        let Self { telling, traffic, stage, surroundings, provider, database, cluster, .. } = self;
         telling.end().await;
         drop(traffic);
-        drop(service);
+        drop(stage);
         drop(surroundings);
         drop(provider);
         let removed = database.remove().await;

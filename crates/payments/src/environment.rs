@@ -48,3 +48,11 @@ impl fmt::Display for Environment {
         f.pad(&self.name)
     }
 }
+
+impl Environment {
+    /// Its kind, and its name where that says more: `PROD`, `PROD eu`.
+    pub fn badge(&self) -> String {
+        let kind = self.kind.band();
+        if self.name.eq_ignore_ascii_case(kind) { kind.to_owned() } else { format!("{kind} {}", self.name) }
+    }
+}

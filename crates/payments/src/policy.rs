@@ -38,6 +38,8 @@ pub struct Policy {
     pub hold_max: Seconds,
     /// The mode a charge must be in; `None` where both are accepted (the lab).
     pub mode: Option<Mode>,
+    /// Whether no other database that shares a provider has an order with the id of one of ours.
+    pub unique_orders: Option<bool>,
     /// What a ticket or incident id looks like.
     pub ticket_pattern: TicketPattern,
     /// The shortest reason that is accepted, in letters.
@@ -61,6 +63,7 @@ impl Default for Policy {
             last_send_after: None,
             hold_max: Seconds(900),
             mode: None,
+            unique_orders: None,
             ticket_pattern: TicketPattern::default(),
             reason_min: 15,
             approval_limits: ApprovalLimits::default(),

@@ -42,32 +42,46 @@ pub struct Found {
     pub twice: Vec<Breach>,
 }
 
-/// Compares a provider's charges with the payments that carry one of their ids or orders.
-///
-/// `paid_once`: whether a second charge of an order is one too many.
-pub fn compare(
-    provider: &ProviderName,
-    charges: &[Observed],
-    booked: &[Booked],
-    paid_once: bool,
-    at: Instant,
-) -> Found {
+/// What one database has for the charges.
+#[derive(Debug)]
+pub struct Books {
+    pub rows: Vec<Booked>,
+    /// Whether a second charge of an order is one too many.
+    pub paid_once: bool,
+    pub at: Instant,
+}
+
+/// Compares a provider's charges with the payments that carry one of their ids or orders. A charge is held against the
+/// books that it fits best: the same order id in another database is another order.
+pub fn compare(provider: &ProviderName, charges: &[Observed], all: &[Books]) -> Found {
     let mut found = Found::default();
+    let mut hits: BTreeMap<usize, Vec<(usize, &Booked)>> = BTreeMap::new();
+    for (home, row) in all.iter().enumerate().flat_map(|(nth, books)| books.rows.iter().map(move |row| (nth, row))) {
+        hits.entry(row.charge).or_default().push((home, row));
+    }
     // The first charge that pays an order; those after it are too many.
-    let mut paid: BTreeMap<&OrderId, &Observed> = BTreeMap::new();
+    let mut paid: BTreeMap<(usize, &OrderId), &Observed> = BTreeMap::new();
     let mut charges: Vec<(usize, &Observed)> = charges.iter().enumerate().collect();
     charges.sort_by_key(|(_, charge)| charge.created_at);
     for (place, charge) in charges {
-        let young = charge.created_at.is_none_or(|made| GRACE.after(made) > at);
+        let young = charge.created_at.is_none_or(|made| all.iter().any(|books| GRACE.after(made) > books.at));
         if charge.class != Class::Succeeded || young {
             continue;
         }
-        let ours: Vec<&Booked> = booked.iter().filter(|row| row.charge == place).collect();
+        let fit = |(home, row): &&(usize, &Booked)| {
+            let is_stored = row.provider_ref.as_ref().map(|stored| charge.is(stored));
+            let is_free = is_stored.is_none() && row.order.iter().all(|order| !paid.contains_key(&(*home, order)));
+            (is_stored == Some(true), charge.reference.as_ref() == Some(&row.payment), is_free)
+        };
+        let hits = hits.remove(&place).unwrap_or_default();
+        let home = hits.iter().max_by_key(fit).map_or(0, |(home, _)| *home);
+        let paid_once = all.get(home).is_some_and(|books| books.paid_once);
+        let ours: Vec<&Booked> = hits.iter().filter(|(nth, _)| *nth == home).map(|(_, row)| *row).collect();
         let carries = |row: &&&Booked| row.provider_ref.as_ref().is_none_or(|stored| charge.is(stored));
         let pays = ours.iter().filter(|row| row.is_paid).find(carries);
-        let order = ours.iter().find_map(|row| row.order.as_ref()).or(charge.order.as_ref());
+        let order = ours.iter().find_map(|row| row.order.as_ref()).or(charge.order.as_ref()).map(|order| (home, order));
         let of_order = ours.iter().find(|row| row.is_paid);
-        let first = order.and_then(|order| paid.get(order).copied()).filter(|_| paid_once);
+        let first = order.and_then(|order| paid.get(&order).copied()).filter(|_| paid_once);
         let (rows, row, detail) = if let (Some(row), Some(first)) = (pays, first) {
             (&mut found.twice, Some(row), format!("{} pays the order already", first.provider_ref))
         } else if pays.is_some() {
@@ -113,9 +127,6 @@ pub fn reports(sweeps: &[Sweep]) -> Vec<RuleReport> {
         next: next.to_owned(),
         file: "the provider's newest charges".to_owned(),
     };
-    if sweeps.is_empty() {
-        return Vec::new();
-    }
     let unbooked = rule(
         "P1",
         "Every charge at the provider is a paid payment of ours.",
@@ -135,7 +146,9 @@ pub fn reports(sweeps: &[Sweep]) -> Vec<RuleReport> {
 fn state(sweeps: &[Sweep], rows: impl Fn(&Found) -> &Vec<Breach>) -> RuleState {
     let breaches: Vec<Breach> =
         sweeps.iter().filter_map(|sweep| sweep.found.as_ref().ok()).flat_map(&rows).cloned().collect();
-    let checked_at = sweeps.iter().map(|sweep| sweep.at).min().unwrap_or_default();
+    let Some(checked_at) = sweeps.iter().map(|sweep| sweep.at).min() else {
+        return RuleState::Off { why: "no provider was asked".to_owned() };
+    };
     if let Some(since) = breaches.iter().filter_map(|breach| breach.at).min() {
         return RuleState::Violated { checked_at, breaches, since };
     }

@@ -42,6 +42,11 @@ pub fn until(then: Instant, now: Instant) -> Seconds {
     age(now, then)
 }
 
+/// A time as files and commands write it: `2026-03-02 09:00:11Z`.
+pub fn stamp(at: Instant) -> String {
+    at.format("%Y-%m-%d %H:%M:%SZ").to_string()
+}
+
 /// A length of time as people say it, two units at most: `8s`, `22m10s`, `23h38m`, `3d04h`.
 pub fn words(length: Seconds) -> String {
     let seconds = length.0;

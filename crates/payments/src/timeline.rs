@@ -16,3 +16,13 @@ pub struct TimelineEntry {
     /// How much it is about, where it is about money.
     pub money: Option<Money>,
 }
+
+impl TimelineEntry {
+    /// Whether its words tell that something went wrong.
+    pub fn is_error(&self) -> bool {
+        let what = self.what.to_lowercase();
+        ["timeout", "time-out", "timed out", "failed", "error", "refused", "crash", "lost"]
+            .iter()
+            .any(|word| what.contains(word))
+    }
+}

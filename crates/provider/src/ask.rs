@@ -244,7 +244,13 @@ impl<'a> Asking<'a> {
         let reply = match reply {
             Ok(reply) => reply,
             Err(why) => {
-                steps.push(LookupStep { asked, answered: why.clone(), body_sha256: None, retry_after_s: None });
+                steps.push(LookupStep {
+                    asked,
+                    answered: why.clone(),
+                    body_sha256: None,
+                    retry_after_s: None,
+                    request_id: None,
+                });
                 return Err(silent(why));
             }
         };
@@ -257,7 +263,8 @@ impl<'a> Asking<'a> {
             Err(why) => format!("{status}, {why}"),
         };
         let retry_after_s = reply.retry_after_s.filter(|_| answer.is_err());
-        steps.push(LookupStep { asked, answered, body_sha256: Some(hex(&Sha256::digest(&reply.body))), retry_after_s });
+        let body_sha256 = Some(hex(&Sha256::digest(&reply.body)));
+        steps.push(LookupStep { asked, answered, body_sha256, retry_after_s, request_id: reply.request_id });
         answer.map_err(|why| Rest::Silent { why, retry_after_s })
     }
 }

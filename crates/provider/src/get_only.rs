@@ -49,6 +49,7 @@ pub struct Reply {
     pub html: bool,
     /// Seconds the server asks us to wait.
     pub retry_after_s: Option<u64>,
+    pub request_id: Option<String>,
 }
 
 /// Why nothing that can be read came back. Never holds an address, a header or a body.
@@ -131,6 +132,8 @@ impl GetOnly {
         };
         let html = header(CONTENT_TYPE).is_some_and(|kind| kind.to_ascii_lowercase().contains("html"));
         let retry_after_s = header(RETRY_AFTER).and_then(|text| seconds_to_wait(&text));
+        let named = ["request-id", "x-request-id", "paypal-debug-id", "cko-request-id"].map(HeaderName::from_static);
+        let request_id = named.into_iter().find_map(header).filter(|id| id.len() <= 64);
         let status = response.status().as_u16();
         let mut body = Vec::new();
         while let Some(chunk) = step("GET", "body", response.chunk()).await.map_err(|error| meaning(&error))? {
@@ -139,7 +142,7 @@ impl GetOnly {
             }
             body.extend_from_slice(&chunk);
         }
-        Ok(Reply { status, body, html, retry_after_s })
+        Ok(Reply { status, body, html, retry_after_s, request_id })
     }
 
     /// A text without our secret: some providers repeat it in their errors.

@@ -114,6 +114,7 @@ impl HttpProvider {
                 answered: why.to_owned(),
                 body_sha256: None,
                 retry_after_s,
+                request_id: None,
             });
             LookupOutcome::Unreachable { why: why.to_owned(), retry_after_s }
         } else {

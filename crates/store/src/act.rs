@@ -252,6 +252,7 @@ mod tests {
                 answered: "200".to_owned(),
                 body_sha256: None,
                 retry_after_s: None,
+                request_id: None,
             }],
         }
     }

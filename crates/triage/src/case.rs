@@ -331,3 +331,7 @@ impl Case {
 pub fn money(amount: Option<i64>, currency: Option<&String>) -> Option<Money> {
     Some(Money::new(amount?, currency?))
 }
+
+/// The doubt about a charge beside which nothing can be said about its purchase.
+pub const MAY_BE_FOREIGN: &str = "a charge names only the order, and another database of this provider may have an \
+    order with that id. Look for the charge there; if no id is used twice, set unique_orders in [policy]";

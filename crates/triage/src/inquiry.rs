@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use super::case::{Case, RecordStep};
+use super::case::{Case, MAY_BE_FOREIGN, PaymentRow, RecordStep};
 use crate::verdict::{Next, Triage, judge};
 use payments::evidence::told::{Told, line_says, says};
-use payments::evidence::{Absence, ChargeOwner, Evidence, LookupOutcome};
+use payments::evidence::{Absence, ChargeOwner, Evidence, LookupOutcome, Observed};
 use payments::ids::{ProviderName, ProviderRef, RecordId};
 use payments::policy::{Context, ProviderTerms};
 use payments::record::RecordDetail;
@@ -42,6 +42,9 @@ pub fn answer(read: &Case, keys: &[KeyFile<'_>], context: &Context, now: Instant
         case.steps.push(step);
     }
     mark_doubtful(&mut case, keys);
+    if context.policy.unique_orders == Some(false) {
+        mark_foreign(&mut case, keys);
+    }
     case.now = Some(now);
     let triage = judge(&case);
     (case, triage)
@@ -68,6 +71,23 @@ fn mark_doubtful(case: &mut Case, keys: &[KeyFile<'_>]) {
     }
     for row in case.charges.iter_mut().flatten() {
         row.doubt = row.provider_ref.as_ref().and_then(|of| doubts.remove(of)).flatten();
+    }
+}
+
+/// Where databases share a provider, a charge that only its order ties to us may pay an order of another one.
+fn mark_foreign(case: &mut Case, keys: &[KeyFile<'_>]) {
+    let carries = |row: &PaymentRow, hit: &Observed| {
+        row.provider_ref.as_ref().is_some_and(|stored| hit.is(stored)) || (row.id.is_some() && row.id == hit.reference)
+    };
+    let is_ours = |hit: &Observed| {
+        keys.iter().filter_map(|key| key.detail).any(|detail| hit.owner(detail) == ChargeOwner::ThisPayment)
+            || case.payments.iter().flatten().any(|row| carries(row, hit))
+    };
+    let hits = || keys.iter().flat_map(|key| key.evidence).flat_map(Evidence::charges);
+    for row in case.charges.iter_mut().flatten() {
+        if !hits().any(|hit| row.provider_ref.as_ref() == Some(&hit.provider_ref) && is_ours(hit)) {
+            row.doubt = Some(MAY_BE_FOREIGN.to_owned());
+        }
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::case::{Case, Charge, KeyRecord, PaymentRow, Request, money};
 use payments::ids::RecordId;
+use payments::payment::PaymentStatus;
 use payments::time::{Instant, age, words};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -91,7 +92,7 @@ pub struct Lanes {
 impl Lanes {
     pub fn from_case(case: &Case) -> Self {
         let mut found = Found::new();
-        case.requests.iter().flatten().for_each(|row| request(row, &mut found));
+        case.requests.iter().flatten().for_each(|row| request(case, row, &mut found));
         records(case, &mut found);
         payments(case, &mut found);
         found.extend(case.charges.iter().flatten().map(|row| (Step::Charged, charge(row))));
@@ -137,7 +138,18 @@ fn with_money(what: &str, amount: Option<i64>, currency: Option<&String>) -> Str
     money(amount, currency).map_or_else(|| what.to_owned(), |money| format!("{what} {money}"))
 }
 
-fn request(row: &Request, found: &mut Found) {
+/// A service may note a request when it answers. The first of a key was there when its record was stored.
+fn asked_at(case: &Case, row: &Request) -> Option<Instant> {
+    let mut of_key =
+        case.requests.iter().flatten().filter(|other| (&other.scope, &other.key) == (&row.scope, &row.key));
+    let is_first =
+        of_key.all(|other| other.at >= row.at) && row.replayed != Some(true) && !matches!(row.status, Some(409 | 422));
+    let mut records = case.records.iter().flatten().filter(|_| is_first);
+    let stored = records.find(|record| (&record.scope, &record.key) == (&row.scope, &row.key));
+    row.at.map(|at| stored.and_then(|record| record.created_at).map_or(at, |stored| stored.min(at)))
+}
+
+fn request(case: &Case, row: &Request, found: &mut Found) {
     let reference = row.key.as_ref().map(|key| match &row.scope {
         Some(scope) => format!("{scope}/{key}"),
         None => key.to_string(),
@@ -145,7 +157,8 @@ fn request(row: &Request, found: &mut Found) {
     let asked = [row.method.as_deref(), row.path.as_deref()].into_iter().flatten().collect::<Vec<_>>().join(" ");
     let asked = if asked.is_empty() { "request".to_owned() } else { asked };
     let what = with_money(&asked, row.amount, row.currency.as_ref());
-    found.push((Step::Asked, Entry { at: row.at, lane: Lane::Client, what, reference: reference.clone() }));
+    found
+        .push((Step::Asked, Entry { at: asked_at(case, row), lane: Lane::Client, what, reference: reference.clone() }));
     // A request whose answer nobody noted is not one that was never answered.
     let what = match (row.status, row.replayed) {
         (Some(status), Some(true)) => format!("answered {status}, the stored answer"),
@@ -214,10 +227,13 @@ fn payments(case: &Case, found: &mut Found) {
             found.push((Step::StandsNow, Entry { at, lane: Lane::Record, what, reference: name(row) }));
         }
     }
-    for change in case.transitions.iter().flatten() {
-        let word = |status: &Option<payments::payment::PaymentStatus>| {
-            status.as_ref().map_or_else(|| "?".to_owned(), ToString::to_string)
-        };
+    for change in case
+        .transitions
+        .iter()
+        .flatten()
+        .filter(|change| change.from.is_some() || change.to != Some(PaymentStatus::Created))
+    {
+        let word = |status: &Option<PaymentStatus>| status.as_ref().map_or_else(|| "?".to_owned(), ToString::to_string);
         let by = change.by.as_deref().map(|by| format!(" ({by})")).unwrap_or_default();
         let what = format!("payment {} to {}{by}", word(&change.from), word(&change.to));
         let reference = change.payment.as_ref().map(ToString::to_string);

@@ -9,87 +9,19 @@ use payments::ids::ProviderRef;
 use payments::money::Money;
 use payments::time::{Instant, clock};
 
-mod english;
-mod vietnamese;
+mod language;
 
-/// Every language a customer can be answered in. The first is the default.
-pub const LANGUAGES: &[Language] = &[english::LANGUAGE, vietnamese::LANGUAGE];
-
-#[derive(Debug, Clone, Copy)]
-pub struct Language {
-    /// Its code on the command line: `en`.
-    pub code: &'static str,
-    /// Its name, in letters every terminal has.
-    pub name: &'static str,
-    /// Says a message; the amount is what was taken once.
-    say: fn(Message, Option<&Money>) -> String,
-}
-
-impl Language {
-    /// Returns the language with this code.
-    ///
-    /// # Errors
-    /// When there is none; the error lists those there are.
-    pub fn find(code: &str) -> Result<Self, String> {
-        let codes = || LANGUAGES.iter().map(|one| one.code).collect::<Vec<_>>().join(", ");
-        LANGUAGES.iter().find(|one| one.code == code).copied().ok_or_else(|| format!("choose one of: {}", codes()))
-    }
-
-    /// Returns the next language; the first after the last.
-    #[must_use]
-    pub fn next(self) -> Self {
-        LANGUAGES.iter().skip_while(|one| one.code != self.code).nth(1).copied().unwrap_or_default()
-    }
-}
-
-impl Default for Language {
-    fn default() -> Self {
-        english::LANGUAGE
-    }
-}
-
-impl PartialEq for Language {
-    fn eq(&self, other: &Self) -> bool {
-        self.code == other.code
-    }
-}
-
-impl Eq for Language {}
-
-/// What the customer is told, in the words of no language yet.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Message {
-    /// Once, and nothing else to explain.
-    Once,
-    /// Once, and the other line is a hold.
-    Hold,
-    /// Once, and another attempt came to nothing.
-    Declined,
-    /// Once, and something was given back.
-    Refunded,
-    /// A refund was started.
-    Refunding,
-    /// Once, and a part of that was given back.
-    PartBack,
-    /// Nothing is left of what was taken.
-    AllBack,
-    /// Once; what they saw twice is one payment.
-    ShownTwice,
-    Twice,
-    Nothing,
-    /// Several purchases, as far as we can see.
-    TwoOrders,
-    /// Paid, and our books are behind.
-    PaidNotShown,
-    /// We do not know yet.
-    Checking,
-}
+use language::Message;
+pub use language::{Language, Languages};
 
 /// The text for the customer: one paragraph. It names no id of ours or the provider's and promises nothing.
-pub fn customer(case: &Case, triage: &Triage, language: Language) -> String {
+pub fn customer(case: &Case, triage: &Triage, language: &Language) -> String {
     let message = message(case, triage);
-    let amount = paid(case, triage).filter(sayable);
-    (language.say)(message, amount.as_ref())
+    let made: Option<Vec<Instant>> = triage.charges.iter().map(|name| row(case, name)?.created_at).collect();
+    let first = made.and_then(|made| made.into_iter().min());
+    // Whatever a team's file says, a text that promises nothing names no amount and no day.
+    let names_money = !matches!(message, Message::Checking | Message::TwoOrders | Message::Refunding);
+    language.say(message, paid(case, triage).filter(|paid| names_money && sayable(paid)), first.filter(|_| names_money))
 }
 
 /// Whether an amount can be said to somebody who knows no minor units, and no currency but those of banks.
@@ -160,15 +92,18 @@ fn row<'a>(case: &'a Case, name: &ProviderRef) -> Option<&'a Charge> {
     case.charges.iter().flatten().find(|row| row.provider_ref.as_ref() == Some(name))
 }
 
-/// What stands of a customer who was charged once, in one piece or in parts; of others, by the first charge.
+/// What stands of a customer who was charged once, in one piece or in parts; else what each charge took, if all took the same.
 fn paid(case: &Case, triage: &Triage) -> Option<Money> {
-    let parts = if triage.verdict == Verdict::ChargedOnce { triage.charges.len() } else { 1 };
     let took = |name: &ProviderRef| {
         let charge = row(case, name)?;
         money(charge.captured.or(charge.amount), charge.currency.as_ref()).filter(|money| money.minor > 0)
     };
-    let mut parts = triage.charges.iter().take(parts).map(took);
+    let mut parts = triage.charges.iter().map(took);
     let first = parts.next()??;
+    if triage.verdict != Verdict::ChargedOnce {
+        let same = parts.all(|other| other.as_ref() == Some(&first)) && reduced(case, triage).is_empty();
+        return (same && triage.confidence == Confidence::High).then_some(first);
+    }
     let taken = parts.try_fold(first, |sum, part| sum.checked_add(&part?).ok())?;
     let left = reduced(case, triage).into_iter().try_fold(taken.minor, |left, back| match back {
         Back::Of(back) => left.checked_sub(back).filter(|left| *left > 0),

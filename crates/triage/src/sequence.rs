@@ -1,11 +1,14 @@
 //! What happened as a sequence diagram: one lane for each client, pod, record, provider and operator, arrows in the order
 //! of time. Every arrow is a row that exists; an answer that was lost is drawn as lost; nothing leaves a dead lane.
 
+use crate::lanes::{Entry, Lane, Lanes};
+use crate::page::SHOWN;
 use chrono::TimeDelta;
 use payments::text::glyphs::Charset;
 use payments::text::wide::{Align, Keep, columns, cut, fit};
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
+use std::cmp::Ordering;
 
 /// What a part of the drawing means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,6 +48,8 @@ struct Step {
 pub struct Sequence {
     lanes: Vec<String>,
     steps: Vec<Step>,
+    /// What has no place in time; it stands below the lanes.
+    notes: Vec<String>,
 }
 
 pub type Drawn = Vec<(Tone, String)>;
@@ -53,6 +58,8 @@ pub type Drawn = Vec<(Tone, String)>;
 const TIME: usize = 9;
 const RECORD: &str = "record";
 const CLIENT: &str = "client";
+const SERVICE: &str = "service";
+const PROVIDER: &str = "provider";
 
 impl Sequence {
     /// Reads the timeline of a record. `deaths`: when which worker ended, and how.
@@ -65,11 +72,30 @@ impl Sequence {
         // A request is older than what it led to, though both may carry the same moment.
         let sent = |step: &Step| matches!(&step.way, Way::Arrow(from, _) if from == CLIENT);
         steps.sort_by_key(|step| if sent(step) { step.at - TimeDelta::milliseconds(20) } else { step.at });
-        Self { lanes, steps: folded(steps) }
+        Self { lanes, steps: folded(steps), notes: Vec::new() }
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.steps.is_empty()
+    /// Reads the timeline of a case. Its rows name no pod: one lane stands for the service.
+    pub fn from_lanes(case: &Lanes) -> Self {
+        let words = |entry: &Entry| entry.reference.iter().fold(entry.what.clone(), |what, id| format!("{what}  {id}"));
+        let step = |entry: &Entry| {
+            let (from, to) = match entry.lane {
+                Lane::Client => (CLIENT, SERVICE),
+                Lane::Api => (SERVICE, CLIENT),
+                Lane::Record => (RECORD, RECORD),
+                Lane::Provider => (PROVIDER, PROVIDER),
+                Lane::Webhook | Lane::Settlement => (PROVIDER, RECORD),
+            };
+            let way = if from == to { Way::At(to.into()) } else { Way::Arrow(from.into(), to.into()) };
+            let tone = if entry.lane == Lane::Provider { Tone::Caution } else { Tone::Plain };
+            Some(Step { at: entry.at?, way, words: words(entry), tone, times: 1 })
+        };
+        let shown = case.entries.iter().take(SHOWN);
+        let steps: Vec<Step> = shown.clone().filter_map(step).collect();
+        let mut notes: Vec<String> = shown.filter(|entry| entry.at.is_none()).map(words).collect();
+        notes.extend(case.entries.get(SHOWN).map(|_| format!("and {} more entries", case.entries.len() - SHOWN)));
+        notes.extend(case.gaps.iter().map(|(lane, gap)| format!("{}: {}", lane.word(), gap.word())));
+        Self { lanes: lanes(&steps, PROVIDER), steps: folded(steps), notes }
     }
 
     /// When the first of it happened.
@@ -92,7 +118,10 @@ impl Sequence {
         let mut last = String::new();
         for step in &self.steps {
             let passed = start.map_or(0, |start| step.at.signed_duration_since(start).num_milliseconds() / 100);
-            let mut time = format!("{}.{}", passed / 10, passed % 10);
+            let mut time = match u64::try_from(passed).unwrap_or(0) {
+                tenths @ ..6_000 => format!("{}.{}", tenths / 10, tenths % 10),
+                tenths => payments::time::words(payments::time::Seconds(tenths / 10)),
+            };
             if time == last {
                 time.clear();
             } else {
@@ -105,7 +134,8 @@ impl Sequence {
                 dead.extend(self.place(who));
             }
         }
-        rows
+        let note = |text| vec![(Tone::Line, cut(&format!("{:TIME$}{text}", ""), width, Keep::Start, charset))];
+        rows.into_iter().chain(self.notes.iter().map(note)).collect()
     }
 
     fn place(&self, lane: &str) -> Option<usize> {
@@ -126,42 +156,34 @@ impl Sequence {
         let cut = |room: usize| {
             format!("{}{times}", cut(&step.words, room.saturating_sub(columns(&times, charset)), Keep::Start, charset))
         };
-        let (from, to, lost) = match &step.way {
-            Way::Arrow(from, to) => (from, to, false),
-            Way::Lost(from, to) => (from, to, true),
-            Way::At(lane) | Way::Dies(lane) => {
-                let x = self.place(lane).unwrap_or(0) * gap;
-                let sign = if matches!(step.way, Way::Dies(_)) { "✗ " } else { "│ " };
-                let room = (self.lanes.len() * gap).saturating_sub(x + 2).max(12);
-                let text = cut(room);
-                let end = x + 2 + columns(&text, charset);
-                let sign = (if sign == "│ " { Tone::Line } else { Tone::Bad }, sign.to_owned());
-                return vec![
-                    self.lines(0, x, gap, dead),
-                    sign,
-                    (step.tone, text),
-                    self.lines(end, self.lanes.len() * gap, gap, dead),
-                ];
-            }
+        let all = self.lanes.len() * gap;
+        let width = |text: &str| columns(text, charset);
+        let (from, to) = match &step.way {
+            Way::Arrow(from, to) | Way::Lost(from, to) => (from, to),
+            Way::At(lane) | Way::Dies(lane) => (lane, lane),
         };
-        let (a, b) = (self.place(from).unwrap_or(0), self.place(to).unwrap_or(0));
-        let (left, right) = (a.min(b) * gap, a.max(b) * gap);
-        // Between the two lanes: the ends, a blank on each side of the words, and the line.
-        let room = (right - left).saturating_sub(6);
-        let text = cut(room);
-        let dash = if lost { "╌" } else { "─" };
-        let fill = dash.repeat(room.saturating_sub(columns(&text, charset)));
-        let arrow = match (a < b, lost) {
-            (true, false) => format!("├── {text} {fill}▶│"),
-            (true, true) => format!("├╌╌ {text} {fill}✗│"),
-            (false, false) => format!("│◀─ {text} {fill}─┤"),
-            (false, true) => format!("│✗╌ {text} {fill}╌┤"),
+        let [a, b] = [from, to].map(|lane| self.place(lane).unwrap_or(0) * gap);
+        let (left, right) = (a.min(b), a.max(b));
+        let (start, dash, end) = match (&step.way, a.cmp(&b)) {
+            (Way::Dies(_), _) => ("✗", "", ""),
+            (_, Ordering::Equal) => ("●", "", ""),
+            (Way::Lost(..), Ordering::Less) => ("├╌╌", "╌", "✗│"),
+            (Way::Lost(..), Ordering::Greater) => ("│✗╌", "╌", "╌┤"),
+            (_, Ordering::Less) => ("├──", "─", "▶│"),
+            (_, Ordering::Greater) => ("│◀─", "─", "─┤"),
         };
-        vec![
-            self.lines(0, left, gap, dead),
-            (step.tone, arrow),
-            self.lines(right + 1, self.lanes.len() * gap, gap, dead),
-        ]
+        // The words stand on the arrow where they fit, else behind it, else before it.
+        let (on, behind, before) =
+            ((right - left).saturating_sub(6), all.saturating_sub(right + 2), left.saturating_sub(1));
+        let text = cut(on.max(behind).max(before));
+        let bare = format!("{start}{}{end}", dash.repeat(on + 2));
+        let (x, drawn) = match width(&text) {
+            needs if needs <= on => (left, format!("{start} {text} {}{end}", dash.repeat(on - needs))),
+            needs if needs <= behind => (left, format!("{bare} {text}")),
+            needs => (before.saturating_sub(needs), format!("{text} {bare}")),
+        };
+        let after = self.lines(x + width(&drawn), all, gap, dead);
+        vec![self.lines(0, x, gap, dead), (step.tone, drawn), after]
     }
 }
 
@@ -204,7 +226,7 @@ fn step(entry: &TimelineEntry, all: &[TimelineEntry], provider: &str) -> Step {
     let by = parts.iter().find_map(|part| part.strip_prefix("by ")).map(str::to_owned);
     let money = entry.money.as_ref().map_or_else(String::new, |money| format!(" {money}"));
     let what = entry.what.as_str();
-    let bad = ["timeout", "time-out", "timed out", "failed", "error", "lost"].iter().any(|word| what.contains(word));
+    let bad = entry.is_error();
     let (way, words, tone) = match entry.lane.as_str() {
         "client" => {
             let words = format!("{}{money}", what.trim_start_matches("sent "));

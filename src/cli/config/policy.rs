@@ -51,6 +51,7 @@ pub fn read(mut section: Section<'_>) -> Policy {
         section.wrong(&section.place(), what);
     }
     let mode = section.parsed("mode", mode).map(toml::Spanned::into_inner);
+    let unique_orders = section.typed("unique_orders", "true or false", toml::de::DeValue::as_bool);
     let ticket_pattern = section.parsed("ticket_pattern", |text| {
         TicketPattern::parse(text).map_err(|_| "is not a regular expression".to_owned())
     });
@@ -74,6 +75,7 @@ pub fn read(mut section: Section<'_>) -> Policy {
         skew,
         last_send_after,
         hold_max,
+        unique_orders: unique_orders.map(toml::Spanned::into_inner),
         mode,
         ticket_pattern: ticket_pattern.map_or(default.ticket_pattern, toml::Spanned::into_inner),
         reason_min: reason_min.unwrap_or(default.reason_min),

@@ -20,7 +20,8 @@ pub fn no_store(error: &SettingsError, settings: &Settings) -> Finding {
         SettingsError::NoDatabase(_)
         | SettingsError::NoSuchEnvironment { .. }
         | SettingsError::WhichEnvironment { .. }
-        | SettingsError::NoSuchTheme(_) => Finding::not_known(
+        | SettingsError::Theme(_)
+        | SettingsError::SameDatabase(..) => Finding::not_known(
             format!("database: {} is not set", settings.database_variable),
             format!(
                 "set {} to an address such as postgres://unstuck_console@host/payments",

@@ -5,6 +5,10 @@ use std::time::Duration;
 
 use super::{Settings, SettingsError};
 use crate::cli::config;
+use crate::shell::open::Console;
+use crate::shell::outside::Outside;
+use console::world::lesson::Practice;
+use console::world::{SecondOperator, Setup};
 use payments::ids::ProviderName;
 use payments::policy::ProviderTerms;
 use payments::time::Seconds;
@@ -46,6 +50,53 @@ pub fn providers(settings: &Settings, variable: Variable<'_>) -> Vec<(ProviderNa
             (adapter.name.clone(), opened)
         })
         .collect()
+}
+
+/// The providers that can be asked, and why the others cannot.
+pub fn open_providers(settings: &Settings, variable: Variable<'_>) -> (Vec<Arc<HttpProvider>>, Vec<String>) {
+    let (open, failed): (Vec<_>, Vec<_>) =
+        providers(settings, variable).into_iter().map(|(_, opened)| opened).partition(Result::is_ok);
+    (
+        open.into_iter().flatten().map(Arc::new).collect(),
+        failed.into_iter().filter_map(|why| Some(why.err()?.to_string())).collect(),
+    )
+}
+
+/// A console for each database, and why some providers cannot be asked. Nothing has connected yet.
+///
+/// Databases share a provider and its pace. The first of them sweeps it against the books of all: a charge that one
+/// shard does not know may be another's.
+pub fn consoles(
+    all: &[Settings],
+    store: fn(&Settings) -> Result<PgStore, SettingsError>,
+    variable: Variable<'_>,
+) -> (Vec<Result<Console, SettingsError>>, Vec<String>) {
+    let stores: Vec<_> = all.iter().map(|settings| (settings, store(settings).map(Arc::new))).collect();
+    let store_of = |name: &String| stores.iter().find(|(other, _)| other.name() == name)?.1.clone().ok();
+    let mut opened = std::collections::BTreeMap::new();
+    let consoles = stores.iter().map(|(settings, store)| {
+        let (mut providers, mut outside) =
+            (Vec::new(), Outside { changes: settings.changes.clone(), ..Outside::default() });
+        for adapter in &settings.providers {
+            let open = || HttpProvider::open(adapter.clone(), variable, Limits::default()).map(Arc::new);
+            let Ok(provider) = opened.entry(adapter.name.clone()).or_insert_with(open) else { continue };
+            let sharing = settings.sharing(&adapter.name);
+            match (sharing.iter().map(store_of).collect(), sharing.first()) {
+                (Some(books), Some(first)) if first == settings.name() => outside.sweeper.add(provider, books),
+                (Some(_), _) => {}
+                (None, _) => {
+                    outside.sweeper.off =
+                        Some(format!("charges of {} need all books: -e {}", adapter.name, sharing.join(",")));
+                }
+            }
+            providers.push(Arc::clone(provider));
+        }
+        let Settings { acting, look, poll: poll_every, normals, team, .. } = (*settings).clone();
+        let (second, practice) = (SecondOperator::None, Practice::default());
+        let setup = Setup { context: settings.context(), acting, look, poll_every, normals, second, practice, team };
+        Ok(Console { setup, store: store.clone()?, providers, outside })
+    });
+    (consoles.collect(), opened.into_values().filter_map(|opened| Some(opened.err()?.to_string())).collect())
 }
 
 /// What a provider promises; one that is not configured promises nothing.

@@ -19,7 +19,7 @@ type Row = (&'static str, ScreenId, Job, &'static [(&'static str, &'static str)]
 const PLANS: &[Row] = &[
     (
         "oom-kill",
-        ScreenId::Stuck,
+        ScreenId::STUCK,
         Job::Finish,
         &[
             ("I5", "It fires once somebody frees a stuck record by removing it."),
@@ -28,13 +28,13 @@ const PLANS: &[Row] = &[
     ),
     (
         "slow-provider",
-        ScreenId::Unknown,
+        ScreenId::UNKNOWN,
         Job::Finish,
         &[("I12", "It fires when a time-out was written down as a failure: the settlement still has the charge.")],
     ),
     (
         "cron-deletes-keys",
-        ScreenId::Invariants,
+        ScreenId::RULES,
         Job::Understand,
         &[
             ("I5", "It fires with the first key that is removed."),
@@ -43,14 +43,14 @@ const PLANS: &[Row] = &[
     ),
     (
         "key-per-attempt",
-        ScreenId::Invariants,
+        ScreenId::RULES,
         Job::Understand,
         &[("I9", "It fires with the second key of an order, before both payments have succeeded.")],
     ),
-    ("payload-reuse", ScreenId::Conflicts, Job::Understand, &[]),
+    ("payload-reuse", ScreenId::CONFLICTS, Job::Understand, &[]),
     (
         "timeout-as-failed",
-        ScreenId::Invariants,
+        ScreenId::RULES,
         Job::Understand,
         &[
             ("I14", "It fires with the first payment that is failed without the provider's word."),
@@ -59,25 +59,25 @@ const PLANS: &[Row] = &[
     ),
     (
         "lost-webhook",
-        ScreenId::Stuck,
+        ScreenId::STUCK,
         Job::Finish,
         &[("I12", "It fires when such a payment is called failed: the settlement still has the charge.")],
     ),
     (
         "short-lease",
-        ScreenId::Invariants,
+        ScreenId::RULES,
         Job::Finish,
         &[("I7", "It fires with the first lease, before a second pod takes it.")],
     ),
     (
         "orphan-charges",
-        ScreenId::Invariants,
+        ScreenId::RULES,
         Job::Understand,
         &[("I12", "It is the only one that can: our own tables know nothing of these charges.")],
     ),
     (
         "key-expired",
-        ScreenId::Invariants,
+        ScreenId::RULES,
         Job::Understand,
         &[
             ("I5", "It fires when the key is gone before its promised end."),
@@ -86,13 +86,13 @@ const PLANS: &[Row] = &[
     ),
     (
         "global-key",
-        ScreenId::Invariants,
+        ScreenId::RULES,
         Job::Understand,
         &[("I8", "It fires with the first answer that belongs to somebody else.")],
     ),
     (
         "tight-fingerprint",
-        ScreenId::Invariants,
+        ScreenId::RULES,
         Job::Understand,
         &[
             ("I15", "It fires with the first honest retry that is refused."),
@@ -101,11 +101,11 @@ const PLANS: &[Row] = &[
     ),
     (
         "shipment-down",
-        ScreenId::Invariants,
+        ScreenId::RULES,
         Job::Understand,
         &[("I13", "It fires when a checkout past its pivot has not moved for too long.")],
     ),
-    ("calm", ScreenId::Overview, Job::Understand, &[]),
+    ("calm", ScreenId::OVERVIEW, Job::Understand, &[]),
 ];
 
 /// The plan for an incident.
@@ -115,6 +115,6 @@ pub fn find(name: &str) -> Plan {
             let caught = |(rule, when): &(&str, &str)| Caught { rule: (*rule).to_owned(), when: (*when).to_owned() };
             Plan { shown_on: *shown_on, job: *job, caught_by: rules.iter().map(caught).collect() }
         }
-        None => Plan { shown_on: ScreenId::Overview, job: Job::Understand, caught_by: Vec::new() },
+        None => Plan { shown_on: ScreenId::OVERVIEW, job: Job::Understand, caught_by: Vec::new() },
     }
 }

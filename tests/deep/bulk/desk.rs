@@ -6,7 +6,8 @@ use std::time::Duration;
 use ::demo::service::PROVIDER;
 use chrono::{DateTime, Utc};
 use console::dialog::Dialog;
-use console::dialog::bulk::Bulk;
+use console::dialog::many::Many;
+use console::dialog::plan::Subject;
 use console::effect::Effect;
 use console::keys::key::{Chord, Key};
 use console::{Acting, Model, Msg, Setup, update};
@@ -50,10 +51,10 @@ impl Desk {
             policy: lab_policy(),
             terms: [(ProviderName::new(PROVIDER), adapter.terms())].into_iter().collect(),
         };
-        let polling = poll::start(store, Seconds(1), &[], said.clone());
+        let polling = poll::start(store, Seconds(1), unstuck::shell::outside::Outside::default(), said.clone());
         let provider: Arc<HttpProvider> = Arc::new(adapter);
         let (store, nudge) = (polling.store.clone(), Arc::clone(&polling.nudge));
-        let hands = EffectRunner::new(store, vec![provider], Operator::new(operator), nudge, said);
+        let hands = EffectRunner::new(store, vec![provider], context.clone(), nudge, said);
         let setup = Setup {
             context,
             acting: Acting::On,
@@ -62,6 +63,7 @@ impl Desk {
             normals: std::collections::BTreeMap::new(),
             second: console::world::SecondOperator::None,
             practice: console::world::lesson::Practice::default(),
+            team: console::world::team::Team::default(),
         };
         Self { model: Model::new(setup), sent: Vec::new(), polling, answers, hands }
     }
@@ -71,9 +73,9 @@ impl Desk {
     }
 
     #[track_caller]
-    pub fn flow(&self) -> &Bulk {
+    pub fn flow(&self) -> &Many {
         match &self.model.dialog {
-            Some(Dialog::Bulk(bulk)) => bulk,
+            Some(Dialog::Plan(plan)) if let Subject::Many(many) = &plan.subject => many,
             other => panic!("no bulk: {other:?}\n{}", self.picture()),
         }
     }
@@ -150,14 +152,14 @@ impl Desk {
     /// The list of `count` stuck records, all marked.
     pub async fn mark_all(&mut self, count: usize) {
         self.until("the stuck records", |model| {
-            model.picture.snapshot().is_some_and(|s| s.stuck.value().is_some_and(|r| r.len() == count))
+            model.world.picture.snapshot().is_some_and(|s| s.stuck.value().is_some_and(|r| r.len() == count))
         })
         .await;
         self.write("2").await;
         for _ in 0..count {
             self.write(" j").await;
         }
-        assert_eq!(self.model.marks.len(), count, "{}", self.picture());
+        assert_eq!(self.model.world.marks.len(), count, "{}", self.picture());
     }
 
     /// Looks up all that is marked.
@@ -165,7 +167,7 @@ impl Desk {
         self.write("al").await;
         self.until_shown("WHAT WILL HAPPEN, ONE BY ONE").await;
         self.press(&[Key::Enter]).await;
-        self.until_shown("[3 Result]").await;
+        self.until_shown("Enter close").await;
     }
 
     /// Plans to adopt all that is marked, and types everything right.

@@ -37,10 +37,10 @@ async fn swept(name: &str, seed: u64, limit: Duration, done: impl Fn(&Found) -> 
     let store = PgStore::new(StoreOptions::new(world.console_options()));
     let adapter = provider::built_in("lab").unwrap().named(ProviderName::new("labpay")).at(world.provider_url());
     let provider = HttpProvider::open(adapter, &|_| None, Limits { per_second: 500, ..Limits::default() }).unwrap();
-    let mut charges = Charges::of(Arc::new(provider));
+    let mut charges = Charges::new(Arc::new(provider), vec![Arc::new(store)]);
     let began = tokio::time::Instant::now();
     let found = loop {
-        let found = charges.sweep(&store).await.found.expect("the provider lists its charges");
+        let found = charges.sweep().await.found.expect("the provider lists its charges");
         if done(&found) || began.elapsed() > limit {
             break found;
         }

@@ -12,7 +12,7 @@ const LETTER: f32 = 18.0;
 const MARGIN: usize = 14;
 
 /// For how many seconds a moving picture shows each screen.
-const SHOWN: u16 = 5;
+const SHOWN: u16 = 3;
 
 type Rgb = [u8; 3];
 
@@ -41,6 +41,13 @@ const COLOURS: &[(&str, Rgb)] = &[
 /// Draws the screen as a PNG.
 pub fn png(view: &View) -> Vec<u8> {
     encoded(&[drawn(view)])
+}
+
+/// With `UNSTUCK_FILM`, a screen that a test has reached becomes a picture in docs.
+pub fn keep(name: &str, view: &View) {
+    if std::env::var_os("UNSTUCK_FILM").is_some() {
+        std::fs::write(format!("{}/docs/{name}.png", env!("CARGO_MANIFEST_DIR")), png(view)).expect("a picture");
+    }
 }
 
 /// Draws screens of one size as one moving PNG that begins again at its end; browsers play it.

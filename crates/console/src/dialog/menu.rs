@@ -1,141 +1,149 @@
-//! The action menu: what can be done with this record, and why not more.
+//! The action menu: what can be done with a record or with the marked ones, and why not more.
 //!
-//! What cannot be done stays visible with its reason and the way out. One line says that deleting
-//! does not exist. Opening the menu sends nothing; a letter leads to a plan, never to an act.
+//! What cannot be done stays visible with its reason. A letter or Enter leads to a plan, never to an act.
 
-use crate::place::{Place, ScreenId};
 use ratatui::layout::Rect;
 
-use super::super::model::Model;
-use super::super::screen::record::next_lines;
-use super::{Dialog, bulk};
-use crate::effect::Effect;
-use crate::keys::keymap::{Command, Scope, label};
-use crate::notice::Notice;
+use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope, label};
+use crate::list::moved;
+use crate::out::{MarkChange, Open, Out, Start};
+use crate::screen::record::next_lines;
 use crate::ui::widgets::panel::dialog;
+use crate::ui::widgets::table::mark;
 use crate::ui::{Canvas, Line, Role};
+use crate::world::World;
+use crate::world::marks::{Mark, MarkState};
 use guard::action::{Request, resume_title};
 use guard::approval::Need;
-use guard::plan::draw;
+use guard::plan::{BulkRequest, draw};
 use payments::ids::RecordId;
 use payments::time::Now;
 
-/// The menu of one record.
 #[derive(Debug, Clone)]
 pub struct Menu {
-    pub id: RecordId,
-    pub from: usize,
+    /// The record; `None`: the marked ones.
+    pub id: Option<RecordId>,
+    /// The entry under the cursor.
+    pub at: usize,
 }
 
-/// Opens the menu of the record a key acts on, or says why there is none. On a list with marks the menu is theirs.
-pub fn open(model: &mut Model, now: Now) -> Vec<Effect> {
-    let on_list = matches!(model.place, Place::Screen(ScreenId::Stuck | ScreenId::Unknown));
-    if on_list && !model.marks.is_empty() {
-        return bulk::open(model, now);
-    }
-    let Some(id) = model.target() else {
-        let said = match model.place {
-            Place::Screen(ScreenId::Reconciliation) => {
-                "No record of ours is known for this break: there is nothing to act on. y copies it."
-            }
-            Place::Screen(_) | Place::Record(..) | Place::Ticket(..) => {
-                "Actions belong to one record. 2 or 3 lists them; Enter opens one."
-            }
+impl Menu {
+    fn requests(&self, world: &World) -> Vec<Request> {
+        let was_handed_back = |id| world.records.get(id).is_some_and(|facts| !facts.resumes.is_empty());
+        let is_listed = |request: &Request| match &self.id {
+            Some(id) => *request != Request::Withdraw || was_handed_back(id),
+            None => BulkRequest::from_request(*request).is_some(),
         };
-        model.say(said, now);
-        return vec![];
-    };
-    if let Some(why) = model.picture.why_no_action(model.setup.poll_every, now) {
-        model.notice = Some(Notice::caution(why, now));
-        return vec![];
+        Request::ALL.into_iter().filter(is_listed).collect()
     }
-    model.reading = None;
-    model.dialog = Some(Dialog::Menu(Menu { id: id.clone(), from: 0 }));
-    // The reasons in the menu need the record whole, as it is now.
-    vec![Effect::Open(id)]
-}
 
-fn says(model: &Model, id: &RecordId, request: Request, now: Now) -> &'static str {
-    match request {
-        Request::LookUp => "asks what happened. No charge, no change of state.",
-        Request::Resume => model.step(id, now).map_or("goes on from the last safe point.", |step| resume_title(&step)),
-        Request::Hold => "keeps sweepers and retries off for a while.",
-        Request::Release => "gives the lease back.",
-        Request::Withdraw => "no recoverer takes it up any more.",
-        Request::Note => "visible to everyone on this record.",
-        Request::HandOver => "sets an owner; sends nothing to the provider.",
-    }
-}
-
-/// What stands in the way of a request for this record, as the guard would say it.
-fn why_not(model: &Model, id: &RecordId, request: Request, now: Now) -> Option<String> {
-    let dossier = model.dossiers.get(id)?;
-    match draw(request, dossier, &model.setup.context, now) {
-        Err(refused) => Some(format!("{} {}", refused.why, refused.way_out)),
-        Ok(_) => None,
-    }
-}
-
-/// Without a hand back of this record there is nothing to say about withdrawing one.
-fn was_handed_back(model: &Model, id: &RecordId) -> bool {
-    model.dossiers.get(id).is_some_and(|dossier| !dossier.resumes.is_empty())
-}
-
-/// Whether a request for this record would need a second person.
-fn needs_second(model: &Model, id: &RecordId, request: Request, now: Now) -> bool {
-    let plan = model.dossiers.get(id).map(|dossier| draw(request, dossier, &model.setup.context, now));
-    matches!(plan, Some(Ok(plan)) if *plan.need() != Need::No)
-}
-
-pub fn view(model: &Model, menu: &Menu, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-    let context = &model.setup.context;
-    let mut lines = vec![Line::new(Role::Dim, "   RECORD  ").then(menu.id.to_string())];
-    lines.extend(next_lines(model, &menu.id, now));
-    lines.push(Line::empty());
-    let mut off: Vec<String> = Vec::new();
-    let mut off_because = None;
-    let mut said: Option<String> = None;
-    for request in Request::ALL {
-        if request == Request::Withdraw && !was_handed_back(model, &menu.id) {
-            continue;
-        }
-        let key = label(Scope::Menu, Command::Ask(request));
-        let mut line = Line::new(Role::Key, format!("{key}  ")).and(Role::Heading, request.title());
-        if let Some(why) = model.why_not(request, now) {
-            // The same for all: said once, below.
-            off.push(key);
-            off_because = Some(why);
-            lines.push(line.and(Role::Caution, "  off"));
-            continue;
-        }
-        match why_not(model, &menu.id, request, now) {
-            None => {
-                let second =
-                    if needs_second(model, &menu.id, request, now) { "; a second person approves it" } else { "" };
-                line.push(Role::Normal, format!("  {}{second}", says(model, &menu.id, request, now)));
-                lines.push(line);
+    pub fn on_command(&mut self, world: &World, command: Command) -> Out {
+        let requests = self.requests(world);
+        match (command, self.id.clone()) {
+            (Command::Row(RowCommand::Move(motion)), _) => {
+                self.at = moved(self.at, motion, 5, requests.len().saturating_sub(1));
+                Out::none()
             }
-            Some(why) => {
-                lines.push(line.and(Role::Caution, "  not possible now"));
-                // The same reason twice in a row is said once.
-                let because = if said.as_ref() == Some(&why) { "the same." } else { &why };
-                lines.push(Line::new(Role::Dim, format!("     because: {because}")));
-                said = Some(why);
+            (Command::Row(RowCommand::Enter), _) if let Some(request) = requests.get(self.at) => {
+                self.on_command(world, Command::Ask(*request))
+            }
+            (Command::Ask(request), Some(id)) => Open::Plan(request, id, Start::Confirmed).into(),
+            (Command::Ask(request), None) if let Some(request) = BulkRequest::from_request(request) => {
+                Open::PlanMany(request, world.marks.targets(), Start::Confirmed).into()
+            }
+            (Command::Row(RowCommand::Unmark), _) => Out { mark: Some(MarkChange::Clear), ..Out::none() }.closing(),
+            (Command::Row(RowCommand::Back), id) => id.map_or(Open::Nothing, Open::Before).into(),
+            (Command::App(AppCommand::NoDelete), _) => Open::NoDelete.into(),
+            _ => Out::none(),
+        }
+    }
+
+    pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let (whose, mut lines) = if let Some(id) = &self.id {
+            let head = Line::new(Role::Dim, "   RECORD  ").then(id.to_string());
+            (id.to_string(), [vec![head], next_lines(world, id, now)].concat())
+        } else {
+            let head = Line::new(Role::Dim, "   MARKED  ").and(Role::Heading, world.marks.summary());
+            let changed = world.marks.changes(&world.picture).into_iter();
+            let changed = changed.map(|said| Line::new(Role::Caution, format!(" ! {said}: left out of a plan.")));
+            (format!("the {} MARKED", world.marks.len()), std::iter::once(head).chain(changed).collect())
+        };
+        lines.push(Line::empty());
+        lines.extend(self.entries(world, now));
+        lines.push(Line::empty());
+        let never = Line::new(Role::Dim, " -  Delete, edit an amount, set a state by hand: ");
+        lines.push(never.and(Role::Heading, "do not exist here."));
+        let del = label(Scope::Menu, Command::App(AppCommand::NoDelete));
+        lines.push(Line::plain("    Press ").and(Role::Key, del).then(" for the reason and the safe way."));
+        lines.extend([Line::empty(), Line::new(Role::Dim, "Nothing has been sent. Esc closes this menu.")]);
+        if self.id.is_none() {
+            lines.push(Line::plain("All other actions are for one record: Esc, Enter on its row, then a. The marks:"));
+            lines.extend(world.marks.iter().map(|one| marked(world, one)));
+        }
+        let title = format!("Actions for {whose} ({})", world.setup.context.environment.badge());
+        dialog(canvas, area, &Line::new(Role::Heading, title), Role::Dialog, &lines, self.at * 2);
+    }
+
+    fn entries(&self, world: &World, now: Now) -> Vec<Line> {
+        let (mut lines, mut off, mut off_because, mut said) = (Vec::new(), Vec::new(), None, None);
+        for (place, request) in self.requests(world).into_iter().enumerate() {
+            let key = label(Scope::Menu, Command::Ask(request));
+            let many = BulkRequest::from_request(request).filter(|_| self.id.is_none());
+            let title = many.map_or(request.title(), BulkRequest::title);
+            let line = mark(place == self.at).and(Role::Key, format!("{key}  ")).and(Role::Heading, title);
+            match (world.why_not(request, now), self.says(world, request, now)) {
+                // The reason is the same for all: it is said once, below.
+                (Some(why), _) => {
+                    off.push(key);
+                    off_because = Some(why);
+                    lines.push(line.and(Role::Caution, "  off"));
+                }
+                (None, Ok(does)) => lines.push(line.then(format!("  {does}"))),
+                (None, Err(why)) => {
+                    let because = if said.as_ref() == Some(&why) { "the same." } else { &why };
+                    lines.push(line.and(Role::Caution, "  not possible now"));
+                    lines.push(Line::new(Role::Dim, format!("      because: {because}")));
+                    said = Some(why);
+                }
             }
         }
+        let are = if off.len() == 1 { "is" } else { "are" };
+        lines.extend(
+            off_because.map(|why| Line::new(Role::Caution, format!(" ! {} {are} off: ", off.join(", "))).then(why)),
+        );
+        lines
     }
-    if let Some(why) = off_because {
-        lines.push(Line::new(Role::Caution, format!(" ! {} are off: ", off.join(", "))).then(why));
+
+    /// What a request would do, or why the guard would refuse it.
+    fn says(&self, world: &World, request: Request, now: Now) -> Result<String, String> {
+        let does = match (request, &self.id) {
+            (Request::LookUp, None) => "2 a second. No charge, no change of state.",
+            (_, None) => "at most 10: one canary first. No new charge. What needs more is left out.",
+            (Request::LookUp, _) => "asks what happened. No charge, no change of state.",
+            (Request::Resume, Some(id)) if let Some(step) = world.step(id, now) => resume_title(&step),
+            (Request::Resume, _) => "goes on from the last safe point.",
+            (Request::Hold, _) => "keeps sweepers and retries off for a while.",
+            (Request::Release, _) => "gives the lease back.",
+            (Request::Withdraw, _) => "no recoverer takes it up any more.",
+            (Request::Note, _) => "visible to everyone on this record.",
+            (Request::HandOver, _) => "sets an owner; sends nothing to the provider.",
+        };
+        let facts = self.id.as_ref().and_then(|id| world.records.get(id));
+        match facts.map(|facts| draw(request, facts, &world.setup.context, now)) {
+            Some(Err(refused)) => Err(refused.to_string()),
+            Some(Ok(plan)) if *plan.need() != Need::No => Ok(format!("{does}; a second person approves it")),
+            Some(Ok(_)) | None => Ok(does.to_owned()),
+        }
     }
-    lines.push(Line::empty());
-    lines.push(
-        Line::new(Role::Dim, "-  Delete, edit an amount, set a state by hand: ")
-            .and(Role::Heading, "do not exist here."),
-    );
-    let del = label(Scope::Menu, Command::App(crate::keys::keymap::AppCommand::NoDelete));
-    lines.push(Line::plain("   Press ").and(Role::Key, del).then(" for the reason and the safe way."));
-    lines.push(Line::empty());
-    lines.push(Line::new(Role::Dim, "Nothing has been sent. Esc closes this menu."));
-    let title = Line::new(Role::Heading, format!("Actions for {} ({})", menu.id, context.environment.kind.band()));
-    dialog(canvas, area, &title, Role::Dialog, &lines, menu.from);
+}
+
+fn marked(world: &World, mark: &Mark) -> Line {
+    let money = mark.money.as_ref().map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
+    let line = Line::plain(format!("   {}", mark.target.id)).and(Role::Heading, format!("  {money}"));
+    match mark.standing(&world.picture) {
+        MarkState::Same => line,
+        MarkState::Changed => line.and(Role::Caution, "  changed since"),
+        MarkState::Gone => line.and(Role::Caution, "  left the lists"),
+        MarkState::NotKnown => line.and(Role::Unknown, "  NOT KNOWN"),
+    }
 }

@@ -5,14 +5,14 @@
 
 use ratatui::layout::Rect;
 
-use super::super::model::{CardSeen, Model};
-use super::Dialog;
 use crate::effect::Effect;
-use crate::keys::keymap::{Command, Scope, label};
+use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope, label};
+use crate::list::moved;
+use crate::out::{Open, Out, Start};
 use crate::ui::widgets::panel::dialog;
 use crate::ui::{Canvas, Line, Role};
+use crate::world::World;
 use guard::action::Request;
-use guard::log::RefusedEvent;
 use payments::ids::RecordId;
 use payments::time::Now;
 
@@ -26,43 +26,28 @@ pub struct Card {
     pub from: usize,
 }
 
-/// A delete habit was pressed: the card, or one line when it was read before.
-pub fn press(model: &mut Model, now: Now) -> Vec<Effect> {
-    model.delete_presses = model.delete_presses.saturating_add(1);
-    match model.card {
-        CardSeen::Never | CardSeen::LineShown => {
-            model.card = CardSeen::Once;
-            let on = match &model.dialog {
-                Some(Dialog::Menu(menu)) => Some(menu.id.clone()),
-                // Several are marked: no one of them is meant.
-                Some(Dialog::Bulk(_)) => None,
-                Some(Dialog::Guard(_) | Dialog::NoDelete(_) | Dialog::Reader(_)) | None => model.target(),
-            };
-            model.dialog = Some(Dialog::NoDelete(Card { on, from: 0 }));
-        }
-        CardSeen::Once => {
-            model.card = CardSeen::LineShown;
-            model.say("Deleting is not possible here; nothing was sent. Del again for the full text.", now);
+impl Card {
+    pub fn on_command(&mut self, world: &World, command: Command, now: Now) -> Out {
+        match (command, &self.on) {
+            (Command::Ask(request), Some(id)) => Open::Plan(request, id.clone(), Start::Confirmed).into(),
+            (Command::Ask(_), None) => Out::info("Actions belong to one record. 2 or 3 lists them.", now).closing(),
+            (Command::Row(RowCommand::Back), _) => Open::Nothing.into(),
+            (Command::App(AppCommand::Copy), on) => Effect::Copy(Line::text(&lines(world, on.as_ref()))).into(),
+            (Command::Row(RowCommand::Move(motion)), _) => {
+                self.from = moved(self.from, motion, 5, 20);
+                Out::none()
+            }
+            _ => Out::none(),
         }
     }
-    vec![]
+
+    pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect) {
+        let title = Line::new(Role::Heading, "Deleting is not possible here");
+        dialog(canvas, area, &title, Role::Dialog, &lines(world, self.on.as_ref()), self.from);
+    }
 }
 
-/// A delete command was typed: the card in full, and a line in the audit.
-pub fn typed(model: &mut Model, command: &str, now: Now) -> Vec<Effect> {
-    model.card = CardSeen::Never;
-    let mut effects = press(model, now);
-    let context = &model.setup.context;
-    effects.push(Effect::Refused(RefusedEvent {
-        operator: context.operator.clone(),
-        environment: context.environment.name.clone(),
-        what: format!(":{command} (deleting does not exist; nothing sent)"),
-        target: model.target(),
-    }));
-    effects
-}
-
-fn lines(model: &Model, on: Option<&RecordId>) -> Vec<Line> {
+fn lines(world: &World, on: Option<&RecordId>) -> Vec<Line> {
     let what = on.map_or_else(|| "You asked to delete.".to_owned(), |id| format!("You asked to delete {id}."));
     let mut lines = vec![
         Line::plain(what).and(Role::Heading, " Nothing happened and nothing was sent."),
@@ -72,7 +57,7 @@ fn lines(model: &Model, on: Option<&RecordId>) -> Vec<Line> {
         Line::empty(),
         Line::plain("This console has no delete, no edit and no forced state. "),
     ];
-    if let Some(facts) = &model.facts {
+    if let Some(facts) = &world.facts {
         lines.push(match facts.excess_rights.value() {
             Some(excess) if excess.is_empty() => {
                 Line::plain("Its database role has no right to it either (checked at start: DELETE no, TRUNCATE no).")
@@ -105,14 +90,4 @@ fn lines(model: &Model, on: Option<&RecordId>) -> Vec<Line> {
     lines.push(Line::empty());
     lines.push(Line::new(Role::Dim, "Old records leave by the service's own retention job only: see :retention"));
     lines
-}
-
-/// The card as text.
-pub fn text(model: &Model, on: Option<&RecordId>) -> String {
-    lines(model, on).iter().map(Line::words).collect::<Vec<_>>().join("\n")
-}
-
-pub fn view(model: &Model, card: &Card, canvas: &mut Canvas<'_>, area: Rect) {
-    let title = Line::new(Role::Heading, "Deleting is not possible here");
-    dialog(canvas, area, &title, Role::Dialog, &lines(model, card.on.as_ref()), card.from);
 }

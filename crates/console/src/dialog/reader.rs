@@ -1,17 +1,18 @@
 //! A page to read: the help, made from the key table; the SQL behind the numbers; what was found.
 
-use crate::world::SecondOperator;
 use ratatui::layout::Rect;
 
-use super::super::list::moved;
-use super::super::model::Model;
-use super::super::screen::screen;
-use crate::keys::keymap::{KEYMAP, Motion, Scope, labels};
+use crate::effect::Effect;
+use crate::keys::field::Field;
+use crate::keys::keymap::{AppCommand, Command, KEYMAP, RowCommand, Scope, labels};
+use crate::list::moved;
+use crate::out::{Open, Out};
+use crate::tab::Name;
 use crate::ui::widgets::panel::dialog;
 use crate::ui::{Canvas, Line, Role};
+use crate::world::{SecondOperator, World};
 use payments::text::page::{Kind, Page};
 use payments::text::safe_value;
-use payments::time::Now;
 use triage::candidates::Candidate;
 
 #[derive(Debug, Clone)]
@@ -19,32 +20,73 @@ pub struct Reader {
     title: String,
     lines: Vec<Line>,
     from: usize,
+    /// What `y` copies in place of the page.
     copied: Option<String>,
+    /// Only lines with these letters are shown.
+    search: Field,
+    /// `Scope::Line` while the search is typed.
+    scope: Scope,
 }
 
 impl Reader {
-    /// A page from its lines.
     pub fn new(title: impl Into<String>, lines: Vec<Line>) -> Self {
-        Self { title: title.into(), lines, from: 0, copied: None }
+        Self { title: title.into(), lines, from: 0, copied: None, search: Field::new(40), scope: Scope::Reader }
     }
 
-    pub fn go(&mut self, motion: Motion, page: usize) {
-        self.from = moved(self.from, motion, page, self.lines.len().saturating_sub(1));
+    pub fn scope(&self) -> Scope {
+        self.scope
     }
 
-    /// The text to copy: the one thing on the page that is to be typed elsewhere, else all of it.
-    pub fn text(&self) -> String {
-        if let Some(copied) = &self.copied {
-            return copied.clone();
+    pub fn field(&mut self) -> Option<&mut Field> {
+        (self.scope == Scope::Line).then_some(&mut self.search)
+    }
+
+    /// The lines that the search leaves, each under its heading.
+    fn shown(&self) -> Vec<Line> {
+        let wanted = self.search.text().to_lowercase();
+        let (mut shown, mut heading) = (Vec::new(), None);
+        for line in &self.lines {
+            let is_heading = line.0.first().is_some_and(|span| span.role == Role::Heading);
+            if line.words().to_lowercase().contains(&wanted) {
+                shown.extend(heading.take().filter(|_| !is_heading).into_iter().chain([line]).cloned());
+            } else if is_heading {
+                heading = Some(line);
+            }
         }
-        self.lines.iter().map(Line::words).collect::<Vec<_>>().join("\n")
+        if shown.is_empty() { vec![Line::plain("No line has these letters. Esc shows all.")] } else { shown }
+    }
+
+    pub fn on_command(&mut self, world: &World, command: Command) -> Out {
+        match command {
+            Command::Row(RowCommand::Move(motion)) => {
+                let page = usize::from(world.size.1.saturating_sub(6));
+                self.from = moved(self.from, motion, page, self.shown().len().saturating_sub(1));
+            }
+            Command::App(AppCommand::Filter) => (self.scope, self.from) = (Scope::Line, 0),
+            Command::Row(RowCommand::Enter) => self.scope = Scope::Reader,
+            Command::Row(RowCommand::Back) if self.scope == Scope::Line || !self.search.text().is_empty() => {
+                self.search.set("");
+                self.scope = Scope::Reader;
+            }
+            Command::Row(RowCommand::Back) => return Open::Nothing.into(),
+            Command::App(AppCommand::Copy) => {
+                return Effect::Copy(self.copied.clone().unwrap_or_else(|| Line::text(&self.lines))).into();
+            }
+            _ => {}
+        }
+        Out::none()
+    }
+
+    pub fn view(&self, canvas: &mut Canvas<'_>, area: Rect) {
+        let search = if self.scope == Scope::Line { self.search.shown() } else { self.search.text().to_owned() };
+        let title = Line::new(Role::Heading, &self.title).and(Role::Key, if search.is_empty() { "" } else { "  /" });
+        dialog(canvas, area, &title.and(Role::Field, search), Role::Dim, &self.shown(), self.from);
     }
 }
 
-/// The help: keys that work here first, then all others.
-pub fn help(model: &Model, now: Now) -> Reader {
-    let here = model.scopes(now);
-    let mut order: Vec<Scope> = here.clone();
+/// The help: the keys of the scopes in force first, then all others.
+pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, &str)]) -> Reader {
+    let mut order = here.to_vec();
     order.extend(Scope::ALL.iter().filter(|s| !here.contains(s)));
     let mut lines = vec![
         Line::plain("Signs: ")
@@ -55,38 +97,37 @@ pub fn help(model: &Model, now: Now) -> Reader {
             .and(Role::Unknown, " ? not known")
             .then("   ")
             .and(Role::Good, "ok checked and good"),
-        Line::plain("Nothing can be deleted here, and no single key sends anything anywhere."),
-        Line::empty(),
+        Line::plain("Nothing can be deleted here, and no single key changes a payment."),
     ];
-    for scope in order {
-        let mark = if here.contains(&scope) { "  (works here)" } else { "" };
-        lines.push(Line::new(Role::Heading, scope.title()).and(Role::Dim, mark));
-        for binding in KEYMAP.iter().filter(|b| b.scope == scope) {
-            lines.push(Line::new(Role::Key, format!("  {:<16} ", labels(binding))).then(binding.says));
+    let mut part = |title: &str, mark: &str, rows: Vec<(String, &str)>| {
+        if !rows.is_empty() {
+            lines.extend([Line::empty(), Line::new(Role::Heading, title).and(Role::Dim, mark)]);
+            lines
+                .extend(rows.into_iter().map(|(keys, says)| Line::new(Role::Key, format!("  {keys:<16} ")).then(says)));
         }
-        lines.push(Line::empty());
+    };
+    let seat = world.setup.team.seat;
+    part("Your own keys", "", world.setup.team.keys.iter().map(|own| (own.chord.to_string(), own.name)).collect());
+    for scope in order {
+        let bindings = KEYMAP.iter().filter(|binding| binding.scope == scope && seat.allows(binding.command));
+        let mark = if here.contains(&scope) { "  (works here)" } else { "" };
+        part(scope.title(), mark, bindings.map(|binding| (labels(binding), binding.says)).collect());
     }
-    lines.push(Line::new(Role::Heading, "Commands"));
-    for (command, says) in super::super::command::COMMANDS {
-        lines.push(Line::new(Role::Key, format!("  :{command:<15} ")).then(*says));
+    if seat.allows(Command::App(AppCommand::CommandLine)) {
+        part("Screens", "", screens.iter().map(|name| (format!("{} :{}", name.id.0, name.word), name.says)).collect());
+        part("Commands", "", commands.iter().map(|(command, says)| (format!(":{command}"), *says)).collect());
     }
     Reader::new("Help", lines)
 }
 
-/// The SQL behind the screen that is shown.
-pub fn sql(model: &Model) -> Reader {
-    let screen = screen(model.screen());
-    let questions: &[&str] = match model.place {
-        super::super::place::Place::Screen(_) => screen.questions,
-        super::super::place::Place::Ticket(..) => &["get_case", "get_evidence"],
-        super::super::place::Place::Record(..) => &["get_record", "get_evidence", "get_timeline"],
-    };
+/// The SQL of the questions behind a screen.
+pub fn sql(world: &World, screen: &str, questions: &[&str]) -> Reader {
     let mut lines = vec![
         Line::new(Role::Dim, "Every read is one SELECT in a read-only transaction with a time limit."),
         Line::empty(),
     ];
     for question in questions {
-        let known = model.facts.iter().flat_map(|facts| &facts.sql);
+        let known = world.facts.iter().flat_map(|facts| &facts.sql);
         let texts: Vec<(&String, &String)> = known.filter(|(name, _)| name.contains(question)).collect();
         if texts.is_empty() {
             lines.push(Line::new(Role::Unknown, format!(" ? {question}: this profile does not answer it")));
@@ -97,12 +138,12 @@ pub fn sql(model: &Model) -> Reader {
             lines.push(Line::empty());
         }
     }
-    Reader::new(format!("SQL behind {}", screen.titles.first().copied().unwrap_or_default()), lines)
+    Reader::new(format!("SQL behind {screen}"), lines)
 }
 
 /// How a second person sits down at a demo; or why nobody can.
-pub fn second(model: &Model) -> Result<Reader, &'static str> {
-    let command = match &model.setup.second {
+pub fn second(world: &World) -> Result<Reader, &'static str> {
+    let command = match &world.setup.second {
         SecondOperator::Free(command) => command,
         SecondOperator::None => {
             return Err("Only a demo has a second seat. Here the second person has a console of their own.");
@@ -149,9 +190,4 @@ pub fn found(text: &str, candidates: &[Candidate]) -> Reader {
         );
     }
     Reader::new("Found", lines)
-}
-
-pub fn view(reader: &Reader, canvas: &mut Canvas<'_>, area: Rect) {
-    let title = Line::new(Role::Heading, reader.title.clone());
-    dialog(canvas, area, &title, Role::Dim, &reader.lines, reader.from);
 }

@@ -1,16 +1,16 @@
 //! `:learn`: the drills there are, and how to start one.
 
-use super::super::dialog::reader::Reader;
-use super::super::model::Model;
+use crate::dialog::reader::Reader;
 use crate::ui::{Line, Role};
 use crate::world::SecondOperator;
+use crate::world::World;
 
 /// The page. It starts nothing: a drill brings its own throw-away world, and this console stays where it is.
-pub fn page(model: &Model) -> Reader {
-    let practice = &model.setup.practice;
+pub fn page(world: &World) -> Reader {
+    let practice = &world.setup.practice;
     let program = if practice.program.is_empty() { "unstuck" } else { practice.program.as_str() };
-    let here = match (&practice.lesson, &model.setup.second) {
-        (Some(lesson), _) => format!("This is the drill {}. :debrief shows how it goes; q ends it.", lesson.name),
+    let here = match (&practice.lesson, &world.setup.second) {
+        (Some(lesson), _) => format!("This is the drill {}. q ends it with a debrief.", lesson.name),
         (None, SecondOperator::Free(_) | SecondOperator::Here) => {
             "This is a demo without a coach. Leave it (q) and start one of these:".to_owned()
         }

@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 
 use super::typed::stand_in;
-use crate::dialog::Dialog;
+use crate::dialog::form::FieldName;
 use crate::model::Model;
 use crate::msg::GuardMsg;
 use guard::approval::{ApprovalRequest, ResumeRequest};
@@ -24,8 +24,8 @@ pub(super) fn of_snapshot(snapshot: &mut Snapshot) {
 }
 
 /// A record without them.
-pub(super) fn of_dossier(dossier: &mut RecordFacts) {
-    for line in known(&mut dossier.timeline).iter_mut().filter(|line| line.lane == "operator") {
+pub(super) fn of_facts(facts: &mut RecordFacts) {
+    for line in known(&mut facts.timeline).iter_mut().filter(|line| line.lane == "operator") {
         let Some(detail) = &mut line.detail else { continue };
         // Who it was stays; what they wrote follows.
         let (who, words) = match detail.split_once(", ").filter(|(who, _)| who.starts_with("by ")) {
@@ -35,17 +35,17 @@ pub(super) fn of_dossier(dossier: &mut RecordFacts) {
         };
         *detail = format!("{who}{}", stand_in(words));
     }
-    dossier.approvals.iter_mut().for_each(of_approval);
-    dossier.resumes.iter_mut().for_each(of_resume);
+    facts.approvals.iter_mut().for_each(of_approval);
+    facts.resumes.iter_mut().for_each(of_resume);
 }
 
 /// An answer to the guard without them.
 pub(super) fn of_heard(heard: &mut GuardMsg) {
     match heard {
-        GuardMsg::Prepared(Ok(Some(dossier))) | GuardMsg::Checked(Ok(Some(dossier))) => of_dossier(dossier),
+        GuardMsg::Prepared(Ok(Some(facts))) | GuardMsg::Checked(Ok(Some(facts))) => of_facts(facts),
         GuardMsg::Acted(acted) => {
-            if let Ok(Some(dossier)) = &mut acted.after {
-                of_dossier(dossier);
+            if let Ok(Some(facts)) = &mut acted.after {
+                of_facts(facts);
             }
         }
         GuardMsg::ReadBack(Ok(Some(entry))) => of_entry(entry),
@@ -57,13 +57,10 @@ pub(super) fn of_heard(heard: &mut GuardMsg) {
 
 /// What the shell says, without what was just typed: it repeats what was copied.
 pub(super) fn of_said(text: &str, model: &Model) -> String {
-    let fields = match &model.dialog {
-        Some(Dialog::Guard(guard)) => vec![&guard.form.reason, &guard.form.owner],
-        Some(Dialog::Bulk(bulk)) => vec![&bulk.form.reason],
-        Some(Dialog::Menu(_) | Dialog::NoDelete(_) | Dialog::Reader(_)) | None => vec![],
-    };
+    let own_words = [FieldName::Reason, FieldName::Remark, FieldName::Owner];
+    let fields = model.plan().into_iter().flat_map(|plan| own_words.map(|name| plan.steps.form.text(name)));
     let mut said = Cow::Borrowed(text);
-    for typed in fields.into_iter().map(|field| field.text().trim()) {
+    for typed in fields.map(str::trim) {
         if !typed.is_empty() && said.contains(typed) {
             said = Cow::Owned(said.replace(typed, &stand_in(typed)));
         }

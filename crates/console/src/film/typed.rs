@@ -1,15 +1,15 @@
 //! What is kept of typing: as much as leads to the same picture, and nothing of what people wrote.
 
-use crate::command;
-use crate::dialog::Dialog;
-use crate::dialog::bulk::{self, Bulk, Writing};
-use crate::dialog::guard::{FieldName, Guard, Phase};
+use crate::dialog::form::FieldName;
+use crate::dialog::no_delete;
 use crate::keys::field::Field;
 use crate::keys::key::{Chord, Key};
 use crate::keys::keymap;
 use crate::model::{Model, Typing};
 use crate::msg::Msg;
-use crate::place::{Place, ScreenId};
+use crate::place::ScreenId;
+use crate::screen::records::is_syntax;
+use crate::update::command;
 use payments::ids::RecordId;
 use payments::time::Now;
 
@@ -25,20 +25,21 @@ pub(super) fn key(real: &Model, masked: &Model, chord: Chord, now: Now) -> Chord
     let kept = |keep: bool, else_letter: char| if keep { chord } else { Chord::char(else_letter) };
     match field(real) {
         // A letter that means nothing here may be meant for another window.
-        InField::None | InField::Box => kept(keymap::lookup(&real.scopes(now), chord).is_some(), WRONG),
+        InField::None | InField::Box => kept(keymap::lookup(&real.scopes(now), real.shipped(chord)).is_some(), WRONG),
         InField::Ticket => chord,
         InField::Free => Chord::char(hidden(letter)),
         InField::Command(mut line) => {
             let hash = line.text().starts_with("approve ") && letter.is_ascii_hexdigit();
             line.key(chord);
-            kept(hash || command::is_beginning(line.text()), hidden(letter))
+            let mut words = command::words(real).chain(no_delete::COMMANDS.iter().copied());
+            kept(hash || words.any(|word| word.starts_with(line.text())), hidden(letter))
         }
         // The next letter of the masked phrase: an id in it may be masked.
         InField::Phrase if phrase_letter(real) == Some(letter) => Chord::char(phrase_letter(masked).unwrap_or(WRONG)),
         InField::Phrase => Chord::char(WRONG),
         InField::Rows(screen, mut filter) => {
             filter.key(chord);
-            kept(leaves_any(real, screen, filter.text()), WRONG)
+            kept(is_syntax(&real.world, filter.text()) || leaves_any(real, screen, filter.text()), WRONG)
         }
     }
 }
@@ -59,8 +60,7 @@ pub(super) fn paste(real: &Model, text: &str) -> String {
 
 /// Whether a filter would leave any row of a list.
 fn leaves_any(real: &Model, screen: ScreenId, filter: &str) -> bool {
-    let list = if screen == ScreenId::Unknown { &real.screens.unknown } else { &real.screens.stuck };
-    list.leaves_any(real, filter)
+    real.screens.list(screen).is_some_and(|list| list.leaves_any(&real.world, filter))
 }
 
 /// As many letters that stand for nothing.
@@ -101,75 +101,29 @@ enum InField {
 }
 
 fn field(model: &Model) -> InField {
-    if let Some(line) = &model.line {
-        return match &line.typing {
-            Typing::Filter { screen, .. } => InField::Rows(*screen, line.field.clone()),
-            Typing::Command => InField::Command(line.field.clone()),
+    match (&model.line, model.plan().and_then(|plan| plan.steps.focus())) {
+        (Some(line), _) => match line.typing {
+            Typing::Filter(_) => InField::Rows(model.place.screen(), line.field.clone()),
+            Typing::Command(_) => InField::Command(line.field.clone()),
             Typing::Find => InField::Free,
-        };
-    }
-    if model.dialog.is_none() && matches!(model.place, Place::Screen(ScreenId::Ticket) | Place::Ticket(..)) {
-        return InField::Box;
-    }
-    match &model.dialog {
-        Some(Dialog::Guard(guard)) => in_guard(guard),
-        Some(Dialog::Bulk(bulk)) => in_bulk(bulk),
-        Some(Dialog::Menu(_) | Dialog::NoDelete(_) | Dialog::Reader(_)) | None => InField::None,
-    }
-}
-
-fn in_bulk(bulk: &Bulk) -> InField {
-    match (&bulk.phase, bulk.form.focus) {
-        (bulk::Phase::Reason, Writing::Reason) => InField::Free,
-        (bulk::Phase::Reason, Writing::Ticket) => InField::Ticket,
-        (bulk::Phase::Phrase, _) => InField::Phrase,
-        (
-            bulk::Phase::Menu
-            | bulk::Phase::Preparing(_)
-            | bulk::Phase::Plan
-            | bulk::Phase::Running(..)
-            | bulk::Phase::Result(_)
-            | bulk::Phase::Refused(_),
-            _,
-        ) => InField::None,
-    }
-}
-
-fn in_guard(guard: &Guard) -> InField {
-    match (&guard.phase, guard.form.focus) {
-        (Phase::Reason, FieldName::Reason | FieldName::Owner) => InField::Free,
-        (Phase::Reason, FieldName::Ticket | FieldName::Incident) => InField::Ticket,
-        (Phase::Phrase, _) => InField::Phrase,
-        (
-            Phase::Preparing
-            | Phase::Plan
-            | Phase::Send
-            | Phase::Checking
-            | Phase::Acting
-            | Phase::ActingAskedToLeave
-            | Phase::Result(_)
-            | Phase::Refused(_),
-            _,
-        ) => InField::None,
+        },
+        (None, Some(FieldName::Reason | FieldName::Remark | FieldName::Owner)) => InField::Free,
+        (None, Some(FieldName::Ticket | FieldName::Incident)) => InField::Ticket,
+        (None, Some(FieldName::Phrase)) => InField::Phrase,
+        (None, None) if model.is_browsing() && model.place.takes_question() => InField::Box,
+        (None, None) => InField::None,
     }
 }
 
 /// The letter the confirm phrase has next, after what was typed of it so far.
 fn phrase_letter(model: &Model) -> Option<char> {
-    let (typed, phrase) = match &model.dialog {
-        Some(Dialog::Guard(guard)) => (&guard.form.phrase, guard.phrase()?),
-        Some(Dialog::Bulk(bulk)) => (&bulk.form.phrase, bulk.plan.as_ref()?.phrase()),
-        Some(Dialog::Menu(_) | Dialog::NoDelete(_) | Dialog::Reader(_)) | None => return None,
-    };
-    phrase.shown().strip_prefix(typed.text())?.chars().next()
+    let plan = model.plan()?;
+    plan.phrase()?.shown().strip_prefix(plan.steps.form.text(FieldName::Phrase))?.chars().next()
 }
 
 /// The record that Enter on the command line is about to open.
 pub(super) fn opens(model: &Model, msg: &Msg) -> Option<RecordId> {
     let is_enter = matches!(msg, Msg::Key(chord) if *chord == Chord::plain(Key::Enter));
-    let line = model.line.as_ref().filter(|_| is_enter)?;
-    match line.typing {
-        Typing::Command => command::opened(line.field.text()),
-        Typing::Filter { .. } | Typing::Find => None,
-    }
+    let line = model.line.as_ref().filter(|line| is_enter && matches!(line.typing, Typing::Command(_)))?;
+    command::opened(line.field.text())
 }

@@ -17,18 +17,13 @@ impl Field {
         Self { input: Input::default(), limit }
     }
 
-    /// A field with text in it.
-    pub fn with(limit: usize, text: &str) -> Self {
-        let text: String = text.chars().take(limit).collect();
-        Self { input: Input::new(text), limit }
-    }
-
     pub fn text(&self) -> &str {
         self.input.value()
     }
 
-    pub fn clear(&mut self) {
+    pub fn set(&mut self, text: &str) {
         self.input.reset();
+        self.paste(text);
     }
 
     /// Takes a key; true when it was one for a field.

@@ -106,7 +106,7 @@ impl fmt::Display for Chord {
     }
 }
 
-/// Every key worth trying in a test: letters, digits, signs, and the named ones, with and without control.
+/// Every key there is: letters, digits, signs, and the named ones, with and without control.
 pub fn every_key() -> Vec<Chord> {
     let named = [
         Key::Enter,
@@ -124,12 +124,10 @@ pub fn every_key() -> Vec<Chord> {
         Key::End,
         Key::PageUp,
         Key::PageDown,
-        Key::F(1),
-        Key::F(8),
     ];
     let typed = (' '..='~').map(Chord::char);
     let ctrl = ('a'..='z').map(Chord::ctrl);
-    typed.chain(ctrl).chain(named.map(Chord::plain)).collect()
+    typed.chain(ctrl).chain(named.into_iter().chain((1..=12).map(Key::F)).map(Chord::plain)).collect()
 }
 
 #[cfg(test)]

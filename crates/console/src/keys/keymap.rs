@@ -20,6 +20,8 @@ pub use table::KEYMAP;
 pub enum Scope {
     /// Everywhere outside dialogs and fields.
     Global,
+    /// Wherever no text is typed.
+    Moving,
     /// A screen with rows.
     List,
     Record,
@@ -58,7 +60,8 @@ pub enum Scope {
     Line,
     /// Leave, although something is open.
     Leaving,
-    Drill,
+    /// The page over several databases.
+    Fleet,
     /// A film is played.
     Replay,
 }
@@ -67,10 +70,16 @@ impl Scope {
     /// Every scope, in the order of the help.
     pub const ALL: &'static [Self] = <Self as strum::VariantArray>::VARIANTS;
 
+    /// Whether letters are text here.
+    pub fn takes_text(self) -> bool {
+        matches!(self, Self::Line | Self::Reason | Self::Answer | Self::Phrase)
+    }
+
     /// Its heading in the help.
     pub fn title(self) -> &'static str {
         match self {
             Self::Global => "Everywhere",
+            Self::Moving => "Moving and scrolling",
             Self::List => "Lists",
             Self::Record => "Record detail",
             Self::Find => "Ticket: find the customer's payment",
@@ -91,7 +100,7 @@ impl Scope {
             Self::Reader => "Help and SQL pages",
             Self::Line => "Filter and command line",
             Self::Leaving => "Leaving with something open",
-            Self::Drill => "While a drill runs (unstuck demo --drill)",
+            Self::Fleet => "All databases (unstuck -e eu,us)",
             Self::Replay => "While a film is played (unstuck replay)",
         }
     }
@@ -124,10 +133,10 @@ pub fn label(scope: Scope, command: Command) -> String {
 }
 
 /// Footer hints for the scopes in force, by rank.
-pub fn footer(scopes: &[Scope]) -> Vec<Hint> {
+pub fn footer(scopes: &[Scope], works: impl Fn(Command) -> bool) -> Vec<Hint> {
     let mut ranked: Vec<(u8, Hint)> = KEYMAP
         .iter()
-        .filter(|b| scopes.contains(&b.scope))
+        .filter(|b| scopes.contains(&b.scope) && works(b.command))
         .filter_map(|b| {
             let (rank, does) = b.footer?;
             Some((rank, Hint { key: b.chords.first()?.to_string(), does }))

@@ -5,16 +5,14 @@
 //!  ! shop-eu  POST /payments  …7Q4K-91   44    0  13:41Z   retries of a stuck record
 //! ```
 
-use crate::place::{Place, ScreenId, TimeFormat};
 use ratatui::layout::Rect;
 
-use super::rows::{self, span};
-use super::{Screen, Screens, not_known, page_rows, sentence};
-use crate::effect::Effect;
-use crate::keys::keymap::RowCommand;
+use crate::list::Cursor;
 use crate::list::{ListState, Reading};
-use crate::model::Model;
-use crate::ui::layout::LayoutSize;
+use crate::place::{ScreenId, TimeFormat};
+use crate::sheet::Sheet;
+use crate::tab::{Name, Screen};
+use crate::ui::widgets::rows::{self, not_known, sentence, span};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
 use crate::world::World;
@@ -24,19 +22,12 @@ use payments::ids::{Key, RecordId, Scope};
 use payments::rule::{Breach, RuleReport};
 use payments::time::{Now, Seconds, age, since, words};
 
-pub const SCREEN: Screen = Screen {
-    id: ScreenId::Conflicts,
-    digit: '4',
+const NAME: Name = Name {
+    id: ScreenId::CONFLICTS,
     titles: ["Conflicts", "409/422"],
     word: "conflicts",
+    says: "Conflicts: 409 (key in use) and 422 (key reused with other content)",
     questions: &["get_offenders", "get_rates"],
-    count: |model| match model.snapshot().map(|snapshot| &snapshot.offenders) {
-        Some(Answer::Off { .. }) => ("-".into(), Role::Dim),
-        Some(Answer::Known { .. } | Answer::NotKnown { .. }) | None => (String::new(), Role::Normal),
-    },
-    sync,
-    on_command,
-    view,
 };
 
 /// The rule that an honest retry is never refused; its file is in `queries/*/rules`.
@@ -50,52 +41,8 @@ pub struct State {
     pub list: ListState<Id>,
 }
 
-impl State {
-    /// The record a line is about, when it names one key.
-    pub fn target(&self) -> Option<RecordId> {
-        let (scope, _, key) = self.list.cursor()?;
-        Some(RecordId { scope: scope.clone(), key: key.clone()? })
-    }
-}
-
 fn id_of(offender: &Offender) -> Id {
     (offender.scope.clone(), offender.route.clone(), offender.key.clone())
-}
-
-fn sync(screens: &mut Screens, world: &World, reading: Reading) {
-    let Some(snapshot) = world.snapshot() else { return };
-    let Some(offenders) = snapshot.offenders.value() else { return };
-    let mut sorted: Vec<&Offender> = offenders.iter().collect();
-    // A client bug first, then the loudest.
-    sorted.sort_by_key(|o| std::cmp::Reverse((o.mismatches > 0, o.conflicts.saturating_add(o.mismatches))));
-    screens.conflicts.list.sync(sorted.into_iter().map(id_of).collect(), reading);
-}
-
-fn on_command(model: &mut Model, command: RowCommand, now: Now) -> Option<Vec<Effect>> {
-    match command {
-        RowCommand::Move(motion) => {
-            let page = page_rows(model);
-            model.screens.conflicts.list.go(motion, page);
-            Some(vec![])
-        }
-        RowCommand::Enter => Some(if let Some(id) = model.screens.conflicts.target() {
-            model.go(Place::Record(id, ScreenId::Conflicts), now)
-        } else {
-            model.say("This line stands for several keys: there is no single record behind it.", now);
-            vec![]
-        }),
-        RowCommand::Back
-        | RowCommand::Sort
-        | RowCommand::Reverse
-        | RowCommand::Next
-        | RowCommand::Previous
-        | RowCommand::Raw
-        | RowCommand::Mark
-        | RowCommand::Unmark
-        | RowCommand::Only
-        | RowCommand::LookUp
-        | RowCommand::LookUpAll => None,
-    }
 }
 
 const COLUMNS: &[Column] = &[
@@ -108,46 +55,85 @@ const COLUMNS: &[Column] = &[
     Column::words("LIKELY", 32, 2),
 ];
 
-fn view(model: &Model, canvas: &mut Canvas<'_>, area: Rect, room: LayoutSize, now: Now) {
-    let Some(snapshot) = model.picture.snapshot() else {
-        canvas.line(area, &not_known("conflicts", "no picture of the database yet"));
-        return;
-    };
-    let at = model.db_now(now);
-    let mut lines = vec![match snapshot.rates.value() {
-        None => not_known("the rates", snapshot.rates.why_not().unwrap_or_default()),
-        Some(rates) => {
-            let sum = rates.over(Seconds(300), at);
-            let share =
-                |part: u64| sum.share(part).map_or_else(|| "none".into(), |s| format!("{}.{}%", s / 10, s % 10));
-            Line::plain(format!(
-                " Last 5 min: {} answers · 409: {} ({}) · 422: {} ({})",
-                sum.requests,
-                sum.conflict,
-                share(sum.conflict),
-                sum.mismatch,
-                share(sum.mismatch)
-            ))
-        }
-    }];
-    lines.push(match ours(snapshot).count() {
-        0 => Line::new(Role::Dim, " 409 = a retry while the key is in use. 422 = a client bug: one key, two contents."),
-        _ => Line::new(Role::Caution, " ! OUR bug: the same request was refused as another one (5: I15 is VIOLATED).")
-            .then(" 409 = a retry while the key is in use."),
-    });
-    let state = &model.screens.conflicts.list;
-    lines.extend(rows::arrived(state, "new arrived: press R to re-sort."));
-    let rest = sentence(canvas, area, &lines);
-    let Some(offenders) = snapshot.offenders.value() else {
-        rows::instead(canvas, rest, "who causes them", snapshot.offenders.why_not());
-        return;
-    };
-    if state.order().is_empty() {
-        canvas.line(rest, &Line::plain("ok Nobody got 409 or 422 in the window."));
-        return;
+impl Screen for State {
+    fn name(&self) -> Name {
+        NAME
     }
-    let offender = |id: &Id| offenders.iter().find(|o| &id_of(o) == id).map(|o| cells(model, o, now));
-    rows::draw(canvas, rest, COLUMNS, (state.order(), state.position()), rows::form(room), offender);
+
+    fn cursor(&mut self) -> Option<&mut dyn Cursor> {
+        Some(&mut self.list)
+    }
+
+    fn count(&self, world: &World) -> (String, Role) {
+        let is_off = world.snapshot().is_some_and(|snapshot| matches!(snapshot.offenders, Answer::Off { .. }));
+        (if is_off { "-" } else { "" }.to_owned(), Role::Dim)
+    }
+
+    fn target(&self, _: &World) -> Option<RecordId> {
+        let (scope, _, key) = self.list.cursor()?;
+        Some(RecordId { scope: scope.clone(), key: key.clone()? })
+    }
+
+    fn sync(&mut self, world: &World, reading: Reading) {
+        let Some(offenders) = world.snapshot().and_then(|snapshot| snapshot.offenders.value()) else { return };
+        let mut sorted: Vec<&Offender> = offenders.iter().collect();
+        // A client bug first, then the loudest.
+        sorted.sort_by_key(|o| std::cmp::Reverse((o.mismatches > 0, o.conflicts.saturating_add(o.mismatches))));
+        self.list.sync(sorted.into_iter().map(id_of).collect(), reading);
+    }
+
+    fn sheet(&self, world: &World, now: Now) -> Option<Sheet> {
+        let all = world.snapshot()?.offenders.value()?.iter();
+        Some(Sheet::from_table("conflicts", COLUMNS, all.map(|one| cells(world, one, now))))
+    }
+
+    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let Some(snapshot) = world.snapshot() else {
+            canvas.line(area, &not_known("conflicts", "no picture of the database yet"));
+            return;
+        };
+        let at = world.db_now(now);
+        let mut lines = vec![match snapshot.rates.value() {
+            None => not_known("the rates", snapshot.rates.why_not().unwrap_or_default()),
+            Some(rates) => {
+                let sum = rates.over(Seconds(300), at);
+                let share =
+                    |part: u64| sum.share(part).map_or_else(|| "none".into(), |s| format!("{}.{}%", s / 10, s % 10));
+                Line::plain(format!(
+                    " Last 5 min: {} answers · 409: {} ({}) · 422: {} ({})",
+                    sum.requests,
+                    sum.conflict,
+                    share(sum.conflict),
+                    sum.mismatch,
+                    share(sum.mismatch)
+                ))
+            }
+        }];
+        lines.push(match ours(snapshot).count() {
+            0 => Line::new(
+                Role::Dim,
+                " 409 = a retry while the key is in use. 422 = a client bug: one key, two contents.",
+            ),
+            _ => Line::new(
+                Role::Caution,
+                " ! OUR bug: the same request was refused as another one (5: I15 is VIOLATED).",
+            )
+            .then(" 409 = a retry while the key is in use."),
+        });
+        let state = &self.list;
+        lines.extend(rows::arrived(state.arrived(), "new arrived: press R to re-sort."));
+        let rest = sentence(canvas, area, &lines);
+        let Some(offenders) = snapshot.offenders.value() else {
+            rows::instead(canvas, rest, "who causes them", snapshot.offenders.why_not());
+            return;
+        };
+        if state.order().is_empty() {
+            canvas.line(rest, &Line::plain("ok Nobody got 409 or 422 in the window."));
+            return;
+        }
+        let offender = |id: &Id| offenders.iter().find(|o| &id_of(o) == id).map(|o| cells(world, o, now));
+        rows::draw(canvas, rest, COLUMNS, (state.order(), state.position()), offender);
+    }
 }
 
 /// Honest retries that were refused: a 422 of these is no client's bug.
@@ -155,10 +141,10 @@ fn ours(snapshot: &Snapshot) -> impl Iterator<Item = &Breach> {
     snapshot.rules.iter().filter(|report| report.rule.id == HONEST_RETRY).flat_map(RuleReport::breaches)
 }
 
-fn cells(model: &Model, offender: &Offender, now: Now) -> Vec<Span> {
+fn cells(world: &World, offender: &Offender, now: Now) -> Vec<Span> {
     let record = offender.key.clone().map(|key| RecordId { scope: offender.scope.clone(), key });
-    let stuck = record.as_ref().is_some_and(|id| model.picture.record(id).is_some());
-    let ours = model.picture.snapshot().is_some_and(|snapshot| {
+    let stuck = record.as_ref().is_some_and(|id| world.picture.record(id).is_some());
+    let ours = world.snapshot().is_some_and(|snapshot| {
         ours(snapshot).any(|breach| {
             let named = breach.scope.as_ref() == Some(&offender.scope);
             named && (offender.key.is_none() || breach.key == offender.key)
@@ -170,9 +156,9 @@ fn cells(model: &Model, offender: &Offender, now: Now) -> Vec<Span> {
         (0, _, true) => (" !", Role::Caution, "retries of a stuck record"),
         (0, _, false) => ("  ", Role::Normal, "normal retries"),
     };
-    let last = match model.zone {
-        TimeFormat::Ages => words(age(offender.last_at, model.db_now(now))),
-        TimeFormat::Utc => since(offender.last_at, model.db_now(now)),
+    let last = match world.zone {
+        TimeFormat::Ages => words(age(offender.last_at, world.db_now(now))),
+        TimeFormat::Utc => since(offender.last_at, world.db_now(now)),
     };
     vec![
         span(role, sign),

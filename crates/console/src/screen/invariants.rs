@@ -6,17 +6,19 @@
 //!  ? I8   settlement equals our books             NOT KNOWN     -  why
 //! ```
 
-use crate::place::{Place, ScreenId};
 use ratatui::layout::Rect;
 
-use super::{Screen, Screens, not_known, page_rows, sentence};
-use crate::effect::Effect;
 use crate::keys::keymap::RowCommand;
+use crate::list::Cursor;
 use crate::list::{ListState, Reading, moved};
-use crate::model::Model;
+use crate::out::Out;
+use crate::place::{Focus, ScreenId};
+use crate::sheet::{Sheet, cell};
+use crate::tab::{Name, Screen};
 use crate::ui::layout::{LayoutSize, bottom, top};
 use crate::ui::widgets::panel::wrapped;
-use crate::ui::widgets::table::{self, Column, Form, Table};
+use crate::ui::widgets::rows::{self, not_known, or, sentence};
+use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
 use crate::world::World;
 use guard::snapshot::Snapshot;
@@ -24,16 +26,12 @@ use payments::ids::RecordId;
 use payments::rule::{Breach, Reach, RuleReport, RuleState, Severity};
 use payments::time::{Now, age, since, words};
 
-pub const SCREEN: Screen = Screen {
-    id: ScreenId::Invariants,
-    digit: '5',
+const NAME: Name = Name {
+    id: ScreenId::RULES,
     titles: ["Rules", "Rules"],
     word: "invariants",
+    says: "Rules: is the money correct right now",
     questions: &["rules"],
-    count,
-    sync,
-    on_command,
-    view,
 };
 
 /// Rules, and the rows of the rule that is open.
@@ -44,21 +42,9 @@ pub struct State {
     pub row: Option<usize>,
 }
 
-impl State {
-    /// The record of the row under the cursor.
-    pub fn target(&self, model: &Model) -> Option<RecordId> {
-        let breach = report(model, self)?.breaches().get(self.row?)?;
-        record_of(breach)
-    }
-}
-
-fn record_of(breach: &Breach) -> Option<RecordId> {
-    Some(RecordId { scope: breach.scope.clone()?, key: breach.key.clone()? })
-}
-
-fn report<'a>(model: &'a Model, state: &State) -> Option<&'a RuleReport> {
+fn report<'a>(world: &'a World, state: &State) -> Option<&'a RuleReport> {
     let id = state.list.cursor()?;
-    model.picture.snapshot()?.rules.iter().find(|r| &r.rule.id == id)
+    world.snapshot()?.rules.iter().find(|r| &r.rule.id == id)
 }
 
 fn rank(report: &RuleReport) -> u8 {
@@ -71,68 +57,111 @@ fn rank(report: &RuleReport) -> u8 {
     }
 }
 
-fn sync(screens: &mut Screens, world: &World, reading: Reading) {
-    let Some(snapshot) = world.snapshot() else { return };
-    let mut reports: Vec<&RuleReport> = snapshot.rules.iter().collect();
-    reports.sort_by_key(|r| rank(r));
-    let state = &mut screens.invariants;
-    state.list.sync(reports.iter().map(|r| r.rule.id.clone()).collect(), reading);
-    let under = state.list.cursor().and_then(|id| reports.iter().find(|r| &r.rule.id == id));
-    // "5 then Enter" has to open what broke: the cursor may still be on a rule that has nothing to open.
-    if reading == Reading::No
-        && state.row.is_none()
-        && under.is_some_and(|report| rank(report) > 1)
-        && let Some(worst) = reports.first().filter(|report| rank(report) < 2)
-    {
-        state.list.select(&worst.rule.id);
+impl Screen for State {
+    fn name(&self) -> Name {
+        NAME
     }
-}
 
-fn count(model: &Model) -> (String, Role) {
-    let Some(snapshot) = model.picture.snapshot() else { return ("?".into(), Role::Unknown) };
-    let ranks: Vec<u8> = snapshot.rules.iter().map(rank).collect();
-    let violated = ranks.iter().filter(|r| **r < 2).count();
-    match (violated, ranks.contains(&0), ranks.contains(&2) || ranks.is_empty()) {
-        (1.., true, _) => (violated.to_string(), Role::Critical),
-        (1.., false, _) => (violated.to_string(), Role::Caution),
-        (0, _, true) => ("?".into(), Role::Unknown),
-        (0, _, false) => ("0".into(), Role::Normal),
+    fn cursor(&mut self) -> Option<&mut dyn Cursor> {
+        Some(&mut self.list)
     }
-}
 
-fn on_command(model: &mut Model, command: RowCommand, now: Now) -> Option<Vec<Effect>> {
-    let open = model.screens.invariants.row;
-    match (command, open) {
-        (RowCommand::Move(motion), None) => {
-            let page = page_rows(model);
-            model.screens.invariants.list.go(motion, page);
-            Some(vec![])
+    fn target(&self, world: &World) -> Option<RecordId> {
+        let breach = report(world, self)?.breaches().get(self.row?)?;
+        Some(RecordId { scope: breach.scope.clone()?, key: breach.key.clone()? })
+    }
+
+    fn focus(&mut self, _: &World, focus: Focus) {
+        if let Focus::Rule(id) = focus {
+            self.list.select(&id);
+            self.row = Some(0);
         }
-        (RowCommand::Move(motion), Some(row)) => {
-            let last = report(model, &model.screens.invariants).map_or(0, |r| r.breaches().len().saturating_sub(1));
-            model.screens.invariants.row = Some(moved(row, motion, 5, last));
-            Some(vec![])
+    }
+
+    /// The rows that break the rule under the cursor; where none does, the rules.
+    fn sheet(&self, world: &World, now: Now) -> Option<Sheet> {
+        let Some(broken) = report(world, self).filter(|report| !report.breaches().is_empty()) else {
+            return Some(Sheet::from_table(
+                "rules",
+                COLUMNS,
+                world.snapshot()?.rules.iter().map(|one| cells(world, one, now)),
+            ));
+        };
+        let row = |Breach { scope, key, order, payment, reference, money, at, detail }| {
+            let rule = broken.rule.id.clone();
+            vec![
+                rule,
+                cell(scope),
+                cell(key),
+                cell(order),
+                cell(payment),
+                cell(reference),
+                cell(money),
+                cell(at),
+                detail,
+            ]
+        };
+        Some(Sheet::new(
+            "breaches",
+            "rule,scope,key,order,payment,ref,amount,at,what",
+            broken.breaches().iter().cloned().map(row),
+        ))
+    }
+
+    fn sync(&mut self, world: &World, reading: Reading) {
+        let Some(snapshot) = world.snapshot() else { return };
+        let mut reports: Vec<&RuleReport> = snapshot.rules.iter().collect();
+        reports.sort_by_key(|r| rank(r));
+        self.list.sync(reports.iter().map(|r| r.rule.id.clone()).collect(), reading);
+        let under = report(world, self);
+        self.row = self.row.filter(|row| under.is_some_and(|report| *row < report.breaches().len()));
+        // "5 then Enter" has to open what broke: the cursor may still be on a rule that has nothing to open.
+        if reading == Reading::No
+            && under.is_some_and(|report| rank(report) > 1)
+            && let Some(worst) = reports.first().filter(|report| rank(report) < 2)
+        {
+            self.list.select(&worst.rule.id);
         }
-        (RowCommand::Enter, None) => {
-            let rows = report(model, &model.screens.invariants).map_or(0, |r| r.breaches().len());
-            if rows > 0 {
-                model.screens.invariants.row = Some(0);
-            } else {
-                model.say("No rows break this rule.", now);
-            }
-            Some(vec![])
+    }
+
+    fn count(&self, world: &World) -> (String, Role) {
+        let Some(snapshot) = world.snapshot() else { return ("?".into(), Role::Unknown) };
+        let ranks: Vec<u8> = snapshot.rules.iter().map(rank).collect();
+        let violated = ranks.iter().filter(|r| **r < 2).count();
+        match (violated, ranks.contains(&0), ranks.contains(&2) || ranks.is_empty()) {
+            (1.., true, _) => (violated.to_string(), Role::Critical),
+            (1.., false, _) => (violated.to_string(), Role::Caution),
+            (0, _, true) => ("?".into(), Role::Unknown),
+            (0, _, false) => ("0".into(), Role::Normal),
         }
-        (RowCommand::Enter, Some(_)) => Some(if let Some(id) = model.screens.invariants.target(model) {
-            model.go(Place::Record(id, ScreenId::Invariants), now)
-        } else {
-            model.say("This row names no record (scope and key).", now);
-            vec![]
-        }),
-        (RowCommand::Back, Some(_)) => {
-            model.screens.invariants.row = None;
-            Some(vec![])
+    }
+
+    fn on_command(&mut self, world: &World, command: RowCommand, now: Now) -> Option<Out> {
+        let rows = report(world, self).map_or(0, |report| report.breaches().len());
+        self.row = match (command, self.row) {
+            (RowCommand::Move(motion), Some(row)) => Some(moved(row, motion, 5, rows.saturating_sub(1))),
+            (RowCommand::Enter, None) if rows == 0 => return Some(Out::info("No rows break this rule.", now)),
+            (RowCommand::Enter, None) => Some(0),
+            (RowCommand::Back, Some(_)) => None,
+            _ => return None,
+        };
+        Some(Out::none())
+    }
+
+    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let Some(snapshot) = world.snapshot() else {
+            return canvas.line(area, &not_known("the rules", "no picture of the database yet"));
+        };
+        let rest = sentence(canvas, area, &head(world, snapshot, now));
+        let rows_below = report(world, self).map_or(0, |r| r.breaches().len()).max(1);
+        let wanted = u16::try_from(rows_below).unwrap_or(u16::MAX).saturating_add(4);
+        let most = if canvas.room() == LayoutSize::Card { rest.height / 3 } else { rest.height / 2 };
+        let (list, detail) = bottom(rest, wanted.min(most));
+        let row = |id: &String| snapshot.rules.iter().find(|r| r.rule.id == *id).map(|r| cells(world, r, now));
+        rows::draw(canvas, list, COLUMNS, (self.list.order(), self.list.position()), row);
+        if let Some(report) = report(world, self) {
+            breaches(world, report, self.row, canvas, detail, now);
         }
-        _ => None,
     }
 }
 
@@ -153,30 +182,7 @@ const ROW_COLUMNS: &[Column] = &[
     Column::words("WHAT", 20, 1).up_to(80),
 ];
 
-fn view(model: &Model, canvas: &mut Canvas<'_>, area: Rect, room: LayoutSize, now: Now) {
-    let Some(snapshot) = model.picture.snapshot() else {
-        canvas.line(area, &not_known("invariants", "no picture of the database yet"));
-        return;
-    };
-    let state = &model.screens.invariants;
-    let rest = sentence(canvas, area, &head(model, snapshot, now));
-    let rows_below = report(model, state).map_or(0, |r| r.breaches().len());
-    let wanted = if rows_below > 0 { u16::try_from(rows_below).unwrap_or(u16::MAX).saturating_add(4) } else { 5 };
-    let most = if room == LayoutSize::Card { rest.height / 3 } else { rest.height / 2 };
-    let (list, detail) = bottom(rest, wanted.min(most));
-    let what = Table { columns: COLUMNS, rows: state.list.order().len(), selected: state.list.position() };
-    let row = |index: usize| {
-        let id = state.list.order().get(index);
-        let report = id.and_then(|id| snapshot.rules.iter().find(|r| &r.rule.id == id));
-        report.map(|r| cells(model, r, now)).unwrap_or_default()
-    };
-    table::marked(canvas, list, what, if area.width < 76 { Form::Cards } else { Form::Rows }, row);
-    if let Some(report) = report(model, state) {
-        rows(model, report, canvas, detail, now);
-    }
-}
-
-fn head(model: &Model, snapshot: &Snapshot, now: Now) -> Vec<Line> {
+fn head(world: &World, snapshot: &Snapshot, now: Now) -> Vec<Line> {
     let all = snapshot.rules.iter().filter(|r| !matches!(r.state, RuleState::Off { .. })).count();
     let mut violated: Vec<&RuleReport> = snapshot.rules.iter().filter(|r| rank(r) < 2).collect();
     // The sentence is about the first row of the table.
@@ -192,12 +198,14 @@ fn head(model: &Model, snapshot: &Snapshot, now: Now) -> Vec<Line> {
                     .then(format!(": {}", first.rule.sentence)),
             );
             let when = match &first.state {
-                RuleState::Violated { since: when, .. } => format!("since {}", since(*when, model.db_now(now))),
+                RuleState::Violated { since: when, .. } => format!("since {}", since(*when, world.db_now(now))),
                 RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. } => String::new(),
             };
             let money = first.money();
             let money = if money.is_empty() { String::new() } else { format!("{money} · ") };
             lines.push(Line::plain(format!("   {money}{when} · Do next: {}", first.rule.next)));
+            let runbook = world.setup.team.runbooks.get(&first.rule.id);
+            lines.extend(runbook.map(|text| Line::new(Role::Dim, "   runbook ").then(text)));
         }
         None if unjudged == 0 && all > 0 && unaudited(snapshot) == 0 => {
             lines.push(Line::new(Role::Good, format!("ok All {all} invariants were checked and hold.")));
@@ -228,9 +236,9 @@ fn unaudited(snapshot: &Snapshot) -> usize {
     snapshot.rules.iter().filter_map(RuleReport::since).count()
 }
 
-fn cells(model: &Model, report: &RuleReport, now: Now) -> Vec<Span> {
+fn cells(world: &World, report: &RuleReport, now: Now) -> Vec<Span> {
     let span = |role: Role, text: String| Span { role, text };
-    let at = model.db_now(now);
+    let at = world.db_now(now);
     let ago = |when| format!("{} ago", words(age(when, at)));
     let (sign, role, word, rows, checked) = match &report.state {
         RuleState::Holds { checked_at, reach: Reach::Since(_) } => {
@@ -261,14 +269,21 @@ fn cells(model: &Model, report: &RuleReport, now: Now) -> Vec<Span> {
 }
 
 /// The rows of the rule under the cursor, or why there are none.
-fn rows(model: &Model, report: &RuleReport, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+fn breaches(
+    world: &World,
+    report: &RuleReport,
+    selected: Option<usize>,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    now: Now,
+) {
     let (_, area) = top(area, u16::from(area.height > 6));
     let full = Line::new(Role::Heading, format!(" {}  ", report.rule.id)).then(report.rule.sentence.clone());
     let full = wrapped(&[full], usize::from(area.width), canvas);
     let height = u16::try_from(full.len()).unwrap_or(1);
     let (head, area) = top(area, height);
     canvas.lines(head, &full);
-    let at = model.db_now(now);
+    let at = world.db_now(now);
     match &report.state {
         RuleState::NotKnown { why } => {
             let lines = [
@@ -293,25 +308,13 @@ fn rows(model: &Model, report: &RuleReport, canvas: &mut Canvas<'_>, area: Rect,
             canvas.line(area, &Line::new(Role::Dim, format!(" {reach}")));
         }
         RuleState::Violated { breaches, .. } => {
-            let what = Table { columns: ROW_COLUMNS, rows: breaches.len(), selected: model.screens.invariants.row };
-            let span = |text: Option<String>| Span { role: Role::Normal, text: text.unwrap_or_else(|| "-".into()) };
-            let row = |index: usize| {
-                breaches
-                    .get(index)
-                    .map(|b| {
-                        vec![
-                            span(Some(String::new())),
-                            span(b.scope.as_ref().map(ToString::to_string)),
-                            span(b.key.as_ref().or(None).map(ToString::to_string).or_else(|| b.reference.clone())),
-                            span(b.payment.as_ref().map(ToString::to_string)),
-                            span(b.money.as_ref().map(ToString::to_string)),
-                            span(b.at.map(|when| since(when, at))),
-                            span(Some(b.detail.clone())),
-                        ]
-                    })
-                    .unwrap_or_default()
+            let row = |b: &Breach| {
+                let Breach { scope, key, payment, reference, money, detail, .. } = b.clone();
+                let (key, when) = (key.map(|key| key.to_string()).or(reference), b.at.map(|when| since(when, at)));
+                let ids = [rows::span(Role::Normal, ""), or(scope, "-"), or(key, "-"), or(payment, "-")];
+                Some(ids.into_iter().chain([or(money, "-"), or(when, "-"), rows::span(Role::Normal, detail)]).collect())
             };
-            table::marked(canvas, area, what, if area.width < 76 { Form::Cards } else { Form::Rows }, row);
+            rows::draw(canvas, area, ROW_COLUMNS, (breaches, selected), row);
         }
     }
 }

@@ -10,15 +10,16 @@
 
 use ratatui::layout::Rect;
 
-use super::{Screen, page_rows};
 use crate::keys::keymap::RowCommand;
+use crate::list::Cursor;
 use crate::list::{ListState, Reading};
-use crate::notice::Notice;
 use crate::out::{Go, Out};
-use crate::place::{Place, ScreenId};
+use crate::place::Focus;
+use crate::place::ScreenId;
 use crate::signals::alarm::{self, Level};
 use crate::signals::axis::Axis;
 use crate::signals::cause;
+use crate::tab::{Name, Screen};
 use crate::ui::layout::{inset, left, top};
 use crate::ui::widgets::table;
 use crate::ui::{Canvas, Line, Role};
@@ -31,19 +32,12 @@ mod lost;
 mod signals;
 mod story;
 
-pub const SCREEN: Screen = Screen {
-    id: ScreenId::Overview,
-    digit: '1',
+const NAME: Name = Name {
+    id: ScreenId::OVERVIEW,
     titles: ["Overview", "Overview"],
     word: "overview",
+    says: "Overview: how bad, since when, why, what next",
     questions: &["get_pulse", "get_rates", "get_providers", "get_recoverer", "get_changes", "get_approvals"],
-    count: |_| (String::new(), Role::Normal),
-    sync: |screens, world, _| screens.overview.sync(world),
-    on_command: |model, command, now| {
-        let out = model.screens.overview.on(&model.world, command, now)?;
-        Some(model.apply(out, now))
-    },
-    view: |model, canvas, area, _, now| model.screens.overview.view(model, canvas, area, now),
 };
 
 /// What Enter opens.
@@ -73,84 +67,91 @@ const WIDE: u16 = 100;
 /// Columns of the signals.
 const SIGNALS: u16 = 50;
 
-impl State {
-    fn sync(&mut self, world: &World) {
+impl Screen for State {
+    fn name(&self) -> Name {
+        NAME
+    }
+
+    fn cursor(&mut self) -> Option<&mut dyn Cursor> {
+        Some(&mut self.list)
+    }
+
+    fn sync(&mut self, world: &World, _: Reading) {
+        // A cursor that nobody moved stays on the worst, whatever comes.
+        if self.list.position() == Some(0) {
+            self.list = ListState::default();
+        }
         self.list.sync(story::items(world), Reading::No);
     }
 
-    fn on(&mut self, world: &World, command: RowCommand, now: Now) -> Option<Out> {
-        match command {
-            RowCommand::Move(motion) => {
-                self.list.go(motion, page_rows(world));
-                Some(Out::default())
+    fn on_command(&mut self, world: &World, command: RowCommand, now: Now) -> Option<Out> {
+        Some(match (command, self.list.cursor().cloned()) {
+            (RowCommand::Enter, Some(Item::Cause(why))) => Go::Into(list_of(world, &why), Focus::Cause(why)).into(),
+            (RowCommand::Enter, Some(Item::Rule(id))) => Go::Into(ScreenId::RULES, Focus::Rule(id)).into(),
+            (RowCommand::Enter, Some(Item::Screen(id))) => Go::Into(id, Focus::Whole).into(),
+            (RowCommand::Enter, None) => {
+                Out::info("Nothing here needs to be opened. 2 to 8 are the other screens.", now)
             }
-            RowCommand::Enter => Some(match self.list.cursor() {
-                Some(Item::Cause(why)) => {
-                    Out { go: Some(Go::Group(list_of(world, why), why.clone())), ..Out::default() }
+            (RowCommand::LookUpAll, _) => {
+                match cause::waiting(world.snapshot()?, world.setup.context.policy.stuck_after) {
+                    waiting if waiting.is_empty() => Out::info("No payment waits for an answer.", now),
+                    waiting => Out::look_up(world.to_look_up(waiting.into_iter())),
                 }
-                Some(Item::Rule(id)) => Out { go: Some(Go::Rule(id.clone())), ..Out::default() },
-                Some(Item::Screen(id)) => Out::to(Place::Screen(*id)),
-                None => Out::say(Notice::info("Nothing here needs to be opened. 2 to 8 are the other screens.", now)),
-            }),
-            RowCommand::LookUpAll => {
-                let late = world.setup.context.policy.stuck_after;
-                let waiting = world.snapshot().map(|snapshot| cause::waiting(snapshot, late)).unwrap_or_default();
-                if waiting.is_empty() {
-                    return Some(Out::say(Notice::info("No payment waits for an answer.", now)));
-                }
-                Some(Out { look_up: world.to_look_up(waiting.into_iter()), ..Out::default() })
             }
-            RowCommand::Back
-            | RowCommand::Sort
-            | RowCommand::Reverse
-            | RowCommand::Next
-            | RowCommand::Previous
-            | RowCommand::Raw
-            | RowCommand::Mark
-            | RowCommand::Unmark
-            | RowCommand::LookUp
-            | RowCommand::Only => None,
-        }
+            _ => return None,
+        })
     }
 
     fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let rows = story::rows(world, usize::from(area.width), now);
-        let is_wide = area.width >= WIDE;
-        // A small window keeps some room for the signals.
-        let most = area.height.saturating_sub(6).max(area.height / 2);
-        let (place, rest) = top(area, u16::try_from(rows.len()).unwrap_or(most).min(most));
-        for (y, row) in (place.y..place.bottom()).zip(&rows) {
-            let at = Rect { y, height: 1, ..place };
-            let on = row.item.is_some() && row.item.as_ref() == self.list.cursor();
-            if on {
-                canvas.tint(at, Role::Selected);
-            }
-            canvas.line(at, &table::mark(on).join(row.line.clone()));
-            let hint = Line::new(Role::Key, " Enter").and(Role::Dim, " shows them ");
-            if on && row.line.width(canvas.charset()) + 22 < usize::from(area.width) {
-                canvas.line_right(at, &hint);
-            }
-        }
-        let Some(snapshot) = world.snapshot() else {
-            lost::connection(world, canvas, rest, now);
-            return;
+        let Some(snapshot) = world.snapshot().filter(|_| !matches!(world.freshness(now), Freshness::Lost(_))) else {
+            let taken = self.story(rows, canvas, top(area, area.height.saturating_sub(6).max(area.height / 2)).0);
+            return lost::connection(world, canvas, top(area, taken + 1).1, now);
         };
-        if matches!(world.freshness(now), Freshness::Lost(_)) {
-            lost::connection(world, canvas, top(rest, 1).1, now);
-            return;
-        }
-        let at = world.db_now(now);
+        let (rest, at) = (top(area, self.story(rows, canvas, area)).1, world.db_now(now));
         let assessment = alarm::assess(snapshot, &world.setup.normals);
         let axis = Axis::for_incident(assessment.told().first().and_then(|alarm| alarm.since), at);
         let rest = inset(top(rest, u16::from(rest.height > 8)).1);
-        if is_wide && rest.height > 8 {
+        if area.width >= WIDE && rest.height > 8 {
             let (left, right) = left(rest, rest.width.saturating_sub(SIGNALS));
             let role = if assessment.level == Level::Ok { Role::Dim } else { Role::Caution };
             charts::view(world, snapshot, (axis, role), canvas, left);
             signals::view(world, snapshot, axis, canvas, right);
-        } else {
+        } else if rest.height > 2 {
             signals::view(world, snapshot, axis, canvas, rest);
         }
+    }
+}
+
+impl State {
+    /// Draws the story and says how many rows it took. One that does not fit loses its empty rows, then follows the
+    /// cursor.
+    fn story(&self, mut rows: Vec<Row>, canvas: &mut Canvas<'_>, area: Rect) -> u16 {
+        let is_on = |row: &Row| row.item.is_some() && row.item.as_ref() == self.list.cursor();
+        let room = usize::from(area.height);
+        if rows.len() > room {
+            rows.retain(|row| !row.line.words().is_empty());
+        }
+        if rows.len() > room && self.list.position() > Some(0) {
+            let below = rows.iter().rposition(is_on).map_or(0, |last| (last + 4).saturating_sub(room));
+            rows.drain(..below.min(rows.len() - room));
+        }
+        if rows.len() > room {
+            let more = rows.drain(room.saturating_sub(1)..).len();
+            rows.push(Row { line: Line::new(Role::Dim, format!("   {more} more rows below")), item: None });
+        }
+        let (first, hint) =
+            (rows.iter().position(is_on), Line::new(Role::Key, " Enter").and(Role::Dim, " shows them "));
+        for (at, (place, row)) in area.rows().zip(rows.iter().enumerate()) {
+            if is_on(row) {
+                canvas.tint(at, Role::Selected);
+            }
+            canvas.line(at, &table::mark(first == Some(place)).join(row.line.clone()));
+            if first == Some(place) && row.line.width(canvas.charset()) + 22 < usize::from(area.width) {
+                canvas.line_right(at, &hint);
+            }
+        }
+        u16::try_from(rows.len()).unwrap_or(area.height)
     }
 }
 
@@ -159,7 +160,7 @@ fn list_of(world: &World, why: &str) -> ScreenId {
     let group = world.records_of(why);
     let stuck = world.snapshot().and_then(|snapshot| snapshot.stuck.value());
     let is_stuck = stuck.is_some_and(|stuck| stuck.iter().any(|record| group.contains(&record.id)));
-    if is_stuck { ScreenId::Stuck } else { ScreenId::Unknown }
+    if is_stuck { ScreenId::STUCK } else { ScreenId::UNKNOWN }
 }
 
 /// The sentence, as it is copied.

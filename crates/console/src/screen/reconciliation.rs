@@ -10,20 +10,21 @@
 //! A break is a question, not an error. Must never change the books: there is no action here but the menu's, and
 //! that only for a break whose record is known.
 
-use crate::place::{Place, ScreenId, TimeFormat};
 use std::collections::BTreeMap;
 
 use ratatui::layout::Rect;
 
 use super::records::Order;
-use super::rows::{self, span};
-use super::{Screen, Screens, not_known, page_rows, sentence};
-use crate::effect::{Effect, ExportFile};
 use crate::keys::keymap::RowCommand;
+use crate::list::Cursor;
 use crate::list::{ListState, Reading};
-use crate::model::Model;
-use crate::ui::layout::{LayoutSize, bottom, left, top};
+use crate::out::Out;
+use crate::place::{ScreenId, TimeFormat};
+use crate::sheet::Sheet;
+use crate::tab::{Name, Screen};
+use crate::ui::layout::{bottom, left, top};
 use crate::ui::widgets::panel::{panel, wrapped};
+use crate::ui::widgets::rows::{self, sentence, span};
 use crate::ui::widgets::table::{Column, Form};
 use crate::ui::{Canvas, Line, Role, Span};
 use crate::world::World;
@@ -41,16 +42,12 @@ mod weigh;
 
 pub use weigh::Sort;
 
-pub const SCREEN: Screen = Screen {
-    id: ScreenId::Reconciliation,
-    digit: '6',
+const NAME: Name = Name {
+    id: ScreenId::SETTLEMENT,
     titles: ["Settlement", "Settled"],
     word: "reconciliation",
+    says: "Settlement: where the provider's reports and our books disagree",
     questions: &["get_reports", "get_breaks"],
-    count,
-    sync,
-    on_command,
-    view,
 };
 
 /// Breaks by their numbers, and how they are shown.
@@ -64,13 +61,79 @@ pub struct State {
     pub order: Order,
 }
 
-impl State {
-    /// The record of the break under the cursor, when one is known.
-    pub fn target(&self, model: &Model) -> Option<RecordId> {
-        under_cursor(model, self)?.record.clone()
+impl Screen for State {
+    fn name(&self) -> Name {
+        NAME
     }
 
-    fn sync(&mut self, all: &Reconciliation, reading: Reading) {
+    fn cursor(&mut self) -> Option<&mut dyn Cursor> {
+        Some(&mut self.list)
+    }
+
+    fn target(&self, world: &World) -> Option<RecordId> {
+        under_cursor(world, self)?.record.clone()
+    }
+
+    fn copied(&self, world: &World) -> Option<String> {
+        let one = under_cursor(world, self)?;
+        Some(safe_value(&summary::copied(one, report_of(known(world)?, one))).into_owned())
+    }
+
+    fn sheet(&self, world: &World, _: Now) -> Option<Sheet> {
+        let all = known(world)?;
+        let by_number: BTreeMap<i64, &Break> = all.breaks.iter().map(|one| (one.number, one)).collect();
+        Some(files::breaks(all, self.list.order().iter().filter_map(|number| by_number.get(number).copied())))
+    }
+
+    fn count(&self, world: &World) -> (String, Role) {
+        match world.snapshot().map(|snapshot| (&snapshot.reconciliation, old_breaks(snapshot))) {
+            Some((Answer::Known { value, .. }, _)) if value.reports.is_empty() => (String::new(), Role::Normal),
+            Some((Answer::Known { value, .. }, Some((1.., _)))) => (value.breaks.len().to_string(), Role::Caution),
+            Some((Answer::Known { value, .. }, _)) => (value.breaks.len().to_string(), Role::Normal),
+            Some((Answer::Off { .. }, _)) => ("-".into(), Role::Dim),
+            Some((Answer::NotKnown { .. }, _)) | None => ("?".into(), Role::Unknown),
+        }
+    }
+
+    fn on_command(&mut self, world: &World, command: RowCommand, now: Now) -> Option<Out> {
+        match command {
+            RowCommand::Enter if self.list.cursor().is_some() => {
+                let none = "No record of ours is known for this break. y copies it, for whoever asks the provider.";
+                return Some(Out::record_or(self.target(world), NAME.id, none, now));
+            }
+            RowCommand::Sort => self.sort = self.sort.next(),
+            RowCommand::Reverse => self.order = self.order.other(),
+            RowCommand::Only => self.kind = known(world).and_then(|all| weigh::next_kind(self.kind, &all.breaks)),
+            _ => return None,
+        }
+        self.sync(world, Reading::No);
+        Some(Out::none())
+    }
+
+    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let Some(all) = known(world) else {
+            let why =
+                world.snapshot().map_or(Some("no picture of the database yet"), |seen| seen.reconciliation.why_not());
+            return rows::instead(canvas, area, "where the reports and our books disagree", why);
+        };
+        if all.reports.is_empty() {
+            sentence(canvas, area, &head::no_report());
+            return;
+        }
+        let rest = sentence(canvas, area, &head::lines(world, all, self, canvas.charset(), now));
+        let (rest, dictum) = bottom(rest, u16::from(rest.height > 4));
+        canvas.line(dictum, &Line::new(Role::Dim, QUESTION));
+        if canvas.room().has_preview() {
+            let (list, beside) = left(rest, rest.width.saturating_sub(46));
+            breaks(world, self, all, canvas, list, now);
+            beside_breaks(world, self, all, canvas, beside, now);
+        } else {
+            breaks(world, self, all, canvas, rest, now);
+        }
+    }
+
+    fn sync(&mut self, world: &World, reading: Reading) {
+        let Some(all) = known(world) else { return };
         // A kind whose last break was settled would hide all the others behind an empty list.
         if !all.breaks.iter().any(|one| Some(one.kind) == self.kind) {
             self.kind = None;
@@ -85,13 +148,13 @@ impl State {
     }
 }
 
-fn known(model: &Model) -> Option<&Reconciliation> {
-    model.picture.snapshot()?.reconciliation.value()
+fn known(world: &World) -> Option<&Reconciliation> {
+    world.snapshot()?.reconciliation.value()
 }
 
-fn under_cursor<'a>(model: &'a Model, state: &State) -> Option<&'a Break> {
+fn under_cursor<'a>(world: &'a World, state: &State) -> Option<&'a Break> {
     let number = state.list.cursor()?;
-    known(model)?.breaks.iter().find(|one| one.number == *number)
+    known(world)?.breaks.iter().find(|one| one.number == *number)
 }
 
 fn report_of<'a>(all: &'a Reconciliation, one: &Break) -> Option<&'a Report> {
@@ -105,87 +168,6 @@ pub fn old_breaks(snapshot: &Snapshot) -> Option<(usize, Option<Instant>)> {
     Some((old.clone().count(), old.min()))
 }
 
-/// The break under the cursor, as `y` copies it; `None` on any other screen.
-pub fn copied(model: &Model) -> Option<String> {
-    if model.place != Place::Screen(ScreenId::Reconciliation) {
-        return None;
-    }
-    let one = under_cursor(model, &model.screens.reconciliation)?;
-    let report = known(model).and_then(|all| report_of(all, one));
-    Some(safe_value(&summary::copied(one, report)).into_owned())
-}
-
-/// The breaks that are listed, as a file.
-pub fn exported(model: &Model, now: Now) -> Option<ExportFile> {
-    let all = known(model).filter(|all| !all.breaks.is_empty())?;
-    let by_number: BTreeMap<i64, &Break> = all.breaks.iter().map(|one| (one.number, one)).collect();
-    let listed = model.screens.reconciliation.list.order().iter();
-    Some(files::breaks(all, listed.filter_map(|number| by_number.get(number).copied()), now))
-}
-
-fn count(model: &Model) -> (String, Role) {
-    let Some(snapshot) = model.picture.snapshot() else { return ("?".into(), Role::Unknown) };
-    match (snapshot.reconciliation.value(), old_breaks(snapshot)) {
-        (Some(all), _) if all.reports.is_empty() => (String::new(), Role::Normal),
-        (Some(all), Some((1.., _))) => (all.breaks.len().to_string(), Role::Caution),
-        (Some(all), Some((0, _)) | None) => (all.breaks.len().to_string(), Role::Normal),
-        (None, _) if matches!(snapshot.reconciliation, Answer::Off { .. }) => ("-".into(), Role::Dim),
-        (None, _) => ("?".into(), Role::Unknown),
-    }
-}
-
-fn sync(screens: &mut Screens, world: &World, reading: Reading) {
-    let Some(snapshot) = world.snapshot() else { return };
-    let Some(all) = snapshot.reconciliation.value() else { return };
-    screens.reconciliation.sync(all, reading);
-}
-
-/// Sorts and filters anew from the picture.
-fn resync(model: &mut Model) {
-    let Some(all) = known(model).cloned() else { return };
-    model.screens.reconciliation.sync(&all, Reading::No);
-}
-
-fn on_command(model: &mut Model, command: RowCommand, now: Now) -> Option<Vec<Effect>> {
-    match command {
-        RowCommand::Move(motion) => {
-            let page = page_rows(model);
-            model.screens.reconciliation.list.go(motion, page);
-        }
-        RowCommand::Enter => {
-            if let Some(id) = model.screens.reconciliation.target(model) {
-                return Some(model.go(Place::Record(id, ScreenId::Reconciliation), now));
-            }
-            if model.screens.reconciliation.list.cursor().is_some() {
-                model
-                    .say("No record of ours is known for this break. y copies it, for whoever asks the provider.", now);
-            }
-        }
-        RowCommand::Sort => {
-            model.screens.reconciliation.sort = model.screens.reconciliation.sort.next();
-            resync(model);
-        }
-        RowCommand::Reverse => {
-            model.screens.reconciliation.order = model.screens.reconciliation.order.other();
-            resync(model);
-        }
-        RowCommand::Only => {
-            let shown = model.screens.reconciliation.kind;
-            model.screens.reconciliation.kind = known(model).and_then(|all| weigh::next_kind(shown, &all.breaks));
-            resync(model);
-        }
-        RowCommand::Back
-        | RowCommand::Next
-        | RowCommand::Previous
-        | RowCommand::Raw
-        | RowCommand::Mark
-        | RowCommand::Unmark
-        | RowCommand::LookUp
-        | RowCommand::LookUpAll => return None,
-    }
-    Some(vec![])
-}
-
 const COLUMNS: &[Column] = &[
     Column::words("ID", 6, 0).up_to(10),
     Column::words("KIND", 9, 1),
@@ -197,11 +179,11 @@ const COLUMNS: &[Column] = &[
     Column::ids("REF", 12, 4).up_to(28),
 ];
 
-fn cells(model: &Model, one: &Break, now: Now) -> Vec<Span> {
-    let at = model.db_now(now);
+fn cells(world: &World, one: &Break, now: Now) -> Vec<Span> {
+    let at = world.db_now(now);
     let (sign, role) = summary::sign_of(one.kind);
     let when = weigh::since_of(one);
-    let when = match model.zone {
+    let when = match world.zone {
         TimeFormat::Ages => words(age(when, at)),
         TimeFormat::Utc => since(when, at),
     };
@@ -223,37 +205,10 @@ fn cells(model: &Model, one: &Break, now: Now) -> Vec<Span> {
 /// What this screen is for, on every picture of it.
 const QUESTION: &str = " A break is a question, not an error. This screen never changes the books.";
 
-fn view(model: &Model, canvas: &mut Canvas<'_>, area: Rect, room: LayoutSize, now: Now) {
-    let Some(snapshot) = model.picture.snapshot() else {
-        canvas.line(area, &not_known("reconciliation", "no picture of the database yet"));
-        return;
-    };
-    let Some(all) = snapshot.reconciliation.value() else {
-        rows::instead(canvas, area, "where the reports and our books disagree", snapshot.reconciliation.why_not());
-        return;
-    };
-    if all.reports.is_empty() {
-        sentence(canvas, area, &head::no_report());
-        return;
-    }
-    let state = &model.screens.reconciliation;
-    let rest = sentence(canvas, area, &head::lines(model, all, state, canvas.charset(), now));
-    let (rest, dictum) = bottom(rest, u16::from(rest.height > 4));
-    canvas.line(dictum, &Line::new(Role::Dim, QUESTION));
-    if room.has_preview() {
-        let (list, beside) = left(rest, rest.width.saturating_sub(46));
-        breaks(model, all, canvas, list, room, now);
-        beside_breaks(model, all, canvas, beside, now);
-    } else {
-        breaks(model, all, canvas, rest, room, now);
-    }
-}
-
 /// Kinds, ages and the list; in a small window also a line about the break under the cursor.
-fn breaks(model: &Model, all: &Reconciliation, canvas: &mut Canvas<'_>, area: Rect, room: LayoutSize, now: Now) {
-    let at = model.db_now(now);
-    let state = &model.screens.reconciliation;
-    let rest = if area.height >= 13 && area.width >= 60 {
+fn breaks(world: &World, state: &State, all: &Reconciliation, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    let at = world.db_now(now);
+    let rest = if area.height >= 13 && rows::form(area) == Form::Rows {
         let (kinds, rest) = top(area, 6);
         head::kinds(canvas, kinds, all, state.kind, at);
         rest
@@ -265,15 +220,14 @@ fn breaks(model: &Model, all: &Reconciliation, canvas: &mut Canvas<'_>, area: Re
     let (ages, rest) = top(rest, u16::from(rest.height > 5));
     canvas.line(ages, &head::ages_line(all, at));
     let (_, rest) = top(rest, u16::from(rest.height > 7));
-    let (list, under) = bottom(rest, u16::from(!room.has_preview() && rest.height > 3));
+    let (list, under) = bottom(rest, u16::from(!canvas.room().has_preview() && rest.height > 3));
     if all.breaks.is_empty() {
         canvas.line(list, &head::nothing_open(all));
         return;
     }
-    let form = if room == LayoutSize::Card && area.width < 76 { Form::Cards } else { Form::Rows };
-    let row = |number: &i64| all.breaks.iter().find(|one| one.number == *number).map(|one| cells(model, one, now));
-    rows::draw(canvas, list, COLUMNS, (state.list.order(), state.list.position()), form, row);
-    if let Some(one) = under_cursor(model, state) {
+    let row = |number: &i64| all.breaks.iter().find(|one| one.number == *number).map(|one| cells(world, one, now));
+    rows::draw(canvas, list, COLUMNS, (state.list.order(), state.list.position()), row);
+    if let Some(one) = under_cursor(world, state) {
         canvas.line(under, &summary::short_line(one));
     }
 }
@@ -282,10 +236,10 @@ fn breaks(model: &Model, all: &Reconciliation, canvas: &mut Canvas<'_>, area: Re
 const REPORTS_HEIGHT: u16 = 9;
 
 /// From 120 columns: the break under the cursor whole, and the reports.
-fn beside_breaks(model: &Model, all: &Reconciliation, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-    let at = model.db_now(now);
+fn beside_breaks(world: &World, state: &State, all: &Reconciliation, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+    let at = world.db_now(now);
     let mut below = area;
-    if let Some(one) = under_cursor(model, &model.screens.reconciliation) {
+    if let Some(one) = under_cursor(world, state) {
         let lines = summary::detail_lines(one, report_of(all, one), at);
         let lines = wrapped(&lines, usize::from(area.width.saturating_sub(4)), canvas);
         let wanted = u16::try_from(lines.len()).unwrap_or(u16::MAX).saturating_add(2);

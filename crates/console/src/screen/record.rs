@@ -10,15 +10,16 @@
 
 use ratatui::layout::Rect;
 
-use super::not_known;
 use crate::handed;
 use crate::keys::keymap::RowCommand;
 use crate::list::moved;
 use crate::out::{Go, Out};
-use crate::ui::widgets::panel::{more_lines, wrapped};
+use crate::ui::widgets::panel::{last_row, scrolled};
+use crate::ui::widgets::rows::not_known;
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
 use payments::ids::RecordId;
+use payments::text::safe_value;
 use payments::time::Now;
 use triage::verdict::Triage;
 
@@ -27,7 +28,7 @@ mod sequence;
 mod story;
 mod summary;
 
-pub use summary::{next_lines, preview_lines, sentence_of};
+pub use summary::{key_left, next_lines, preview_lines, sentence_of, sign_of};
 
 /// How the record is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -57,15 +58,15 @@ pub struct Page<'a> {
 }
 
 impl State {
-    pub fn on(&mut self, page: Page<'_>, command: RowCommand) -> Option<Out> {
+    pub fn on_command(&mut self, page: Page<'_>, command: RowCommand) -> Option<Out> {
         let (width, height) = page.world.size;
         match command {
             RowCommand::Move(motion) => {
-                let last = self.lines(page, usize::from(width)).len().saturating_sub(3);
+                let last = last_row(&self.lines(page, usize::from(width)), page.world.size);
                 self.from = moved(self.from, motion, usize::from(height.saturating_sub(6)), last);
             }
-            RowCommand::Next => return Some(Out { go: Some(Go::Neighbour(1)), ..Out::default() }),
-            RowCommand::Previous => return Some(Out { go: Some(Go::Neighbour(-1)), ..Out::default() }),
+            RowCommand::Next => return Some(Go::Neighbour(1).into()),
+            RowCommand::Previous => return Some(Go::Neighbour(-1).into()),
             RowCommand::Raw => {
                 let draws = sequence::lines(page.world, page.id, usize::from(width)).is_some();
                 self.shown = match self.shown {
@@ -75,30 +76,13 @@ impl State {
                 };
                 self.from = 0;
             }
-            RowCommand::Enter
-            | RowCommand::Back
-            | RowCommand::Sort
-            | RowCommand::Reverse
-            | RowCommand::Mark
-            | RowCommand::Unmark
-            | RowCommand::Only
-            | RowCommand::LookUp
-            | RowCommand::LookUpAll => return None,
+            _ => return None,
         }
         Some(Out::default())
     }
 
     pub fn view(&self, page: Page<'_>, canvas: &mut Canvas<'_>, area: Rect) {
-        let rows = wrapped(&self.lines(page, usize::from(area.width)), usize::from(area.width), canvas);
-        let hidden = rows.len().saturating_sub(usize::from(area.height));
-        let from = self.from.min(hidden);
-        let below = hidden.saturating_sub(from);
-        let shown: Vec<Line> = rows.into_iter().skip(from).collect();
-        canvas.lines(area, &shown);
-        if below > 0 && area.height > 1 {
-            let row = Rect { y: area.bottom().saturating_sub(1), height: 1, ..area };
-            canvas.line_right(row, &Line::new(Role::Key, format!(" {}: j ", more_lines(below.saturating_add(1)))));
-        }
+        scrolled(canvas, area, &self.lines(page, usize::from(area.width)), self.from);
     }
 
     /// Everything about a record, top to bottom.
@@ -126,6 +110,12 @@ impl State {
         lines.extend(facts::fact_lines(world, id, now));
         lines
     }
+}
+
+/// What `y` copies: the record's identity, and the team's links for it.
+pub fn copied(world: &World, id: &RecordId) -> String {
+    facts::links(world, id)
+        .fold(safe_value(&id.to_string()).into_owned(), |text, (name, link)| format!("{text}\n{name} {link}"))
 }
 
 fn head_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {

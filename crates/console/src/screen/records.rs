@@ -12,13 +12,18 @@
 
 use ratatui::layout::Rect;
 
-use super::{Screen, not_known, page_rows, record, sentence};
+use super::record;
 use crate::keys::keymap::RowCommand;
+use crate::list::Cursor;
 use crate::list::{ListState, Reading};
 use crate::out::{MarkChange, Out};
-use crate::place::{Place, ScreenId};
+use crate::place::Focus;
+use crate::place::ScreenId;
+use crate::sheet::Sheet;
+use crate::tab::{Name, Screen};
 use crate::ui::layout::{LayoutSize, bottom, left, top};
 use crate::ui::widgets::panel::wrapped;
+use crate::ui::widgets::rows::{not_known, sentence};
 use crate::ui::widgets::table::{self, Table};
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
@@ -31,47 +36,34 @@ use payments::text::wide::{Keep, cut};
 use payments::time::{Now, spoken};
 
 mod columns;
+mod filter;
 mod marking;
 mod sorting;
 
-pub use columns::{key_left, sign_of};
-pub use marking::{change, standings, summary};
+pub use filter::{is_syntax, matches};
+pub use marking::change;
 use sorting::compare;
-pub use sorting::{Order, Sort, matches};
+pub use sorting::{Order, Sort};
 
 /// So many groups stand over the rows.
 const GROUPS: usize = 3;
 /// Columns of what is said about the record under the cursor.
 const PREVIEW: u16 = 46;
 
-pub const STUCK: Screen = Screen {
-    id: ScreenId::Stuck,
-    digit: '2',
+const STUCK: Name = Name {
+    id: ScreenId::STUCK,
     titles: ["Stuck", "Stuck"],
     word: "stuck",
+    says: "Stuck: records that hold customers back",
     questions: &["get_stuck"],
-    count: |model| count(model, Signal::Stuck),
-    sync: |screens, world, reading| screens.stuck.sync(world, reading),
-    on_command: |model, command, now| {
-        let out = model.screens.stuck.on(&model.world, command)?;
-        Some(model.apply(out, now))
-    },
-    view: |model, canvas, area, room, now| model.screens.stuck.view(model, canvas, area, room, now),
 };
 
-pub const UNKNOWN: Screen = Screen {
-    id: ScreenId::Unknown,
-    digit: '3',
+const UNKNOWN: Name = Name {
+    id: ScreenId::UNKNOWN,
     titles: ["Unknown", "Unkn"],
     word: "unknown",
+    says: "Unknown: payments that may have taken money without us knowing",
     questions: &["get_unknown"],
-    count: |model| count(model, Signal::Unknown),
-    sync: |screens, world, reading| screens.unknown.sync(world, reading),
-    on_command: |model, command, now| {
-        let out = model.screens.unknown.on(&model.world, command)?;
-        Some(model.apply(out, now))
-    },
-    view: |model, canvas, area, room, now| model.screens.unknown.view(model, canvas, area, room, now),
 };
 
 /// Which records a list is made of.
@@ -101,13 +93,6 @@ impl State {
         Self { which: Which::Unknown, ..Self::default() }
     }
 
-    fn screen(&self) -> ScreenId {
-        match self.which {
-            Which::Stuck => ScreenId::Stuck,
-            Which::Unknown => ScreenId::Unknown,
-        }
-    }
-
     fn answer<'w>(&self, snapshot: &'w Snapshot) -> &'w Answer<Vec<Record>> {
         match self.which {
             Which::Stuck => &snapshot.stuck,
@@ -121,36 +106,7 @@ impl State {
 
     /// Whether a filter would leave any row.
     pub fn leaves_any(&self, world: &World, filter: &str) -> bool {
-        self.records(world).iter().any(|record| matches(record, filter))
-    }
-
-    /// Takes the records of a poll in.
-    pub fn sync(&mut self, world: &World, reading: Reading) {
-        if world.snapshot().is_none_or(|snapshot| self.answer(snapshot).value().is_none()) {
-            return;
-        }
-        let group = self.cause.as_ref().map(|why| world.records_of(why));
-        let of_group = |r: &&Record| group.as_ref().is_none_or(|group| group.contains(&r.id));
-        let all = self.records(world).iter().filter(of_group);
-        let mut kept: Vec<&Record> = all.filter(|r| matches(r, &self.filter)).collect();
-        kept.sort_by(|a, b| compare(self.sort, a, b));
-        if self.order == Order::Reversed {
-            kept.reverse();
-        }
-        self.list.sync(kept.into_iter().map(|r| r.id.clone()).collect(), reading);
-    }
-
-    /// Shows only the records with one cause, or all.
-    pub fn only(&mut self, world: &World, cause: Option<String>) {
-        if self.cause != cause {
-            self.cause = cause;
-            self.sync(world, Reading::No);
-        }
-    }
-
-    pub fn set_filter(&mut self, world: &World, filter: String) {
-        self.filter = filter;
-        self.sync(world, Reading::No);
+        self.records(world).iter().any(|record| matches(world, record, filter))
     }
 
     /// The causes of the records of this list, each with how many there are.
@@ -161,46 +117,79 @@ impl State {
         let groups = world.causes().into_iter().map(|group| (count(&group.records), group.why));
         groups.filter(|(count, _)| *count > 0).map(|(count, why)| (why, count)).collect()
     }
+}
 
-    fn on(&mut self, world: &World, command: RowCommand) -> Option<Out> {
-        match command {
-            RowCommand::Move(motion) => self.list.go(motion, page_rows(world)),
-            RowCommand::Enter => {
-                let under = self.list.cursor().cloned();
-                return Some(under.map_or_else(Out::default, |id| Out::to(Place::Record(id, self.screen()))));
-            }
-            RowCommand::Sort => {
-                self.sort = self.sort.next();
-                self.sync(world, Reading::No);
-            }
-            RowCommand::Reverse => {
-                self.order = self.order.other();
-                self.sync(world, Reading::No);
-            }
-            RowCommand::Only => {
-                let groups = self.groups(world);
-                let here = self.cause.as_ref().and_then(|why| groups.iter().position(|(other, _)| other == why));
-                let next = groups.get(here.map_or(0, |here| here.saturating_add(1))).map(|(why, _)| why.clone());
-                self.only(world, next);
-            }
-            RowCommand::Back if self.cause.is_some() => self.only(world, None),
-            RowCommand::Mark => {
-                let mark = self.list.cursor().cloned().map(MarkChange::Toggle);
-                return Some(Out { mark, ..Out::default() });
-            }
-            RowCommand::Unmark => return Some(Out { mark: Some(MarkChange::Clear), ..Out::default() }),
-            RowCommand::LookUpAll => {
-                let shown = self.list.order().iter().filter_map(|id| world.record(id));
-                return Some(Out { look_up: world.to_look_up(shown), ..Out::default() });
-            }
-            RowCommand::Back | RowCommand::Next | RowCommand::Previous | RowCommand::Raw | RowCommand::LookUp => {
-                return None;
-            }
-        }
-        Some(Out::default())
+impl Screen for State {
+    fn name(&self) -> Name {
+        if self.which == Which::Stuck { STUCK } else { UNKNOWN }
     }
 
-    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, room: LayoutSize, now: Now) {
+    fn count(&self, world: &World) -> (String, Role) {
+        count(world, if self.which == Which::Stuck { Signal::Stuck } else { Signal::Unknown })
+    }
+
+    fn cursor(&mut self) -> Option<&mut dyn Cursor> {
+        Some(&mut self.list)
+    }
+
+    fn target(&self, _: &World) -> Option<RecordId> {
+        self.list.cursor().cloned()
+    }
+
+    fn sheet(&self, world: &World, now: Now) -> Option<Sheet> {
+        Some(columns::sheet(self.name().word, world, self.list.order(), now))
+    }
+
+    fn sync(&mut self, world: &World, reading: Reading) {
+        let Some(all) = world.snapshot().and_then(|snapshot| self.answer(snapshot).value()) else { return };
+        let group = self.cause.as_ref().map(|why| world.records_of(why));
+        let of_group = |r: &&Record| group.as_ref().is_none_or(|group| group.contains(&r.id));
+        let mut kept: Vec<&Record> = all.iter().filter(of_group).filter(|r| matches(world, r, &self.filter)).collect();
+        kept.sort_by(|a, b| compare(self.sort, a, b));
+        if self.order == Order::Reversed {
+            kept.reverse();
+        }
+        self.list.sync(kept.into_iter().map(|r| r.id.clone()).collect(), reading);
+    }
+
+    fn focus(&mut self, world: &World, focus: Focus) {
+        match focus {
+            Focus::Whole if self.cause.is_some() => self.cause = None,
+            Focus::Cause(why) => self.cause = Some(why),
+            Focus::Filter(filter) => self.filter = filter,
+            Focus::Record(id) => return self.list.select(&id),
+            Focus::Whole | Focus::Rule(_) => return,
+        }
+        self.sync(world, Reading::No);
+        // The person hid the row: that is no news.
+        self.list.take_gone();
+    }
+
+    fn on_command(&mut self, world: &World, command: RowCommand, _: Now) -> Option<Out> {
+        match command {
+            RowCommand::Sort => self.sort = self.sort.next(),
+            RowCommand::Reverse => self.order = self.order.other(),
+            RowCommand::Only => {
+                let groups = self.groups(world);
+                let here = groups.iter().position(|(why, _)| Some(why) == self.cause.as_ref());
+                self.cause = groups.into_iter().nth(here.map_or(0, |here| here + 1)).map(|(why, _)| why);
+            }
+            RowCommand::Back if self.cause.is_some() => self.cause = None,
+            RowCommand::Mark => return Some(Out { mark: self.target(world).map(MarkChange::Toggle), ..Out::none() }),
+            RowCommand::Unmark => return Some(Out { mark: Some(MarkChange::Clear), ..Out::none() }),
+            RowCommand::LookUpAll => {
+                return Some(Out::look_up(
+                    world.to_look_up(self.list.order().iter().filter_map(|id| world.record(id))),
+                ));
+            }
+            _ => return None,
+        }
+        self.sync(world, Reading::No);
+        self.list.take_gone();
+        Some(Out::none())
+    }
+
+    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let Some(snapshot) = world.snapshot() else {
             canvas.line(area, &not_known("this list", "no picture of the database yet"));
             return;
@@ -230,11 +219,14 @@ impl State {
             canvas.line(rest, &Line::plain(text));
             return;
         }
-        self.rows(world, canvas, rest, room, now);
+        self.rows(world, canvas, rest, now);
     }
+}
 
+impl State {
     /// The rows, and what the record under the cursor means: beside them, or below.
-    fn rows(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, room: LayoutSize, now: Now) {
+    fn rows(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let room = canvas.room();
         let (list, preview) =
             if room.has_preview() { left(area, area.width.saturating_sub(PREVIEW)) } else { (area, Rect::default()) };
         let (rows, below) = bottom(list, if room == LayoutSize::One && list.height > 12 { 5 } else { 0 });
@@ -316,6 +308,12 @@ impl State {
             Some(all) if usize::try_from(all.least()).is_ok_and(|all| all > total) => format!(" (oldest of {all})"),
             Some(_) | None => String::new(),
         };
+        if let Some(term) = filter::not_understood(world, &self.filter) {
+            return Line::new(
+                Role::Caution,
+                format!(" ! {term} is not understood. Like this: amount>1000.50 age>1h try>2"),
+            );
+        }
         let shown = self.list.order().len();
         Line::new(Role::Dim, " Filter: ")
             .then(filter)

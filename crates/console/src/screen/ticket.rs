@@ -1,373 +1,241 @@
-//! 7 Ticket: was this customer charged twice, and what may I say? One box to find it, one page with the answer.
-//!
-//! ```text
-//!  ANSWER  Charged ONCE. The other line is a hold that was never captured.
-//!  SURE?   HIGH: both our books and the provider were read, and nothing is in doubt.
-//!  NEXT    Tell the customer: y copies the text below.
-//! ```
+//! 7 Ticket: one box for whatever the customer gave, and the records that may be meant.
 
-use super::{Screen, reconciliation};
-use crate::effect::{Effect, Question, TicketWish};
-use crate::keys::field::Field;
-use crate::keys::keymap::TicketCommand;
-use crate::list::{ListState, Reading};
-use crate::model::{LineInput, Model, Typing};
-use crate::msg::TicketMsg;
-use crate::notice::Notice;
-use crate::place::{Place, ScreenId};
-use crate::ui::Role;
 use guard::store_error::StoreError;
-use payments::ids::{RecordId, Target};
-use payments::time::{Instant, Now, age};
-use triage::candidates::Candidate;
-use triage::case::Case;
-use triage::lanes::Lanes;
-use triage::reply::Language;
+use ratatui::layout::Rect;
+
+use crate::effect::{Effect, Question, TicketWish};
+use crate::keys::keymap::RowCommand;
+use crate::list::{Cursor, ListState, Reading};
+use crate::out::{Open, Out};
+use crate::place::{Place, ScreenId};
+use crate::tab::{Name, Screen};
+use crate::ui::widgets::rows::{self, not_known, sentence};
+use crate::ui::widgets::table::Column;
+use crate::ui::{Canvas, Line, Role, Span};
+use crate::world::World;
+use payments::ids::RecordId;
+use payments::text::wide::wrap;
+use payments::time::Instant;
+use payments::time::Now;
+use triage::candidates::{Candidate, MOST_CANDIDATES, Matched};
 use triage::search_term::SearchTerms;
-use triage::verdict::Triage;
 
-mod answer;
-mod charges;
-mod files;
-mod find;
-mod judge;
-mod labels;
-mod others;
+/// Rows of typed text that are shown, the last ones.
+const TYPED_ROWS: usize = 4;
 
-pub use answer::{on_answer, view_answer};
-
-pub const SCREEN: Screen = Screen {
-    id: ScreenId::Ticket,
-    digit: '7',
+const NAME: Name = Name {
+    id: ScreenId::TICKET,
     titles: ["Ticket", "Ticket"],
     word: "ticket",
+    says: "Ticket: was this customer charged twice, and what may I say",
     questions: &["get_find", "get_find_paid", "get_case"],
-    count: |_| (String::new(), Role::Normal),
-    sync: |_, _, _| {},
-    on_command: find::on_command,
-    view: find::view,
 };
-/// Longest text the find box takes: a customer's message, not a book.
-const LONGEST: usize = 1_000;
-/// An answer is read again when its reading is older than this, in seconds.
-const REREAD_AFTER: u64 = 15;
-/// The most records of one case that are looked up in one go.
-const MOST_RECORDS: usize = 25;
 
-/// How far the find box got.
+/// How far the search got.
 #[derive(Debug, Clone, Default)]
-pub enum Finding {
+enum Finding {
     #[default]
     Nothing,
-    /// Asked; no answer yet.
-    Asked,
-    /// The text as a whole is no id: its words are looked for, one by one.
-    WordByWord,
-    /// These may be meant.
+    /// What was found so far, while more terms are looked for.
+    Asked(Vec<Candidate>),
     Found(Vec<Candidate>),
-    /// The search failed, and why.
     Failed(String),
 }
 
-/// A case with its answer.
-#[derive(Debug, Clone)]
-pub struct Answered {
-    pub id: RecordId,
-    /// What the database knows about its order.
-    read: Case,
-    /// The same with the look-ups of this session.
-    pub case: Case,
-    pub triage: Triage,
-    pub lanes: Lanes,
-    /// When it was read, by the database's clock.
-    pub read_at: Instant,
-}
-
-/// State of the find box and of the answer.
 #[derive(Debug, Clone, Default)]
 pub struct State {
+    /// The text of the box with its cursor, while somebody types.
+    pub typed: Option<String>,
     /// What was asked, as it was typed.
     pub asked: String,
-    /// The number of the last question.
-    pub question: Question,
-    /// How far it got.
-    pub finding: Finding,
+    question: Question,
+    finding: Finding,
     /// Words of the question that were not looked for yet: one of them may be an id.
-    clues: SearchTerms,
-    /// What its other words found so far.
-    gathered: Vec<Candidate>,
-    /// The records that were found.
-    pub list: ListState<RecordId>,
-    /// The case on view.
-    pub answered: Option<Box<Answered>>,
-    /// Why the case of a record could not be read, the last time.
-    pub trouble: Option<(RecordId, String)>,
-    /// The language of the text for the customer.
-    pub language: Language,
-    /// First line of the answer that is shown.
-    pub from: usize,
-    /// Others to whom the same happened, when they are on view.
-    pub others: Option<others::Others>,
+    terms: SearchTerms,
+    list: ListState<RecordId>,
 }
 
 impl State {
-    /// The record of the row under the cursor, while others are on view.
-    pub fn target(&self) -> Option<&RecordId> {
-        self.others.as_ref()?.list.cursor()?.0.as_ref()
+    pub fn ask(&mut self, text: &str, at: Instant) -> Out {
+        let (question, terms) = (Question(self.question.0.saturating_add(1)), SearchTerms::from_text(text, at));
+        *self = Self { asked: text.to_owned(), question, terms, ..Self::default() };
+        self.look_on(Vec::new())
     }
 
-    /// The answer for a record, when it is the one on view.
-    fn answer_of(&self, id: &RecordId) -> Option<&Answered> {
-        self.answered.as_deref().filter(|answered| answered.id == *id)
+    pub fn on_found(&mut self, question: Question, found: Result<Vec<Candidate>, StoreError>) -> Out {
+        match (&self.finding, found) {
+            _ if question != self.question => {}
+            (Finding::Asked(before), Ok(found)) => {
+                let all = [before.clone(), self.terms.check(found)].concat();
+                return self.look_on(all);
+            }
+            (_, Err(why)) => self.finding = Finding::Failed(why.to_string()),
+            (_, Ok(_)) => {}
+        }
+        Out::none()
     }
-}
 
-/// The record the answer on view is about.
-fn on_view(model: &Model) -> Option<&RecordId> {
-    match &model.place {
-        Place::Ticket(id, _) | Place::Record(id, _) => Some(id),
-        Place::Screen(_) => None,
-    }
-}
-
-/// The answer for the record on view, for the page of the record.
-pub fn answer_on_view(model: &Model) -> Option<&Triage> {
-    Some(&model.screens.ticket.answer_of(on_view(model)?)?.triage)
-}
-
-/// Goes to the find box and opens it.
-pub fn open_box(model: &mut Model, now: Now) -> Vec<Effect> {
-    let effects = model.go(Place::Screen(ScreenId::Ticket), now);
-    model.line = Some(LineInput { typing: Typing::Find, field: Field::new(LONGEST) });
-    effects
-}
-
-/// Text pasted on the screen goes into the box: it is what a customer gave, and nothing is sent by it.
-pub fn pasted(model: &mut Model, text: &str, now: Now) -> Vec<Effect> {
-    let effects = open_box(model, now);
-    if let Some(line) = &mut model.line {
-        line.field.paste(text);
-    }
-    effects
-}
-
-/// Enter in the box.
-pub fn ask(model: &mut Model, text: &str, now: Now) -> Vec<Effect> {
-    let (text, at) = (text.trim(), model.db_now(now));
-    if text.is_empty() {
-        return vec![];
-    }
-    let state = &mut model.screens.ticket;
-    text.clone_into(&mut state.asked);
-    state.question = Question(state.question.0.saturating_add(1));
-    state.finding = Finding::Asked;
-    state.list = ListState::default();
-    state.clues = SearchTerms::from_text(text, at);
-    state.gathered.clear();
-    let first = state.clues.next(0);
-    first.map(|clue| Effect::Ticket(TicketWish::Find(state.question, clue))).into_iter().collect()
-}
-
-/// Arriving at an answer: it is read, unless it is on view already.
-pub fn arrive(model: &mut Model, id: RecordId) -> Vec<Effect> {
-    let state = &mut model.screens.ticket;
-    state.from = 0;
-    state.others = None;
-    if state.answer_of(&id).is_none() {
-        state.answered = None;
-        state.trouble = None;
-    }
-    vec![Effect::Ticket(TicketWish::Case(id.clone())), Effect::Open(id)]
-}
-
-/// After a record was read whole: what may be done with it is part of the answer.
-pub fn read_whole(model: &mut Model, id: &RecordId) {
-    if model
-        .screens
-        .ticket
-        .answered
-        .as_ref()
-        .is_some_and(|answered| answered.id == *id || answered.case.keys().contains(id))
-    {
-        judge::again(model);
+    /// Looks for the next term, or shows what was found.
+    fn look_on(&mut self, found: Vec<Candidate>) -> Out {
+        if let Some(term) = self.terms.next(found.len()) {
+            self.finding = Finding::Asked(found);
+            return Effect::Ticket(TicketWish::Find(self.question, term)).into();
+        }
+        let mut seen = std::collections::BTreeSet::new();
+        self.list.sync(found.iter().map(|one| &one.id).filter(|id| seen.insert(*id)).cloned().collect(), Reading::No);
+        let out = direct(&found).map_or_else(Out::none, |id| Out::to(Place::Ticket(id.clone(), NAME.id)));
+        self.finding = Finding::Found(found);
+        out
     }
 }
 
-/// After an action came to its end: what the case says may have changed.
-pub fn after_action(model: &mut Model) -> Vec<Effect> {
-    judge::again(model);
-    // A new answer is read from its first line.
-    model.screens.ticket.from = 0;
-    again(model)
+/// The candidate that needs no choice: all that was found is one order of one scope.
+pub fn direct(candidates: &[Candidate]) -> Option<&RecordId> {
+    let first = candidates.first().filter(|one| one.matched == Matched::Id && candidates.len() < MOST_CANDIDATES)?;
+    let same = |one: &Candidate| {
+        one.id == first.id || (one.id.scope == first.id.scope && one.order.is_some() && one.order == first.order)
+    };
+    candidates.iter().all(same).then_some(&first.id)
 }
 
-/// Reads the answer on view once more.
-pub fn again(model: &Model) -> Vec<Effect> {
-    on_view(model).map(|id| Effect::Ticket(TicketWish::Case(id.clone()))).into_iter().collect()
-}
+const COLUMNS: &[Column] = &[
+    Column::words("MATCHED", 14, 0).up_to(30),
+    Column::ids("SCOPE", 8, 0).up_to(18),
+    Column::ids("ORDER", 10, 0).up_to(24),
+    Column::numbers("AMOUNT", 12, 0).up_to(18),
+    Column::words("WHEN (UTC)", 17, 1),
+    Column::ids("KEY", 10, 3).up_to(24),
+    Column::ids("PAYMENT", 8, 4).up_to(20),
+];
 
-/// After a poll: an answer is kept as new as the lists, at a slower pace.
-pub fn polled(model: &Model, now: Now) -> Vec<Effect> {
-    let old = model.screens.ticket.answered.as_ref();
-    match old.filter(|answered| age(answered.read_at, model.db_now(now)).0 > REREAD_AFTER) {
-        Some(_) => again(model),
-        None => vec![],
+impl Screen for State {
+    fn name(&self) -> Name {
+        NAME
     }
-}
 
-pub fn on_message(model: &mut Model, heard: TicketMsg, now: Now) -> Vec<Effect> {
-    match heard {
-        TicketMsg::Found(question, found) if question == model.screens.ticket.question => found_some(model, found, now),
-        TicketMsg::Found(..) => vec![],
-        TicketMsg::Case(id, read) => {
-            if on_view(model) == Some(&id) {
-                case(model, id, read, now)
-            } else {
-                vec![]
+    fn cursor(&mut self) -> Option<&mut dyn Cursor> {
+        Some(&mut self.list)
+    }
+
+    fn target(&self, _: &World) -> Option<RecordId> {
+        self.list.cursor().cloned()
+    }
+
+    fn on_command(&mut self, world: &World, command: RowCommand, _: Now) -> Option<Out> {
+        let opened = self.target(world).map_or_else(|| Open::FindBox.into(), |id| Out::to(Place::Ticket(id, NAME.id)));
+        (command == RowCommand::Enter).then_some(opened)
+    }
+
+    fn view(&self, _: &World, canvas: &mut Canvas<'_>, area: Rect, _: Now) {
+        let mut lines = vec![
+        Line::new(Role::Heading, " Was this customer charged twice? What may I say?"),
+        Line::plain(" Paste what the customer gave you, or press ").and(Role::Key, "/").then(
+            " and type it: an order, payment, key, provider ref, customer, an amount with its day, or the whole message.",
+        ),
+    ];
+        lines.extend(box_lines(self, area.width, canvas));
+        match &self.finding {
+            Finding::Nothing => {}
+            Finding::Asked(_) => lines.push(Line::new(Role::Info, " i being looked for")),
+            Finding::Failed(why) => lines.push(not_known("whose payment it is", why)),
+            Finding::Found(found) if found.is_empty() => {
+                lines.push(not_known(
+                "whose payment it is",
+                "nothing here carries that. Ask the customer for the order, or for what the bank statement says; without a day an amount is looked for in the last week only.",
+            ));
+                lines.push(Line::plain("   Nothing found does not mean nothing charged: promise nothing."));
+            }
+            Finding::Found(found) => {
+                let many = self.list.order().len();
+                lines.push(
+                    Line::plain(format!(
+                        " {many} {} be meant. Choose the one whose order and amount the customer names, then ",
+                        if many == 1 { "record may" } else { "records may" }
+                    ))
+                    .and(Role::Key, "Enter")
+                    .then("."),
+                );
+                if found.iter().any(|one| one.matched == Matched::Word) {
+                    lines.push(
+                        Line::new(
+                            Role::Caution,
+                            " ! A word of the message names it, but its amount or day is another: ",
+                        )
+                        .then("it may be somebody else's."),
+                    );
+                }
+                if found.iter().any(|one| one.matched == Matched::Amount) {
+                    lines.push(
+                    Line::new(Role::Caution, " ! Found by amount and day only: ")
+                        .then("it may be anybody's. Ask for the order, or for what the bank statement says, before you say anything."),
+                );
+                }
+                lines.extend(scopes_line(found));
             }
         }
-        TicketMsg::Others(cause, since, found) => {
-            if let Some(others) = model.screens.ticket.others.as_mut() {
-                others.take(cause, since, found);
-            }
-            vec![]
+        let rest = sentence(canvas, area, &lines);
+        let Finding::Found(found) = &self.finding else { return };
+        if found.is_empty() {
+            return;
         }
+        let cells = |id: &RecordId| found.iter().find(|candidate| candidate.id == *id).map(cells);
+        let list = (self.list.order(), self.list.position());
+        rows::draw(canvas, rest, COLUMNS, list, cells);
     }
 }
 
-fn found_some(model: &mut Model, found: Result<Vec<Candidate>, StoreError>, now: Now) -> Vec<Effect> {
-    let candidates = match found {
-        Ok(candidates) => candidates,
-        Err(why) => {
-            model.screens.ticket.finding = Finding::Failed(why.to_string());
-            return vec![];
-        }
-    };
-    let state = &mut model.screens.ticket;
-    let candidates = state.clues.check(candidates);
-    state.gathered.extend(candidates);
-    if let Some(next) = state.clues.next(state.gathered.len()) {
-        state.finding = Finding::WordByWord;
-        return vec![Effect::Ticket(TicketWish::Find(state.question, next))];
-    }
-    let candidates = std::mem::take(&mut state.gathered);
-    let mut ids: Vec<RecordId> = Vec::new();
-    for candidate in &candidates {
-        if !ids.contains(&candidate.id) {
-            ids.push(candidate.id.clone());
-        }
-    }
-    let state = &mut model.screens.ticket;
-    state.list = ListState::default();
-    state.list.sync(ids, Reading::No);
-    let direct = find::direct(&candidates).cloned();
-    state.finding = Finding::Found(candidates);
-    // A plan, or somebody who types or went on, is not taken to another page.
-    let waits = model.place == Place::Screen(ScreenId::Ticket) && model.dialog.is_none() && model.line.is_none();
-    match direct.filter(|_| waits) {
-        Some(id) => model.go(Place::Ticket(id, ScreenId::Ticket), now),
-        None => vec![],
-    }
-}
-
-fn case(model: &mut Model, id: RecordId, read: Result<Option<Box<Case>>, StoreError>, now: Now) -> Vec<Effect> {
-    let read = match read {
-        Ok(Some(case)) => *case,
-        Ok(None) => {
-            model.screens.ticket.trouble = Some((id, "nothing is known about it any more".to_owned()));
-            return vec![];
-        }
-        Err(why) => {
-            model.screens.ticket.trouble = Some((id, why.to_string()));
-            return vec![];
-        }
-    };
-    let read_at = read.now.unwrap_or_else(|| model.db_now(now));
-    let (case, triage, lanes) = judge::judged(model, &id, &read);
-    let others = case.keys().into_iter().filter(|other| *other != id && !model.dossiers.contains_key(other));
-    // Read whole, so that all of them can be looked up in one go.
-    let effects = others.take(MOST_RECORDS).map(Effect::Open).collect();
-    model.screens.ticket.trouble = None;
-    model.screens.ticket.answered = Some(Box::new(Answered { id, read, case, triage, lanes, read_at }));
-    effects
-}
-
-/// The records of the case on view, at the versions that were read, when there are several to be looked up.
-pub fn several(model: &Model) -> Option<Vec<Target>> {
-    let state = &model.screens.ticket;
-    let answered = state.answer_of(on_view(model)?).filter(|_| state.others.is_none())?;
-    let targets: Vec<Target> = answered
-        .case
-        .keys()
-        .iter()
-        .filter_map(|id| model.dossiers.get(id))
-        .map(|dossier| dossier.detail.record.target())
-        .take(MOST_RECORDS)
-        .collect();
-    (targets.len() > 1).then_some(targets)
-}
-
-/// A key about a customer's question.
-pub fn turn(model: &mut Model, asked: TicketCommand, now: Now) -> Vec<Effect> {
-    match asked {
-        TicketCommand::Verdict => {
-            let Some(id) = model.target() else {
-                model.say("There is no record under the cursor. 7 finds one by what the customer gave.", now);
-                return vec![];
-            };
-            let from = model.screen();
-            model.go(Place::Ticket(id, from), now)
-        }
-        TicketCommand::Facts => with_answer(model, now, |model, answered| {
-            vec![Effect::Copy(match &model.screens.ticket.others {
-                Some(others) => others.text(),
-                None => files::facts(&answered, now),
-            })]
-        }),
-        TicketCommand::Language => {
-            let state = &mut model.screens.ticket;
-            state.language = state.language.next();
-            vec![]
-        }
-        TicketCommand::Others => with_answer(model, now, |model, answered| others::open(model, &answered, now)),
-        TicketCommand::Export if matches!(model.place, Place::Screen(_)) => exported_list(model, now),
-        TicketCommand::Export => with_answer(model, now, |model, answered| {
-            vec![Effect::Export(match &model.screens.ticket.others {
-                Some(others) => vec![others.file(now)],
-                None => files::export(&answered, model.screens.ticket.language, now),
-            })]
-        }),
-    }
-}
-
-/// The list on view as a file, where it is one that is taken to somebody.
-fn exported_list(model: &mut Model, now: Now) -> Vec<Effect> {
-    if model.place != Place::Screen(ScreenId::Reconciliation) {
-        model.say("This list is not exported: 6 writes its breaks to a file, an answer of 7 its evidence.", now);
-        return vec![];
-    }
-    let Some(file) = reconciliation::exported(model, now) else {
-        model.say("There is no open break to be exported.", now);
-        return vec![];
-    };
-    vec![Effect::Export(vec![file])]
-}
-
-fn with_answer(model: &mut Model, now: Now, does: impl FnOnce(&mut Model, Answered) -> Vec<Effect>) -> Vec<Effect> {
-    let answered = on_view(model).and_then(|id| model.screens.ticket.answer_of(id)).cloned();
-    if let Some(answered) = answered {
-        return does(model, answered);
-    }
-    model.notice = Some(Notice::caution("There is no answer yet.", now));
-    vec![]
-}
-
-/// What `y` copies here: the text for the customer; of others, the list.
-pub fn copied(model: &Model) -> Option<String> {
-    let state = &model.screens.ticket;
-    let answered = state.answer_of(on_view(model)?)?;
-    Some(match &state.others {
-        Some(others) => others.text(),
-        None => labels::to_customer(answered, state.language),
+/// Two clients' orders may have the same name: whoever chooses is told.
+fn scopes_line(found: &[Candidate]) -> Option<Line> {
+    let mut scopes: Vec<&str> = found.iter().map(|candidate| candidate.id.scope.as_str()).collect();
+    scopes.sort_unstable();
+    scopes.dedup();
+    (scopes.len() > 1).then(|| {
+        Line::new(Role::Caution, format!(" ! They are of {} scopes: ", scopes.len()))
+            .then("the same order or key in another scope is another client's, and another customer.")
     })
+}
+
+fn box_lines(State { typed, asked, .. }: &State, width: u16, canvas: &Canvas<'_>) -> Vec<Line> {
+    let Some(typed) = typed else {
+        let shown = if asked.is_empty() { "(nothing yet)" } else { asked.as_str() };
+        let mut shown = wrap(shown, usize::from(width.saturating_sub(12)).max(10), canvas.charset());
+        if shown.len() > 2 {
+            shown.truncate(2);
+            shown.push(canvas.look().glyphs.cut.to_owned());
+        }
+        return labelled(shown, Role::Dim);
+    };
+    let mut rows = wrap(typed, usize::from(width.saturating_sub(12)).max(10), canvas.charset());
+    let hidden = rows.len().saturating_sub(TYPED_ROWS);
+    let mut lines = labelled(rows.split_off(hidden), Role::Field);
+    lines.push(
+        Line::plain("       ")
+            .and(Role::Key, "Enter")
+            .then(" finds it    ")
+            .and(Role::Key, "Esc")
+            .then(" leaves the box"),
+    );
+    lines
+}
+
+fn labelled(rows: Vec<String>, role: Role) -> Vec<Line> {
+    let label = |nth: usize| if nth == 0 { " FIND  " } else { "       " };
+    rows.into_iter().enumerate().map(|(nth, row)| Line::new(Role::Heading, label(nth)).and(role, row)).collect()
+}
+
+fn cells(candidate: &Candidate) -> Vec<Span> {
+    let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
+    vec![
+        rows::span(Role::Normal, ""),
+        rows::span(Role::Normal, candidate.why.clone()),
+        rows::span(Role::Normal, candidate.id.scope.to_string()),
+        rows::span(Role::Normal, or_dash(candidate.order.as_ref().map(ToString::to_string))),
+        match &candidate.money {
+            Some(money) => rows::span(Role::Normal, money.to_string()),
+            None => rows::span(Role::Unknown, "NOT KNOWN"),
+        },
+        rows::span(Role::Normal, or_dash(candidate.at.map(|at| at.format("%Y-%m-%d %H:%MZ").to_string()))),
+        rows::span(Role::Normal, candidate.id.key.to_string()),
+        rows::span(Role::Normal, or_dash(candidate.payment.as_ref().map(ToString::to_string))),
+    ]
 }

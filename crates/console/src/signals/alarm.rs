@@ -56,6 +56,8 @@ pub type Normals = BTreeMap<String, u64>;
 /// One alarm: one thing a person should do.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alarm {
+    /// The same for as long as the same thing is wrong: a signal's word, a rule's id, `409`, `422`.
+    pub key: String,
     pub level: Level,
     /// How many of what are how: `6 payments stuck`. No sentence: it also stands in a badge.
     pub what: String,
@@ -72,9 +74,24 @@ pub struct Alarm {
 }
 
 impl Alarm {
-    fn new(level: Level, what: String, next: impl Into<String>) -> Self {
+    fn new(key: &str, level: Level, what: String, next: impl Into<String>) -> Self {
         let (means, money) = (String::new(), Totals::default());
-        Self { level, what, means, money, since: None, signal: None, rule: None, next: next.into() }
+        Self {
+            key: key.to_owned(),
+            level,
+            what,
+            means,
+            money,
+            since: None,
+            signal: None,
+            rule: None,
+            next: next.into(),
+        }
+    }
+
+    /// Whether it comes from rates, which are counted by the minute.
+    pub fn is_wave(&self) -> bool {
+        ["409", "422"].contains(&self.key.as_str())
     }
 
     /// The same words for everywhere that has no badge.
@@ -173,7 +190,9 @@ fn calm(snapshot: &Snapshot) -> String {
     } else {
         "Nothing stuck, nothing unknown"
     };
-    format!("{open}; {rules}{window}.")
+    let sweep = snapshot.rules.iter().find(|report| report.rule.id == "P1").map(|report| &report.state);
+    let but = if let Some(RuleState::Off { why }) = sweep { format!(" Not compared: {why}") } else { String::new() };
+    format!("{open}; {rules}{window}.{but}")
 }
 
 fn signal_alarm(pulse: &Pulse, n: &str, normals: &Normals) -> Option<Alarm> {
@@ -212,7 +231,7 @@ fn signal_alarm(pulse: &Pulse, n: &str, normals: &Normals) -> Option<Alarm> {
         money: pulse.money.clone(),
         since: pulse.oldest,
         signal: Some(pulse.signal),
-        ..Alarm::new(level, what, next)
+        ..Alarm::new(pulse.signal.word(), level, what, next)
     })
 }
 
@@ -229,7 +248,12 @@ fn unanswered(snapshot: &Snapshot) -> Option<Alarm> {
         means: "No recoverer took it up.".to_owned(),
         money: open.iter().filter_map(|one| one.money.clone()).collect(),
         since: Some(since),
-        ..Alarm::new(Level::Caution, format!("{n} record{s} left to the service, and nobody answers"), next)
+        ..Alarm::new(
+            "recoverer",
+            Level::Caution,
+            format!("{n} record{s} left to the service, and nobody answers"),
+            next,
+        )
     })
 }
 

@@ -1,19 +1,22 @@
 //! Why payments wait: groups of records with one cause that the evidence proves. What fits none has no common cause.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use guard::snapshot::{Signal, Snapshot, WhatChanged};
 use payments::ids::RecordId;
+use payments::money::Count;
 use payments::money::Totals;
 use payments::payment::PaymentStatus;
 use payments::record::{Record, RecoveryPoint};
-use payments::time::{self, Instant, Seconds};
+use payments::rule::RuleReport;
+use payments::time::{Instant, Seconds};
 
 /// Words by which a change tells that a worker ended.
 const ENDED: &[&str] = &["killed", "crash", "out of memory", "oom", "evicted", "exit code", "restarted", "died"];
 
 /// How a change begins that turns a recoverer off.
-const OFF: &[&str] = &["switched off", "turned off", "disabled", "stopped", "paused", "scaled to 0"];
+const OFF: &[&str] = &["switched off", "turned off", "disabled", "stopped", "paused", "scaled to 0", "not running"];
 
 /// A change this long before the first record may have to do with it.
 const BEFORE: Seconds = Seconds(600);
@@ -22,6 +25,8 @@ const BEFORE: Seconds = Seconds(600);
 const MANY: usize = 3;
 
 const DAY: Seconds = Seconds(86_400);
+
+pub const NO_CAUSE: &str = "no common cause found";
 
 /// Records that wait for one reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,12 +37,21 @@ pub struct Group {
     pub money: Totals,
     /// When the first of them began.
     pub since: Instant,
+    /// How many payments wait that no list shows: they may have this cause too.
+    unlisted: u64,
 }
 
-/// Changes that an incident may have to do with: not what operators did since, nor the rounds of a recoverer.
+impl Group {
+    /// `41`; or `200+` when not every payment that waits was read.
+    pub fn count(&self) -> String {
+        format!("{}{}", self.records.len(), if self.unlisted > 0 { "+" } else { "" })
+    }
+}
+
+/// Changes that an incident may have to do with: not the rounds of a job.
 pub fn telling(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
-    let own = |change: &&WhatChanged| !["operator", "recoverer", "sweeper"].contains(&change.kind.as_str());
-    snapshot.changes.value().into_iter().flatten().filter(move |change| own(change) || is_off(change))
+    let is_round = |change: &WhatChanged| ["recoverer", "sweeper"].contains(&change.kind.as_str()) && !is_off(change);
+    snapshot.changes.value().into_iter().flatten().filter(move |change| !is_round(change))
 }
 
 /// Which workers ended, when and how.
@@ -67,25 +81,26 @@ fn is_off(change: &WhatChanged) -> bool {
 
 /// Groups what is stuck or has no final answer, the largest group first. `late` is how old an open payment has to be.
 pub fn groups(snapshot: &Snapshot, late: Seconds) -> Vec<Group> {
-    let mut by_reason: BTreeMap<(usize, String), Vec<&Record>> = BTreeMap::new();
+    let mut by_reason: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
     let waiting = waiting(snapshot, late);
     for record in &waiting {
         by_reason.entry(reason(record, &waiting, snapshot)).or_default().push(record);
     }
-    let mut groups: Vec<(usize, Group)> = by_reason
+    let counted = snapshot.at_risk.as_ref().and_then(|all| all.count).map_or(0, Count::least);
+    let unlisted = counted.saturating_sub(u64::try_from(waiting.len()).unwrap_or(u64::MAX));
+    let mut groups: Vec<Group> = by_reason
         .into_iter()
-        .filter_map(|((rank, why), records)| {
+        .filter_map(|(why, records)| {
             let since = records.iter().map(|record| record.created_at).min()?;
             let money = records.iter().filter_map(|record| record.money.clone()).collect();
-            Some((rank, Group { why, records: records.iter().map(|record| record.id.clone()).collect(), money, since }))
+            let records = records.iter().map(|record| record.id.clone()).collect();
+            Some(Group { why, records, money, since, unlisted })
         })
         .collect();
     // What has no common cause comes last, however much it is.
-    groups.sort_by_key(|(rank, group)| (*rank == NO_CAUSE, std::cmp::Reverse(group.records.len())));
-    groups.into_iter().map(|(_, group)| group).collect()
+    groups.sort_by_key(|group| (group.why == NO_CAUSE, Reverse(group.records.len())));
+    groups
 }
-
-const NO_CAUSE: usize = 9;
 
 /// Each record once, whichever list shows it: what the first sentence counts. Where no records are mapped, an open
 /// payment waits once it is late.
@@ -104,37 +119,28 @@ pub fn waiting(snapshot: &Snapshot, late: Seconds) -> Vec<&Record> {
 }
 
 /// The strongest reason that the evidence gives.
-fn reason(record: &Record, all: &[&Record], snapshot: &Snapshot) -> (usize, String) {
-    if let Some(change) = worker_ended(record, snapshot) {
-        let after = match (&record.recovery_point, &record.provider) {
-            (Some(RecoveryPoint::ProviderCalled | RecoveryPoint::Charged), Some(provider)) => {
-                format!(" after calling {provider}")
-            }
-            _ => String::new(),
-        };
-        return (0, format!("{}{after}", change.what));
-    }
-    let Some(provider) = &record.provider else { return alone(record, snapshot) };
-    let health = snapshot.providers.value().into_iter().flatten().find(|health| health.provider == *provider);
-    if health.is_some_and(|health| health.timeouts > 0) && record.payment_status == Some(PaymentStatus::Unknown) {
-        return (1, format!("{provider} answered late or not at all"));
-    }
-    let others = all.iter().filter(|other| other.provider.as_ref() == Some(provider) && !is_old(other, snapshot));
-    if others.count() >= MANY && !is_old(record, snapshot) {
-        return (2, format!("no answer of {provider} is stored"));
-    }
-    alone(record, snapshot)
-}
-
-fn is_old(record: &Record, snapshot: &Snapshot) -> bool {
-    DAY.after(record.created_at) < snapshot.db_now
-}
-
-fn alone(record: &Record, snapshot: &Snapshot) -> (usize, String) {
-    if is_old(record, snapshot) {
-        (3, "open for more than a day".to_owned())
-    } else {
-        (NO_CAUSE, "no common cause found".to_owned())
+fn reason(record: &Record, all: &[&Record], snapshot: &Snapshot) -> String {
+    let is_old = |record: &Record| DAY.after(record.created_at) < snapshot.db_now;
+    let was_called = matches!(record.recovery_point, Some(RecoveryPoint::ProviderCalled | RecoveryPoint::Charged));
+    let times_out = |provider| {
+        let mut all = snapshot.providers.value().into_iter().flatten();
+        record.payment_status == Some(PaymentStatus::Unknown)
+            && all.any(|health| &health.provider == provider && health.timeouts > 0)
+    };
+    let alike = all.iter().filter(|other| other.provider == record.provider && !is_old(other));
+    let mut short_leases = snapshot.rules.iter().filter(|report| report.rule.id == "I7").flat_map(RuleReport::breaches);
+    let has_short_lease = short_leases
+        .any(|breach| breach.scope.as_ref().zip(breach.key.as_ref()) == Some((&record.id.scope, &record.id.key)));
+    match (worker_ended(record, snapshot), &record.provider) {
+        (Some(change), Some(provider)) if was_called => format!("{}, after calling {provider}", change.what),
+        (Some(change), _) => change.what.clone(),
+        _ if has_short_lease => "the lease is shorter than the provider's time-out".to_owned(),
+        _ if is_old(record) => "open for more than a day".to_owned(),
+        (_, Some(provider)) if times_out(provider) => format!("{provider} answered late or not at all"),
+        (_, Some(provider)) if alike.take(MANY).count() == MANY => {
+            format!("no answer of {provider} is stored; {NO_CAUSE}")
+        }
+        _ => NO_CAUSE.to_owned(),
     }
 }
 
@@ -150,9 +156,10 @@ fn worker_ended<'s>(record: &Record, snapshot: &'s Snapshot) -> Option<&'s WhatC
     })
 }
 
-/// What changed shortly before a group began: never called its cause.
-pub fn changed_before<'s>(group: &Group, snapshot: &'s Snapshot) -> Option<(&'s WhatChanged, Seconds)> {
-    let earliest = BEFORE.before(group.since);
-    let before = telling(snapshot).filter(|change| earliest <= change.at && change.at <= group.since);
-    before.max_by_key(|change| change.at).map(|change| (change, time::age(change.at, group.since)))
+/// What changed shortly before a moment, the newest first: never called a cause.
+pub fn changed_before(moment: Instant, snapshot: &Snapshot) -> Vec<&WhatChanged> {
+    let before = telling(snapshot).filter(|change| (BEFORE.before(moment)..=moment).contains(&change.at));
+    let mut before: Vec<_> = before.filter(|change| change.kind != "recoverer").collect();
+    before.sort_by_key(|change| Reverse(change.at));
+    before
 }

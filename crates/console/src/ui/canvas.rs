@@ -11,6 +11,7 @@ use unicode_segmentation::UnicodeSegmentation as _;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::Look;
+use super::layout::LayoutSize;
 use super::line::Line;
 use super::theme::Role;
 use payments::text::glyphs::Charset;
@@ -31,6 +32,11 @@ impl<'a> Canvas<'a> {
 
     pub fn area(&self) -> Rect {
         self.buffer.area
+    }
+
+    /// How much room the whole window has.
+    pub fn room(&self) -> LayoutSize {
+        LayoutSize::for_area(self.area())
     }
 
     /// The look it draws with.

@@ -64,6 +64,15 @@ impl Line {
         self.0.iter().map(|s| s.text.as_str()).collect()
     }
 
+    /// The words of several lines, as they are copied.
+    pub fn text(lines: &[Self]) -> String {
+        lines
+            .iter()
+            .map(|line| safe_text_in(&line.words(), Charset::Unicode).into_owned())
+            .collect::<Vec<_>>()
+            .join("\n")
+    }
+
     /// Breaks at spaces into rows of at most `width` columns; rows after the first start with
     /// `indent` spaces. Roles are kept.
     pub fn wrap(&self, width: usize, indent: usize, charset: Charset) -> Vec<Self> {

@@ -78,6 +78,17 @@ impl Role {
     /// Every role, in the order of the theme files.
     pub const ALL: &'static [Self] = <Self as strum::VariantArray>::VARIANTS;
 
+    /// The same meaning as a badge, where there is one.
+    #[must_use]
+    pub fn badge(self) -> Self {
+        let badges = [
+            (Self::Critical, Self::BadgeCritical),
+            (Self::Caution, Self::BadgeCaution),
+            (Self::Unknown, Self::BadgeUnknown),
+        ];
+        badges.into_iter().find(|(plain, _)| *plain == self).map_or(self, |(_, badge)| badge)
+    }
+
     /// Its name in a theme file.
     pub fn name(self) -> &'static str {
         self.into()
@@ -87,7 +98,7 @@ impl Role {
 /// Why a theme cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ThemeError {
-    #[error("there is no theme {name:?}; there are: {known}")]
+    #[error("there is no theme {name:?}; choose one of: {known}")]
     NoSuchTheme { name: String, known: String },
     /// The file is not a theme file.
     #[error("theme {name:?}: {why}")]
@@ -101,6 +112,10 @@ pub enum ThemeError {
     /// A colour or modifier that is not one of the known names.
     #[error("theme {name:?}, role {role:?}: unknown {what} {word:?}")]
     UnknownWord { name: String, role: String, what: &'static str, word: String },
+    #[error(
+        "theme {name:?}: {role:?} on colour {ground} has a contrast of {contrast} to 1; choose colours with 4.5 or more"
+    )]
+    Faint { name: String, role: &'static str, ground: u8, contrast: String },
     /// After inheriting, a role has no style.
     #[error("theme {name:?} gives no style to {role:?}")]
     MissingRole { name: String, role: &'static str },
@@ -110,8 +125,17 @@ pub enum ThemeError {
 #[serde(deny_unknown_fields)]
 struct File {
     inherits: Option<String>,
+    terminal: Option<Terminal>,
     #[serde(default)]
     roles: BTreeMap<String, Look>,
+}
+
+/// The colours of the terminals that a theme is made for.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Terminal {
+    text: u8,
+    grounds: Vec<u8>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -139,6 +163,12 @@ impl Theme {
         Self::from_files(name, FILES)
     }
 
+    /// A theme by name, from the embedded files and a team's own, given as names and texts.
+    pub fn with_own(name: &str, own: &[(String, String)]) -> Result<Self, ThemeError> {
+        let own = own.iter().map(|(name, text)| (name.as_str(), text.as_str()));
+        Self::from_files(name, &own.chain(FILES.iter().copied()).collect::<Vec<_>>())
+    }
+
     /// The theme without colours; what NO_COLOR selects.
     pub fn mono() -> Self {
         Self::named("mono").unwrap_or_else(|_| Self { name: "mono".into(), styles: BTreeMap::new() })
@@ -149,7 +179,7 @@ impl Theme {
     /// # Errors
     /// Any [`ThemeError`].
     pub fn from_files(name: &str, files: &[(&str, &str)]) -> Result<Self, ThemeError> {
-        let mut styles = BTreeMap::new();
+        let (mut styles, mut terminal) = (BTreeMap::new(), None);
         let mut chain: Vec<String> = Vec::new();
         let mut next = Some(name.to_owned());
         while let Some(current) = next {
@@ -178,12 +208,38 @@ impl Theme {
                 // The nearer file wins.
                 styles.entry(*role).or_insert(style);
             }
-            next = file.inherits;
+            (next, terminal) = (file.inherits, terminal.or(file.terminal));
         }
         match Role::ALL.iter().find(|role| !styles.contains_key(role)) {
             Some(role) => Err(ThemeError::MissingRole { name: name.into(), role: role.name() }),
-            None => Ok(Self { name: name.into(), styles }),
+            None => Self { name: name.into(), styles }.readable_on(&terminal.unwrap_or_default()),
         }
+    }
+
+    /// Refuses text with a contrast below 4.5 to 1. Colours that the terminal chooses cannot be judged.
+    fn readable_on(self, terminal: &Terminal) -> Result<Self, ThemeError> {
+        let own = |colour: Option<Color>| {
+            colour
+                .filter(|colour| *colour != Color::Reset)
+                .map(|colour| if let Color::Indexed(index) = colour { index } else { 0 })
+        };
+        let around: Vec<u8> = terminal.grounds.iter().copied().chain(own(self.style(Role::Selected).bg)).collect();
+        for (role, style) in &self.styles {
+            for ground in own(style.bg).map_or_else(|| around.clone(), |own| vec![own]) {
+                let both = luminance(own(style.fg).unwrap_or(terminal.text)).zip(luminance(ground));
+                if let Some(contrast) =
+                    both.map(|(a, b)| (a.max(b) + 0.05) / (a.min(b) + 0.05)).filter(|contrast| *contrast < 4.5)
+                {
+                    return Err(ThemeError::Faint {
+                        name: self.name,
+                        role: role.name(),
+                        ground,
+                        contrast: format!("{contrast:.1}"),
+                    });
+                }
+            }
+        }
+        Ok(self)
     }
 
     pub fn name(&self) -> &str {
@@ -216,6 +272,17 @@ impl Theme {
             .filter(|(is_on, _)| *is_on)
             .fold(style, |style, (_, modifier)| style.add_modifier(modifier))
     }
+}
+
+/// The relative luminance (WCAG) of a fixed colour; the first sixteen are not fixed.
+fn luminance(index: u8) -> Option<f64> {
+    let rgb = match index.checked_sub(16)? {
+        grey @ 216.. => [8 + 10 * (grey - 216); 3],
+        cube => [cube / 36, cube / 6 % 6, cube % 6].map(|step| if step == 0 { 0 } else { 55 + 40 * step }),
+    };
+    let linear = |part: f64| if part <= 0.03928 { part / 12.92 } else { ((part + 0.055) / 1.055).powf(2.4) };
+    let [red, green, blue] = rgb.map(|part| linear(f64::from(part) / 255.0));
+    Some(0.2126 * red + 0.7152 * green + 0.0722 * blue)
 }
 
 fn style(look: &Look) -> Result<Style, (&'static str, String)> {

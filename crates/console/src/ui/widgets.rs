@@ -5,6 +5,7 @@ pub mod chart;
 pub mod footer;
 pub mod lanes;
 pub mod panel;
+pub mod rows;
 pub mod spark;
 pub mod table;
 pub mod tabs;

@@ -1,79 +1,88 @@
 //! What a poll brings: the newest picture, what is new in it, and what has to be read again.
 
-use super::news;
-use crate::dialog::{self, guard};
 use crate::effect::Effect;
 use crate::list::Reading;
 use crate::model::Model;
 use crate::msg::Polled;
 use crate::notice::Notice;
-use crate::place::Place;
-use crate::screen::{sync_all, ticket};
+use crate::out::Out;
+use crate::ui::Role;
 use crate::world::picture::{Freshness, PollAccepted};
-use ::guard::approval;
-use ::guard::snapshot::Signal;
+use guard::approval;
+use guard::snapshot::Signal;
 use payments::ids::RecordId;
-use payments::time::{Now, age};
+use payments::time::{Now, Seconds, age};
 
-/// A record on view is read again when its reading is older than this.
-const REREAD_AFTER: u64 = 5;
+/// A record on view is read again after this long, and the case of its order after that long.
+const RECORD_LASTS: Seconds = Seconds(5);
+const CASE_LASTS: Seconds = Seconds(15);
 
-pub fn take(model: &mut Model, polled: Polled, now: Now) -> Vec<Effect> {
-    let Polled { generation, result, next_try } = polled;
-    let news;
-    let was_lost = matches!(model.freshness(now), Freshness::Lost(_));
-    let taken = match result {
-        Ok(snapshot) => {
-            for signal in Signal::ALL {
-                if let Some(pulse) = snapshot.pulse_of(signal) {
-                    model.histories.entry(signal).or_default().push(snapshot.db_now, pulse.count.least());
-                }
-            }
-            news = model.picture.snapshot().and_then(|before| approval::news(before, &snapshot, &model.setup.context));
-            model.picture.take(generation, snapshot, now)
-        }
+pub fn take(model: &mut Model, Polled { generation, result, next_try }: Polled, now: Now) -> Out {
+    let world = &mut model.world;
+    let snapshot = match result {
+        Ok(snapshot) => snapshot,
         Err(error) => {
-            model.picture.fail(generation, error, next_try, now);
-            return dialog::wake(model, now);
+            world.picture.fail(generation, error, next_try, now);
+            return model.in_plan(|plan, world| plan.on_wake(world, now));
         }
     };
-    if taken != PollAccepted::Shown {
-        return vec![];
+    for pulse in [Signal::Stuck, Signal::Unknown].into_iter().filter_map(|signal| snapshot.pulse_of(signal)) {
+        world.histories.entry(pulse.signal).or_default().push(snapshot.db_now, pulse.count.least());
     }
-    if was_lost {
-        model.say("The database answers again. Numbers are now.", now);
+    let is_back = matches!(world.freshness(now), Freshness::Lost(_));
+    let answered = world.snapshot().and_then(|before| approval::news(before, &snapshot, &world.setup.context));
+    let hand_backs = snapshot.resumes.clone();
+    if world.picture.take(generation, snapshot, now) != PollAccepted::Shown {
+        return Out::none();
     }
-    if let Some(notice) = sync_all(model, Reading::Yes) {
-        model.say(notice, now);
+    world.hand_backs.listed(&hand_backs, &world.setup.context.operator);
+    if let Some(drill) = &mut model.drill {
+        drill.on_poll(world, now);
     }
-    if let Some(news) = news {
-        model.notice = Some(Notice::caution(news, now));
-    }
-    let mut effects = dialog::watch(model, now);
-    effects.extend(news::polled(model, now));
-    effects.extend(ticket::polled(model, now));
-    for again in reread(model, now) {
-        if !effects.iter().any(|effect| matches!(effect, Effect::Open(id) if *id == again)) {
-            effects.push(Effect::Open(again));
-        }
-    }
-    effects
+    let said = model.sync(Reading::Yes).or(is_back.then_some("The database answers again. Numbers are now."));
+    let said = answered.map(|news| Notice::caution(news, now)).or(said.map(|said| Notice::info(said, now)));
+    let (plan, news) = (model.in_plan(|plan, world| plan.on_poll(world, now)), hand_back_news(model, now));
+    let is_old = model.screens.answer.read_at().is_some_and(|at| age(at, model.world.db_now(now)) > CASE_LASTS);
+    let mut behind = behind(model, now);
+    behind.retain(|id| !news.effects.iter().any(|effect| matches!(effect, Effect::Open(read) if read == id)));
+    let out = Out { say: news.say.or(plan.say).or(said), ..plan }.and(news.effects);
+    out.and(model.read_case().filter(|_| is_old)).and(behind.into_iter().map(Effect::Open))
 }
 
-/// A record on view is kept as new as the lists: read again when it changed, or when its reading is old.
-fn reread(model: &Model, now: Now) -> Vec<RecordId> {
-    let here = match &model.place {
-        Place::Record(id, _) | Place::Ticket(id, _) => Some(id),
-        Place::Screen(_) => None,
-    };
-    let mut on_view: Vec<&RecordId> = here.into_iter().chain(guard::followed(model)).collect();
+/// The record whose hand back the result page follows.
+fn followed(model: &Model) -> Option<&RecordId> {
+    model.plan()?.one()?.followed()
+}
+
+/// The records on view that changed, or whose reading is old.
+fn behind(model: &Model, now: Now) -> Vec<RecordId> {
+    let world = &model.world;
+    let mut on_view: Vec<RecordId> = model.place.record().into_iter().chain(followed(model)).cloned().collect();
     on_view.dedup();
-    let behind = |id: &&RecordId| {
-        let Some(kept) = model.dossiers.get(id) else { return true };
-        let changed = model.picture.record(id).is_some_and(|r| r.version != kept.detail.record.version);
+    on_view.retain(|id| {
+        let Some(kept) = world.records.get(id) else { return true };
+        let changed = world.picture.record(id).is_some_and(|record| record.version != kept.detail.record.version);
         // What a recoverer is at right now is read with every poll.
-        let handed_back = model.hand_backs.get(id).is_some_and(|seen| seen.request.state.is_open());
-        changed || handed_back || age(kept.at, model.db_now(now)).0 > REREAD_AFTER
-    };
-    on_view.into_iter().filter(behind).cloned().collect()
+        let handed_back = world.hand_backs.get(id).is_some_and(|seen| seen.request.state.is_open());
+        changed || handed_back || age(kept.at, world.db_now(now)) > RECORD_LASTS
+    });
+    on_view
+}
+
+/// Says what became of the hand backs that somebody here waits for, and reads their records again once they ended.
+pub fn hand_back_news(model: &mut Model, now: Now) -> Out {
+    let (mut out, mut said) = (Out::none(), Vec::new());
+    for (request, words) in model.world.hand_backs.take_news(&model.world.setup.context.operator, now) {
+        // Who has the page open reads it there.
+        said.extend(words.filter(|_| followed(model) != Some(&request.id)));
+        let read_since = model.world.records.get(&request.id).is_some_and(|facts| facts.at >= request.state_at);
+        out.effects.extend((!request.state.is_open() && !read_since).then_some(Effect::Open(request.id)));
+    }
+    let more = said.len().saturating_sub(1);
+    // The first that needs somebody is the one to say.
+    out.say = said.into_iter().min_by_key(|notice| notice.role == Role::Info);
+    if let (Some(notice), 1..) = (&mut out.say, more) {
+        notice.text = format!("{} And {more} more: 8 lists them.", notice.text);
+    }
+    out
 }

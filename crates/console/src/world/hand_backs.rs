@@ -95,13 +95,13 @@ impl HandBacks {
     }
 
     /// Takes the hand backs of a record that was read whole in.
-    pub fn read_whole(&mut self, dossier: &RecordFacts, me: &Operator) {
-        for request in &dossier.resumes {
-            self.take(request, dossier.at, me);
+    pub fn read_whole(&mut self, facts: &RecordFacts, me: &Operator) {
+        for request in &facts.resumes {
+            self.take(request, facts.at, me);
         }
-        let id = &dossier.detail.record.id;
-        let gone = |seen: &ResumeRequest| seen.id == *id && !dossier.resumes.iter().any(|r| r.number == seen.number);
-        self.miss(dossier.at, gone);
+        let id = &facts.detail.record.id;
+        let gone = |seen: &ResumeRequest| seen.id == *id && !facts.resumes.iter().any(|r| r.number == seen.number);
+        self.miss(facts.at, gone);
     }
 
     fn take(&mut self, request: &ResumeRequest, at: Instant, me: &Operator) {

@@ -8,7 +8,7 @@ use payments::ids::{RecordId, Target};
 use payments::money::{Money, Totals};
 use payments::record::Record;
 
-/// The most marks: as many as can be looked up in one go.
+/// The most marks: as many as a person can keep in view.
 pub const MOST: usize = 25;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -90,19 +90,29 @@ impl Marks {
         self.0.is_empty()
     }
 
-    /// The sums of the amounts, currency by currency.
-    pub fn totals(&self) -> Totals {
-        self.0.iter().filter_map(|mark| mark.money.clone()).collect()
+    pub fn targets(&self) -> Vec<Target> {
+        self.iter().map(|mark| mark.target.clone()).collect()
     }
 
-    /// How many have an amount that is not known.
-    pub fn unpriced(&self) -> usize {
-        self.0.iter().filter(|mark| mark.money.is_none()).count()
+    /// How many and how much: `3, EUR 151.90 + JPY 1,200`.
+    pub fn summary(&self) -> String {
+        let totals: Totals = self.iter().filter_map(|mark| mark.money.clone()).collect();
+        let unpriced = self.iter().filter(|mark| mark.money.is_none()).count();
+        let mut parts = vec![self.len().to_string()];
+        parts.extend((!totals.is_empty()).then(|| totals.to_string()));
+        parts.extend((unpriced > 0).then(|| format!("{unpriced} with an amount that is NOT KNOWN")));
+        parts.join(", ")
     }
 
-    /// How many marks stand so.
-    pub fn count(&self, standing: MarkState, picture: &LatestPoll) -> usize {
-        self.0.iter().filter(|mark| mark.standing(picture) == standing).count()
+    /// What is no longer as it was marked, in words.
+    pub fn changes(&self, picture: &LatestPoll) -> Vec<String> {
+        let count = |state| self.iter().filter(|mark| mark.standing(picture) == state).count();
+        let said = [
+            (count(MarkState::Changed), "changed since (~)"),
+            (count(MarkState::Gone), "left the lists"),
+            (count(MarkState::NotKnown), "NOT KNOWN: a list was not read"),
+        ];
+        said.into_iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")).collect()
     }
 }
 

@@ -19,7 +19,7 @@ fn no_two_bindings_clash() {
 #[test]
 fn scopes_that_are_in_force_together_do_not_hide_each_other() {
     // Screens add List, Record or Lost to Global; nothing in them may take a key of Global.
-    for inner in [Scope::List, Scope::Record, Scope::Find, Scope::Ticket, Scope::Lost, Scope::Drill, Scope::Replay] {
+    for inner in [Scope::List, Scope::Record, Scope::Find, Scope::Ticket, Scope::Lost, Scope::Moving] {
         for binding in KEYMAP.iter().filter(|b| b.scope == inner) {
             for chord in binding.chords {
                 // The same word for the same thing is no hiding.
@@ -57,7 +57,7 @@ fn no_letter_outside_the_menu_prepares_an_action() {
     for binding in KEYMAP {
         let prepares = match binding.command {
             Command::Ask(_) => true,
-            Command::Go(_)
+            Command::Go
             | Command::Ticket(_)
             | Command::Row(_)
             | Command::App(_)

@@ -46,45 +46,13 @@ fn mistakes_are_named() {
     assert!(matches!(Theme::from_files("a", &[("a", "")]), Err(ThemeError::MissingRole { .. })));
 }
 
-/// The number of a fixed colour of the 256.
-fn fixed(colour: Color) -> u8 {
-    let Color::Indexed(index) = colour else { panic!("{colour:?} is the terminal's to choose") };
-    index
-}
-
-/// The relative luminance of such a colour.
-fn luminance(index: u8) -> f64 {
-    let step = |n: u8| if n == 0 { 0 } else { 55 + 40 * n };
-    let rgb = match index {
-        232.. => [8 + 10 * (index - 232); 3],
-        16.. => [(index - 16) / 36, (index - 16) / 6 % 6, (index - 16) % 6].map(step),
-        _ => panic!("{index} is the terminal's to choose"),
-    };
-    let linear = rgb.map(|part| {
-        let part = f64::from(part) / 255.0;
-        if part <= 0.03928 { part / 12.92 } else { ((part + 0.055) / 1.055).powf(2.4) }
-    });
-    0.2126 * linear[0] + 0.7152 * linear[1] + 0.0722 * linear[2]
-}
-
 #[test]
-fn every_text_can_be_read_on_every_ground() {
-    // The window's own colours: a dark grey or black ground with white text, and white with black.
-    for (name, grounds, text) in [("dark", [16, 234], 252), ("light", [231, 255], 16)] {
-        let theme = Theme::named(name).expect(name);
-        let selected = theme.style(Role::Selected).bg.map(fixed).expect("a ground for the selected row");
-        for role in Role::ALL {
-            let style = theme.style(*role);
-            let front = style.fg.filter(|c| *c != Color::Reset).map_or(text, fixed);
-            let behind = match style.bg.filter(|c| *c != Color::Reset) {
-                Some(own) => vec![fixed(own)],
-                None => vec![grounds[0], grounds[1], selected],
-            };
-            for ground in behind {
-                let (a, b) = (luminance(front) + 0.05, luminance(ground) + 0.05);
-                let contrast = a.max(b) / a.min(b);
-                assert!(contrast >= 4.5, "{name}: {role:?} on {ground:?} has {contrast:.1}");
-            }
-        }
-    }
+fn text_that_cannot_be_read_on_the_ground_of_its_theme_is_refused() {
+    let own = |base: &str, colour: u8| {
+        let text = format!("inherits = \"{base}\"\n[roles]\ncaution = {{ fg = \"{colour}\" }}");
+        Theme::from_files("ours", &[FILES, &[("ours", &text)]].concat()).map(|_| ()).map_err(|why| why.to_string())
+    };
+    assert_eq!((own("dark", 226), own("light", 17)), (Ok(()), Ok(())));
+    assert!(own("light", 226).unwrap_err().contains("\"caution\" on colour 231 has a contrast of 1.1"));
+    assert!(own("dark", 245).unwrap_err().contains("on colour 237"), "the selected row is a ground too");
 }

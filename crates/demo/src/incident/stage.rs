@@ -102,7 +102,9 @@ impl Stage {
     pub(super) async fn kill(&self, parts: &[Part]) -> Result<(), LabError> {
         let mut service = self.service.lock().await;
         service.kill_pod(DOOMED);
-        parts.iter().for_each(|part| service.stalls().release(part.order()));
+        for part in parts {
+            service.stalls().release(part.order());
+        }
         service.event("deploy", "pod-b was killed: out of memory (exit code 137)", "kubelet").await
     }
 

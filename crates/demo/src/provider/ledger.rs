@@ -137,7 +137,9 @@ impl ProviderControl {
                 decided.push(charge.clone());
             }
         });
-        decided.iter().for_each(|charge| self.announce(charge));
+        for charge in &decided {
+            self.announce(charge);
+        }
     }
 
     /// A charge nobody of ours asked for. `amount` is minor units of `currency`.

@@ -124,7 +124,9 @@ impl ProviderControl {
 
     fn send_all(&self, events: Vec<Event>) -> usize {
         let sent = events.len();
-        events.into_iter().for_each(|event| self.send(event, Duration::ZERO));
+        for event in events {
+            self.send(event, Duration::ZERO);
+        }
         sent
     }
 

@@ -59,10 +59,10 @@ impl BulkRequest {
         }
     }
 
-    /// The most records of one list: what a person can read, and what a sick provider can bear.
+    /// The most records of one list: all that two lists show, or what a person can check.
     pub fn most(self) -> usize {
         match self {
-            Self::LookUp => 25,
+            Self::LookUp => 400,
             Self::Adopt => 10,
         }
     }

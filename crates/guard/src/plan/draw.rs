@@ -6,6 +6,8 @@ use super::super::plan_line::PlanLine;
 use super::super::record_facts::RecordFacts;
 use super::{Phrase, Plan, Refused, hash_of};
 use crate::plan::expect::Wording;
+use payments::environment::EnvironmentKind;
+use payments::evidence::Mode;
 use payments::evidence::{Absence, Evidence, LookupOutcome, Observed};
 use payments::ids::{Attempt, EvidenceId, Holder, ProviderRef};
 use payments::payment::PaymentStatus;
@@ -152,7 +154,16 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
         let found = PlanLine::NoCharge { provider_ref: charge.provider_ref.clone(), said };
         Ok::<_, Refused>((evidence, payment()?, finished(record.attempt, found, status, &charge.provider_ref)))
     };
+    // The database refuses the other mode whatever the policy says: better here than after the phrase.
+    let other_mode = if context.environment.kind == EnvironmentKind::Production { Mode::Test } else { Mode::Live };
     match step_for(dossier, context, holder, dossier.at).step {
+        Step::Adopt { charge } | Step::FinishAsFailed { charge, .. } | Step::FinishAsReversed { charge }
+            if charge.mode == Some(other_mode) =>
+        {
+            let why =
+                format!("The provider answered in the wrong mode (test or live) for {}.", context.environment.badge());
+            Err(Refused::new(why, "Check which of the provider's keys is configured."))
+        }
         Step::Adopt { charge } => {
             let money = charge.money();
             let what = format!("{} {money} as", charge.class.word());

@@ -79,6 +79,7 @@ fn from_report() -> LookupStep {
         answered: String::new(),
         body_sha256: None,
         retry_after_s: None,
+        request_id: None,
     }
 }
 

@@ -168,13 +168,13 @@ fn what_is_no_plain_adopt_is_left_out_by_name() {
 }
 
 #[test]
-fn ten_adopts_and_twenty_five_look_ups_are_the_most() {
-    let facts = euros(30);
+fn ten_adopts_and_four_hundred_look_ups_are_the_most() {
+    let facts = euros(405);
     let adopts = plan(BulkRequest::Adopt, &facts);
-    assert_eq!((adopts.plans().len(), adopts.left_out().len()), (10, 20));
+    assert_eq!((adopts.plans().len(), adopts.left_out().len()), (10, 395));
     assert!(adopts.left_out()[0].why.why.contains("At most 10"), "{:?}", adopts.left_out()[0]);
     let look_ups = plan(BulkRequest::LookUp, &facts);
-    assert_eq!((look_ups.plans().len(), look_ups.left_out().len()), (25, 5));
+    assert_eq!((look_ups.plans().len(), look_ups.left_out().len()), (400, 5));
 }
 
 #[test]
@@ -203,8 +203,8 @@ fn one_mark_twice_is_one_record() {
 #[test]
 fn a_sum_that_is_no_money_is_not_on_the_list() {
     let mut context = context();
-    context.environment.kind = payments::environment::EnvironmentKind::Demo;
-    let facts = [facts(0, &Money::new(i64::MAX, "EUR")), facts(1, &Money::new(1, "EUR"))];
+    context.policy.approval_limits = [Money::new(i64::MAX, "EUR")].into_iter().collect();
+    let facts = [facts(0, &Money::new(i64::MAX - 1, "EUR")), facts(1, &Money::new(2, "EUR"))];
     let plan = BulkPlan::draw(BulkRequest::Adopt, marked(&facts), &context, Now(now()));
     assert_eq!(plan.plans().len(), 1);
     assert!(plan.left_out()[0].why.why.contains("larger than any real amount"));

@@ -24,7 +24,8 @@ enum Part {
     Item(String),
     Quote(String),
     Text(String),
-    Table(&'static [&'static str], Vec<Vec<String>>),
+    Table(Vec<&'static str>, Vec<Vec<String>>),
+    Drawing(Vec<String>),
 }
 
 /// What a line of a page is.
@@ -66,8 +67,13 @@ impl Page {
     }
 
     /// Adds rows under these headings.
-    pub fn table(&mut self, heads: &'static [&'static str], rows: Vec<Vec<String>>) {
-        self.0.push(Part::Table(heads, rows));
+    pub fn table(&mut self, heads: &[&'static str], rows: Vec<Vec<String>>) {
+        self.0.push(Part::Table(heads.to_vec(), rows));
+    }
+
+    /// Adds rows whose columns have to stay in place. Plain text leaves them out: it may be read in any width.
+    pub fn drawing(&mut self, rows: Vec<String>) {
+        self.0.push(Part::Drawing(rows));
     }
 
     /// Writes it without colours.
@@ -89,6 +95,7 @@ impl Page {
                 Part::Fact(name, value) => {
                     lines.push((Kind::Body, format!("  {name:<NAMES$}{}", safe_value(value))));
                 }
+                Part::Drawing(_) => {}
                 Part::Item(text) | Part::Quote(text) => lines.push((Kind::Body, format!("  {}", safe_value(text)))),
                 Part::Table(heads, rows) => {
                     lines.extend(columns(heads.len(), rows).into_iter().map(|line| (Kind::Body, line)));
@@ -113,6 +120,11 @@ impl Page {
                 Part::Section(text) => writeln!(out, "## {}\n", plain(text)),
                 Part::Fact(name, value) => writeln!(out, "- {name}: {}", plain(value)),
                 Part::Item(text) => writeln!(out, "- {}", plain(text)),
+                // Indented, not fenced: nothing inside can end the block, or open a tag where indents get lost.
+                Part::Drawing(rows) => rows
+                    .iter()
+                    .try_for_each(|row| writeln!(out, "    {}", safe_value(row.trim_end()).replace('<', "‹")))
+                    .and_then(|()| writeln!(out)),
                 Part::Quote(text) => writeln!(out, "> {}", plain(text)),
                 Part::Text(text) => writeln!(out, "{}", plain(text)),
                 Part::Table(heads, rows) => {

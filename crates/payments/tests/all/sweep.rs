@@ -4,6 +4,7 @@ use payments::evidence::{Class, Observed, ObservedMoney};
 use payments::ids::*;
 use payments::rule::{Breach, RuleState};
 use payments::sweep::*;
+use payments::sweep::{Books, Found};
 use payments::time::Instant;
 
 fn at(second: i64) -> Instant {
@@ -37,7 +38,8 @@ fn row(charge: usize, payment: &str, order: &str, stored: Option<&str>, is_paid:
 }
 
 fn found(charges: &[Observed], booked: &[Booked], paid_once: bool) -> (Vec<String>, Vec<String>) {
-    let found = compare(&ProviderName::new("stripe"), charges, booked, paid_once, at(600));
+    let found =
+        compare(&ProviderName::new("stripe"), charges, &[Books { rows: booked.to_vec(), paid_once, at: at(600) }]);
     let refs = |rows: &[Breach]| rows.iter().filter_map(|row| row.reference.clone()).collect();
     (refs(&found.unbooked), refs(&found.twice))
 }
@@ -77,7 +79,20 @@ fn what_is_young_refunded_or_failed_is_left_alone() {
 fn a_provider_that_does_not_answer_is_not_known() {
     let silent = Sweep { provider: ProviderName::new("stripe"), at: at(0), found: Err("503".to_owned()) };
     let fine = Sweep { found: Ok(Found::default()), ..silent.clone() };
-    assert!(reports(&[]).is_empty());
+    assert!(reports(&[]).iter().all(|report| matches!(report.state, RuleState::Off { .. })));
     assert!(matches!(reports(&[fine.clone(), silent])[0].state, RuleState::NotKnown { .. }));
     assert!(matches!(reports(&[fine])[0].state, RuleState::Holds { .. }));
+}
+
+#[test]
+fn the_same_order_id_in_two_databases_is_two_orders() {
+    let charges = [charge("ch_eu", "o1", 0), charge("ch_us", "o1", 60)];
+    let books = |stored| Books {
+        rows: [0, 1].map(|nth| row(nth, "p1", "o1", stored, true)).into(),
+        paid_once: true,
+        at: at(600),
+    };
+    for stored in [[Some("ch_eu"), Some("ch_us")], [None, None]] {
+        assert_eq!(compare(&ProviderName::new("stripe"), &charges, &stored.map(books)), Found::default());
+    }
 }

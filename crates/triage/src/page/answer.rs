@@ -4,12 +4,14 @@ use super::{SHOWN, days, stamp, standing};
 use crate::case::Case;
 use crate::lanes::{Lane, Lanes};
 use crate::reply::{Language, customer};
+use crate::sequence::Sequence;
 use crate::verdict::{OrderAnswer, Triage};
 use payments::ids::ProviderRef;
+use payments::text::glyphs::Charset;
 use payments::text::page::Page;
 
 /// Returns the whole page, in the language the customer is answered in. `link` is the command that leads back to it.
-pub fn answer(case: &Case, triage: &Triage, language: Language, link: &str) -> Page {
+pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> Page {
     let (verdict, sure) = (triage.verdict.word().to_uppercase(), triage.confidence.word().to_uppercase());
     let mut page = Page::new(format!("ANSWER  {verdict}. Confidence {sure}."));
     let facts = [
@@ -53,6 +55,8 @@ fn one_order(one: &OrderAnswer) -> String {
 fn timeline(case: &Case, page: &mut Page) {
     let lanes = Lanes::from_case(case);
     page.section(format!("Timeline{}", days(&lanes).map(|days| format!(", {days} UTC")).unwrap_or_default()));
+    let drawn = Sequence::from_lanes(&lanes).draw(120, Charset::Unicode);
+    page.drawing(drawn.into_iter().map(|row| row.into_iter().map(|(_, text)| text).collect()).collect());
     let mut rows: Vec<Vec<String>> = Vec::new();
     for entry in lanes.entries.iter().take(SHOWN) {
         let after = lanes.after_start(entry).unwrap_or_default();

@@ -8,6 +8,7 @@ use super::charge_state::{ChargeState, Source};
 use super::next::Need;
 use super::same_purchase::{Proof, Relation, relation};
 use super::{Cause, Confidence, Note, Verdict, contradictions, labels, not_queried, note};
+use crate::case::MAY_BE_FOREIGN;
 use crate::case::{PaymentRow, RecordStep};
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
@@ -55,6 +56,9 @@ impl One {
 }
 
 pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
+    if purchase.charges.iter().any(|charge| charge.seen.doubt == Some(MAY_BE_FOREIGN)) {
+        return One::not_known(format!("Not certain: {MAY_BE_FOREIGN}."));
+    }
     let standing: Vec<&Placed<'_>> = purchase.standing().collect();
     let mut one = match standing.as_slice() {
         [] => none(books, purchase),

@@ -29,6 +29,7 @@ pub fn report_evidence(
         answered: format!("{} at {}", hit.money(), line.at.map_or_else(|| "an unknown time".to_owned(), clock)),
         body_sha256: None,
         retry_after_s: None,
+        request_id: None,
     };
     let steps: Vec<LookupStep> = charges.iter().map(step).collect();
     let observed: Vec<Observed> = charges.into_iter().map(|(_, hit)| hit).collect();

@@ -3,7 +3,7 @@
 use payments::ids::ProviderRef;
 use triage::case::{Case, Charge, Request};
 use triage::page::answer;
-use triage::reply::Language;
+use triage::reply::Languages;
 use triage::verdict::judge;
 
 #[test]
@@ -15,7 +15,7 @@ fn the_answer_stands_first_and_nothing_of_others_is_read_as_markdown() {
         requests: Some(vec![Request { path: Some(hostile.to_owned()), status: Some(201), ..Request::default() }]),
         ..Case::default()
     };
-    let page = answer(&case, &judge(&case), Language::default(), "unstuck triage x").markdown();
+    let page = answer(&case, &judge(&case), Languages::default().nth(0), "unstuck triage x").markdown();
     assert!(page.starts_with("# ANSWER"), "{page}");
     assert!(!page.contains("<img>") && !page.contains('\u{202e}') && !page.contains("\n# z"), "{page}");
     let rows: Vec<&str> = page.lines().filter(|line| line.starts_with('|')).collect();

@@ -46,22 +46,17 @@ fn whatever_is_in_a_case_the_picture_is_xml() {
 }
 
 #[test]
-fn no_words_run_into_the_next_lane_and_the_end_of_a_key_is_shown() {
+fn the_picture_has_the_words_of_the_drawing_and_no_row_leaves_it() {
     use unicode_width::UnicodeWidthStr as _;
-    for what in
-        ["charge CAPTURED EUR 50.00, key pay:shop:k-1-7f3a", "注文番号の確認をお願いします", "x x x x x x x x x "]
+    for what in ["charge CAPTURED EUR 50.00, key pay:shop:k-1-7f3a", &"注文番号の確認をお願いします".repeat(20)]
     {
-        let picture = svg(&lanes(&what.repeat(3), 2), "t", "s");
-        let texts = picture
-            .lines()
-            .filter(|line| !line.starts_with("<text x=\"12\""))
-            .filter_map(|line| line.strip_prefix("<text ")?.split_once('>')?.1.strip_suffix("</text>"));
-        for text in texts {
-            assert!(text.width() <= 27, "{text}");
+        let lanes = lanes(what, 2);
+        let picture = svg(&lanes, "t", "s");
+        for row in triage::sequence::Sequence::from_lanes(&lanes).draw(150, payments::text::glyphs::Charset::Unicode) {
+            assert!(row.iter().map(|(_, text)| text.width()).sum::<usize>() <= 150, "{row:?}");
+            assert!(row.iter().all(|(_, text)| picture.contains(text)), "{row:?}");
         }
     }
-    let picture = svg(&lanes("charge CAPTURED EUR 50.00, key pay:shop:k-1-7f3a", 1), "t", "s");
-    assert!(picture.contains(">key pay:shop:k-1-7f3a<"), "{picture}");
 }
 
 #[test]
@@ -70,5 +65,5 @@ fn a_lane_without_a_source_says_so_and_a_long_timeline_is_counted() {
     well_formed(&picture);
     assert!(picture.contains("we do not have this source") && picture.contains("not reached"));
     assert!(picture.contains("and 300 more entries"));
-    assert!(picture.contains("+1m40s"));
+    assert!(picture.contains("×200"));
 }

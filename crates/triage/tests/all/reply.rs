@@ -89,7 +89,8 @@ fn every_answer_is_a_short_paragraph_without_ids_or_promises() {
         "ngày mai",
     ];
     for triage in every() {
-        for language in LANGUAGES.iter().copied() {
+        let shipped = Languages::default();
+        for language in ["en", "vi"].map(|code| shipped.find(code).unwrap()) {
             let said = customer(&case(), &triage, language);
             assert!((40..=500).contains(&said.chars().count()), "{triage:?}: {said}");
             assert!(!said.contains('\n') && !said.contains("  "), "{said:?}");
@@ -103,7 +104,7 @@ fn every_answer_is_a_short_paragraph_without_ids_or_promises() {
 #[test]
 fn what_is_not_certain_is_not_said() {
     for triage in every().into_iter().filter(|triage| triage.confidence == Confidence::Low) {
-        let said = customer(&case(), &triage, Language::default());
+        let said = customer(&case(), &triage, Languages::default().nth(0));
         assert!(said.contains("cannot yet say"), "{said}");
         assert!(!said.contains("128.40"), "{said}");
     }
@@ -129,8 +130,8 @@ fn amounts_are_written_as_the_language_writes_them() {
         for charge in case.charges.iter_mut().flatten() {
             (charge.captured, charge.currency) = (Some(minor), Some(currency.to_owned()));
         }
-        assert!(customer(&case, &once, Language::default()).contains(english));
-        assert!(customer(&case, &once, Language::find("vi").unwrap()).contains(vietnamese));
+        assert!(customer(&case, &once, Languages::default().nth(0)).contains(english));
+        assert!(customer(&case, &once, Languages::default().find("vi").unwrap()).contains(vietnamese));
     }
 }
 
@@ -178,7 +179,7 @@ fn judged(charges: &[(i64, i64)], settlements: Option<Vec<SettlementLine>>) -> (
 
 fn said(charges: &[(i64, i64)], settlements: Option<Vec<SettlementLine>>) -> String {
     let (case, triage) = judged(charges, settlements);
-    customer(&case, &triage, Language::default())
+    customer(&case, &triage, Languages::default().nth(0))
 }
 
 #[test]
@@ -201,9 +202,9 @@ fn money_that_was_taken_and_given_back_is_not_denied() {
 #[test]
 fn what_was_given_back_in_part_is_told_by_what_is_left() {
     let part = said(&[(5_000, 1_000)], None);
-    assert!(part.contains("EUR 40.00 is charged") && !part.contains("other amount"), "{part}");
+    assert!(part.contains("EUR 40.00, is charged") && !part.contains("other amount"), "{part}");
     let two = said(&[(5_000, 2_000), (5_000, 3_000)], None);
-    assert!(two.contains("EUR 50.00 is charged"), "{two}");
+    assert!(two.contains("EUR 50.00, is charged"), "{two}");
     let whole = said(&[(5_000, 0), (5_000, 5_000)], None);
     assert!(whole.contains("charged once, EUR 50.00") && whole.contains("other amount"), "{whole}");
 }
@@ -213,9 +214,10 @@ fn an_amount_in_units_nobody_knows_is_left_out() {
     let (mut case, triage) = judged(&[(5_000, 0)], None);
     for code in ["ZZQ", "pay:shop:k-1", "<b>\u{202e}", ""] {
         case.charges.iter_mut().flatten().for_each(|charge| charge.currency = Some(code.to_owned()));
-        assert!(customer(&case, &triage, Language::default()).starts_with("You were charged once. "));
+        assert!(customer(&case, &triage, Languages::default().nth(0)).starts_with("You were charged once. "));
         assert!(
-            customer(&case, &triage, Language::find("vi").unwrap()).starts_with("Quý khách chỉ bị trừ tiền một lần. ")
+            customer(&case, &triage, Languages::default().find("vi").unwrap())
+                .starts_with("Quý khách chỉ bị trừ tiền một lần. ")
         );
     }
 }

@@ -36,11 +36,11 @@ fn a_lost_answer_a_dead_pod_and_retries_are_drawn_as_they_were() {
     let sequence = Sequence::from_timeline(&entries, "labpay", &[killed]);
     let wanted = [
         "      s  client             pod-a              pod-b              record             labpay",
-        "    0.0  │                  │                  ├── lease, attem… ▶│                  │",
+        "    0.0  │                  │                  ├─────────────────▶│ lease, attempt 1 │",
         "         │                  │                  ├── charge, key k1 ──────────────────▶│",
         "    2.0  │                  │                  │✗╌ charge timeout ╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌┤",
         "    2.5  │                  │                  ✗ killed           │                  │",
-        "    3.0  ├── POST /pa…  ×2 ▶│                                     │                  │",
+        "    3.0  ├─────────────────▶│ POST /payments  ×2                  │                  │",
         "         │◀─ 409  ×2 ───────┤                                     │                  │",
     ];
     assert_eq!(drawn(&sequence, 104), wanted.join("\n"));

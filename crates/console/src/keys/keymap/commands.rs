@@ -1,5 +1,4 @@
 //! What a key can ask for, in small closed groups.
-use crate::place::ScreenId;
 use guard::action::Request;
 
 /// How far to move.
@@ -77,8 +76,8 @@ pub enum AppCommand {
     Actions,
     /// A delete habit: opens the card.
     NoDelete,
-    /// The coach says more.
-    Hint,
+    /// Finish the word that is being typed.
+    Complete,
 }
 
 /// What a key asks of the guard.
@@ -127,12 +126,15 @@ pub enum TicketCommand {
     Others,
     /// Write it to files.
     Export,
+    /// Write the sheet of charges to give back.
+    Refunds,
 }
 
 /// What a key asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Command {
-    Go(ScreenId),
+    /// To the screen of the digit that was pressed.
+    Go,
     /// Something about a customer's question.
     Ticket(TicketCommand),
     /// Something about rows or text.

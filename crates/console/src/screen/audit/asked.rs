@@ -1,9 +1,9 @@
 //! Requests for approval on the Audit screen: those that wait, then those of the last hour.
 
-use crate::model::Model;
-use crate::screen::rows::span;
+use crate::ui::widgets::rows::span;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Line, Role, Span};
+use crate::world::World;
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::snapshot::Snapshot;
 use payments::ids::ApprovalId;
@@ -39,12 +39,12 @@ pub fn order(snapshot: &Snapshot) -> Vec<ApprovalId> {
     waiting.into_iter().chain(over.into_iter().take(MOST_OVER)).map(|one| one.number).collect()
 }
 
-pub fn request(model: &Model, number: ApprovalId) -> Option<&ApprovalRequest> {
-    model.picture.snapshot()?.approvals.value()?.iter().find(|one| one.number == number)
+pub fn request(world: &World, number: ApprovalId) -> Option<&ApprovalRequest> {
+    world.snapshot()?.approvals.value()?.iter().find(|one| one.number == number)
 }
 
-pub fn cells(model: &Model, request: &ApprovalRequest, now: Now) -> Vec<Span> {
-    let own = request.is_of(&model.setup.context);
+pub fn cells(world: &World, request: &ApprovalRequest, now: Now) -> Vec<Span> {
+    let own = request.is_of(&world.setup.context);
     let (sign, role) = match request.state {
         ApprovalState::Waiting if !own => (" !", Role::Caution),
         ApprovalState::Approved if own => (" !", Role::Caution),
@@ -73,7 +73,7 @@ pub fn cells(model: &Model, request: &ApprovalRequest, now: Now) -> Vec<Span> {
         span(Role::Normal, request.id.to_string()),
         span(Role::Normal, request.money.as_ref().map_or_else(|| "?".to_owned(), ToString::to_string)),
         span(Role::Normal, if own { "you".to_owned() } else { request.operator.to_string() }),
-        span(Role::Normal, words(age(request.at, model.db_now(now)))),
+        span(Role::Normal, words(age(request.at, world.db_now(now)))),
         span(Role::Normal, until),
         span(Role::Normal, request.ticket.clone().unwrap_or_else(|| "-".to_owned())),
     ]

@@ -1,9 +1,9 @@
 //! Rows of the action log on the Audit screen.
 
-use crate::model::Model;
-use crate::screen::rows::span;
+use crate::ui::widgets::rows::span;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Line, Role, Span};
+use crate::world::World;
 use guard::log::LogEntry;
 use payments::ids::LogId;
 use payments::time::clock;
@@ -23,8 +23,8 @@ pub const COLUMNS: &[Column] = &[
 ];
 
 /// An entry by its number.
-pub fn entry(model: &Model, id: LogId) -> Option<&LogEntry> {
-    model.picture.snapshot()?.log.value()?.iter().find(|entry| entry.id == id)
+pub fn entry(world: &World, id: LogId) -> Option<&LogEntry> {
+    world.snapshot()?.log.value()?.iter().find(|entry| entry.id == id)
 }
 
 /// Results that deserve a sign.

@@ -107,7 +107,10 @@ fn legend(marks: &[(usize, &WhatChanged)], width: usize) -> Vec<Line> {
             if change.kind == "deploy" { change.what.clone() } else { format!("{} {}", change.kind, change.what) };
         Line::new(Role::Info, format!("{number} ")).and(Role::Dim, clock(change.at)).then(format!(" {words}"))
     });
-    let cut = |line: Line| line.wrap(width, 0, payments::text::glyphs::Charset::Unicode).into_iter().next();
+    let cut = |line: Line| {
+        let rows = line.wrap(width.saturating_sub(3), 0, payments::text::glyphs::Charset::Unicode);
+        Some(rows.first()?.clone().then(if rows.len() > 1 { "…" } else { "" }))
+    };
     said.filter_map(cut).collect()
 }
 

@@ -9,53 +9,57 @@ use crate::signals::cause::{self, Group};
 use crate::signals::trend::History;
 use crate::ui::{Line, Role};
 use crate::world::World;
-use crate::world::marks::MOST;
 use crate::world::picture::Freshness;
 use guard::approval::waiting_sentence;
-use guard::snapshot::{Signal, Snapshot};
+use guard::snapshot::{Signal, Snapshot, WhatChanged};
 use guard::store_error::StoreError;
+use payments::money::Count;
 use payments::rule::{RuleReport, RuleState};
 use payments::text::glyphs::Charset;
-use payments::text::wide::wrap;
 use payments::time::{self, Instant, Now, Seconds, age, clock, spoken};
 
 /// So many causes are named on the first screen.
 const CAUSES: usize = 3;
+/// So many changes.
+const CHANGES: usize = 3;
 /// So many other alarms.
 const OTHERS: usize = 3;
 /// A badge is read at a glance, or it is none.
 const BADGE: usize = 48;
 /// Columns of a label in front of its words.
-const LABEL: usize = 13;
+const LABEL: usize = 14;
+/// Letters of a cause or a change.
+const LONGEST: usize = 110;
 
 /// What can be opened from here, in its order on the screen.
 pub fn items(world: &World) -> Vec<Item> {
     let Some(snapshot) = world.snapshot() else { return vec![] };
-    let mut items: Vec<Item> =
-        rows(world, usize::MAX, Now(snapshot.db_now)).into_iter().filter_map(|row| row.item).collect();
-    items.dedup();
+    let mut items = Vec::new();
+    for item in rows(world, usize::MAX, Now(snapshot.db_now)).into_iter().filter_map(|row| row.item) {
+        if !items.contains(&item) {
+            items.push(item);
+        }
+    }
     items
-}
-
-/// The alarms that have no part of their own.
-fn others(assessment: &Assessment) -> impl Iterator<Item = &Alarm> {
-    let told = assessment.told().into_iter().skip(usize::from(assessment.waiting.is_some()));
-    told.filter(|alarm| alarm.rule.as_ref().is_none_or(|rule| !rule.starts_with('P')))
 }
 
 /// What the provider's newest charges say about our books.
 fn provider_rules(snapshot: &Snapshot) -> impl Iterator<Item = &RuleReport> {
-    snapshot.rules.iter().filter(|report| report.rule.id.starts_with('P'))
+    snapshot
+        .rules
+        .iter()
+        .filter(|report| report.rule.id.starts_with('P') && !matches!(report.state, RuleState::Off { .. }))
 }
 
 fn item_of(alarm: &Alarm) -> Option<Item> {
     if let Some(rule) = &alarm.rule {
         return Some(Item::Rule(rule.clone()));
     }
-    let screen = match alarm.signal? {
-        Signal::Stuck => ScreenId::Stuck,
-        Signal::Unknown | Signal::Pending => ScreenId::Unknown,
-        Signal::HandedOver => ScreenId::Audit,
+    let Some(signal) = alarm.signal else { return alarm.is_wave().then_some(Item::Screen(ScreenId::CONFLICTS)) };
+    let screen = match signal {
+        Signal::Stuck => ScreenId::STUCK,
+        Signal::Unknown | Signal::Pending => ScreenId::UNKNOWN,
+        Signal::HandedOver => ScreenId::LOG,
         Signal::Outbox | Signal::Webhooks | Signal::Xmin => return None,
     };
     Some(Item::Screen(screen))
@@ -72,20 +76,25 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
         None => story.calm(world, &assessment, old),
         Some(first) => {
             story.headline(first);
-            story.facts(world, &assessment, first, old.is_none().then_some(at).ok_or(at));
+            story.facts(&assessment, first, at, trend(world, first, at).filter(|_| old.is_none()));
+            if assessment.waiting.is_some() { story.why(world, snapshot, at) } else { story.before(first, snapshot) }
         }
-    }
-    if assessment.waiting.is_some() {
-        story.why(world, snapshot, at);
     }
     match (old, assessment.told().first()) {
         (Some(old), _) => story.labelled("DO", Line::plain(old), None),
         (None, Some(first)) if assessment.waiting.is_some() => story.ask(world, snapshot, first),
-        (None, Some(first)) => story.labelled("DO", Line::plain(first.next.clone()), None),
+        (None, Some(first)) => story.labelled("DO", Line::plain(first.next.clone()), item_of(first).as_ref()),
         (None, None) => {}
     }
-    story.provider(world, snapshot, at);
-    story.others(&assessment, snapshot);
+    story.runbooks(world, &assessment);
+    // Good news from the provider does not push an alarm off a small screen.
+    if provider_rules(snapshot).all(|report| report.breaches().is_empty()) {
+        story.others(&assessment, snapshot);
+        story.provider(world, snapshot, at);
+    } else {
+        story.provider(world, snapshot, at);
+        story.others(&assessment, snapshot);
+    }
     if let Some(waits) = waiting_sentence(snapshot, at) {
         story.push(Line::new(Role::Info, format!(" i {waits}: ")).and(Role::Key, "8"), None);
     }
@@ -126,11 +135,14 @@ impl Story {
         self.rows.push(Row { line, item });
     }
 
-    /// Words behind a heading; what does not fit goes on below them.
-    fn labelled(&mut self, label: &str, words: Line, item: Option<&Item>) {
-        let line = Line::new(Role::Heading, format!("{label:<5}")).join(words);
-        let rows = line.wrap(self.width.saturating_sub(3), 5, Charset::Unicode);
+    /// What does not fit goes on below, so far indented.
+    fn wrapped(&mut self, line: &Line, indent: usize, item: Option<&Item>) {
+        let rows = line.wrap(self.width.saturating_sub(3), indent, Charset::Unicode);
         self.rows.extend(rows.into_iter().map(|line| Row { line, item: item.cloned() }));
+    }
+
+    fn labelled(&mut self, label: &str, words: Line, item: Option<&Item>) {
+        self.wrapped(&Line::new(Role::Heading, format!("{label:<5}")).join(words), 5, item);
     }
 
     fn heading(&mut self, words: &str, more: &str) {
@@ -151,30 +163,27 @@ impl Story {
         let what = if short { first.what.to_uppercase() } else { first.level.word().to_owned() };
         let words = if short { first.means.clone() } else { first.sentence() };
         let line = Line::new(role, format!(" {badge} {what} ")).then("   ").and(Role::Heading, words);
-        let rows = line.wrap(self.width.saturating_sub(3), 4, Charset::Unicode);
-        self.rows.extend(rows.into_iter().map(|line| Row { line, item: None }));
+        self.wrapped(&line, 4, None);
     }
 
-    /// Money, since when, and whether it grows: of an old picture only the first two.
-    fn facts(&mut self, world: &World, assessment: &Assessment, first: &Alarm, at: Result<Instant, Instant>) {
-        let (Ok(moment) | Err(moment)) = at;
-        let mut line = Line::plain("    ");
+    /// Money, since when, and whether it grows. A part that does not fit goes to the next row, whole.
+    fn facts(&mut self, assessment: &Assessment, first: &Alarm, at: Instant, trend: Option<String>) {
         let money = if assessment.waiting.is_some() { assessment.at_risk.to_string() } else { first.money.to_string() };
-        let mut parts = vec![Line::plain(money.replace(" + ", " · "))];
-        if let Some(since) = first.since {
-            let when = if age(since, moment) < Seconds(3_600) { clock(since) } else { time::since(since, moment) };
-            parts.push(Line::new(Role::Dim, "since ").then(format!("{when} ({})", spoken(age(since, moment)))));
+        let money = (!first.means.contains(&money)).then(|| Line::plain(money.replace(" + ", " · ")));
+        let since = first.since.map(|since| {
+            let is_exact = age(since, at) < Seconds(3_600) && !first.is_wave();
+            let when = if is_exact { clock(since) } else { time::since(since, at) };
+            Line::new(Role::Dim, "since ").then(format!("{when} ({})", spoken(age(since, at))))
+        });
+        let mut row = Line::empty();
+        for part in [money, since, trend.map(Line::plain)].into_iter().flatten() {
+            let taken = row.width(Charset::Unicode);
+            if taken > 0 && taken + part.width(Charset::Unicode) + 7 > self.width {
+                self.wrapped(&std::mem::take(&mut row), 4, None);
+            }
+            row = row.then("    ").join(part);
         }
-        parts.extend(at.ok().and_then(|at| trend(world, first, at)).map(Line::plain));
-        parts.retain(|part| !part.words().is_empty());
-        let length: usize = parts.iter().map(|part| part.words().chars().count()).sum();
-        let room = self.width.saturating_sub(length + 8);
-        let gap = " ".repeat((room / parts.len().max(1)).clamp(3, 6));
-        for (place, part) in parts.into_iter().enumerate() {
-            line = if place == 0 { line.join(part) } else { line.then(gap.clone()).join(part) };
-        }
-        let rows = line.wrap(self.width.saturating_sub(3), 4, Charset::Unicode);
-        self.rows.extend(rows.into_iter().map(|line| Row { line, item: None }));
+        self.wrapped(&row, 4, None);
     }
 
     fn calm(&mut self, world: &World, assessment: &Assessment, old: Option<&str>) {
@@ -185,19 +194,18 @@ impl Story {
                 .then(format!("   what is now. At {}: {calm}", world.picture.as_of())),
             None => Line::new(Role::Good, "ok   ").and(Role::Heading, calm.clone()),
         };
-        let rows = line.wrap(self.width.saturating_sub(3), 5, Charset::Unicode);
-        self.rows.extend(rows.into_iter().map(|line| Row { line, item: None }));
+        self.wrapped(&line, 5, None);
     }
 
     fn why(&mut self, world: &World, snapshot: &Snapshot, at: Instant) {
         let groups = world.causes();
         let Some(first) = groups.first() else { return };
         self.heading("WHY", "");
-        let digits = first.records.len().to_string().len().max(2);
+        let digits = first.count().len().max(2);
         for (place, group) in groups.iter().take(CAUSES).enumerate() {
             self.cause(group, digits);
             if place == 0 {
-                self.around(group, snapshot, at);
+                self.changes(&cause::changed_before(group.since, snapshot), Some(group.since));
             }
         }
         if groups.len() > CAUSES {
@@ -207,36 +215,48 @@ impl Story {
                 None,
             );
         }
+        if let Some(off) = cause::no_recovery(snapshot) {
+            self.aside("no recovery", &format!("{} ({})", off.what, time::since(off.at, at)));
+        }
     }
 
     fn cause(&mut self, group: &Group, digits: usize) {
-        let count = group.records.len();
-        let noun = if count == 1 { "payment " } else { "payments" };
-        let line = Line::new(Role::Heading, format!("{count:>digits$} {noun}   ")).then(group.why.clone());
-        let rows = line.wrap(self.width.saturating_sub(3), digits + 12, Charset::Unicode);
-        let item = Item::Cause(group.why.clone());
-        self.rows.extend(rows.into_iter().map(|line| Row { line, item: Some(item.clone()) }));
+        let count = group.count();
+        let noun = if count == "1" { "payment " } else { "payments" };
+        let line = Line::new(Role::Heading, format!("{count:>digits$} {noun}   ")).then(shortened(&group.why));
+        self.wrapped(&line, digits + 12, Some(&Item::Cause(group.why.clone())));
     }
 
-    /// What changed just before the first of a group, and why nobody recovers it.
-    fn around(&mut self, group: &Group, snapshot: &Snapshot, at: Instant) {
-        let mut said = Vec::new();
-        if let Some((change, earlier)) = cause::changed_before(group, snapshot) {
-            let earlier =
-                if earlier.0 == 0 { "just before".to_owned() } else { format!("{} earlier", spoken(earlier)) };
-            said.push((earlier, format!("{} {}", change.kind, change.what)));
+    /// What changed before an alarm that has no waiting payments to group. Of a wave only the minute is known, of a
+    /// provider's charge the second.
+    fn before(&mut self, first: &Alarm, snapshot: &Snapshot) {
+        let Some(since) = first.since else { return };
+        let changes = cause::changed_before(Seconds(if first.is_wave() { 60 } else { 1 }).after(since), snapshot);
+        self.heading("WHY", if changes.is_empty() { cause::NO_CAUSE } else { "not proved; what is known:" });
+        let broken = snapshot.rules.iter().filter(|report| Some(&report.rule.id) == first.rule.as_ref());
+        if let Some(oldest) = broken.flat_map(RuleReport::breaches).min_by_key(|breach| breach.at) {
+            self.aside("the oldest", &oldest.detail);
         }
-        if let Some(off) = cause::no_recovery(snapshot) {
-            let who = off.who.as_ref().map_or_else(String::new, |who| format!(" by {who}"));
-            said.push(("no recovery".to_owned(), format!("{}{who}, {}", off.what, time::since(off.at, at))));
+        self.changes(&changes, Some(since).filter(|_| !first.is_wave()));
+    }
+
+    fn changes(&mut self, changes: &[&WhatChanged], since: Option<Instant>) {
+        for change in changes.iter().take(CHANGES) {
+            let when = match since.map(|since| age(change.at, since)) {
+                Some(Seconds(0)) => "just before".to_owned(),
+                Some(earlier) => format!("{} earlier", spoken(earlier)),
+                None => clock(change.at),
+            };
+            self.aside(&when, &format!("{} {}", change.kind, change.what));
         }
-        for (label, words) in said {
-            let words = wrap(&words, self.width.saturating_sub(LABEL + 10).max(20), Charset::Unicode);
-            for (place, words) in words.into_iter().enumerate() {
-                let label = if place == 0 { label.as_str() } else { "" };
-                self.push(Line::new(Role::Dim, format!("     {label:<LABEL$} ")).then(words), None);
-            }
+        if changes.len() > CHANGES {
+            self.aside("", &format!("and {} more before", changes.len() - CHANGES));
         }
+    }
+
+    fn aside(&mut self, label: &str, words: &str) {
+        let words = shortened(words);
+        self.wrapped(&Line::new(Role::Dim, format!("     {label:<LABEL$} ")).then(words), LABEL + 6, None);
     }
 
     /// The next step for what waits: the provider knows what happened.
@@ -254,17 +274,30 @@ impl Story {
             [one] => one,
             [] | [..] => "the providers",
         };
+        let counted = snapshot.at_risk.as_ref().and_then(|all| all.count).map_or(0, Count::least);
         let whom_about = match waiting.len() {
+            listed if usize::try_from(counted).is_ok_and(|all| all > listed) => {
+                format!("ask {whom} about the {listed} oldest")
+            }
             1 => format!("ask {whom} about it"),
-            all @ 2..=MOST => format!("ask {whom} about all {all}"),
-            all => format!("ask {whom} about the {MOST} oldest of {all}"),
+            all => format!("ask {whom} about all {all}"),
         };
-        let mut line =
-            Line::new(Role::Key, "L").then(format!("  {whom_about}")).and(Role::Dim, " (reads only, charges nothing)");
-        if cause::no_recovery(snapshot).is_some() {
-            line = line.and(Role::Dim, "   then ").then("turn the recoverer on again");
+        let line = Line::new(Role::Key, "L").then(format!("  {whom_about}"));
+        self.labelled("DO", line.and(Role::Dim, " (reads only, charges nothing)"), None);
+        if let Some(off) = cause::no_recovery(snapshot) {
+            let who = off.who.as_deref().unwrap_or("its owner");
+            self.labelled("", Line::plain(format!("then ask {who} whether the recoverer can run again")), None);
         }
-        self.labelled("DO", line, None);
+    }
+
+    /// The team's runbooks for the alarms, the worst first.
+    fn runbooks(&mut self, world: &World, assessment: &Assessment) {
+        let mut texts: Vec<&String> =
+            assessment.alarms.iter().filter_map(|alarm| world.setup.team.runbooks.get(&alarm.key)).collect();
+        texts.dedup();
+        for text in texts.into_iter().take(2) {
+            self.labelled("", Line::new(Role::Dim, "runbook ").then(text), None);
+        }
     }
 
     fn provider(&mut self, world: &World, snapshot: &Snapshot, at: Instant) {
@@ -305,8 +338,8 @@ impl Story {
     }
 
     fn others(&mut self, assessment: &Assessment, snapshot: &Snapshot) {
-        let first_is_told = usize::from(assessment.waiting.is_none());
-        let others: Vec<&Alarm> = others(assessment).skip(first_is_told).collect();
+        let has_no_part = |alarm: &&Alarm| alarm.rule.as_ref().is_none_or(|rule| !rule.starts_with('P'));
+        let others: Vec<&Alarm> = assessment.told().into_iter().skip(1).filter(has_no_part).collect();
         let old = reconciliation::old_breaks(snapshot).map_or(0, |(count, _)| count);
         if others.is_empty() && old == 0 {
             return;
@@ -321,15 +354,19 @@ impl Story {
         }
         if old > 0 {
             let what = format!("{old} settlement mismatch{} older than a day", if old == 1 { "" } else { "es" });
-            self.alarm(Level::Caution, &what, "", Some(&Item::Screen(ScreenId::Reconciliation)));
+            self.alarm(Level::Caution, &what, "", Some(&Item::Screen(ScreenId::SETTLEMENT)));
         }
     }
 
     fn alarm(&mut self, level: Level, what: &str, more: &str, item: Option<&Item>) {
         let line = Line::new(level_role(level), format!("{} {what}", level.sign())).then(format!("   {more}"));
-        let rows = line.wrap(self.width.saturating_sub(3), 3, Charset::Unicode);
-        self.rows.extend(rows.into_iter().map(|line| Row { line, item: item.cloned() }));
+        self.wrapped(&line, 3, item);
     }
+}
+
+/// A text from a database may be of any length, and must not push the next step off the screen.
+fn shortened(text: &str) -> String {
+    text.chars().take(LONGEST).chain(text.chars().nth(LONGEST).map(|_| '…')).collect()
 }
 
 /// Whether it grows or falls, with a number and a window; nothing when that is not known.

@@ -5,11 +5,11 @@ use ratatui::layout::Rect;
 use super::State;
 use super::summary::{meaning, sign_of};
 use super::weigh::{AGES, OLD, by_age, in_question, matched, since_of};
-use crate::model::Model;
 use crate::screen::records::Order;
-use crate::screen::rows::{self, span};
-use crate::ui::widgets::table::{Column, Form};
+use crate::ui::widgets::rows::{self, span};
+use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
+use crate::world::World;
 use payments::money::Totals;
 use payments::settlement::{Break, BreakKind, Reconciliation, Report};
 use payments::text::glyphs::Charset;
@@ -26,14 +26,14 @@ pub fn no_report() -> Vec<Line> {
 }
 
 /// The sentence of the screen.
-pub fn lines(model: &Model, all: &Reconciliation, state: &State, charset: Charset, now: Now) -> Vec<Line> {
-    let at = model.db_now(now);
+pub fn lines(world: &World, all: &Reconciliation, state: &State, charset: Charset, now: Now) -> Vec<Line> {
+    let at = world.db_now(now);
     let mut lines = vec![reports_line(all, charset, at), breaks_line(all, at)];
     lines.extend(all.reports.first().map(|newest| Line::new(Role::Dim, format!(" {}", totals_words(newest)))));
     if !all.breaks.is_empty() {
-        lines.push(order_line(model, all, state));
+        lines.push(order_line(world, all, state));
     }
-    lines.extend(rows::arrived(&state.list, "new: press R to take them in."));
+    lines.extend(rows::arrived(state.list.arrived(), "new: press R to take them in."));
     lines
 }
 
@@ -103,8 +103,8 @@ pub fn totals_words(report: &Report) -> String {
     format!("Theirs {} · ours {} · {stated}", or_none(&report.theirs), or_none(&report.ours))
 }
 
-fn order_line(model: &Model, all: &Reconciliation, state: &State) -> Line {
-    let glyphs = model.setup.look.glyphs;
+fn order_line(world: &World, all: &Reconciliation, state: &State) -> Line {
+    let glyphs = world.setup.look.glyphs;
     let arrow = match state.order {
         Order::Pressing => glyphs.order.0,
         Order::Reversed => glyphs.order.1,
@@ -128,7 +128,7 @@ const KINDS: &[Column] = &[
 /// The table of kinds: every kind, so that a zero is seen to be counted.
 pub fn kinds(canvas: &mut Canvas<'_>, area: Rect, all: &Reconciliation, shown: Option<BreakKind>, at: Instant) {
     let selected = shown.and_then(|kind| BreakKind::ALL.iter().position(|k| *k == kind));
-    rows::draw(canvas, area, KINDS, (&BreakKind::ALL, selected), Form::Rows, |kind| Some(kind_cells(all, *kind, at)));
+    rows::draw(canvas, area, KINDS, (&BreakKind::ALL, selected), |kind| Some(kind_cells(all, *kind, at)));
 }
 
 fn of_kind(all: &Reconciliation, kind: BreakKind) -> impl Iterator<Item = &Break> {

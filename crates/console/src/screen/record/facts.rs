@@ -2,14 +2,15 @@
 
 use std::cmp::Ordering;
 
-use super::summary::lease;
-use crate::screen::records::key_left;
+use super::summary::{key_left, lease};
+use crate::signals::cause;
 use crate::ui::{Line, Role};
 use crate::world::World;
 use payments::ids::RecordId;
-use payments::record::{Record, RecoveryPoint};
+use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::text::safe_value;
 use payments::time::Now;
+use payments::time::clock;
 use triage::verdict::Triage;
 
 /// Where it got stuck, and the ids people ask for.
@@ -27,6 +28,14 @@ pub fn short_lines(world: &World, id: &RecordId, answer: Option<&Triage>, width:
         }
         (None, _) => vec![Line::plain("   ").join(order).join(key)],
     };
+    let attempt = record.attempt.map(|attempt| ("attempt", attempt.0.to_string()));
+    let tries = attempt
+        .into_iter()
+        .chain([("last error", last_error(world, id)), ("next automatic try", next_try(world, now))]);
+    if record.status != RecordStatus::Done {
+        lines.push(tries.fold(Line::plain("   "), |line, (name, value)| line.join(fact(name, value))));
+    }
+    lines.extend(links(world, id).map(|(name, link)| Line::plain("   ").join(fact(name, link))));
     lines.extend(answer.map(|is| {
         Line::new(Role::Dim, "   for the customer: ").then(format!(
             "{}, confidence {}; {}",
@@ -36,6 +45,29 @@ pub fn short_lines(world: &World, id: &RecordId, answer: Option<&Triage>, width:
         ))
     }));
     lines
+}
+
+/// The team's links for which the record has every value, by name.
+pub fn links<'w>(world: &'w World, id: &'w RecordId) -> impl Iterator<Item = (&'w String, String)> {
+    world.setup.team.links.iter().filter_map(|(name, link)| Some((name, link.to(world.record(id)?)?)))
+}
+
+fn last_error(world: &World, id: &RecordId) -> String {
+    let Some(timeline) = world.records.get(id).and_then(|facts| facts.timeline.value()) else {
+        return "not known".into();
+    };
+    let last = timeline.iter().rfind(|entry| entry.lane != "operator" && entry.is_error());
+    last.map_or_else(|| "none stored".into(), |entry| format!("{} at {}", entry.what, clock(entry.at)))
+}
+
+/// When the service's recoverer runs next, as far as it tells.
+fn next_try(world: &World, now: Now) -> String {
+    let Some(snapshot) = world.snapshot() else { return "not known".into() };
+    match (cause::no_recovery(snapshot), snapshot.recoverer.value().and_then(|recoverer| recoverer.next_at)) {
+        (Some(_), _) => "none, the recoverer is off".into(),
+        (None, Some(at)) if at < world.db_now(now) => format!("was due at {}", clock(at)),
+        (None, next) => next.map_or_else(|| "not known".into(), clock),
+    }
 }
 
 /// From this width on, the ids stand beside the way.
@@ -90,7 +122,7 @@ fn window(world: &World, id: &RecordId, now: Now) -> String {
 pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(record) = world.record(id) else { return Vec::new() };
     let at = world.db_now(now);
-    let dossier = world.dossiers.get(id);
+    let facts = world.records.get(id);
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
     let fact = |name: &str, value: String| {
         Line::new(Role::Dim, format!("   {name:<12} ")).then(safe_value(&value).into_owned())
@@ -109,8 +141,8 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
         fact("version", record.version.short()),
         fact("key window", window(world, id, now)),
     ];
-    let Some(dossier) = dossier else { return lines };
-    let detail = &dossier.detail;
+    let Some(facts) = facts else { return lines };
+    let detail = &facts.detail;
     lines.push(fact("sent key", or(detail.provider_key.as_ref().map(ToString::to_string))));
     lines.push(fact("fingerprint", or(detail.fingerprint.clone())));
     lines.push(fact("answer code", detail.response_code.map_or_else(|| "none stored".into(), |c| c.to_string())));
@@ -130,8 +162,8 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
 
 /// Everything, as it was read.
 pub fn raw_lines(world: &World, id: &RecordId) -> Vec<Line> {
-    let text = match (world.dossiers.get(id), world.record(id)) {
-        (Some(dossier), _) => serde_json::to_string_pretty(dossier),
+    let text = match (world.records.get(id), world.record(id)) {
+        (Some(facts), _) => serde_json::to_string_pretty(facts),
         (None, Some(record)) => serde_json::to_string_pretty(record),
         (None, None) => Ok("nothing was read".to_owned()),
     };

@@ -1,7 +1,7 @@
 //! The timeline in lanes, and what the provider says.
 
 use crate::place::TimeFormat;
-use crate::screen::not_known;
+use crate::ui::widgets::rows::not_known;
 use crate::ui::{Line, Role};
 use crate::world::World;
 use payments::evidence::{ChargeOwner, Evidence, LookupOutcome, Observed};
@@ -13,23 +13,20 @@ use payments::time::{Instant, Now, age, clock, words};
 
 /// What happened, oldest first, then what was not reached.
 pub fn timeline_lines(world: &World, id: &RecordId) -> Vec<Line> {
-    let Some(dossier) = world.dossiers.get(id) else {
+    let Some(facts) = world.records.get(id) else {
         return vec![match world.trouble_of(id) {
             Some(why) => not_known("the timeline", why),
             None => Line::new(Role::Dim, "   reading…"),
         }];
     };
-    let Some(entries) = dossier.timeline.value() else {
-        return vec![not_known("the timeline", dossier.timeline.why_not().unwrap_or_default())];
+    let Some(entries) = facts.timeline.value() else {
+        return vec![not_known("the timeline", facts.timeline.why_not().unwrap_or_default())];
     };
     let charset = world.setup.look.charset();
     let (happened, failed, not_reached) = world.setup.look.glyphs.steps;
     let start = entries.first().map(|e| e.at);
     let rows = entries.iter().map(|entry| {
-        let bad = ["timeout", "time-out", "failed", "error", "refused", "crash"]
-            .iter()
-            .any(|word| entry.what.to_lowercase().contains(word));
-        let (mark, role) = if bad { (failed, Role::Caution) } else { (happened, Role::Normal) };
+        let (mark, role) = if entry.is_error() { (failed, Role::Caution) } else { (happened, Role::Normal) };
         let when = stamp(world, entry.at, start);
         let lane = fit(&entry.lane, 10, Align::Left, Keep::Start, charset);
         let mut line =
@@ -42,14 +39,14 @@ pub fn timeline_lines(world: &World, id: &RecordId) -> Vec<Line> {
             line.push(Role::Normal, format!("  {}", safe_value(detail)));
         }
         // What the page is about anyway is not said again on every line.
-        if let Some(reference) = entry.reference.as_ref().filter(|r| !is_about(&dossier.detail.record, r)) {
+        if let Some(reference) = entry.reference.as_ref().filter(|r| !is_about(&facts.detail.record, r)) {
             line.push(Role::Dim, format!("  {}", safe_value(reference)));
         }
         line
     });
     let mut lines = vec![Line::new(Role::Heading, " TIMELINE (UTC)")];
     lines.extend(rows);
-    for step in missing(dossier.detail.record.recovery_point.as_ref()) {
+    for step in missing(facts.detail.record.recovery_point.as_ref()) {
         let text = format!(" {not_reached} {:<20} {:<10} {step}: not reached", "--:--:--", "?");
         lines.push(Line::new(Role::Dim, text));
     }
@@ -104,9 +101,9 @@ fn charge_line(hit: &Observed, detail: &RecordDetail) -> Line {
 
 /// Look-ups, newest first, with what it may be used for.
 pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(dossier) = world.dossiers.get(id) else { return Vec::new() };
+    let Some(facts) = world.records.get(id) else { return Vec::new() };
     let at = world.db_now(now);
-    let mut all: Vec<&Evidence> = dossier.evidence.iter().collect();
+    let mut all: Vec<&Evidence> = facts.evidence.iter().collect();
     all.sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
     if all.is_empty() {
         return vec![
@@ -129,12 +126,16 @@ pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
                     ),
                 ),
         );
+        let requests: Vec<&str> = evidence.steps.iter().filter_map(|step| step.request_id.as_deref()).collect();
+        if !requests.is_empty() {
+            lines.push(Line::new(Role::Dim, "     the provider's request id ").then(requests.join(", ")));
+        }
         if let Some(disputed) = &evidence.disputed {
             lines.push(Line::new(Role::Unknown, format!("     DISPUTED by {}", safe_value(disputed))));
         }
         match &evidence.outcome {
             LookupOutcome::Found { observed, .. } => {
-                lines.extend(observed.iter().map(|hit| charge_line(hit, &dossier.detail)));
+                lines.extend(observed.iter().map(|hit| charge_line(hit, &facts.detail)));
             }
             LookupOutcome::NotFound { why, .. } => {
                 lines.push(Line::plain(format!("     {}. Not found is not proof by itself.", safe_value(why))));

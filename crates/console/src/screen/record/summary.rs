@@ -1,7 +1,6 @@
 //! What a record means for the customer and what may be done next, in sentences.
 
 use crate::handed;
-use crate::screen::records::{key_left, sign_of};
 use crate::ui::{Line, Role};
 use crate::world::World;
 use guard::approval::{ApprovalState, ResumeState, newest_of};
@@ -12,7 +11,7 @@ use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::recovery::Step;
 use payments::rule::Breach;
 use payments::text::wide::{Keep, cut};
-use payments::time::{Now, age, clock, words};
+use payments::time::{Now, age, clock, until, words};
 
 const REPLAYED: &str = "The stored answer is replayed to retries.";
 const NOT_BY_HAND: &str = "Do not charge again by hand.";
@@ -140,7 +139,7 @@ fn doubt<'m>(world: &'m World, record: &Record) -> Option<Doubt<'m>> {
     let named = |breach: &&Breach| {
         breach.scope.as_ref() == Some(&record.id.scope) && breach.key.as_ref() == Some(&record.id.key)
     };
-    let rules = &world.picture.snapshot()?.rules;
+    let rules = &world.snapshot()?.rules;
     let broken = rules.iter().find(|report| report.breaches().iter().any(|breach| named(&breach)))?;
     Some(Doubt { said: format!("It breaks {} (see 5).", broken.rule.id), more: &broken.rule.next })
 }
@@ -152,7 +151,7 @@ fn word_of(record: &Record) -> String {
 
 /// The charges the newest look-up found.
 fn found<'m>(world: &'m World, id: &RecordId) -> Vec<&'m Observed> {
-    let evidence = world.dossiers.get(id).map(|dossier| dossier.evidence.as_slice()).unwrap_or_default();
+    let evidence = world.records.get(id).map(|facts| facts.evidence.as_slice()).unwrap_or_default();
     match evidence.iter().max_by_key(|e| (e.started_at, e.id)).map(|latest| &latest.outcome) {
         Some(LookupOutcome::Found { observed, .. }) => observed.iter().collect(),
         Some(LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. }) | None => Vec::new(),
@@ -162,7 +161,7 @@ fn found<'m>(world: &'m World, id: &RecordId) -> Vec<&'m Observed> {
 /// Whether a charge is this payment's own and whole, so that its end is the payment's end. Another record's, another
 /// amount, one given back or of the other mode must not be said to be it.
 fn settles(world: &World, charge: &Observed, id: &RecordId) -> bool {
-    let Some(detail) = world.dossiers.get(id).map(|dossier| &dossier.detail) else { return false };
+    let Some(detail) = world.records.get(id).map(|facts| &facts.detail) else { return false };
     let own = charge.owner(detail) == ChargeOwner::ThisPayment;
     let mode = world.setup.context.policy.mode;
     let whole = detail.record.money.as_ref() == Some(&charge.money())
@@ -182,21 +181,12 @@ pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
     let word = if record.status == RecordStatus::Done { "DONE".to_owned() } else { word_of(record) };
     // Some sentences begin with the word itself.
     let rest = sentence.strip_prefix(&word).map_or_else(|| format!(" {sentence}"), ToOwned::to_owned);
-    let mut lines = vec![Line::new(badge_of(role), format!(" {sign} {word} ")).and(Role::Heading, rest)];
+    let mut lines = vec![Line::new(role.badge(), format!(" {sign} {word} ")).and(Role::Heading, rest)];
     lines.extend(more.into_iter().map(|text| Line::plain(format!("   {text}"))));
     if let Some(owner) = &record.owner {
         lines.push(Line::new(Role::Info, format!(" i Escalated to {owner}.")));
     }
     lines
-}
-
-fn badge_of(role: Role) -> Role {
-    let badges = [
-        (Role::Critical, Role::BadgeCritical),
-        (Role::Caution, Role::BadgeCaution),
-        (Role::Unknown, Role::BadgeUnknown),
-    ];
-    badges.into_iter().find(|(plain, _)| *plain == role).map_or(role, |(_, badge)| badge)
 }
 
 /// What there is to do while a recoverer may be at work.
@@ -239,7 +229,7 @@ pub fn next_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
 
 /// One's own request for approval of this record, while something may still come of it.
 fn second_line(world: &World, id: &RecordId, now: Now) -> Option<Line> {
-    let request = newest_of(world.dossiers.get(id)?, &world.setup.context)?;
+    let request = newest_of(world.records.get(id)?, &world.setup.context)?;
     let at = world.db_now(now);
     let open = match request.state {
         ApprovalState::Waiting => at <= request.expires_at,
@@ -311,12 +301,32 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     fact("key left", key_left(world, record, now));
     fact("version", record.version.short());
     lines.push(Line::empty());
-    if world.dossiers.contains_key(id) {
+    if world.records.contains_key(id) {
         lines.extend(next_lines(world, id, now));
     } else {
         lines.push(Line::new(Role::Dim, "Enter reads it whole: timeline, evidence, next step."));
     }
     lines
+}
+
+/// The sign of a record: what may have moved money is critical.
+pub fn sign_of(record: &Record) -> (&'static str, Role) {
+    let was_sent = record.recovery_point == Some(RecoveryPoint::ProviderCalled);
+    if was_sent || record.payment_status == Some(PaymentStatus::Unknown) {
+        ("!!", Role::Critical)
+    } else {
+        (" !", Role::Caution)
+    }
+}
+
+/// How long the provider still remembers the key.
+pub fn key_left(world: &World, record: &Record, now: Now) -> String {
+    let (retention, at) = (world.setup.context.terms_of(record).key_retention, world.db_now(now));
+    match retention.zip(record.first_key_use).map(|(retention, first)| retention.after(first)) {
+        Some(end) if end <= at => "over".into(),
+        Some(end) => words(until(end, at)),
+        None => "?".into(),
+    }
 }
 
 /// A lease in words.

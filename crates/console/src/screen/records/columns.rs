@@ -3,15 +3,18 @@
 use super::marking;
 use crate::handed;
 use crate::place::TimeFormat;
+use crate::screen::record::{key_left, sign_of};
+use crate::sheet::{Sheet, cell, money_cells};
+use crate::ui::widgets::rows::or;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Role, Span};
 use crate::world::World;
 use guard::action::next_word;
 use guard::snapshot::Signal;
 use payments::ids::RecordId;
-use payments::payment::PaymentStatus;
 use payments::record::Record;
-use payments::time::{Now, age, since, until, words};
+use payments::time::stamp;
+use payments::time::{Now, age, since, words};
 
 /// What a column shows of a record.
 pub type Cell = fn(&World, &Record, Now) -> Span;
@@ -57,36 +60,23 @@ fn plain(text: &impl ToString) -> Span {
     Span { role: Role::Normal, text: text.to_string() }
 }
 
-fn or(value: Option<impl ToString>, missing: &str) -> Span {
-    value.map_or_else(|| plain(&missing), |value| plain(&value))
-}
-
-/// The sign of a record: what may have moved money is critical.
-pub fn sign_of(record: &Record) -> (&'static str, Role) {
-    use payments::record::RecoveryPoint as P;
-    let asked = match &record.recovery_point {
-        Some(P::ProviderCalled) => true,
-        Some(P::Created | P::Charged | P::Done) => false,
-        Some(P::Unrecognised(_)) | None => record.payment_status == Some(PaymentStatus::Unknown),
+/// The records with every id, whatever the window has room for.
+pub fn sheet(name: &'static str, world: &World, ids: &[RecordId], now: Now) -> Sheet {
+    let row = |record: &Record| {
+        let (one, next) = (record.clone(), next_of(world, record, now).text);
+        let mut cells = vec![one.id.scope.to_string(), one.id.key.to_string(), cell(one.order), cell(one.payment)];
+        cells.extend(money_cells(one.money));
+        cells.extend([
+            cell(one.provider),
+            cell(one.provider_ref),
+            cell(one.payment_status),
+            stamp(one.created_at),
+            next,
+        ]);
+        cells
     };
-    if asked || record.payment_status == Some(PaymentStatus::Unknown) {
-        ("!!", Role::Critical)
-    } else {
-        (" !", Role::Caution)
-    }
-}
-
-/// How long the provider still remembers the key.
-pub fn key_left(world: &World, record: &Record, now: Now) -> String {
-    let terms = world.setup.context.terms_of(record);
-    match (terms.key_retention, record.first_key_use) {
-        (Some(retention), Some(first)) => {
-            let end = retention.after(first);
-            let at = world.db_now(now);
-            if end <= at { "over".into() } else { words(until(end, at)) }
-        }
-        (None, _) | (_, None) => "?".into(),
-    }
+    let heads = "scope,key,order,payment,amount,currency,provider,provider_ref,status,since,next";
+    Sheet::new(name, heads, ids.iter().filter_map(|id| world.record(id)).map(row))
 }
 
 fn next_of(world: &World, record: &Record, now: Now) -> Span {

@@ -13,6 +13,10 @@ use payments::time::Now;
 pub fn change(world: &mut World, change: MarkChange, now: Now) -> Option<Notice> {
     let id = match change {
         MarkChange::Toggle(id) => id,
+        MarkChange::Remove(id) => {
+            world.marks.remove(&id);
+            return None;
+        }
         MarkChange::Clear => {
             return Some(match world.marks.clear() {
                 0 => Notice::info("Nothing is marked. Space marks a record.", now),
@@ -49,15 +53,15 @@ pub fn line(world: &World, state: &State) -> Option<Line> {
     if world.marks.is_empty() {
         return None;
     }
-    let mut line = Line::new(Role::Dim, " Marked: ").and(Role::Heading, summary(world));
+    let mut line = Line::new(Role::Dim, " Marked: ").and(Role::Heading, world.marks.summary());
     let here = state.records(world);
     let row = |id: &RecordId| here.iter().find(|record| record.id == *id);
-    let hidden = |id: &RecordId| row(id).is_some_and(|record| !matches(record, &state.filter));
+    let hidden = |id: &RecordId| row(id).is_some_and(|record| !matches(world, record, &state.filter));
     let hidden = world.marks.iter().filter(|mark| hidden(&mark.target.id)).count();
     let read = world.snapshot().is_some_and(|snapshot| state.answer(snapshot).value().is_some());
     let elsewhere = |id: &RecordId| read && row(id).is_none() && world.picture.record(id).is_some();
     let elsewhere = world.marks.iter().filter(|mark| elsewhere(&mark.target.id)).count();
-    for part in standings(world) {
+    for part in world.marks.changes(&world.picture) {
         line.push(Role::Caution, format!("   {part}"));
     }
     if hidden > 0 {
@@ -67,29 +71,4 @@ pub fn line(world: &World, state: &State) -> Option<Line> {
         line.push(Role::Caution, format!("   {elsewhere} not on this list"));
     }
     Some(line)
-}
-
-/// How many and how much: `3, EUR 151.90 + JPY 1,200`.
-pub fn summary(world: &World) -> String {
-    let mut parts = vec![world.marks.len().to_string()];
-    let totals = world.marks.totals();
-    if !totals.is_empty() {
-        parts.push(totals.to_string());
-    }
-    match world.marks.unpriced() {
-        0 => {}
-        unpriced => parts.push(format!("{unpriced} with an amount that is NOT KNOWN")),
-    }
-    parts.join(", ")
-}
-
-/// What is no longer as it was marked, in words.
-pub fn standings(world: &World) -> Vec<String> {
-    let count = |standing| world.marks.count(standing, &world.picture);
-    let said = [
-        (count(MarkState::Changed), "changed since (~)"),
-        (count(MarkState::Gone), "left the lists"),
-        (count(MarkState::NotKnown), "NOT KNOWN: a list was not read"),
-    ];
-    said.into_iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")).collect()
 }

@@ -1,4 +1,4 @@
-//! In which order records stand, and which of them a filter leaves.
+//! In which order records stand.
 
 use std::cmp::Ordering;
 
@@ -72,29 +72,4 @@ pub(super) fn compare(sort: Sort, a: &Record, b: &Record) -> Ordering {
         Sort::KeyLeft => a.first_key_use.cmp(&b.first_key_use).then_with(by_age),
         Sort::Key => a.id.cmp(&b.id),
     }
-}
-
-/// Whether a record has every word of a filter: `word`, `field:value`, `!word`.
-pub fn matches(record: &Record, filter: &str) -> bool {
-    let fields: [(&str, String); 8] = [
-        ("scope", record.id.scope.to_string()),
-        ("key", record.id.key.to_string()),
-        ("order", record.order.as_ref().map(ToString::to_string).unwrap_or_default()),
-        ("payment", record.payment.as_ref().map(ToString::to_string).unwrap_or_default()),
-        ("provider", record.provider.as_ref().map(ToString::to_string).unwrap_or_default()),
-        ("at", record.recovery_point.as_ref().map(ToString::to_string).unwrap_or_default()),
-        ("status", record.payment_status.as_ref().map(ToString::to_string).unwrap_or_default()),
-        ("amount", record.money.as_ref().map(|m| format!("{m} {}", m.amount())).unwrap_or_default()),
-    ];
-    filter.split_whitespace().all(|word| {
-        let (negated, word) = word.strip_prefix('!').map_or((false, word), |rest| (true, rest));
-        let word = word.to_lowercase();
-        let hit = match word.split_once(':').filter(|(field, _)| fields.iter().any(|(name, _)| name == field)) {
-            Some((field, value)) => {
-                fields.iter().any(|(name, text)| *name == field && text.to_lowercase().contains(value))
-            }
-            None => fields.iter().any(|(_, text)| text.to_lowercase().contains(&word)),
-        };
-        hit != negated
-    })
 }

@@ -44,7 +44,7 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
                 let next = format!("5 lists them (rule {}). {}", report.rule.id, report.rule.next);
                 let rule = Some(report.rule.id.clone());
                 let (money, since) = (report.money(), Some(*since));
-                alarms.push(Alarm { means, money, since, rule, ..Alarm::new(level, what, next) });
+                alarms.push(Alarm { means, money, since, rule, ..Alarm::new(&report.rule.id, level, what, next) });
             }
         }
     }
@@ -52,7 +52,7 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
         let more = unjudged.len().saturating_sub(1);
         let others = if more == 0 { String::new() } else { format!(" and {more} more") };
         let what = format!("Rule {id}{others} NOT KNOWN: {}", why.trim_end_matches('.'));
-        alarms.push(Alarm::new(Level::NotKnown, what, "5 shows which, and why."));
+        alarms.push(Alarm::new("rules_not_known", Level::NotKnown, what, "5 shows which, and why."));
     }
     alarms
 }

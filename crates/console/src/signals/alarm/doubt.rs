@@ -11,8 +11,11 @@ use payments::record::Record;
 
 /// Every reason for doubt. Questions without an answer are one alarm: they often fail together.
 pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
-    let mut alarms: Vec<Alarm> =
-        snapshot.doubts.iter().map(|doubt| not_known(doubt.what.clone(), doubt.next.clone())).collect();
+    let mut alarms: Vec<Alarm> = snapshot
+        .doubts
+        .iter()
+        .map(|doubt| Alarm::new("data_in_doubt", Level::NotKnown, doubt.what.clone(), &doubt.next))
+        .collect();
     let unanswered = snapshot.unanswered();
     if let Some((what, why)) = unanswered.first() {
         let more = match unanswered.len().saturating_sub(1) {
@@ -20,13 +23,9 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
             more => format!(" and {more} more"),
         };
         let what = format!("{what}{more} NOT KNOWN: {}.", why.trim_end_matches('.'));
-        alarms.push(not_known(what, "Run: unstuck doctor".to_owned()));
+        alarms.push(Alarm::new("not_answered", Level::NotKnown, what, "Run: unstuck doctor"));
     }
     alarms
-}
-
-fn not_known(what: String, next: String) -> Alarm {
-    Alarm::new(Level::NotKnown, what, next)
 }
 
 /// What the lists show of a signal that was not counted; nothing when they show none.

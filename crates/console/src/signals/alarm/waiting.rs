@@ -36,7 +36,7 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
         money: at_risk.money.clone(),
         since: began(snapshot).or([stuck, unknown].into_iter().flatten().filter_map(|alarm| alarm.since).min()),
         signal: first.signal,
-        ..Alarm::new(Level::Critical, format!("{n} {noun}{s} {state}"), first.next.clone())
+        ..Alarm::new(&first.key, Level::Critical, format!("{n} {noun}{s} {state}"), first.next.clone())
     })
 }
 

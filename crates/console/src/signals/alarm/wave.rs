@@ -120,9 +120,12 @@ fn alarm(
         Why::OneClient(client) => format!("most to {client}"),
     };
     let (first, rest) = why.split_at_checked(1).unwrap_or_default();
+    let loud = rates.iter().rev().skip_while(|(_, minute)| pick(*minute) == 0);
+    let since = loud.take_while(|(_, minute)| minute.share(pick(*minute)) >= Some(SHARE)).last().map(|(at, _)| at);
     Alarm {
+        since,
         means: format!("{}{rest}.", first.to_uppercase()),
-        ..Alarm::new(Level::Caution, format!("{count} {words} ({code}, {share} in 5 min)"), next)
+        ..Alarm::new(code, Level::Caution, format!("{count} {words} ({code}, {share} in 5 min)"), next)
     }
 }
 

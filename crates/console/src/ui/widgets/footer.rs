@@ -11,15 +11,15 @@ pub struct Hint {
     pub does: &'static str,
 }
 
-/// Draws as many hints as fit, whole.
+/// Draws as many hints as fit, whole. The key that shows all others goes last.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect, hints: &[Hint]) {
-    let mut line = Line::plain(" ");
-    for hint in hints {
-        let next = line.clone().and(Role::Key, hint.key.clone()).then(format!(" {}  ", hint.does));
-        if next.width(canvas.charset()) > usize::from(area.width).saturating_add(2) {
-            break;
-        }
-        line = next;
+    let add = |line: Line, hint: &&Hint| line.and(Role::Key, hint.key.clone()).then(format!(" {}  ", hint.does));
+    let line = |hints: &[&Hint]| hints.iter().fold(Line::plain(" "), add);
+    let mut shown: Vec<&Hint> = hints.iter().collect();
+    while line(&shown).width(canvas.charset()) > usize::from(area.width) + 2
+        && let Some(least) = shown.iter().rposition(|hint| hint.key != "?")
+    {
+        shown.remove(least);
     }
-    canvas.line(area, &line);
+    canvas.line(area, &line(&shown));
 }

@@ -1,57 +1,57 @@
-//! The timeline of a case: a row for each entry, its lane named; real lanes side by side where there is room.
+//! What happened: as a sequence diagram where there is room, else as a table with a row for each entry.
 //!
 //! A lane without an entry is shown, too: "not reached" and "we do not have this source" are two things.
 
 use crate::ui::{Line, Role};
 use payments::text::glyphs::Charset;
 use payments::text::wide::{Align, Keep, fit, wrap};
+use payments::time::clock;
 use triage::lanes::{Entry, Gap, Lane, Lanes};
 use triage::page::{SHOWN, time};
+use triage::sequence::{Sequence, Tone};
 
-/// From this width on, lanes stand side by side.
-const SIDE_BY_SIDE: usize = 110;
+/// Below this many columns the table says more.
+const NARROW: usize = 100;
 /// Columns of a time, and of how long after the first.
 const TIME: usize = 13;
 const AFTER: usize = 9;
 /// Columns of a lane's name.
 const NAME: usize = 11;
 
+/// The diagram with its heading; `None` where there is nothing to draw, or no room.
+pub fn drawing(sequence: &Sequence, width: usize, charset: Charset) -> Option<Vec<Line>> {
+    let start = sequence.start().filter(|_| width >= NARROW && sequence.fits(width))?;
+    let role = |tone| match tone {
+        Tone::Line => Role::Dim,
+        Tone::Plain => Role::Normal,
+        Tone::Caution => Role::Caution,
+        Tone::Bad => Role::Critical,
+        Tone::Unknown => Role::Unknown,
+        Tone::Person => Role::Info,
+    };
+    let head = Line::new(Role::Heading, " WHAT HAPPENED").and(Role::Dim, format!("   seconds since {}", clock(start)));
+    let rows = sequence.draw(width, charset).into_iter();
+    let rows = rows.map(|row| row.into_iter().fold(Line::empty(), |line, (tone, text)| line.and(role(tone), text)));
+    Some([head, Line::empty()].into_iter().chain(rows).collect())
+}
+
 /// The timeline as rows of at most `width` columns.
 pub fn lines(lanes: &Lanes, width: usize, charset: Charset) -> Vec<Line> {
-    let mut lines = Vec::new();
-    let side_by_side = width >= SIDE_BY_SIDE;
-    let column = width.saturating_sub(TIME + AFTER + 4) / Lane::ALL.len();
-    if side_by_side {
-        let mut head =
-            Line::new(Role::Heading, cell("   UTC", TIME + 3, charset)).then(" ").then(cell("", AFTER, charset));
-        for lane in Lane::ALL {
-            head.push(Role::Heading, cell(lane.word(), column, charset));
-        }
-        lines.push(head);
-    }
+    let mut lines = vec![Line::new(Role::Heading, " TIMELINE (UTC)")];
     for entry in lanes.entries.iter().take(SHOWN) {
         let what = match &entry.reference {
             Some(reference) => format!("{} {reference}", entry.what),
             None => entry.what.clone(),
         };
         let lead = lead(entry, lanes, charset);
-        if side_by_side {
-            let texts = wrap(&what, column.saturating_sub(1).max(6), charset);
-            for (nth, text) in texts.iter().enumerate() {
-                let start = if nth == 0 { lead.clone() } else { Line::plain(" ".repeat(TIME + AFTER + 4)) };
-                let before = " ".repeat(column.saturating_mul(place(entry.lane)));
-                lines.push(start.then(before).and(role(entry.lane), text.clone()));
-            }
-        } else {
-            let room = width.saturating_sub(TIME + AFTER + NAME + 4).max(10);
-            for (nth, text) in wrap(&what, room, charset).into_iter().enumerate() {
-                let start = if nth == 0 {
-                    lead.clone().and(role(entry.lane), cell(entry.lane.word(), NAME, charset))
-                } else {
-                    Line::plain(" ".repeat(TIME + AFTER + NAME + 4))
-                };
-                lines.push(start.then(text));
-            }
+        let room = width.saturating_sub(TIME + AFTER + NAME + 4).max(10);
+        for (nth, text) in wrap(&what, room, charset).into_iter().enumerate() {
+            let start = if nth == 0 {
+                lead.clone().and(role(entry.lane), cell(entry.lane.word(), NAME, charset))
+            } else {
+                Line::plain(" ".repeat(TIME + AFTER + NAME + 4))
+            };
+            lines.push(start.then(text));
         }
     }
     let more = lanes.entries.len().saturating_sub(SHOWN);
@@ -84,10 +84,6 @@ fn missing(lane: Lane, gap: Gap, charset: Charset) -> Line {
 
 fn cell(text: &str, width: usize, charset: Charset) -> String {
     fit(text, width, Align::Left, Keep::Start, charset)
-}
-
-fn place(lane: Lane) -> usize {
-    Lane::ALL.iter().position(|other| *other == lane).unwrap_or(0)
 }
 
 /// What the provider says is what a verdict rests on: it stands out.

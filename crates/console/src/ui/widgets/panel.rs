@@ -1,8 +1,9 @@
 //! A titled box, and a dialog: a box over a screen that is still visible around it.
 
+use payments::text::glyphs::Charset;
 use ratatui::layout::Rect;
 
-use crate::ui::layout::centred;
+use crate::ui::layout::{bottom, centred};
 use crate::ui::{Canvas, Line, Role};
 
 /// A box with a heading; returns its inside.
@@ -55,4 +56,23 @@ fn hang(line: &Line, width: usize) -> usize {
 /// How much lies below, in words.
 pub fn more_lines(below: usize) -> String {
     if below == 1 { "1 more line".to_owned() } else { format!("{below} more lines") }
+}
+
+/// A page of wrapped lines from row `from` on; its last row says how many more there are.
+pub fn scrolled(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line], from: usize) {
+    let rows = wrapped(lines, usize::from(area.width), canvas);
+    let (body, foot) = bottom(area, u16::from(rows.len() > usize::from(area.height)));
+    let hidden = rows.len().saturating_sub(usize::from(body.height));
+    canvas.lines(body, rows.get(from.min(hidden)..).unwrap_or_default());
+    if from < hidden {
+        canvas.line_right(foot, &Line::new(Role::Key, format!(" {}: j ", more_lines(hidden - from))));
+    }
+}
+
+/// How far a page of these lines scrolls in a window of this size.
+pub fn last_row(lines: &[Line], (width, height): (u16, u16)) -> usize {
+    let width = usize::from(width);
+    let rows: usize = lines.iter().map(|line| line.wrap(width, hang(line, width), Charset::Ascii).len()).sum();
+    // Band, tabs, coach, notice and footer take nine rows at most.
+    rows.saturating_sub(usize::from(height.saturating_sub(9)))
 }

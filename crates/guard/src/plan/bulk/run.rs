@@ -95,7 +95,8 @@ impl BulkArmed {
         }
     }
 
-    /// Arms the next record on facts re-read just now. A refusal stops the run.
+    /// Arms the next record on facts re-read just now. A refusal stops a run that changes records. Look-ups go on:
+    /// in an incident the service finishes records all the time.
     pub fn arm_next(&mut self, facts: &RecordFacts, context: &Context, now: Now) -> Result<Armed, Refused> {
         let Progress::Next(id) = self.progress() else {
             return Err(Refused::new("It is not the turn of any record.", "Nothing was sent."));
@@ -104,7 +105,7 @@ impl BulkArmed {
             Some(plan) => self.arm(plan, &id, facts, context, now),
             None => Err(Refused::new("There is nothing left on the list.", "Nothing was sent.")),
         };
-        if let Err(why) = &armed {
+        if let (Err(why), BulkRequest::Adopt) = (&armed, self.request) {
             self.stop(why.clone());
         }
         armed
@@ -122,7 +123,8 @@ impl BulkArmed {
             return Err(Refused::new("Another record was read.", "Nothing was sent for it. Make a new plan."));
         }
         if now.0 < self.started_at || now.0 > RUN_LIFE.after(self.started_at) {
-            return Err(Refused::new("The list was confirmed too long ago.", "Make a new plan for the rest."));
+            let late = Refused::new("The list was confirmed too long ago.", "Make a new plan for the rest.");
+            return Err(self.stopped.insert(late).clone());
         }
         if let Need::Yes(why) = &plan.need {
             return Err(Refused::new(why.clone(), "Do it alone: a second person sees one plan."));

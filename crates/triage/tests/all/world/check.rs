@@ -10,7 +10,7 @@ use payments::record::RecordDetail;
 use payments::recovery::{self, Decision, Step};
 use triage::case::OrderPaid;
 use triage::inquiry::told;
-use triage::reply::{self, Language};
+use triage::reply::{self, Languages};
 use triage::verdict::{Confidence, Next, Verdict};
 
 /// What a customer may be told, and when it is true. Every text holds at least one of these.
@@ -18,8 +18,7 @@ type Claim = (&'static str, fn(Truth<'_>) -> bool);
 const CLAIMS: &[Claim] = &[
     ("You were charged once", |truth| truth.is(Verdict::ChargedOnce)),
     ("It was charged once", |truth| truth.is(Verdict::ChargedOnce)),
-    ("is charged, once", |truth| truth.is(Verdict::ChargedOnce)),
-    ("the rest is charged once", |truth| truth.is(Verdict::ChargedOnce)),
+    ("is charged once", |truth| truth.is(Verdict::ChargedOnce)),
     ("We found no second charge", |truth| truth.is(Verdict::ChargedOnce)),
     ("our own system does not show it yet", |truth| truth.is(Verdict::PaidNotRecorded)),
     ("The other line on your statement is a reservation", |truth| truth.has(&[Class::Authorised])),
@@ -89,7 +88,7 @@ impl Judged {
     }
 
     fn untrue_text(&self) -> Vec<String> {
-        let text = reply::customer(&self.case, &self.triage, Language::default());
+        let text = reply::customer(&self.case, &self.triage, Languages::default().nth(0));
         let asked = self.asked();
         let mut said = CLAIMS.iter().filter(|(words, _)| text.contains(words)).peekable();
         if said.peek().is_none() {
@@ -105,7 +104,9 @@ impl Judged {
             _ => vec![asked],
         };
         let holds = |truth: Truth<'_>| {
-            claims.iter().all(|(_, holds)| holds(truth)) && amount.is_none_or(|amount| amount == truth.kept())
+            let is_right =
+                |amount| if text.contains(" each") { truth.each_took(amount) } else { amount == truth.kept() };
+            claims.iter().all(|(_, holds)| holds(truth)) && amount.is_none_or(is_right)
         };
         if sets.iter().any(|orders| self.ever(orders, holds)) {
             return Vec::new();

@@ -82,6 +82,12 @@ impl<'a> Truth<'a> {
         self.paid().iter().map(|paid| paid.kept).sum()
     }
 
+    /// Whether more than one charge stands, and each with this amount.
+    pub(super) fn each_took(self, amount: i64) -> bool {
+        let kept = |charge: &&Charge| charge.at(self.at).map(super::charge::Money::kept);
+        self.standing().len() > 1 && self.standing().iter().all(|charge| kept(charge) == Some(amount))
+    }
+
     pub(super) fn has(self, classes: &[Class]) -> bool {
         self.charges().any(|charge| charge.at(self.at).is_some_and(|money| classes.contains(&money.class)))
     }

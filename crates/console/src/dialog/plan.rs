@@ -1,0 +1,295 @@
+//! The one dialog between a wish and a change, for one record or many.
+//!
+//! Owns when a key may answer a step, and when a plan is too old. What may be done is for the crate `guard` to say.
+
+use ratatui::layout::Rect;
+
+use super::form::FieldName;
+use super::many::Many;
+use super::one::One;
+use super::steps::{Finished, Phase, Steps, Wish, plan_again};
+use crate::effect::Effect;
+use crate::keys::keymap::{AppCommand, Command, GuardCommand, RowCommand, Scope};
+use crate::list::moved;
+use crate::msg::{GuardMsg, Read};
+use crate::out::Out;
+use crate::ui::layout::top;
+use crate::ui::widgets::panel::dialog;
+use crate::ui::{Canvas, Line, Role};
+use crate::world::World;
+use guard::action::Request;
+use guard::log::Outcome;
+use guard::plan::{Phrase, Plan, Refused};
+use guard::record_facts::RecordFacts;
+use payments::ids::RecordId;
+use payments::time::Now;
+
+/// Most columns of a page.
+const WIDTH: u16 = 100;
+
+#[derive(Debug)]
+pub struct PlanDialog {
+    pub steps: Steps,
+    pub subject: Subject,
+}
+
+#[derive(Debug)]
+pub enum Subject {
+    One(Box<One>),
+    Many(Box<Many>),
+}
+
+impl PlanDialog {
+    pub fn scope(&self) -> Scope {
+        match (&self.steps.phase, &self.subject) {
+            (Phase::Plan, Subject::One(one)) if one.answers.is_some() => Scope::Asked,
+            (Phase::Plan, _) => Scope::Plan,
+            (Phase::Send, _) => Scope::Send,
+            (Phase::Reason, _) if self.steps.focus() == Some(FieldName::Remark) => Scope::Answer,
+            (Phase::Reason, _) => Scope::Reason,
+            (Phase::Phrase, _) => Scope::Phrase,
+            (Phase::Acting, _) if self.steps.wish == Wish::Leave => Scope::Leaving,
+            (Phase::Pausing | Phase::Checking | Phase::Acting, Subject::Many(_)) => Scope::Running,
+            (Phase::Preparing | Phase::Pausing | Phase::Checking | Phase::Acting, _) => Scope::Waiting,
+            (Phase::Result | Phase::Refused(_), _) => Scope::Result,
+        }
+    }
+
+    pub fn one(&self) -> Option<&One> {
+        if let Subject::One(one) = &self.subject { Some(one) } else { None }
+    }
+
+    /// The plans that are not confirmed yet.
+    pub fn plans(&self) -> &[Plan] {
+        match &self.subject {
+            _ if !self.steps.is_open() => &[],
+            Subject::One(one) => one.plan.as_slice(),
+            Subject::Many(many) => many.plans(),
+        }
+    }
+
+    /// What has to be typed.
+    pub fn phrase(&self) -> Option<&Phrase> {
+        match &self.subject {
+            Subject::One(one) => one.phrase(),
+            Subject::Many(many) => Some(many.plan.as_ref()?.phrase()),
+        }
+    }
+
+    /// The record for which something was sent that has no answer yet.
+    pub fn sent(&self) -> Option<&RecordId> {
+        match &self.subject {
+            _ if self.steps.phase != Phase::Acting => None,
+            Subject::One(one) => Some(&one.id),
+            Subject::Many(many) => many.current().map(|entry| &entry.id),
+        }
+    }
+
+    /// Whether a change is being planned or made right now.
+    pub fn writes(&self) -> bool {
+        let is_planned = !self.steps.is_over() && self.steps.phase != Phase::Preparing;
+        let changes = match &self.subject {
+            Subject::One(one) => one.writes(&self.steps),
+            Subject::Many(many) => !many.entries.is_empty(),
+        };
+        is_planned && changes && self.steps.request != Request::LookUp
+    }
+
+    /// The result whose outcome is not known. Nothing is sent after such a one, so there is one at most.
+    fn unknown(&mut self) -> Option<&mut Finished> {
+        let last = match &mut self.subject {
+            Subject::One(one) => one.finished.as_mut(),
+            Subject::Many(many) => many.entries.iter_mut().rev().find_map(|entry| entry.end.as_mut()?.as_mut().ok()),
+        };
+        last.filter(|finished| matches!(finished.outcome, Outcome::Unknown { .. }))
+    }
+
+    pub fn on_command(&mut self, world: &World, command: Command, now: Now) -> Out {
+        let own = match &mut self.subject {
+            Subject::One(one) => one.on_command(&mut self.steps, world, command, now),
+            Subject::Many(many) => many.on_command(&mut self.steps, world, command, now),
+        };
+        if let Some(out) = own {
+            return out;
+        }
+        let steps = &mut self.steps;
+        match (command, &steps.phase) {
+            (Command::Row(RowCommand::Enter), _) => return self.enter(world, now),
+            (Command::Row(RowCommand::Back), Phase::Acting) => {
+                steps.wish = if steps.wish == Wish::Leave { Wish::Stop } else { Wish::Leave };
+            }
+            (Command::Row(RowCommand::Back), _) => return Out::info("Cancelled. Nothing was sent.", now).closing(),
+            (Command::Row(RowCommand::Move(motion)), _) => {
+                // In a narrow window a line may take two rows.
+                let last = self.page(world, WIDTH.into(), now).len() * 2;
+                self.steps.from = moved(self.steps.from, motion, 10, last);
+            }
+            (Command::App(AppCommand::Copy), _) => {
+                return Effect::Copy(Line::text(&self.page(world, WIDTH.into(), now))).into();
+            }
+            (Command::Guard(GuardCommand::NextField), _) => steps.form.next_field(),
+            (Command::Guard(GuardCommand::PreviousField), Phase::Phrase | Phase::Send) => steps.go(Phase::Reason),
+            (Command::Guard(GuardCommand::PreviousField), Phase::Reason) => {
+                steps.form.previous_field().unwrap_or_else(|| steps.go(Phase::Plan));
+            }
+            (Command::Guard(GuardCommand::ReadBack), Phase::Result) => return self.read_back(now),
+            (Command::Guard(GuardCommand::LeaveAnyway), _) => return Effect::Quit.into(),
+            _ => {}
+        }
+        Out::none()
+    }
+
+    /// Enter never answers a step that was not seen, nor a phrase that is not the same.
+    fn enter(&mut self, world: &World, now: Now) -> Out {
+        self.expire(world, now);
+        let is_seen = self.steps.on_screen.can_be_answered(now);
+        let is_typed = self.phrase().is_some_and(|phrase| phrase.is(self.steps.form.text(FieldName::Phrase)));
+        let goes_on = match self.steps.phase {
+            Phase::Plan | Phase::Send => is_seen,
+            // A reason that is the last step waits in `One::next`.
+            Phase::Reason => true,
+            Phase::Phrase => is_seen && is_typed,
+            _ => false,
+        };
+        match &mut self.subject {
+            _ if !goes_on => Out::none(),
+            Subject::One(one) => one.next(&mut self.steps, world, now),
+            Subject::Many(many) => many.next(&mut self.steps, world, now),
+        }
+    }
+
+    fn read_back(&mut self, now: Now) -> Out {
+        let run = self.steps.run;
+        match self.unknown().map(|finished| finished.ask_log(run)) {
+            Some(Some(question)) => question.into(),
+            Some(None) => Out::info("No intent was written, so there is nothing to ask for. 8 shows the log.", now),
+            None => Out::info("The outcome is known: it is on this page.", now),
+        }
+    }
+
+    /// Takes an answer to this run. An answer that does not fit the step is ignored.
+    pub fn on_answer(&mut self, world: &World, msg: GuardMsg, now: Now) -> Out {
+        let steps = &mut self.steps;
+        let off = world.why_not(steps.request, now).map(|why| Refused::new(why, "Nothing was sent."));
+        let checked = |read| off.map_or_else(|| facts(read), Err);
+        match (msg, &steps.phase, &mut self.subject) {
+            // A page that is being read may be read again; a later step never falls back to it.
+            (GuardMsg::Prepared(read), Phase::Preparing | Phase::Plan, Subject::One(one)) => {
+                one.prepared(steps, world, facts(read), now)
+            }
+            (GuardMsg::Prepared(read), Phase::Preparing, Subject::Many(many)) => {
+                many.prepared(steps, world, facts(read), now)
+            }
+            (GuardMsg::Checked(read), Phase::Checking, Subject::One(one)) => {
+                one.checked(steps, world, checked(read), now)
+            }
+            (GuardMsg::Checked(read), Phase::Checking, Subject::Many(many)) => {
+                many.checked(steps, world, checked(read), now)
+            }
+            (GuardMsg::Acted(acted), Phase::Acting, Subject::One(one)) => one.acted(steps, *acted),
+            (GuardMsg::Acted(acted), Phase::Acting, Subject::Many(many)) => many.acted(steps, world, *acted, now),
+            (GuardMsg::ReadBack(read), ..) => {
+                if let Some(finished) = self.unknown() {
+                    finished.log = Some(match read {
+                        Ok(Some(entry)) => Ok(*entry),
+                        Ok(None) => Err("The log has no outcome for it yet.".to_owned()),
+                        Err(error) => Err(format!("It could not be read back: {error}.")),
+                    });
+                }
+                Out::none()
+            }
+            _ => Out::none(),
+        }
+    }
+
+    /// Refuses a plan or a request whose time is over while it is on screen, not only when Enter is pressed.
+    fn expire(&mut self, world: &World, now: Now) {
+        // The database's clock goes on while the picture is old.
+        let over = self.one().and_then(|one| one.second.over(world.picture.db_now(now)));
+        if self.plans().iter().any(|plan| now.0 > plan.expires_at()) {
+            self.steps.refuse(plan_again("The plan is too old."));
+        } else if let Some(why) = over.filter(|_| self.steps.is_open()) {
+            self.steps.refuse(Refused::new(why, "Nothing was sent. Read it again (n)."));
+        }
+    }
+
+    /// Time passed: plans grow old, and a run goes on.
+    pub fn on_wake(&mut self, world: &World, now: Now) -> Out {
+        self.expire(world, now);
+        match &mut self.subject {
+            Subject::One(_) => Out::none(),
+            Subject::Many(many) => many.tick(&mut self.steps, world, now),
+        }
+    }
+
+    /// A poll came: a change that was planned for a version that is gone is refused.
+    pub fn on_poll(&mut self, world: &World, now: Now) -> Out {
+        let changed = self.plans().iter().map(Plan::record).find_map(|planned| {
+            let seen = world.picture.record(&planned.id).filter(|seen| seen.version != planned.version)?;
+            let which = self.one().map_or_else(|| planned.id.to_string(), |_| "The record".to_owned());
+            Some(format!("{which} changed while you read ({} -> {}).", planned.version.short(), seen.version.short()))
+        });
+        match (changed.filter(|_| self.steps.request != Request::LookUp), &mut self.subject) {
+            (Some(why), _) => {
+                self.steps.refuse(plan_again(&why));
+                Out::caution(format!("{why} The plan is refused."), now)
+            }
+            (None, Subject::One(one)) => one.on_poll(&mut self.steps, world, now),
+            (None, Subject::Many(many)) => many.on_poll(&mut self.steps, world, now),
+        }
+    }
+
+    /// The page of the step; also what is copied.
+    fn page(&self, world: &World, width: usize, now: Now) -> Vec<Line> {
+        let mut lines = Vec::new();
+        if let Phase::Refused(Refused { why, way_out }) = &self.steps.phase {
+            let sent = if way_out.contains("Nothing was sent") { "" } else { "Nothing was sent. " };
+            lines.extend([Line::new(Role::Caution, " ! REFUSED. ").then(why), Line::empty()]);
+            lines.push(Line::plain(format!("   {way_out}")));
+            lines.push(Line::new(Role::Dim, format!("   {sent}n = new plan, Esc = close.")));
+        }
+        lines.extend(match &self.subject {
+            Subject::One(one) => one.page(&self.steps, world, width, now),
+            Subject::Many(many) => many.page(&self.steps, world, width, now),
+        });
+        lines
+    }
+
+    pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+        let (title, frame, names) = match &self.subject {
+            Subject::One(one) => one.outline(self.steps.request),
+            Subject::Many(many) => many.outline(),
+        };
+        let loud = if frame == Role::Dialog { Role::Heading } else { frame };
+        let title = Line::new(loud, format!("{title} on {}", world.setup.context.environment.badge()));
+        let (head, rest) = top(area, 1);
+        canvas.line(head, &self.step_names(names));
+        let width = usize::from(rest.width.min(WIDTH).saturating_sub(4));
+        let mut lines = self.page(world, width, now);
+        if let Some(one) = self.one().filter(|_| title.width(canvas.charset()) > width.saturating_sub(4)) {
+            // The frame cuts the title: what is acted on must be readable whole.
+            lines.insert(0, Line::new(Role::Heading, "RECORD ").then(one.id.to_string()));
+        }
+        dialog(canvas, rest, &title, frame, &lines, self.steps.from);
+    }
+
+    fn step_names(&self, names: &[&str]) -> Line {
+        let here = match self.steps.phase {
+            Phase::Preparing | Phase::Plan => 1,
+            Phase::Reason => 2,
+            Phase::Send | Phase::Phrase => names.len().saturating_sub(1),
+            _ => names.len(),
+        };
+        names.iter().zip(1..).fold(Line::plain(" "), |line, (name, nth)| {
+            let (role, open, close) = if nth == here { (Role::Selected, "[", "]") } else { (Role::Dim, "", "") };
+            line.and(role, format!("{open}{nth} {name}{close}")).then("  ")
+        })
+    }
+}
+
+/// The re-read record, or why there is none to go on with.
+fn facts(read: Read) -> Result<Box<RecordFacts>, Refused> {
+    let gone = "Nothing was sent. Escalate it: somebody removed it, and a retry may charge again.";
+    read.map_err(|error| plan_again(format!("The record could not be read: {error}.")))?
+        .ok_or_else(|| Refused::new("There is no such record any more.", gone))
+}

@@ -1,0 +1,93 @@
+//! Several databases in one terminal: a whole console for each, and one page over all of them.
+//!
+//! Consoles share nothing. A key goes to the one on view and its effects to that one's database, so an action cannot
+//! reach another.
+
+use ratatui::Frame;
+
+use crate::effect::Effect;
+use crate::keys::input::{InputGuards, Verdict};
+use crate::keys::key::Chord;
+use crate::keys::keymap::{self, AppCommand, Command, RowCommand, Scope};
+use crate::list::moved;
+use crate::model::Model;
+use crate::msg::Msg;
+use crate::update::update;
+use payments::time::Now;
+
+mod page;
+
+#[derive(Debug)]
+pub struct Fleet {
+    pub consoles: Vec<Model>,
+    /// The console on view; on the page over all, the one under the cursor.
+    pub at: usize,
+    shown: Shown,
+    input: InputGuards,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Shown {
+    All,
+    One,
+}
+
+impl Fleet {
+    pub fn new(consoles: Vec<Model>) -> Self {
+        let shown = if consoles.len() > 1 { Shown::All } else { Shown::One };
+        Self { consoles, at: 0, shown, input: InputGuards::default() }
+    }
+
+    /// The console that fills the terminal.
+    pub fn on_view(&self) -> Option<&Model> {
+        self.consoles.get(self.at).filter(|_| self.shown == Shown::One)
+    }
+
+    /// Takes a message for the console at this place; the effects are that console's. The terminal speaks to `at`.
+    pub fn update(&mut self, place: usize, msg: Msg, now: Now) -> Vec<Effect> {
+        let may_leave = self.consoles.len() > 1 && self.on_view().is_some_and(Model::is_browsing);
+        match (&msg, self.shown) {
+            (Msg::Resized(width, height), _) => {
+                self.consoles.iter_mut().for_each(|one| one.world.size = (*width, *height));
+            }
+            (Msg::Key(chord), Shown::All) => return self.press(*chord, now),
+            (Msg::Key(chord), Shown::One)
+                if self.input.judge(*chord, now) == Verdict::Counts && may_leave && *chord == Chord::char('0') =>
+            {
+                self.shown = Shown::All;
+            }
+            (Msg::Paste(_), Shown::All) => {}
+            _ => return self.consoles.get_mut(place).map(|console| update(console, msg, now)).unwrap_or_default(),
+        }
+        Vec::new()
+    }
+
+    /// A key on the page over all.
+    fn press(&mut self, chord: Chord, now: Now) -> Vec<Effect> {
+        let Some(console) = self.consoles.get(self.at) else { return vec![Effect::Quit] };
+        let chord = console.shipped(chord);
+        let key = match keymap::lookup(&[Scope::Fleet, Scope::Moving, Scope::Global], chord) {
+            _ if self.input.judge(chord, now) != Verdict::Counts || chord == Chord::char('0') => return Vec::new(),
+            Some(Command::Row(RowCommand::Move(motion))) => {
+                self.at = moved(self.at, motion, 10, self.consoles.len() - 1);
+                return Vec::new();
+            }
+            Some(Command::App(AppCommand::Quit | AppCommand::Interrupt)) => return vec![Effect::Quit],
+            Some(Command::App(AppCommand::Redraw)) => return vec![Effect::Redraw],
+            Some(Command::App(AppCommand::Copy)) => return vec![Effect::Copy(page::text(&self.consoles, now))],
+            Some(Command::Row(RowCommand::Enter)) => Chord::char('1'),
+            Some(Command::Go | Command::App(AppCommand::Help | AppCommand::NoDelete)) => chord,
+            Some(_) | None => return Vec::new(),
+        };
+        self.shown = Shown::One;
+        self.update(self.at, Msg::Key(key), now)
+    }
+
+    pub fn view(&self, frame: &mut Frame<'_>, now: Now) {
+        let Some(console) = self.on_view() else { return page::view(&self.consoles, self.at, frame, now) };
+        crate::view::view(console, frame, now);
+        if self.consoles.len() > 1 && console.is_browsing() {
+            page::way_back(&self.consoles, console, frame, now);
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! The page over all databases: one sentence, the causes they share, and a line for each with its own age.
+
+use ratatui::Frame;
+
+use crate::keys::keymap::{self, Scope};
+use crate::model::Model;
+use crate::screen::overview::level_role;
+use crate::signals::alarm::{self, Assessment, Level};
+use crate::signals::cause::Group;
+use crate::signals::together::{self, Part};
+use crate::ui::layout::Page;
+use crate::ui::widgets::footer;
+use crate::ui::widgets::rows::{self, span};
+use crate::ui::widgets::table::Column;
+use crate::ui::{Canvas, Line, Role, Span};
+use crate::view::{band_role, data_age};
+use crate::world::World;
+use payments::time::{Now, clock};
+
+const COLUMNS: &[Column] = &[
+    Column::words("DATABASE", 8, 0).up_to(32),
+    Column::words("KIND", 4, 1).up_to(9),
+    Column::words("DATA", 8, 0).up_to(16),
+    Column::words("WHAT", 30, 1).up_to(160),
+];
+
+/// What a database shows now. Of an old picture nothing is known.
+struct Seen<'w> {
+    world: &'w World,
+    assessment: Option<Assessment>,
+    causes: Vec<Group>,
+}
+
+fn assess(world: &World, now: Now) -> Option<Assessment> {
+    world
+        .snapshot()
+        .filter(|_| !world.freshness(now).is_old())
+        .map(|snapshot| alarm::assess(snapshot, &world.setup.normals))
+}
+
+impl<'w> Seen<'w> {
+    fn new(world: &'w World, now: Now) -> Self {
+        let assessment = assess(world, now);
+        Self {
+            world,
+            causes: assessment.iter().flat_map(|all| &all.waiting).flat_map(|_| world.causes()).collect(),
+            assessment,
+        }
+    }
+
+    fn part(&self) -> Part<'_> {
+        Part {
+            name: &self.world.setup.context.environment.name,
+            assessment: self.assessment.as_ref(),
+            causes: &self.causes,
+        }
+    }
+
+    fn cells(&self, now: Now) -> Vec<Span> {
+        let (world, part) = (self.world, self.part());
+        let failed = world.picture.errors.back().filter(|_| world.picture.failures() > 0);
+        let what = match (&self.assessment, failed) {
+            (Some(all), _) => match all.told().as_slice() {
+                [] => all.calm.clone(),
+                [one] => format!("{}  {}", one.what, one.money),
+                [worst, more @ ..] => format!("{} (+{} more)  {}", worst.what, more.len(), worst.money),
+            },
+            (None, Some(failed)) => format!("NOT KNOWN: {}", failed.why).replace("the database does not answer: ", ""),
+            (None, None) => format!("NOT KNOWN. Last seen: {}", world.picture.as_of()),
+        };
+        let (role, kind, (age, age_role)) =
+            (level_role(part.level()), world.setup.context.environment.kind, data_age(world.freshness(now)));
+        let name = [span(role, part.level().sign()), span(Role::Heading, part.name), span(Role::Dim, kind.band())];
+        let age_role = if age_role == Role::Dim { age_role } else { Role::Caution };
+        name.into_iter().chain([span(age_role, age.trim_start_matches("data ")), span(role, what)]).collect()
+    }
+}
+
+fn head(all: &[Seen<'_>]) -> Vec<Line> {
+    let parts: Vec<Part<'_>> = all.iter().map(Seen::part).collect();
+    let (level, sentence) = together::sentence(&parts);
+    let badge = Line::plain(" ").and(level_role(level).badge(), format!(" {} {} ", level.sign(), level.word()));
+    let causes = together::causes(&parts).into_iter().zip([" WHY  ", "      ", "      "]);
+    let causes = causes.map(|(why, label)| Line::new(Role::Heading, label).then(why));
+    [badge.then("  ").and(Role::Heading, sentence), Line::empty()].into_iter().chain(causes).collect()
+}
+
+/// The page as it is copied.
+pub fn text(consoles: &[Model], now: Now) -> String {
+    let all: Vec<Seen<'_>> = consoles.iter().map(|console| Seen::new(&console.world, now)).collect();
+    let row =
+        |one: &Seen<'_>| one.cells(now).into_iter().fold(Line::empty(), |line, cell| line.then(cell.text).then("  "));
+    Line::text(&[head(&all), all.iter().map(row).collect()].concat())
+}
+
+pub fn view(consoles: &[Model], at: usize, frame: &mut Frame<'_>, now: Now) {
+    let all: Vec<Seen<'_>> = consoles.iter().map(|console| Seen::new(&console.world, now)).collect();
+    let Some(setup) = all.get(at).map(|one| &one.world.setup) else { return };
+    let page = Page::for_area(frame.area());
+    let canvas = &mut Canvas::new(frame.buffer_mut(), &setup.look);
+    let band = Line::new(band_role(setup.context.environment.kind), format!(" {} DATABASES ", all.len()));
+    canvas.line(page.band, &band.and(Role::Dim, format!("   {}", setup.context.operator)));
+    canvas.line_right(page.band, &Line::new(Role::Dim, format!("{} ", clock(now.0))));
+    let rest = rows::sentence(canvas, page.rule.union(page.notice), &head(&all));
+    rows::draw(canvas, rest, COLUMNS, (&all, Some(at)), |one| Some(one.cells(now)));
+    footer::draw(canvas, page.footer, &keymap::footer(&[Scope::Fleet], |_| true));
+}
+
+/// Under the tabs of one console: the key back, with the worst sign of the other databases.
+pub fn way_back(consoles: &[Model], shown: &Model, frame: &mut Frame<'_>, now: Now) {
+    let others = consoles.iter().filter(|other| !std::ptr::eq(*other, shown));
+    let worst = others
+        .map(|other| assess(&other.world, now).map_or(Level::NotKnown, |all| all.level))
+        .max()
+        .unwrap_or(Level::Ok);
+    let line = Line::new(level_role(worst), format!(" {} other databases ", worst.sign())).and(Role::Key, "0 ");
+    let page = Page::for_area(frame.area());
+    // The banner of an old picture is not covered.
+    let place = if shown.world.freshness(now).is_old() { page.footer } else { page.rule };
+    Canvas::new(frame.buffer_mut(), &shown.world.setup.look).line_right(place, &line);
+}

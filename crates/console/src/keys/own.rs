@@ -1,0 +1,47 @@
+//! `[keys]`: a team's own keys for moving and for views. They work beside the shipped ones, and never in a dialog.
+
+use super::key::{Chord, Key, every_key};
+use super::keymap::{KEYMAP, Scope};
+
+/// What can be given a key, and the shipped key that it then stands for.
+#[rustfmt::skip]
+const NAMES: [(&str, Key); 20] = [
+    ("down", Key::Down), ("up", Key::Up), ("first", Key::Home), ("last", Key::End),
+    ("page_down", Key::PageDown), ("page_up", Key::PageUp), ("open", Key::Enter), ("back", Key::Esc),
+    ("filter", Key::Char('/')), ("sort", Key::Char('o')), ("next", Key::Char('J')), ("previous", Key::Char('K')),
+    ("overview", Key::Char('1')), ("stuck", Key::Char('2')), ("unknown", Key::Char('3')), ("conflicts", Key::Char('4')),
+    ("rules", Key::Char('5')), ("settlement", Key::Char('6')), ("ticket", Key::Char('7')), ("log", Key::Char('8')),
+];
+
+/// The scopes outside dialogs.
+const BROWSING: [Scope; 7] =
+    [Scope::Global, Scope::Moving, Scope::List, Scope::Record, Scope::Find, Scope::Ticket, Scope::Lost];
+
+#[derive(Debug, Clone, Copy)]
+pub struct OwnKey {
+    pub name: &'static str,
+    pub chord: Chord,
+    pub stands_for: Chord,
+}
+
+impl OwnKey {
+    /// Reads `name = "key"`. A clash with a shipped key or with one of `others` is an error that names both.
+    pub fn parse(name: &str, key: &str, others: &[Self]) -> Result<Self, String> {
+        let Some((name, shipped)) = NAMES.into_iter().find(|(known, _)| *known == name) else {
+            return Err(format!(
+                "keys of actions are fixed; yours can be for {}",
+                NAMES.map(|(name, _)| name).join(", ")
+            ));
+        };
+        // A terminal sends Ctrl-i as Tab and Ctrl-m as Enter; Ctrl-z suspends.
+        let mut usable = every_key().into_iter().filter(|chord| !['i', 'm', 'z'].map(Chord::ctrl).contains(chord));
+        let chord = usable.find(|chord| chord.to_string() == key);
+        let chord = chord.ok_or("this key cannot be used; write one like \"n\", \"Ctrl-n\", \"Left\" or \"F2\"")?;
+        let mut bindings = KEYMAP.iter().filter(|binding| BROWSING.contains(&binding.scope));
+        let taken = bindings.find(|binding| binding.chords.contains(&chord)).map(|binding| binding.says);
+        match taken.or_else(|| others.iter().find(|other| other.chord == chord).map(|other| other.name)) {
+            Some(other) => Err(format!("{chord} cannot be both \"{name}\" and \"{other}\"; choose a free key")),
+            None => Ok(Self { name, chord, stands_for: shipped.into() }),
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! What a screen is: it keeps its own state, reads a [`World`] and returns an [`Out`].
+
+use std::any::Any;
+use std::fmt::Debug;
+
+use ratatui::layout::Rect;
+
+use crate::keys::keymap::RowCommand;
+use crate::list::{Cursor, Reading};
+use crate::out::Out;
+use crate::place::{Focus, ScreenId};
+use crate::sheet::Sheet;
+use crate::ui::{Canvas, Role};
+use crate::world::World;
+use payments::ids::RecordId;
+use payments::time::Now;
+
+#[derive(Debug, Clone, Copy)]
+pub struct Name {
+    pub id: ScreenId,
+    /// Titles of its tab: in full, and for 80 columns.
+    pub titles: [&'static str; 2],
+    /// Its name on the command line.
+    pub word: &'static str,
+    /// Its line in the help.
+    pub says: &'static str,
+    /// The questions whose answers it shows, for `s`.
+    pub questions: &'static [&'static str],
+}
+
+/// A name and a view make a screen. Tab, digit, command and help follow from them.
+pub trait Screen: Any + Debug + Send {
+    fn name(&self) -> Name;
+
+    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now);
+
+    /// The number on its tab.
+    fn count(&self, _: &World) -> (String, Role) {
+        (String::new(), Role::Normal)
+    }
+
+    /// Takes in what a poll brought.
+    fn sync(&mut self, _: &World, _: Reading) {}
+
+    /// The list that the keys for moving move.
+    fn cursor(&mut self) -> Option<&mut dyn Cursor> {
+        None
+    }
+
+    /// Takes a key; `None` leaves it to the console.
+    fn on_command(&mut self, _: &World, _: RowCommand, _: Now) -> Option<Out> {
+        None
+    }
+
+    fn focus(&mut self, _: &World, _: Focus) {}
+
+    /// The record under the cursor: Enter opens it, and actions are about it.
+    fn target(&self, _: &World) -> Option<RecordId> {
+        None
+    }
+
+    /// What `y` copies.
+    fn copied(&self, world: &World) -> Option<String> {
+        self.target(world).map(|id| id.to_string())
+    }
+
+    /// The rows that are shown, for `e`.
+    fn sheet(&self, _: &World, _: Now) -> Option<Sheet> {
+        None
+    }
+}

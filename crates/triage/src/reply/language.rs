@@ -1,0 +1,134 @@
+//! The texts for customers: one file a language, which a team can replace. `replies/en.toml` explains the form.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::sync::{Arc, LazyLock};
+
+use serde::Deserialize;
+use strum::VariantArray;
+
+use payments::money::Money;
+use payments::text::safe_text;
+use payments::time::Instant;
+
+/// The shipped languages, by code. The first is the default.
+const FILES: &[(&str, &str)] =
+    &[("en", include_str!("../../replies/en.toml")), ("vi", include_str!("../../replies/vi.toml"))];
+
+/// What the customer is told, in the words of no language yet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, VariantArray, strum::Display)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub(super) enum Message {
+    Once,
+    Hold,
+    Declined,
+    Refunded,
+    Refunding,
+    PartBack,
+    AllBack,
+    ShownTwice,
+    Twice,
+    Nothing,
+    TwoOrders,
+    PaidNotShown,
+    Checking,
+}
+
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Language {
+    #[serde(skip)]
+    code: String,
+    pub name: String,
+    date: String,
+    amount: String,
+    thousands: String,
+    decimal: String,
+    texts: BTreeMap<Message, String>,
+}
+
+impl Language {
+    fn parse(code: &str, file: &str) -> Result<Self, String> {
+        let language = Self { code: code.to_owned(), ..toml::from_str(file).map_err(|why| why.to_string())? };
+        language.day(Instant::UNIX_EPOCH).ok_or("`date` is no format; write one like \"%-d %B %Y\"")?;
+        if !language.amount.contains("{number}")
+            || !language.amount.contains("{currency}")
+            || language.decimal.is_empty()
+        {
+            return Err("`amount` needs {number} and {currency}, and `decimal` a sign".to_owned());
+        }
+        for message in Message::VARIANTS {
+            let full = language.say(*message, Some(Money::new(1, "EUR")), Some(Instant::UNIX_EPOCH));
+            let bare = language.say(*message, None, None);
+            if bare.trim().is_empty() || (bare + &full).contains(['{', '}', '[', ']']) {
+                return Err(format!("`texts.{message}` needs words, with {{amount}} and {{date}} only inside [ ]"));
+            }
+        }
+        Ok(language)
+    }
+
+    fn day(&self, at: Instant) -> Option<String> {
+        let mut day = String::new();
+        write!(day, "{}", at.format(&self.date)).ok().map(|()| day)
+    }
+
+    fn money(&self, money: &Money) -> String {
+        let parts: Vec<String> =
+            money.amount_grouped().split('.').map(|part| part.replace(',', &self.thousands)).collect();
+        self.amount.replace("{number}", &parts.join(&self.decimal)).replace("{currency}", money.currency.code())
+    }
+
+    /// A part in square brackets is left out when a value in it is not known.
+    pub(super) fn say(&self, message: Message, paid: Option<Money>, at: Option<Instant>) -> String {
+        let values = [("{amount}", paid.map(|paid| self.money(&paid))), ("{date}", at.and_then(|at| self.day(at)))];
+        let (mut said, mut rest) = (String::new(), self.texts.get(&message).map_or("", String::as_str));
+        while let Some((before, inside)) = rest.split_once('[')
+            && let Some((part, after)) = inside.split_once(']')
+        {
+            let mut named = values.iter().filter(|(name, _)| part.contains(name));
+            let part = named.try_fold(part.to_owned(), |part, (name, value)| Some(part.replace(name, value.as_ref()?)));
+            (said, rest) = (said + before + &part.unwrap_or_default(), after);
+        }
+        safe_text(&(said + rest)).into_owned()
+    }
+}
+
+/// The languages in which a team answers: the shipped ones, and its own.
+#[derive(Debug, Clone)]
+pub struct Languages(Arc<Vec<Language>>);
+
+impl Default for Languages {
+    fn default() -> Self {
+        static SHIPPED: LazyLock<Languages> = LazyLock::new(|| {
+            Languages(Arc::new(FILES.iter().filter_map(|(code, file)| Language::parse(code, file).ok()).collect()))
+        });
+        SHIPPED.clone()
+    }
+}
+
+impl Languages {
+    /// Adds the language of a file, or replaces the one with its code.
+    pub fn add(&mut self, code: &str, file: &str) -> Result<(), String> {
+        let (language, all) = (Language::parse(code, file)?, Arc::make_mut(&mut self.0));
+        match all.iter_mut().find(|known| known.code == code) {
+            Some(known) => *known = language,
+            None => all.push(language),
+        }
+        Ok(())
+    }
+
+    pub fn find(&self, code: &str) -> Result<&Language, String> {
+        let codes = || self.0.iter().map(|one| one.code.as_str()).collect::<Vec<_>>().join(", ");
+        self.0
+            .iter()
+            .find(|one| one.code == code)
+            .ok_or_else(|| format!("there is no language {code}; choose one of: {}", codes()))
+    }
+
+    /// After the last comes the first again.
+    pub fn nth(&self, place: usize) -> &Language {
+        static NONE: LazyLock<Language> = LazyLock::new(Language::default);
+        self.0.iter().cycle().nth(place).unwrap_or(&NONE)
+    }
+}

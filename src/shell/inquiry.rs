@@ -1,0 +1,201 @@
+//! Reads what is known of some records and judges it, the way screen 7 does. `triage` and `show` share it.
+
+use guard::record_facts::RecordFacts;
+use guard::store_error::StoreError;
+use payments::evidence::Evidence;
+use payments::evidence::LookupOutcome;
+use payments::ids::RecordId;
+use payments::ids::{Operator, ProviderName, ProviderRef};
+use payments::policy::Context;
+use payments::query::{Query, Window};
+use payments::time::Instant;
+use provider::HttpProvider;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use store::postgres::PgStore;
+use triage::case::Case;
+use triage::case::money;
+use triage::inquiry::{self, KeyFile};
+use triage::verdict::Triage;
+
+/// How many keys of a case are read whole and asked about, as in a bulk look-up.
+pub const MOST_KEYS: usize = 25;
+
+/// One key of a case, as it was read.
+pub struct Key {
+    pub id: RecordId,
+    /// Its record; absent when it is gone.
+    pub dossier: Option<RecordFacts>,
+    /// What was asked just now.
+    pub asked: Vec<Evidence>,
+}
+
+/// What was read for one question.
+pub struct Inquiry {
+    pub case: Case,
+    pub keys: Vec<Key>,
+}
+
+impl Inquiry {
+    /// Reads the orders of these records. `None`: our books know nothing of them.
+    pub async fn read(store: &PgStore, ids: &[RecordId]) -> Result<Option<Self>, StoreError> {
+        let mut case: Option<Case> = None;
+        for id in ids {
+            match (store.case(id).await?, &mut case) {
+                (Some(more), Some(case)) => case.extend(*more),
+                (Some(first), none) => *none = Some(*first),
+                (None, _) => {}
+            }
+        }
+        let Some(mut case) = case else { return Ok(None) };
+        // What is judged is the purchase of these records, not every order whose charge is on one of them.
+        case.found = ids.to_vec();
+        let mut known = case.keys();
+        if known.is_empty() {
+            // A charge that only a report shows has no key of ours: it is asked about by its own id.
+            known.extend(ids.iter().cloned());
+        }
+        let mut keys = Vec::new();
+        for id in known.into_iter().take(MOST_KEYS) {
+            let dossier = store.record_facts(&id).await?;
+            keys.push(Key { id, dossier, asked: Vec::new() });
+        }
+        Ok(Some(Self { case, keys }))
+    }
+
+    /// Whether the provider answered just now about every key.
+    pub fn was_answered(&self) -> bool {
+        self.keys
+            .iter()
+            .all(|key| key.asked.iter().any(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. })))
+    }
+
+    pub fn answer(&self, context: &Context) -> (Case, Triage) {
+        let evidence: Vec<Vec<Evidence>> = self.keys.iter().map(Key::evidence).collect();
+        let keys: Vec<KeyFile<'_>> = self
+            .keys
+            .iter()
+            .zip(&evidence)
+            .map(|(key, evidence)| KeyFile {
+                id: &key.id,
+                detail: key.dossier.as_ref().map(|dossier| &dossier.detail),
+                evidence,
+            })
+            .collect();
+        inquiry::answer(&self.case, &keys, context, self.now())
+    }
+
+    /// The database's time when it was read, or that of the latest look-up, whichever is later.
+    fn now(&self) -> Instant {
+        let read =
+            self.keys.iter().filter_map(|key| key.dossier.as_ref()).map(|dossier| dossier.at).chain(self.case.now);
+        let asked = self.keys.iter().flat_map(|key| &key.asked).map(|evidence| evidence.started_at);
+        read.chain(asked).max().unwrap_or(Instant::MIN_UTC)
+    }
+}
+
+impl Key {
+    fn evidence(&self) -> Vec<Evidence> {
+        let stored = self.dossier.iter().flat_map(|dossier| &dossier.evidence);
+        self.asked.iter().chain(stored).cloned().collect()
+    }
+}
+
+/// Asks the providers about the keys of some cases: a list that answers several of them is read once. Nothing of it is stored.
+pub async fn look_up(
+    providers: &[Arc<HttpProvider>],
+    operator: &Operator,
+    inquiries: &mut [Inquiry],
+    unanswered: &mut Vec<String>,
+) {
+    let not_asked = |key: &Key, why: &str| format!("The provider was not asked about {}: {why}.", key.id);
+    let mut by_provider: BTreeMap<Option<ProviderName>, (Vec<&mut Key>, Vec<Query>)> = BTreeMap::new();
+    for inquiry in &*inquiries {
+        let more = inquiry.case.keys().len().saturating_sub(MOST_KEYS);
+        if more > 0 {
+            unanswered.push(format!("The provider was not asked about {more} more keys: at most {MOST_KEYS} at once."));
+        }
+    }
+    for (case, key) in inquiries.iter_mut().flat_map(|Inquiry { case, keys }| keys.iter_mut().map(|key| (&*case, key)))
+    {
+        match query(case, key, operator) {
+            Some((name, query)) => {
+                let (keys, queries) = by_provider.entry(name).or_default();
+                keys.push(key);
+                queries.push(query);
+            }
+            None => unanswered.push(not_asked(key, "neither its record nor a payment is there")),
+        }
+    }
+    for (name, (keys, queries)) in by_provider {
+        let Some(provider) = providers.iter().find(|provider| Some(provider.name()) == name.as_ref()) else {
+            let why = format!(
+                "no adapter is configured for provider {}",
+                name.as_ref().map_or("(not known)", |name| name.as_str())
+            );
+            unanswered.extend(keys.into_iter().map(|key| not_asked(key, &why)));
+            continue;
+        };
+        for (key, evidence) in keys.into_iter().zip(provider.lookup_many(&queries).await) {
+            unanswered.extend(no_answer(&key.id, &evidence));
+            key.asked.push(evidence);
+        }
+    }
+}
+
+/// What a look-up did not tell, in the provider's words.
+fn no_answer(id: &RecordId, evidence: &Evidence) -> Option<String> {
+    match &evidence.outcome {
+        LookupOutcome::Found { unanswered: None, .. } => None,
+        LookupOutcome::Found { unanswered: Some(why), .. } => {
+            Some(format!("There may be other charges for {id}: {why}."))
+        }
+        LookupOutcome::Unreachable { why, .. } => Some(format!("The provider did not answer about {id}: {why}.")),
+        LookupOutcome::NotFound { why, .. } => Some(format!("The provider found nothing for {id}: {why}.")),
+    }
+}
+
+/// What to ask about a key, and whom. `None`: nothing is known that could be asked by.
+fn query(case: &Case, key: &Key, operator: &Operator) -> Option<(Option<ProviderName>, Query)> {
+    match &key.dossier {
+        Some(dossier) => {
+            Some((dossier.detail.record.provider.clone(), Query::about(&dossier.detail, operator.clone())))
+        }
+        // The record may be gone and its payment there: that is what some questions are about.
+        None => of_the_payment(case, &key.id, operator).or_else(|| of_the_report(case, &key.id, operator)),
+    }
+}
+
+fn of_the_payment(case: &Case, id: &RecordId, operator: &Operator) -> Option<(Option<ProviderName>, Query)> {
+    let mut rows = case.payments.iter().flatten();
+    let row = rows.find(|row| row.scope.as_ref() == Some(&id.scope) && row.key.as_ref() == Some(&id.key))?;
+    let query = Query {
+        id: id.clone(),
+        provider_ref: row.provider_ref.clone(),
+        provider_key: None,
+        payment: row.id.clone(),
+        order: row.order.clone(),
+        money: money(row.amount, row.currency.as_ref()),
+        window: row.created_at.map(|from| Window { from, to: row.updated_at.unwrap_or(from).max(from) }),
+        operator: operator.clone(),
+    };
+    Some((row.provider.clone(), query))
+}
+
+/// A charge that our books know nothing of: its provider stands for the scope, its own id for the key.
+fn of_the_report(case: &Case, id: &RecordId, operator: &Operator) -> Option<(Option<ProviderName>, Query)> {
+    // `txn_` is a line of Stripe's balance, where the report does not name the charge.
+    let same = |of: &ProviderRef| of.as_str() == id.key.as_str() && !of.as_str().starts_with("txn_");
+    let line = case.settlements.iter().flatten().find(|line| line.provider_ref.as_ref().is_some_and(same))?;
+    let query = Query {
+        id: id.clone(),
+        provider_ref: line.provider_ref.clone(),
+        provider_key: None,
+        payment: None,
+        order: None,
+        money: money(line.amount, line.currency.as_ref()),
+        window: line.at.map(|at| Window { from: at, to: at }),
+        operator: operator.clone(),
+    };
+    Some((Some(ProviderName::new(id.scope.as_str())), query))
+}

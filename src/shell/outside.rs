@@ -1,0 +1,122 @@
+//! What is read beside the database and joins its polls: the providers' newest charges, and a deploy tool's log.
+
+use std::process::Stdio;
+use std::time::Duration;
+
+use tokio::io::AsyncReadExt as _;
+use tokio::process::Command;
+use tokio::sync::watch;
+
+use super::poll::StoreSlot;
+use super::sweep::Sweeper;
+use guard::snapshot::{Snapshot, WhatChanged};
+use payments::answer::Answer;
+use payments::rule::RuleReport;
+
+/// How often the command of `[changes]` runs, how long it may take, and how much it may print.
+const CHANGES_EVERY: Duration = Duration::from_secs(30);
+const PATIENCE: Duration = Duration::from_secs(10);
+const MOST_BYTES: u32 = 1 << 20;
+const MOST_CHANGES: usize = 200;
+
+#[derive(Default)]
+pub struct Outside {
+    pub sweeper: Sweeper,
+    /// A command for `sh` that prints what changed.
+    pub changes: Option<String>,
+}
+
+/// What was read last.
+#[derive(Debug, Default)]
+pub struct Seen {
+    rules: Vec<RuleReport>,
+    changes: Option<Result<Vec<WhatChanged>, String>>,
+}
+
+impl Outside {
+    pub async fn read(&mut self) -> Seen {
+        let (rules, changes) = tokio::join!(self.sweeper.sweep(), changes(self.changes.as_deref()));
+        Seen { rules, changes }
+    }
+
+    /// Reads again and again, for as long as somebody listens. Sweeps begin once the database has answered.
+    pub fn start(self, mut store: StoreSlot) -> watch::Receiver<Seen> {
+        let Self { mut sweeper, changes: command } = self;
+        let (publish, seen) = watch::channel(Seen::default());
+        let changed = publish.clone();
+        tokio::spawn(async move {
+            while !publish.is_closed() && store.wait_for(Option::is_some).await.is_ok() {
+                let rules = sweeper.sweep().await;
+                publish.send_modify(|seen| seen.rules = rules);
+                tokio::time::sleep(sweeper.pause()).await;
+            }
+        });
+        tokio::spawn(async move {
+            while !changed.is_closed()
+                && let Some(read) = changes(command.as_deref()).await
+            {
+                changed.send_modify(|seen| seen.changes = Some(read));
+                tokio::time::sleep(CHANGES_EVERY).await;
+            }
+        });
+        seen
+    }
+}
+
+impl Seen {
+    pub fn add_to(&self, snapshot: &mut Snapshot) {
+        snapshot.rules.extend(self.rules.iter().cloned());
+        match (self.changes.clone(), &mut snapshot.changes) {
+            (None, _) | (_, Answer::NotKnown { .. }) => {}
+            (Some(Ok(more)), Answer::Known { value, .. }) => value.extend(more),
+            (Some(Ok(all)), off) => *off = Answer::known(all, snapshot.db_now),
+            (Some(Err(why)), changes) => *changes = Answer::not_known(format!("the command of [changes] {why}")),
+        }
+    }
+}
+
+async fn changes(command: Option<&str>) -> Option<Result<Vec<WhatChanged>, String>> {
+    let printed = match tokio::time::timeout(PATIENCE, run(command?)).await {
+        Ok(printed) => printed.map_err(|why| format!("failed: {why}")),
+        Err(_) => Err(format!("took more than {} s", PATIENCE.as_secs())),
+    };
+    Some(printed.and_then(|text| parse(&text)))
+}
+
+async fn run(command: &str) -> std::io::Result<String> {
+    let mut shell = Command::new("sh");
+    shell.args(["-c", command]).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).kill_on_drop(true);
+    let (mut child, mut printed) = (shell.spawn()?, Vec::new());
+    if let Some(mut output) = child.stdout.take().map(|output| output.take(MOST_BYTES.into())) {
+        output.read_to_end(&mut printed).await?;
+        if output.limit() == 0 {
+            return Err(std::io::Error::other("it prints more than 1 MiB; let it print the last day"));
+        }
+    }
+    let status = child.wait().await?;
+    if status.success() {
+        Ok(String::from_utf8_lossy(&printed).into_owned())
+    } else {
+        Err(std::io::Error::other(status.to_string()))
+    }
+}
+
+/// Reads lines of time, kind and text, and keeps the newest.
+fn parse(text: &str) -> Result<Vec<WhatChanged>, String> {
+    let change = |line: &str| {
+        let (at, rest) = line.trim().split_once(char::is_whitespace)?;
+        let (kind, what) = rest.trim().split_once(char::is_whitespace)?;
+        Some(WhatChanged {
+            at: at.parse().ok()?,
+            kind: kind.to_owned(),
+            what: what.trim().chars().take(200).collect(),
+            who: None,
+        })
+    };
+    let wrong = |nth| format!("printed line {nth} unlike \"2026-03-02T09:00:00Z deploy payments 2.14.0\"");
+    let lines = text.lines().zip(1..).filter(|(line, _)| !line.trim().is_empty());
+    let mut all = lines.map(|(line, nth)| change(line).ok_or_else(|| wrong(nth))).collect::<Result<Vec<_>, _>>()?;
+    all.sort_by_key(|change| std::cmp::Reverse(change.at));
+    all.truncate(MOST_CHANGES);
+    Ok(all)
+}

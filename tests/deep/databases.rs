@@ -1,0 +1,98 @@
+//! Several real databases in one console, one of them dead and one of them mute.
+
+use std::net::TcpListener;
+
+use demo::world::World;
+
+use super::team::{Team, ask, money, world};
+use crate::support::keys::Key;
+use crate::support::seat::step;
+use crate::support::tape::still;
+
+async fn named(name: &str, seed: u64) -> World {
+    let world = world("oom-kill", seed).await;
+    ask(&world, &format!("SELECT unstuck.set_environment('{name}', 'demo')")).await;
+    world.story().await.unwrap();
+    world
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
+    // The same seed: both have the same keys, so that only the name tells them apart.
+    let (eu, us) = tokio::join!(named("eu", 7), named("us", 7));
+    let mute = TcpListener::bind("127.0.0.1:0").unwrap();
+    let databases = [
+        ("us", us.console_url()),
+        ("eu", eu.console_url()),
+        ("dead", "postgres://nobody@127.0.0.1:1/none".to_owned()),
+        ("mute", format!("postgres://nobody@{}/none", mute.local_addr().unwrap())),
+    ];
+    let team = Team::new(&us.provider_url(), &databases).await;
+    let records = us.told().unwrap().records;
+    let all = money(records.iter().chain(&records));
+
+    let mut console = team.console(&["-e", "eu,us,dead,mute", "--act"]).start();
+    console.wait_for("At least 12 payments stuck or without an answer in eu, us");
+    console.wait_for(r"pod-b was killed.*: eu \d, us \d");
+    console.wait_for(r"Not\s+known:\s+dead,\s+mute");
+    console.wait_for("did not answer within");
+    let mut top = console.view();
+    top.rows.truncate(14);
+    still::keep("databases", &top);
+    assert!(console.screen().contains(&format!("at least {all}")), "{all}");
+    console.press(Key::Down);
+    console.press(Key::Enter);
+    step(&mut console, "6 PAYMENTS STUCK");
+    console.press(Key::Char('2'));
+    console.press(Key::Enter);
+    step(&mut console, "NEXT");
+    console.press(Key::Char('l'));
+    step(&mut console, "NEXT +resume");
+    console.press(Key::Char('a'));
+    step(&mut console, "r +Resume");
+    console.press(Key::Char('r'));
+    step(&mut console, "NO new charge");
+    console.press(Key::Enter);
+    step(&mut console, "Reason");
+    console.type_text("the pod died after the charge\tINC-1\r");
+    step(&mut console, "not yet the same");
+    let phrase = console.wait_for(r"\bus shop-\w+ \S+ [A-Z]{3} [\d.,]+");
+    console.type_text(&phrase);
+    step(&mut console, "the same: Enter runs it");
+    console.press(Key::Enter);
+    console.wait_for("ok DONE");
+    let open = "SELECT count(*) FROM idempotency_keys WHERE status = 'processing'";
+    assert_eq!([ask(&eu, open).await, ask(&us, open).await], [["6"], ["5"]]);
+    assert_eq!(ask(&eu, "SELECT count(*) FROM unstuck.action_log WHERE operator = 'kim'").await, ["0"]);
+
+    let (code, said) = team.run(&["-e", "all", "check"]);
+    assert!(code == 2 && said.contains("At least 11 payments") && said.contains("dead"), "{code}: {said}");
+    let first = &records[0];
+    for command in [&["triage", &first.order][..], &["show", &first.scope, &first.key]] {
+        let (code, said) = team.run(&[&["-e", "eu,us"], command].concat());
+        assert!(code == 3 && said.contains("each of eu, us has it"), "{code}: {said}");
+        let (code, said) = team.run(&[&["-e", "us,dead"], command].concat());
+        assert!(code == 3 && said.contains("more in dead") && said.contains("EUR 75.95"), "{code}: {said}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_charge_that_may_pay_an_order_of_another_database_is_never_given_back() {
+    let world = world("payload-reuse", 7).await;
+    let paid = world.story().await.unwrap().records.remove(0);
+    let databases = [("demo", world.console_url()), ("us", "postgres://nobody@127.0.0.1:1/none".to_owned())];
+    let team = Team::new(&world.provider_url(), &databases).await;
+    let file = team.folder.path().join("unstuck.toml");
+    let shared = std::fs::read_to_string(&file).unwrap().replace("providers = []", "");
+    std::fs::write(&file, &shared).unwrap();
+    let verdict = || {
+        let (_, said) = team.run(&["triage", &paid.order, "--lookup", "--json"]);
+        let answer: serde_json::Value = serde_json::from_str(&said).unwrap();
+        (answer["verdict"].as_str().unwrap().to_owned(), answer["give_back"].as_array().unwrap().len())
+    };
+    assert_eq!(verdict(), ("charged_once".to_owned(), 0));
+    world.provider().charge_unasked(&paid.order, paid.amount, paid.currency);
+    assert_eq!(verdict(), ("not_known".to_owned(), 0));
+    std::fs::write(&file, shared.replace("[policy]", "[policy]\nunique_orders = true")).unwrap();
+    assert_eq!(verdict().0, "charged_twice");
+}

@@ -1,0 +1,186 @@
+//! The worst hour: traffic, two operators, and faults that a seed switches on and off.
+//! `UNSTUCK_SOAK_SECONDS` makes it longer, `UNSTUCK_SEED` another one.
+
+use std::fs;
+use std::time::Duration;
+
+use demo::provider::{Reach, ResponseMode};
+use demo::traffic::TrafficRate;
+use demo::world::{World, WorldOptions};
+use guard::action::Request;
+use payments::ids::RecordId;
+use regex::Regex;
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
+
+use super::team::{Team, ask, setting};
+use crate::support::cluster::shared;
+use crate::support::keys::Key;
+use crate::support::pty::Pty;
+use crate::support::scene::{Console, Scene, Stuck, adapter_at};
+
+/// A way to the server that goes mute while the switch is on; what was open then is cut afterwards.
+async fn network(server: u16) -> (u16, watch::Sender<bool>) {
+    let (listener, (switch, mute)) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), watch::channel(false));
+    let port = listener.local_addr().unwrap().port();
+    tokio::spawn(async move {
+        while let Ok((mut client, _)) = listener.accept().await {
+            let (mut mute, mut server) = (mute.clone(), TcpStream::connect(("127.0.0.1", server)).await.unwrap());
+            tokio::spawn(async move {
+                client.set_nodelay(true).and(server.set_nodelay(true)).unwrap();
+                tokio::select! {
+                    _ = copy_bidirectional(&mut client, &mut server) => {}
+                    _ = mute.wait_for(|is_mute| *is_mute) => {}
+                }
+                let _ = mute.wait_for(|is_mute| !is_mute).await;
+            });
+        }
+    });
+    (port, switch)
+}
+
+/// The provider fails, and a pod dies with its calls while the recoverer is away.
+async fn service_faults(world: &World, mut dice: fastrand::Rng, until: Instant) {
+    while Instant::now() < until {
+        let usual = ResponseMode::default();
+        let modes = [
+            ResponseMode { latency: Duration::from_secs(1), ..usual },
+            ResponseMode { latency: Duration::from_secs(3), ..usual },
+            ResponseMode { charging: Reach::Silent, ..usual },
+            ResponseMode { charging: Reach::Unavailable, reading: Reach::Unavailable, ..usual },
+        ];
+        world.provider().set_mood(dice.choice(modes).unwrap());
+        world.service().lock().await.kill_recoverer();
+        sleep(Duration::from_secs(dice.u64(2..6))).await;
+        let pod = dice.usize(..2);
+        world.service().lock().await.kill_pod(pod);
+        world.provider().set_mood(usual);
+        sleep(Duration::from_secs(dice.u64(2..25))).await;
+        world.service().lock().await.revive_pod(pod).await.unwrap();
+        world.service().lock().await.revive_recoverer();
+        sleep(Duration::from_secs(dice.u64(15..40))).await;
+    }
+}
+
+/// The console loses its network or its connections, or waits behind a lock.
+async fn database_faults(world: &World, mute: &watch::Sender<bool>, mut dice: fastrand::Rng, until: Instant) {
+    const CUT: &str = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+        WHERE datname = current_database() AND usename LIKE 'console%' AND client_addr IS NOT NULL";
+    while Instant::now() < until {
+        sleep(Duration::from_secs(dice.u64(10..30))).await;
+        match dice.u8(..3) {
+            0 => drop(ask(world, CUT).await),
+            1 => drop(ask(world, "BEGIN; LOCK payments; SELECT pg_sleep(3); COMMIT").await),
+            _ => {
+                mute.send_replace(true);
+                sleep(Duration::from_secs(dice.u64(2..15))).await;
+                mute.send_replace(false);
+            }
+        }
+    }
+}
+
+/// Somebody else finishes whatever the guard lets them, in a race with clients and recoverer.
+async fn second_operator(world: &World, console: &mut Console, until: Instant) {
+    const EXPIRED: &str = "SELECT scope || ' ' || key FROM idempotency_keys
+        WHERE status = 'processing' AND locked_until < now() LIMIT 3";
+    while Instant::now() < until {
+        for found in ask(world, EXPIRED).await {
+            let (scope, key) = found.split_once(' ').unwrap();
+            let stuck = Stuck { id: RecordId::new(scope, key), order: String::new(), amount: 0 };
+            for request in [Request::LookUp, Request::Resume] {
+                if let Ok(armed) = console.armed(request, &stuck).await {
+                    console.act(armed).await;
+                }
+            }
+        }
+        sleep(Duration::from_secs(1)).await;
+    }
+}
+
+/// Resident KiB and open descriptors.
+fn size(console: &Pty) -> (usize, usize) {
+    let status = fs::read_to_string(format!("/proc/{}/status", console.pid())).unwrap();
+    let resident = Regex::new(r"RssAnon:\s+(\d+)").unwrap().captures(&status).unwrap()[1].parse().unwrap();
+    (resident, fs::read_dir(format!("/proc/{}/fd", console.pid())).unwrap().count())
+}
+
+/// Holds every good word of the screen against the tables, and now and then asks about all that waits.
+async fn first_operator(world: &World, console: &Pty, until: Instant) -> Vec<(usize, usize)> {
+    let good = Regex::new(r"(?s)data (\d+) s old.*ok +Nothing stuck").unwrap();
+    let (mut sizes, mut calm, mut red) = (Vec::new(), 0, 0);
+    while Instant::now() < until {
+        let seen_at = ask(world, "SELECT now()").await.remove(0);
+        let screen = console.screen();
+        if let Some(found) = good.captures(&screen) {
+            // The age is rounded, and drawn once a second.
+            let then = format!("timestamptz '{seen_at}' - interval '{} s' - interval '3 s'", &found[1]);
+            let wrong = format!(
+                "SELECT key FROM payments WHERE status = 'unknown' AND updated_at < {then} UNION ALL
+                 SELECT key FROM idempotency_keys WHERE status = 'processing' AND locked_until + interval '5 s' < {then}"
+            );
+            assert_eq!(ask(world, &wrong).await, [""; 0], "a false OK:\n{screen}");
+            calm += 1;
+        }
+        red += usize::from(screen.contains("!!"));
+        match sizes.len() % 20 {
+            0 => console.press(Key::Char('L')),
+            6 | 7 => console.press(Key::Escape),
+            _ => {}
+        }
+        sizes.push(size(console));
+        sleep(Duration::from_millis(500)).await;
+    }
+    println!("{} looks: {calm} said OK and were right, {red} were red", sizes.len());
+    assert!(calm > 0 && red > 0);
+    sizes
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
+    let (cluster, seed) = (shared().await, setting("UNSTUCK_SEED", 11));
+    let Some((server, _)) = cluster.loopback().filter(|_| cfg!(target_os = "linux")) else { return };
+    let options = WorldOptions { seed, traffic: TrafficRate::PerSecond(4), ..WorldOptions::quiet(None) };
+    let world = Box::pin(World::start_in(cluster, options)).await.unwrap();
+    let (port, mute) = network(server).await;
+    let address = world.console_url().replace(&format!(":{server}/"), &format!(":{port}/"));
+    let team = Team::new(&world.provider_url(), &[("demo", address)]).await;
+    let mut console = team.console(&["--act"]).start();
+    console.wait_for("Nothing stuck");
+    let store = Scene::patient(Scene::store_options(world.console_options()));
+    let mut second = Console::open("lee", store, adapter_at(&world.provider_url())).await;
+
+    let mut dice = fastrand::Rng::with_seed(seed);
+    let until = Instant::now() + Duration::from_secs(setting("UNSTUCK_SOAK_SECONDS", 180));
+    let (sizes, ..) = tokio::join!(
+        first_operator(&world, &console, until),
+        second_operator(&world, &mut second, until),
+        service_faults(&world, dice.fork(), until),
+        database_faults(&world, &mute, dice.fork(), until),
+    );
+
+    let early = format!("created_at < '{}'", ask(&world, "SELECT now()").await[0]);
+    let open = format!(
+        "SELECT key FROM payments WHERE {early} AND status NOT IN ('succeeded', 'failed') UNION ALL
+         SELECT 'intent ' || i.action FROM unstuck.action_log i
+         WHERE i.entry = 'intent' AND NOT EXISTS (SELECT FROM unstuck.action_log o WHERE o.intent_id = i.id)"
+    );
+    while let [left, ..] = ask(&world, &open).await.as_slice() {
+        assert!(until.elapsed() < Duration::from_mins(4), "{left} stays open:\n{}", console.screen());
+        sleep(Duration::from_secs(1)).await;
+    }
+    let paid = "SELECT order_id || ' ' || count(*) FILTER (WHERE status = 'succeeded') FROM payments";
+    let orders = ask(&world, &format!("{paid} WHERE {early} GROUP BY order_id")).await;
+    for (order, booked) in orders.iter().map(|row| row.split_once(' ').unwrap()) {
+        let charged = world.provider().charges(order).iter().filter(|charge| charge.captured > 0).count();
+        assert!(charged <= 1 && charged.to_string() == booked, "{order}: {charged} charged, {booked} booked");
+    }
+    let done = "SELECT concat_ws(' ', operator, action, result, count(*)) FROM unstuck.action_log
+        WHERE entry = 'outcome' GROUP BY operator, action, result ORDER BY 1";
+    let least = |part: &[(usize, usize)]| part.iter().copied().reduce(|a, b| (a.0.min(b.0), a.1.min(b.1))).unwrap();
+    let sixths: Vec<_> = sizes.chunks_exact(sizes.len() / 6).map(least).collect();
+    println!("{} orders; KiB and descriptors {sixths:?}; {:#?}", orders.len(), ask(&world, done).await);
+    assert!(sixths[5].0 < sixths[3].0 + 2_048 && sixths[5].1 <= sixths[3].1 + 4, "{sixths:?}");
+}

@@ -1,0 +1,81 @@
+//! Several databases in one terminal, from the models alone.
+
+use console::fleet::Fleet;
+use console::keys::key::{Chord, Key};
+use console::{Acting, Effect, Msg};
+use guard::snapshot::Snapshot;
+use payments::money::{AtRisk, Count, Money};
+use payments::time::{Now, Seconds};
+use ratatui::Terminal;
+use ratatui::backend::TestBackend;
+
+use crate::support::console::Console;
+use crate::support::picture::words;
+use crate::support::scenario::{calm, incident, noon};
+
+fn stuck(count: u64, minor: i64) -> Snapshot {
+    let at_risk = AtRisk {
+        count: Some(Count::Exactly(count)),
+        money: [Money::new(minor, "EUR")].into_iter().collect(),
+        unpriced: 0,
+    };
+    Snapshot { at_risk: Some(at_risk), ..incident() }
+}
+
+/// Databases eu, us and ap; one without a picture was calm, and is lost now.
+fn fleet(look: &str, pictures: [Option<Snapshot>; 3]) -> Fleet {
+    let consoles = ["eu", "us", "ap"].into_iter().zip(pictures).map(|(name, picture)| {
+        let mut console = Console::with(picture.clone().unwrap_or_else(calm), look, Acting::On);
+        name.clone_into(&mut console.model.world.setup.context.environment.name);
+        if picture.is_none() {
+            console.fail();
+            console.fail();
+        }
+        console.model
+    });
+    Fleet::new(consoles.collect())
+}
+
+fn drawn(fleet: &Fleet, width: u16, height: u16) -> String {
+    let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
+    words(terminal.draw(|frame| fleet.view(frame, Now(noon()))).unwrap().buffer)
+}
+
+#[test]
+fn one_sentence_adds_them_up_and_a_lost_one_makes_it_a_lower_limit() {
+    let whole = drawn(&fleet("dark", [Some(stuck(41, 10_000)), Some(stuck(31, 550)), Some(calm())]), 130, 36);
+    assert!(whole.contains("CRITICAL   72 payments stuck or without an answer in eu, us: EUR 105.50."), "{whole}");
+    let part = |look| fleet(look, [Some(stuck(41, 10_000)), Some(stuck(31, 550)), None]);
+    insta::assert_snapshot!("lost", [drawn(&part("dark"), 80, 24), drawn(&part("ascii"), 130, 36)].join("\n"));
+    for (width, height) in [(1, 1), (20, 5), (60, 20)] {
+        assert!(drawn(&part("mono"), width, height).lines().count() <= usize::from(height));
+    }
+}
+
+#[test]
+fn calm_is_said_only_when_all_are_known_to_be() {
+    assert!(drawn(&fleet("dark", [Some(calm()), Some(calm()), Some(calm())]), 80, 24).contains("No alarm in any of 3"));
+    let behind = Snapshot { behind: Seconds(60), ..calm() };
+    let page = drawn(&fleet("dark", [Some(calm()), None, Some(behind)]), 80, 24);
+    assert!(page.contains("Not known: us, ap.") && !page.contains("No alarm"), "{page}");
+}
+
+#[test]
+fn keys_reach_one_database_and_no_key_leaves_its_dialog_for_another() {
+    let (mut fleet, mut now) = (fleet("dark", [Some(incident()), Some(incident()), None]), noon());
+    let mut press = |fleet: &mut Fleet, chord: Chord| {
+        now += chrono::TimeDelta::milliseconds(300);
+        fleet.update(fleet.at, Msg::Key(chord), Now(now))
+    };
+    for key in "aLlj2".chars() {
+        assert!(press(&mut fleet, Chord::char(key)).is_empty(), "{key}");
+    }
+    assert!(drawn(&fleet, 80, 24).contains("!! other databases 0"));
+    assert!(matches!(press(&mut fleet, Chord::char('a'))[..], [Effect::Open(_)]));
+    press(&mut fleet, Chord::char('0'));
+    assert!(drawn(&fleet, 80, 24).contains("(PROD us)"));
+    assert!(fleet.consoles[0].dialog.is_none());
+    press(&mut fleet, Key::Esc.into());
+    press(&mut fleet, Chord::char('0'));
+    assert!(drawn(&fleet, 80, 24).contains("3 DATABASES"));
+}
