@@ -95,7 +95,7 @@ impl Lanes {
         case.requests.iter().flatten().for_each(|row| request(case, row, &mut found));
         records(case, &mut found);
         payments(case, &mut found);
-        found.extend(case.charges.iter().flatten().map(|row| (Step::Charged, charge(row))));
+        found.extend(case.charges.iter().flatten().map(|row| (Step::Charged, charge(case, row))));
         hooks(case, &mut found);
         found.extend(case.settlements.iter().flatten().map(|line| {
             let what = format!("{} settled", line.kind.as_deref().unwrap_or("line"));
@@ -241,7 +241,24 @@ fn payments(case: &Case, found: &mut Found) {
     }
 }
 
-fn charge(row: &Charge) -> Entry {
+/// Providers count whole seconds. Within its second, a charge comes after its payment was made and sent.
+fn charged_at(case: &Case, row: &Charge) -> Option<Instant> {
+    let (at, mut payments) = (row.created_at?, case.payments.iter().flatten());
+    let Some(payment) =
+        payments.find(|payment| payment.id.as_ref().is_some_and(|id| Some(id.as_str()) == row.reference.as_deref()))
+    else {
+        return Some(at);
+    };
+    let sent = case
+        .transitions
+        .iter()
+        .flatten()
+        .filter(|change| change.payment == payment.id && change.to == Some(PaymentStatus::Pending));
+    let before = sent.filter_map(|change| change.at).chain(payment.created_at);
+    before.filter(|other| other.timestamp() == at.timestamp()).chain([at]).max()
+}
+
+fn charge(case: &Case, row: &Charge) -> Entry {
     let class = row.class.map_or("state not known", payments::evidence::Class::word);
     let key = match row.provider_key.as_ref().map(payments::ids::ProviderKey::as_str) {
         Some("") => ", sent without a key".to_owned(),
@@ -261,7 +278,7 @@ fn charge(row: &Charge) -> Entry {
         None => with_money(class, row.amount, row.currency.as_ref()),
     };
     Entry {
-        at: row.created_at,
+        at: charged_at(case, row),
         lane: Lane::Provider,
         what: format!("charge {what}{back}{key}"),
         reference: row.provider_ref.as_ref().map(ToString::to_string),

@@ -29,7 +29,11 @@ impl GiveBack {
 /// the whole amount is still with us. Names none when there is no such charge, or when one of the amounts is not known.
 pub(super) fn surplus(purchase: &Purchase<'_>) -> Vec<GiveBack> {
     let whole = |charge: &&Placed<'_>| charge.seen.kept == charge.payment.and_then(|row| row.amount);
-    let pays = purchase.standing().filter(whole).find_map(|charge| Some((charge, paid_for(charge)?)));
+    // Providers count whole seconds: within one, the older payment came first.
+    let when =
+        |charge: &Placed<'_>| (charge.seen.at.is_none(), charge.seen.at, charge.payment.map(|row| row.created_at));
+    let paying = purchase.standing().filter(whole).filter_map(|charge| Some((charge, paid_for(charge)?)));
+    let pays = paying.min_by_key(|(charge, _)| when(charge));
     let Some((pays, payment)) = pays else { return Vec::new() };
     let surplus = |charge: &Placed<'_>| {
         Some(GiveBack {
