@@ -6,7 +6,7 @@ use sqlx::{ConnectOptions, Connection};
 use super::LabError;
 use super::carrier::{Carrier, CarrierControl};
 use super::provider::{ProviderFeatures, Settles};
-use super::service::{Job, ServiceOptions, job};
+use super::service::{Job, ServiceOptions};
 
 /// What the warehouse of a world has.
 pub(super) const SKU: &str = "tea";
@@ -29,11 +29,11 @@ impl System {
     pub const ALL: [System; 3] = [System::Webhooks, System::Checkouts, System::Settlement];
 
     /// The job that does its work.
-    fn job(self) -> &'static Job {
+    fn job(self) -> Job {
         match self {
-            Self::Webhooks => job::INBOX,
-            Self::Checkouts => job::CHECKOUT,
-            Self::Settlement => job::RECONCILE,
+            Self::Webhooks => Job::Inbox,
+            Self::Checkouts => Job::Checkout,
+            Self::Settlement => Job::Reconcile,
         }
     }
 }

@@ -2,8 +2,8 @@
 
 use axum::http::Method;
 use demo::provider::{Answer, ChargeScript, Reach};
+use demo::service::Job;
 use demo::service::StallPoint;
-use demo::service::job::CHECKOUT;
 use serde_json::{Value, json};
 
 use super::town::{Told, Town};
@@ -42,10 +42,10 @@ async fn a_checkout_reserves_captures_and_ships_once() {
     assert_eq!(begin(&town, "ord_1", 1).await.code, 409, "another checkout under the same id");
     assert_eq!(begin(&town, "ord_0", 0).await.code, 422);
     assert_eq!(status(&town, "ord_1").await, "being prepared");
-    town.run(CHECKOUT).await;
+    town.run(Job::Checkout).await;
     assert_eq!(steps(&town, "ord_1").await, SHIPPED);
     assert_eq!(status(&town, "ord_1").await, "shipped");
-    assert_eq!(town.run(CHECKOUT).await.seen, 0);
+    assert_eq!(town.run(Job::Checkout).await.seen, 0);
     assert_eq!(stock(&town).await, 1);
     assert_eq!(town.desk().charges("ord_1").len(), 1);
     assert_eq!(town.carrier.desk().parcels("ord_1").len(), 1);
@@ -61,11 +61,11 @@ async fn a_declined_capture_puts_the_goods_back_once() {
     let town = Town::open("checkout declined").await;
     town.desk().destine("ord_1", ChargeScript::declined("card_declined"));
     begin(&town, "ord_1", 2).await;
-    town.run(CHECKOUT).await;
+    town.run(Job::Checkout).await;
     assert_eq!(steps(&town, "ord_1").await, "reserve compensated, capture failed, ship pending");
     assert_eq!(status(&town, "ord_1").await, "cancelled");
     town.much_later().await;
-    town.run(CHECKOUT).await;
+    town.run(Job::Checkout).await;
     assert_eq!(stock(&town).await, 3);
     assert!(town.carrier.desk().parcels("ord_1").is_empty());
     assert_eq!(town.breaches().await, Vec::<String>::new());
@@ -75,7 +75,7 @@ async fn a_declined_capture_puts_the_goods_back_once() {
 async fn without_goods_nobody_is_charged() {
     let town = Town::open("checkout empty").await;
     begin(&town, "ord_1", 4).await;
-    town.run(CHECKOUT).await;
+    town.run(Job::Checkout).await;
     assert_eq!(steps(&town, "ord_1").await, "reserve failed, capture pending, ship pending");
     assert_eq!((status(&town, "ord_1").await, stock(&town).await), (json!("cancelled"), 3));
     assert!(town.desk().charges("ord_1").is_empty());
@@ -86,11 +86,11 @@ async fn an_unknown_capture_undoes_nothing() {
     let town = Town::open("checkout unknown").await;
     town.desk().destine("ord_1", ChargeScript { answer: Answer::Lost, ..ChargeScript::default() });
     begin(&town, "ord_1", 1).await;
-    town.run(CHECKOUT).await;
+    town.run(Job::Checkout).await;
     assert_eq!(steps(&town, "ord_1").await, "reserve done, capture running, ship pending");
     assert_eq!(town.state("ord_1").await, ("unknown".to_owned(), "processing".to_owned()));
     town.much_later().await;
-    town.run(CHECKOUT).await;
+    town.run(Job::Checkout).await;
     assert_eq!(steps(&town, "ord_1").await, SHIPPED);
     assert_eq!(town.desk().charges("ord_1").len(), 1, "the one whose answer was lost");
     assert_eq!(town.breaches().await, Vec::<String>::new());
@@ -102,7 +102,7 @@ async fn a_carrier_that_is_down_for_hours_after_the_capture_gives_nothing_back()
     town.carrier.desk().set_reach(Reach::Unavailable);
     begin(&town, "ord_1", 1).await;
     for _ in 0..5 {
-        town.run(CHECKOUT).await;
+        town.run(Job::Checkout).await;
         town.much_later().await;
     }
     assert!(town.carrier.desk().asked() >= 5);
@@ -114,7 +114,7 @@ async fn a_carrier_that_is_down_for_hours_after_the_capture_gives_nothing_back()
         .await
         .unwrap();
     // Trying again and again is no movement: the console counts from the last one.
-    town.run(CHECKOUT).await;
+    town.run(Job::Checkout).await;
     let breaches = town.breaches().await;
     assert!(
         breaches.len() == 1 && breaches[0].contains("I13") && breaches[0].ends_with("waits at ship"),
@@ -122,7 +122,7 @@ async fn a_carrier_that_is_down_for_hours_after_the_capture_gives_nothing_back()
     );
     town.carrier.desk().set_reach(Reach::Up);
     town.much_later().await;
-    town.run(CHECKOUT).await;
+    town.run(Job::Checkout).await;
     assert_eq!(steps(&town, "ord_1").await, SHIPPED);
     assert_eq!((town.breaches().await, stock(&town).await), (Vec::<String>::new(), 2));
 }
@@ -134,10 +134,10 @@ async fn an_orchestrator_that_dies_after_any_step_makes_no_step_twice() {
         [("ord_1", StallPoint::AfterReserve), ("ord_2", StallPoint::AfterCapture), ("ord_3", StallPoint::AfterShip)];
     for (order, point) in deaths {
         begin(&town, order, 1).await;
-        town.run_and_kill(CHECKOUT, order, point).await;
-        assert_eq!(town.run(CHECKOUT).await.seen, 0, "whoever died holds it for as long as a lease");
+        town.run_and_kill(Job::Checkout, order, point).await;
+        assert_eq!(town.run(Job::Checkout).await.seen, 0, "whoever died holds it for as long as a lease");
         town.much_later().await;
-        town.run(CHECKOUT).await;
+        town.run(Job::Checkout).await;
         assert_eq!(steps(&town, order).await, SHIPPED, "{point:?}");
         assert_eq!(town.desk().charges(order).len(), 1, "{point:?}");
         assert_eq!(town.carrier.desk().parcels(order).len(), 1, "{point:?}");
@@ -147,10 +147,10 @@ async fn an_orchestrator_that_dies_after_any_step_makes_no_step_twice() {
     town.desk().destine("ord_4", ChargeScript::declined("card_declined"));
     sqlx::query("UPDATE stock SET free = 1").execute(&town.pool).await.unwrap();
     begin(&town, "ord_4", 1).await;
-    town.run_and_kill(CHECKOUT, "ord_4", StallPoint::BeforeUndone).await;
+    town.run_and_kill(Job::Checkout, "ord_4", StallPoint::BeforeUndone).await;
     assert_eq!(steps(&town, "ord_4").await, "reserve compensating, capture failed, ship pending");
     town.much_later().await;
-    town.run(CHECKOUT).await;
+    town.run(Job::Checkout).await;
     assert_eq!((status(&town, "ord_4").await, stock(&town).await), (json!("cancelled"), 1));
     assert_eq!(town.breaches().await, Vec::<String>::new());
 }
@@ -162,7 +162,7 @@ async fn several_orchestrators_take_different_sagas() {
     for n in 0..8 {
         begin(&town, &format!("ord_{n}"), 1).await;
     }
-    let passes = futures_util::future::join_all((0..3).map(|_| town.run(CHECKOUT))).await;
+    let passes = futures_util::future::join_all((0..3).map(|_| town.run(Job::Checkout))).await;
     assert_eq!(passes.iter().map(|tally| tally.changed).sum::<usize>(), 8, "{passes:?}");
     assert_eq!(stock(&town).await, 92);
     assert_eq!(town.count("SELECT count(*) FROM checkouts WHERE state = 'shipped'").await, 8);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use demo::service::job::CRON;
+use demo::service::Job;
 use demo::service::{Flaw, ServiceBehaviour, ServiceOptions};
 use serde_json::json;
 
@@ -113,7 +113,7 @@ async fn a_record_that_expires_too_early_is_a_second_charge() {
     let shop = shop(&[Flaw::ShortTtl]).await;
     shop.pay(0, "K", "ord", 100).await.unwrap();
     shop.an_hour_passes().await;
-    shop.service.jobs().run(CRON).await.unwrap();
+    shop.service.jobs().run(Job::Cron).await.unwrap();
     // The provider's memory is no longer than ours.
     shop.desk().forget_keys();
     let late = shop.pay(0, "K", "ord", 100).await.unwrap();
@@ -132,7 +132,7 @@ async fn a_cron_that_deletes_charges_again_unless_the_provider_knows_the_key() {
         let mut shop = shop(flaws).await;
         shop.dies_after_the_charge("K", "ord", 100).await;
         shop.an_hour_passes().await;
-        shop.service.jobs().run(CRON).await.unwrap();
+        shop.service.jobs().run(Job::Cron).await.unwrap();
         let cron = "SELECT count(*) FROM service_events WHERE kind = 'sweeper' AND what = 'removed 1 stuck keys'";
         assert_eq!(shop.count("SELECT count(*) FROM idempotency_keys").await, 0);
         assert_eq!(shop.count(cron).await, 1, "once, by whichever run came first");

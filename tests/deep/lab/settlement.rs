@@ -1,7 +1,7 @@
 //! Settlement: every report is imported once and whole, and says how it compares with the books.
 
 use demo::provider::{Answer, ChargeScript, ProviderFeatures};
-use demo::service::job::RECONCILE;
+use demo::service::Job;
 
 use super::town::{Town, by_hand};
 
@@ -17,16 +17,16 @@ async fn books_that_agree_are_accounted_for_and_a_report_is_imported_once() {
     for n in 0..3 {
         assert_eq!(town.pay(&format!("K-{n}"), &format!("ord_{n}"), 500).await.code, 201);
     }
-    assert_eq!(town.run(RECONCILE).await.seen, 0, "no report is closed yet");
+    assert_eq!(town.run(Job::Reconcile).await.seen, 0, "no report is closed yet");
     town.desk().close_report().unwrap();
     assert_eq!(town.desk().close_report(), None, "nothing moved since");
-    assert_eq!(town.run(RECONCILE).await.seen, 3);
-    assert_eq!(town.run(RECONCILE).await.seen, 0, "a report is imported once");
+    assert_eq!(town.run(Job::Reconcile).await.seen, 3);
+    assert_eq!(town.run(Job::Reconcile).await.seen, 0, "a report is imported once");
     assert_eq!(said(&town).await, "settlement: all accounted for");
     assert_eq!(town.breaches().await, Vec::<String>::new());
     town.pay("K-9", "ord_9", 500).await;
     town.desk().close_report().unwrap();
-    assert_eq!(town.run(RECONCILE).await.seen, 1, "only what is new");
+    assert_eq!(town.run(Job::Reconcile).await.seen, 1, "only what is new");
     assert_eq!(town.count("SELECT count(*) FROM settlement_lines").await, 4);
 }
 
@@ -44,7 +44,7 @@ async fn what_differs_is_counted_by_its_kind_and_left_to_a_person() {
     town.desk().destine("ord_open", ChargeScript { answer: Answer::Lost, ..ChargeScript::default() });
     assert_eq!(town.pay("K-3", "ord_open", 500).await.code, 503, "open: no difference yet");
     town.desk().close_report().unwrap();
-    town.run(RECONCILE).await;
+    town.run(Job::Reconcile).await;
     assert_eq!(said(&town).await, "settlement: 1 amount, 1 duplicate, 1 orphan");
     assert!(town.desk().charges("ord_orphan").iter().all(|charge| charge.refunded == 0));
 }

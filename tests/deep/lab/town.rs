@@ -77,12 +77,12 @@ impl Town {
     }
 
     /// One pass of a job.
-    pub async fn run(&self, job: &'static Job) -> JobReport {
+    pub async fn run(&self, job: Job) -> JobReport {
         self.service.jobs().run(job).await.unwrap()
     }
 
     /// One pass of a job that dies at `point`, while it works on `order`.
-    pub async fn run_and_kill(&self, job: &'static Job, order: &str, point: StallPoint) {
+    pub async fn run_and_kill(&self, job: Job, order: &str, point: StallPoint) {
         self.stalls.hang(order, point);
         let jobs = self.service.jobs();
         let pass = tokio::spawn(async move { jobs.run(job).await });

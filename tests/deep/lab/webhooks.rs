@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use demo::provider::{Answer, ChargeScript, ChargeStatus, Notice, Sequence};
+use demo::service::Job;
 use demo::service::StallPoint;
-use demo::service::job::INBOX;
 use serde_json::json;
 
 use super::town::{LIMIT, Town};
@@ -68,12 +68,12 @@ async fn a_webhook_waits_for_whoever_is_at_work() {
     delivered(&town, "ord_1", 1).await;
     assert_eq!(town.desk().deliveries()[0].answer, Some(200), "kept, not sent back");
     town.until("SELECT count(*) FROM webhook_events WHERE applied_at IS NULL", 1).await;
-    assert_eq!(town.run(INBOX).await.changed, 0);
+    assert_eq!(town.run(Job::Inbox).await.changed, 0);
     assert_eq!(town.state("ord_1").await, open("unknown"));
     town.much_later().await;
-    assert_eq!(town.run(INBOX).await.changed, 1);
+    assert_eq!(town.run(Job::Inbox).await.changed, 1);
     assert_eq!(town.state("ord_1").await, done("succeeded"));
-    assert_eq!(town.run(INBOX).await.seen, 0);
+    assert_eq!(town.run(Job::Inbox).await.seen, 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -86,7 +86,7 @@ async fn an_event_that_comes_often_is_applied_once() {
         town.desk().resend("ord_1");
     }
     delivered(&town, "ord_1", 5).await;
-    town.run(INBOX).await;
+    town.run(Job::Inbox).await;
     town.until("SELECT count(*) FROM webhook_events", 5).await;
     assert_eq!(town.count("SELECT count(DISTINCT event_id) FROM webhook_events").await, 1);
     assert_eq!(town.count("SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL").await, 1);
@@ -112,7 +112,7 @@ async fn out_of_order_only_legal_edges_are_taken() {
         "id": town.desk().charges("ord_1")[0].id, "reference": null, "status": "failed", "amount": 500, "currency": "EUR",
         "failure_code": "stolen_card"}}});
     assert_eq!(forge(&town, &body, Forgery::None).await, 200);
-    town.run(INBOX).await;
+    town.run(Job::Inbox).await;
     assert_eq!(town.state("ord_1").await, done("succeeded"));
     assert_eq!(town.count("SELECT count(*) FROM payment_transitions").await, payment);
     assert_eq!(town.count("SELECT count(*) FROM webhook_events WHERE applied_at IS NULL AND signature_ok").await, 1);
@@ -130,11 +130,11 @@ async fn an_event_of_an_unknown_payment_is_kept_until_there_is_one() {
     };
     assert_eq!(forge(&town, &event("evt_early", 500), Forgery::None).await, 200);
     assert_eq!(forge(&town, &event("evt_other_amount", 501), Forgery::None).await, 200);
-    assert_eq!(town.run(INBOX).await, demo::service::JobReport { seen: 2, changed: 0 });
+    assert_eq!(town.run(Job::Inbox).await, demo::service::JobReport { seen: 2, changed: 0 });
     town.desk().destine("ord_1", ChargeScript { answer: Answer::NeverArrived, ..ChargeScript::default() });
     assert_eq!(town.pay("K-1", "ord_1", 500).await.code, 503);
     town.much_later().await;
-    assert_eq!(town.run(INBOX).await, demo::service::JobReport { seen: 2, changed: 1 });
+    assert_eq!(town.run(Job::Inbox).await, demo::service::JobReport { seen: 2, changed: 1 });
     assert_eq!(town.state("ord_1").await, done("failed"));
 }
 
@@ -192,7 +192,7 @@ async fn nobody_else_can_speak_for_the_provider() {
         town.count("SELECT count(*) FROM webhook_events WHERE NOT signature_ok AND applied_at IS NULL").await,
         5
     );
-    assert_eq!(town.run(INBOX).await.seen, 0, "noise is not retried");
+    assert_eq!(town.run(Job::Inbox).await.seen, 0, "noise is not retried");
     // Noise under the name of a real event that waits does not hide it from the console.
     let early = json!({"id": "evt_real", "type": "charge.succeeded", "data": {"object": {
         "id": "ch_nobody", "reference": "pay_nobody", "status": "succeeded", "amount": 500, "currency": "EUR"}}});
@@ -219,7 +219,7 @@ async fn a_lost_webhook_is_lost_and_a_late_one_is_late() {
     assert!(town.desk().deliveries().iter().all(|delivery| delivery.order != "ord_1"));
     assert_eq!(town.desk().resend("ord_1"), 1);
     delivered(&town, "ord_1", 1).await;
-    town.run(INBOX).await;
+    town.run(Job::Inbox).await;
     assert_eq!(town.count("SELECT count(DISTINCT event_id) FROM webhook_events WHERE applied_at IS NOT NULL").await, 3);
 }
 
@@ -251,7 +251,7 @@ async fn a_pod_that_dies_while_it_applies_leaves_it_to_the_next() {
     assert_eq!(town.count("SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL").await, 0);
     assert_eq!(town.state("ord_1").await, open("unknown"));
     town.much_later().await;
-    assert_eq!(town.run(INBOX).await.changed, 1);
+    assert_eq!(town.run(Job::Inbox).await.changed, 1);
     assert_eq!(town.state("ord_1").await, done("succeeded"));
     assert_eq!(town.count("SELECT count(*) FROM outbox").await, 1);
     assert_eq!(town.desk().charges("ord_1").len(), 1);

@@ -14,23 +14,22 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 
 use super::flow::Flow;
+use super::options::Job;
 use super::records::Records;
 use crate::LabError;
 use crate::task::Task;
 
-/// Publishes the outbox.
-pub const RELAY: &Job = &relay::JOB;
-/// Applies the webhooks that could not be applied when they came.
-pub const INBOX: &Job = &inbox::JOB;
-/// Moves checkouts forward, and before their pivot back.
-pub const CHECKOUT: &Job = &checkout::JOB;
-/// Imports the provider's settlement reports.
-pub const RECONCILE: &Job = &reconcile::JOB;
-/// Removes records, where a flaw says so. The correct service never does.
-pub const CRON: &Job = &cron::JOB;
+fn routine(job: Job) -> Routine {
+    match job {
+        Job::Relay => relay::JOB,
+        Job::Inbox => inbox::JOB,
+        Job::Checkout => checkout::JOB,
+        Job::Reconcile => reconcile::JOB,
+        Job::Cron => cron::JOB,
+    }
+}
 
-#[derive(Debug)]
-pub struct Job {
+struct Routine {
     /// The name of the job in the tables.
     name: &'static str,
     /// The pause between two passes.
@@ -72,25 +71,25 @@ impl Jobs {
 
     /// Starts those the service was asked to run; they end with their tasks.
     pub(super) fn start(&self) -> Vec<Task> {
-        self.flow.options.jobs.iter().map(|job| Task::spawn(self.clone().keep_at(job))).collect()
+        self.flow.options.jobs.iter().map(|job| Task::spawn(self.clone().keep_at(*job))).collect()
     }
 
     /// Makes one pass of a job, whether it also runs by itself or not.
     ///
     /// # Errors
     /// Whatever the database or a neighbour over HTTP says; what the pass had done so far stays done.
-    pub async fn run(&self, job: &'static Job) -> Result<JobReport, LabError> {
-        let mut flow = self.flow.clone();
+    pub async fn run(&self, job: Job) -> Result<JobReport, LabError> {
+        let (mut flow, job) = (self.flow.clone(), routine(job));
         job.name.clone_into(&mut flow.records.who);
         (job.pass)(&flow).await
     }
 
-    async fn keep_at(self, job: &'static Job) {
+    async fn keep_at(self, job: Job) {
         loop {
             if let Err(error) = self.run(job).await {
-                tracing::debug!(job = job.name, %error, "a pass could not be made");
+                tracing::debug!(?job, %error, "a pass could not be made");
             }
-            tokio::time::sleep(job.every).await;
+            tokio::time::sleep(routine(job).every).await;
         }
     }
 }

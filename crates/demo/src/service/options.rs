@@ -8,7 +8,6 @@ use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use super::flaw::{Flaw, ServiceBehaviour};
 use super::flow::Flow;
 use super::gateway::Gateway;
-use super::job::{self, Job};
 use super::meeting::Meetings;
 use super::records::Records;
 use super::stall::Stalls;
@@ -58,7 +57,7 @@ pub struct ServiceOptions {
     /// Connections of each pod, all opened at the start.
     pub connections: u32,
     /// What runs by itself beside the pods.
-    pub jobs: Vec<&'static Job>,
+    pub jobs: Vec<Job>,
     /// Base URL of the carrier; without one no checkout ever ships.
     pub carrier: Option<String>,
     /// Correct, or with flaws.
@@ -81,7 +80,7 @@ impl Default for ServiceOptions {
             policy: policy::policy(),
             terms: policy::terms(),
             connections: 8,
-            jobs: vec![job::RELAY, job::CRON],
+            jobs: vec![Job::Relay, Job::Cron],
             carrier: None,
             conduct: ServiceBehaviour::CORRECT,
             meetings: Meetings::default(),
@@ -98,6 +97,21 @@ impl ServiceOptions {
         }
         self
     }
+}
+
+/// What a service does beside answering requests.
+#[derive(Debug, Clone, Copy)]
+pub enum Job {
+    /// Publishes the outbox.
+    Relay,
+    /// Applies the webhooks that could not be applied when they came.
+    Inbox,
+    /// Moves checkouts forward, and before their pivot back.
+    Checkout,
+    /// Imports the provider's settlement reports.
+    Reconcile,
+    /// Removes records, where a flaw says so. The correct service never does.
+    Cron,
 }
 
 /// What every worker of a service is started with: a pod, the jobs, the recoverer.

@@ -7,7 +7,7 @@ use futures_util::FutureExt;
 use super::told::charges;
 use super::{Row, Seen, Side, TestRun};
 use crate::LabError;
-use crate::service::{ServiceBehaviour, StallPoint, job};
+use crate::service::{Job, ServiceBehaviour, StallPoint};
 
 pub(super) static ROW: Row = Row {
     name: "stuck record deleted, client retries",
@@ -28,7 +28,7 @@ pub(super) static ROW: Row = Row {
 async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     stand.dies_at(StallPoint::BeforeSaving).await?;
     stand.an_hour_passes().await?;
-    stand.service().jobs().run(job::CRON).await?;
+    stand.service().jobs().run(Job::Cron).await?;
     let mut seen = vec![stand.record().await?];
     let retry = stand.pay(0).await;
     seen.push(format!("retry {retry}"));

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::{Job, JobReport};
+use super::{JobReport, Routine};
 use crate::LabError;
 use crate::service::checkout::{Checkout, Ended, Saga, Step, backoff};
 use crate::service::flow::Flow;
 use crate::service::stall::StallPoint;
 
-pub(super) static JOB: Job =
-    Job { name: "checkout", every: Duration::from_millis(250), pass: |flow| pass(flow).boxed() };
+pub(super) const JOB: Routine =
+    Routine { name: "checkout", every: Duration::from_millis(250), pass: |flow| pass(flow).boxed() };
 
 async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
     let mut report = JobReport::default();

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::{Job, JobReport};
+use super::{JobReport, Routine};
 use crate::LabError;
 use crate::service::flaw::Flaw;
 use crate::service::flow::Flow;
 
-pub(super) static JOB: Job = Job { name: "cron", every: Duration::from_secs(1), pass: |flow| pass(flow).boxed() };
+pub(super) const JOB: Routine =
+    Routine { name: "cron", every: Duration::from_secs(1), pass: |flow| pass(flow).boxed() };
 
 /// Removes what has been stuck for 8 seconds, and notes it as such jobs do.
 const STUCK: &str = "

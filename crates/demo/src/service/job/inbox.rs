@@ -5,13 +5,14 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use sqlx::types::Json;
 
-use super::{Job, JobReport};
+use super::{JobReport, Routine};
 use crate::LabError;
 use crate::service::flow::Flow;
 use crate::service::options::PROVIDER;
 use crate::service::webhook::{self, Applied, Event};
 
-pub(super) static JOB: Job = Job { name: "inbox", every: Duration::from_millis(500), pass: |flow| pass(flow).boxed() };
+pub(super) const JOB: Routine =
+    Routine { name: "inbox", every: Duration::from_millis(500), pass: |flow| pass(flow).boxed() };
 
 async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
     let mut report = JobReport::default();

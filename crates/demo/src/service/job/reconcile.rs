@@ -6,12 +6,13 @@ use futures_util::FutureExt;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Job, JobReport};
+use super::{JobReport, Routine};
 use crate::LabError;
 use crate::service::flow::Flow;
 use crate::service::options::PROVIDER;
 
-pub(super) static JOB: Job = Job { name: "reconcile", every: Duration::from_secs(5), pass: |flow| pass(flow).boxed() };
+pub(super) const JOB: Routine =
+    Routine { name: "reconcile", every: Duration::from_secs(5), pass: |flow| pass(flow).boxed() };
 
 /// How long the provider may take for its reports.
 const PATIENCE: Duration = Duration::from_secs(10);
