@@ -16,7 +16,7 @@ hits AS (
   SELECT a.n, p.id FROM asked a JOIN payments p ON p.order_id = {a.order_id as payments.order_id}
 )
 SELECT h.n AS nth, 'payment' AS scope, p.id::text AS key, p.id::text AS payment_id, p.order_id::text AS order_id, p.provider_ref::text AS provider_ref,
-  p.state AS status
+  p.state IN ('succeeded', 'refunded') AS is_paid
 FROM hits h
 JOIN payments p ON p.id = h.id
 ORDER BY h.n, p.created_at_raw, p.id

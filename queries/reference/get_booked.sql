@@ -11,7 +11,7 @@ hits AS (
   UNION
   SELECT a.n, p.id FROM asked a JOIN payments p ON p.order_id = a.order_id
 )
-SELECT h.n AS nth, p.scope, p.key, p.id AS payment_id, p.order_id, p.provider_ref, p.status
+SELECT h.n AS nth, p.scope, p.key, p.id AS payment_id, p.order_id, p.provider_ref, p.status IN ('succeeded', 'refunded') AS is_paid
 FROM hits h
 JOIN payments p ON p.id = h.id
 ORDER BY h.n, p.created_at, p.id

@@ -8,11 +8,10 @@ pub(super) mod call;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::poll::{Asking, each};
+use super::address::Session;
 use super::postgres::PgStore;
 use super::question::Question;
-use super::reading::{Given, Line, Reading};
-use super::rows;
+use super::reading::{self, Given};
 use call::{Answered, Failed, Word, call};
 use guard::action::Change;
 use guard::approval::ApprovalAction;
@@ -131,16 +130,16 @@ impl PgStore {
 }
 
 /// A fresh connection, when anything may be changed here at all.
-async fn ready(store: &PgStore) -> Result<Line, StoreError> {
+async fn ready(store: &PgStore) -> Result<Session, StoreError> {
     let bound = store.bound().await?;
     if let Some(why) = &bound.facts.read_only {
         return Err(StoreError::CannotAnswer { why: why.trim_end_matches('.').to_owned() });
     }
-    Line::open(&store.options).await
+    reading::open(&store.options).await
 }
 
 /// Appends the intent row. Whatever goes wrong here, nothing was changed: the call was not sent.
-async fn begin(store: &PgStore, line: &mut Line, order: &Command) -> Result<LogId, Outcome> {
+async fn begin(store: &PgStore, line: &mut Session, order: &Command) -> Result<LogId, Outcome> {
     let refused = |why: String| Outcome::Refused { why };
     match call(store, line, "do_intent", json!(order)).await {
         Ok(Answered { word: Word::Done, log: Some(intent), .. }) => Ok(intent),
@@ -155,7 +154,7 @@ async fn begin(store: &PgStore, line: &mut Line, order: &Command) -> Result<LogI
 }
 
 /// Sends the call that follows an intent, and says what came of it.
-async fn finish(store: &PgStore, mut line: Line, function: &str, order: &Follows<'_>) -> Outcome {
+async fn finish(store: &PgStore, mut line: Session, function: &str, order: &Follows<'_>) -> Outcome {
     let (outcome, is_open) = match call(store, &mut line, function, json!(order)).await {
         // What the function read back stays in the log: the console reads the record back on its own.
         Ok(Answered { word: Word::Done, why, log, .. }) => (Outcome::Done { log, detail: why }, false),
@@ -179,7 +178,7 @@ async fn finish(store: &PgStore, mut line: Line, function: &str, order: &Follows
 }
 
 /// Gives an intent its outcome "not done". When that fails it stays open, and is read back later.
-async fn close(store: &PgStore, line: &mut Line, order: &Follows<'_>) {
+async fn close(store: &PgStore, line: &mut Session, order: &Follows<'_>) {
     let (intent, who) = (order.intent, &order.order.operator);
     let order =
         json!({ "intent": intent, "operator": who, "reason": "the server reported an error: nothing was changed" });
@@ -189,14 +188,7 @@ async fn close(store: &PgStore, line: &mut Line, order: &Follows<'_>) {
 }
 
 async fn outcome_of(store: &PgStore, intent: LogId) -> Result<Option<LogEntry>, StoreError> {
-    let bound = store.bound().await?;
-    let given = [Given::Int(intent.0)];
-    let entries = store
-        .at_desk("the outcome", async |reading: &mut Reading<'_>| {
-            Asking::new(&bound, reading).ask(Question::Outcome, &given, each(rows::log_entry)).await
-        })
-        .await?;
-    Ok(entries.into_iter().next())
+    Ok(store.ask(Question::Outcome, &[Given::Int(intent.0)]).await?.0.into_iter().next())
 }
 
 /// An order after its intent was written.

@@ -21,7 +21,7 @@ use std::time::Duration;
 use secrecy::{ExposeSecret as _, SecretString};
 
 pub use command::PasswordCommand;
-pub(crate) use login::{Carrying, Session, open};
+pub(crate) use login::{Session, open};
 
 use encryption::Encryption;
 use parameters::Parameters;
@@ -56,18 +56,6 @@ enum Wanted {
 }
 
 impl Wanted {
-    /// All servers are asked for the first, then all for the next.
-    fn in_turn(self) -> &'static [Self] {
-        match self {
-            Self::Any => &[Self::Any],
-            Self::ReadWrite => &[Self::ReadWrite],
-            Self::ReadOnly => &[Self::ReadOnly],
-            Self::Primary => &[Self::Primary],
-            Self::Standby => &[Self::Standby],
-            Self::PreferStandby => &[Self::Standby, Self::Any],
-        }
-    }
-
     /// What a server is that was passed over.
     fn missed(self) -> &'static str {
         match self {

@@ -3,16 +3,13 @@
 //! On a connection of its own, so that no poll waits for it. All consoles of a database together read the past for one
 //! hundredth of the time; each rule says how far back it has passed.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use sqlx::Row as _;
-
-use super::connect::{Bound, Standing};
+use super::connect::{Asking, Bound, Standing};
 use super::poll::rates::{back_fill, give_up_back_fill, wants_back_fill};
-use super::poll::{Asking, rules};
+use super::poll::rules;
 use super::postgres::PgStore;
-use super::reading::{self, Line, Reading};
+use super::reading::{Reading, only};
 use super::{clock, locked};
 use guard::store_error::StoreError;
 
@@ -54,7 +51,7 @@ impl PgStore {
         };
         let mut line = self.beside.lock().await;
         let age = clock().duration_since(looked);
-        let due = match bound.standing() {
+        let due = match bound.standing {
             Standing::Whole => false,
             Standing::Glanced => true,
             Standing::CutShort => age >= self.options.look_again,
@@ -65,21 +62,14 @@ impl PgStore {
             return Ok(Background::Worked { rest: SHORT_REST });
         }
         if wants_back_fill(&locked(&self.books)) {
-            return self.one_slice(&mut line, bound).await;
+            return self.one_slice(&mut line, &bound).await;
         }
-        self.some_slices(&mut line, bound).await
+        self.some_slices(&mut line, &bound).await
     }
 
-    async fn one_slice(&self, kept: &mut Option<Line>, bound: Arc<Bound>) -> Result<Background, StoreError> {
-        let line = self.line(kept).await?;
-        let time = self.options.read_within;
-        let books = &self.books;
-        let read = reading::read(&self.options, line, time, "the last hour", async |reading: &mut Reading<'_>| {
-            back_fill(&mut Asking::new(&bound, reading), books).await
-        })
-        .await;
-        *kept = self.kept(read.line);
-        match read.result {
+    async fn one_slice(&self, kept: &mut Option<Reading>, bound: &Bound) -> Result<Background, StoreError> {
+        let work = async |reading: &mut Reading| back_fill(&mut Asking { bound, reading }, &self.books).await;
+        match self.read(kept, self.options.read_within, "the last hour", work).await {
             Ok(()) => Ok(Background::Worked { rest: SHORT_REST }),
             Err(error @ (StoreError::TimedOut { .. } | StoreError::Unreachable { .. })) => Err(error),
             Err(error) => {
@@ -90,40 +80,29 @@ impl PgStore {
     }
 
     /// Reads a little of the past for the rules whose turn it is, in one transaction.
-    async fn some_slices(&self, kept: &mut Option<Line>, bound: Arc<Bound>) -> Result<Background, StoreError> {
-        let next = || locked(&self.books).rules.next_slice(&bound.rules, &self.options);
+    async fn some_slices(&self, kept: &mut Option<Reading>, bound: &Bound) -> Result<Background, StoreError> {
+        let next = || locked(&self.books).rules.next_slice(&bound.profile.rules, &self.options);
         if next().is_none() {
             return Ok(Background::Idle);
         }
-        let line = self.line(kept).await?;
         let time = self.options.audit_within.min(SLICES_WITHIN);
-        let began = clock();
-        let read = reading::read(&self.options, line, time, "the past", async |reading: &mut Reading<'_>| {
-            let rows = reading.ask_own("other consoles", sqlx::query(CONSOLES)).await?;
-            let consoles = rows.first().and_then(|row| row.try_get::<i64, _>("consoles").ok()).unwrap_or(1);
+        let work = async |reading: &mut Reading| {
+            let began = clock();
+            let consoles: i64 = only(reading.own(CONSOLES, &[]).await?)?;
             while clock().duration_since(began) < SITTING {
                 let Some((file, slice)) = next() else { break };
-                let (asked, now) = (clock(), reading.now());
+                let (asked, now) = (clock(), reading.now);
                 let found = rules::ask(&file, slice.stretch(), &self.options.policy.rules, reading).await;
                 reading.lost()?;
                 let found = found.map_err(|why| format!("the past of {} could not be read: {why}", file.rule.id));
-                locked(&self.books).rules.sliced(&file.rule.id, slice, found, now, clock().duration_since(asked));
+                locked(&self.books).rules.entry(&file).sliced(slice, found, now, clock().duration_since(asked));
             }
-            Ok(u32::try_from(consoles).unwrap_or(u32::MAX))
-        })
-        .await;
-        *kept = self.kept(read.line);
-        let shares = read.result?.clamp(1, MOST_CONSOLES).saturating_mul(BUDGET);
-        let took = clock().duration_since(began);
+            Ok((u32::try_from(consoles).unwrap_or(u32::MAX), clock().duration_since(began)))
+        };
+        let (consoles, took) = self.read(kept, time, "the past", work).await?;
+        let shares = consoles.clamp(1, MOST_CONSOLES).saturating_mul(BUDGET);
         let rest =
             if locked(&self.books).rules.spend(took) < AT_ONCE { SHORT_REST } else { took.saturating_mul(shares) };
         Ok(Background::Worked { rest })
-    }
-
-    async fn line(&self, kept: &mut Option<Line>) -> Result<Line, StoreError> {
-        match kept.take() {
-            Some(line) => Ok(line),
-            None => Line::open(&self.options).await,
-        }
     }
 }

@@ -24,8 +24,18 @@ pub const CALLS: &[&str] = &[
     "do_settle",
 ];
 
-/// The statement that calls a function.
-pub(super) fn call(name: &str) -> Option<Checked> {
+/// Functions that are not called on some tables, and why.
+pub(super) type CallsOff = (&'static [&'static str], &'static str);
+
+pub(super) const MAPPED: CallsOff =
+    (&["do_hold", "do_release", "do_settle"], "Holds and settlement reports need the reference tables.");
+
+/// The statement that calls a function, or why it is not called.
+pub(super) fn call(name: &str, off: Option<CallsOff>) -> Result<Checked, String> {
     let answer = "SELECT d.outcome, d.why, d.log_id, d.version, d.read_back";
-    CALLS.contains(&name).then(|| Checked::written(name, format!("{answer} FROM unstuck.{name}($1::jsonb) AS d"), "$1"))
+    match off {
+        Some((names, why)) if names.contains(&name) => Err(why.to_owned()),
+        _ if !CALLS.contains(&name) => Err(format!("{name} is no guarded function.")),
+        _ => Ok(Checked::written(name, format!("{answer} FROM unstuck.{name}($1::jsonb) AS d"), "$1")),
+    }
 }

@@ -4,14 +4,11 @@ use std::collections::BTreeMap;
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use sqlx::postgres::PgRow;
 
-use super::connect::amounts::Unit;
-use super::poll::{Asking, each};
+use super::connect::{Asking, Unit};
 use super::postgres::PgStore;
 use super::question::Question;
 use super::reading::{Given, Reading};
-use super::rows::{self, Reader};
 use guard::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{ProviderName, RecordId};
@@ -35,23 +32,16 @@ impl PgStore {
     /// question. `None`: there is nothing about it.
     pub async fn case(&self, id: &RecordId) -> Result<Option<Box<Case>>, StoreError> {
         let bound = self.bound().await?;
-        let retention = self.options.policy.rules.retention_s;
-        self.at_desk("the case", async |reading: &mut Reading<'_>| {
-            let mut asking = Asking::new(&bound, reading);
-            let mut case = read(&mut asking, id).await?;
-            case.now = Some(asking.reading.now());
-            // What the service really does goes before what it promises.
-            case.retention_s = case.retention_s.or(retention);
-            case.order_paid = Some(bound.profile.order_paid);
-            asking.reading.lost()?;
-            let known = case.payments.as_ref().is_some_and(|rows| !rows.is_empty())
-                    || case.records.as_ref().is_some_and(|rows| !rows.is_empty())
-                    || case.requests.as_ref().is_some_and(|rows| !rows.is_empty())
-                    // A charge that only a report shows.
-                    || case.settlements.as_ref().is_some_and(|rows| !rows.is_empty());
-            Ok(known.then(|| Box::new(case)))
-        })
-        .await
+        let work = async |reading: &mut Reading| read(&mut Asking { bound: &bound, reading }, id).await;
+        let mut case = self.at_desk(self.options.read_within, "the case", work).await?;
+        // What the service really does goes before what it promises.
+        case.retention_s = case.retention_s.or(self.options.policy.rules.retention_s);
+        let known = case.payments.as_ref().is_some_and(|rows| !rows.is_empty())
+            || case.records.as_ref().is_some_and(|rows| !rows.is_empty())
+            || case.requests.as_ref().is_some_and(|rows| !rows.is_empty())
+            // A charge that only a report shows.
+            || case.settlements.as_ref().is_some_and(|rows| !rows.is_empty());
+        Ok(known.then(|| Box::new(case)))
     }
 
     /// Returns what loaded settlement reports say about a payment whose provider cannot be asked. `None`: nothing that
@@ -67,29 +57,21 @@ impl PgStore {
     }
 }
 
-async fn read(asking: &mut Asking<'_, '_>, id: &RecordId) -> Result<Case, StoreError> {
-    let given = [Given::Text(id.scope.as_str().to_owned()), Given::Text(id.key.as_str().to_owned()), Given::Int(ROWS)];
-    let mut rows = asking.ask(Question::Case, &given, each(row)).await?;
+async fn read(asking: &mut Asking<'_>, id: &RecordId) -> Result<Case, StoreError> {
+    let mut rows: Vec<Told> = asking.ask(Question::Case, &Given::record(id, ROWS)).await?;
     if asking.bound.unit == Unit::Whole {
         rows.iter_mut().filter(|(source, _)| source == "payment").for_each(|(_, data)| in_minor_units(data));
     }
     let mut case = sorted(rows);
+    (case.now, case.order_paid) = (Some(asking.reading.now), Some(asking.bound.profile.order_paid));
     let keys: Vec<RecordId> = case.keys().into_iter().filter(|key| key.scope == id.scope).collect();
     case.not_asked.clone_from(&keys);
     if keys.len() > KEYS {
         case.cut.push(format!("the evidence of {} of {} keys was read", KEYS, keys.len()));
     }
     for key in keys.iter().take(KEYS) {
-        let of = [
-            Given::Text(key.scope.as_str().to_owned()),
-            Given::Text(key.key.as_str().to_owned()),
-            Given::Int(EVIDENCE),
-        ];
-        let evidence = match asking.ask(Question::Evidence, &of, each(rows::evidence)).await {
-            // Without schema `unstuck` nobody stored any: the provider was not asked.
-            Err(StoreError::CannotAnswer { .. }) => break,
-            other => other?,
-        };
+        // Without schema `unstuck` nobody stored any: the provider was not asked.
+        let evidence: Vec<Evidence> = asking.any(Question::Evidence, &Given::record(key, EVIDENCE)).await?;
         for one in evidence.iter().rev() {
             case.add_look_up(key, one);
         }
@@ -108,11 +90,6 @@ fn in_minor_units(data: &mut Option<Value>) {
 
 /// A row of a source; without one, that the source is there.
 type Told = (String, Option<Value>);
-
-fn row(file: &str, row: &PgRow) -> Result<Told, StoreError> {
-    let reader = Reader::new(file, row);
-    Ok((reader.get("source")?, reader.get("data")?))
-}
 
 fn sorted(rows: Vec<Told>) -> Case {
     let mut sources: BTreeMap<String, Vec<Value>> = BTreeMap::new();

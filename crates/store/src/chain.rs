@@ -1,11 +1,9 @@
 //! The action log page by page, each page in a read-only transaction of its own. The log only grows,
 //! so pages of different moments fit together.
 
-use super::poll::{Asking, each};
 use super::postgres::PgStore;
 use super::question::Question;
-use super::reading::{Given, Reading};
-use super::rows;
+use super::reading::Given;
 use guard::chain::ChainRow;
 use guard::store_error::StoreError;
 use payments::ids::LogId;
@@ -30,14 +28,8 @@ impl PgStore {
     /// # Errors
     /// No connection, no schema `unstuck`, or an answer that does not fit the contract.
     pub async fn chain(&self, after: Option<LogId>) -> Result<ChainPage, StoreError> {
-        let bound = self.bound().await?;
         let given = [Given::Int(after.map_or(i64::MIN, |id| id.0)), Given::Int(PAGE)];
-        self.at_desk_within(self.options.audit_within, "the log", async |reading: &mut Reading<'_>| {
-            let mut asking = Asking::new(&bound, reading);
-            let rows = asking.ask(Question::Chain, &given, each(rows::chain_row)).await?;
-            let next = rows.last().map(|row| row.id);
-            Ok(ChainPage { rows, at: asking.reading.now(), next })
-        })
-        .await
+        let (rows, at) = self.ask::<ChainRow>(Question::Chain, &given).await?;
+        Ok(ChainPage { next: rows.last().map(|row| row.id), rows, at })
     }
 }

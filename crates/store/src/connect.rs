@@ -1,28 +1,19 @@
 //! What is learned on connecting: which tables there are, what can be asked here, what our role may do.
 //!
-//! Everything is asked on a connection of its own that is closed afterwards. The result is a [`Bound`]:
-//! a profile with a standing for every question, which polls and actions share until the next connect.
+//! A glance is enough for the first poll; the closer look follows beside it. The result is a [`Bound`], which polls and
+//! actions share until the next connect.
 
-pub(super) mod amounts;
-mod glance;
 mod recognise;
 mod rights;
 
 use std::collections::BTreeMap;
 
-use sqlx::Row;
-
-use amounts::Unit;
-pub(super) use glance::{Looked, glance, may_glance};
-
-use super::calls;
-use super::mapping;
 use super::options::StoreOptions;
-use super::profile::{Installed, Profile, RuleFile};
+use super::profile::{Installed, NOT_INSTALLED, Profile};
 use super::question::Question;
-use super::reading::{self, Reading};
-use super::rows::Reader;
-use super::statement::Checked;
+use super::reading::{Given, Reading, only};
+use super::rows::{Field, rows};
+use super::{calls, mapping};
 use guard::snapshot::{PanelOff, ServerFacts};
 use guard::store_error::StoreError;
 use payments::answer::Answer;
@@ -31,69 +22,64 @@ use payments::environment::Environment;
 /// How well a look around went.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Standing {
-    /// Every question can be asked, or it is known why not.
+    /// Every question can be asked, or is off.
     Whole,
-    /// Something does not fit the tables: somebody may put it right.
+    /// A column or a right is missing: somebody may put it right.
     Unfit,
     /// A lock or a time limit came first.
     CutShort,
-    /// Nothing was compared with the tables yet.
+    /// The questions were not compared with the tables yet. Nothing is changed.
     Glanced,
 }
 
-impl Standing {
-    fn from_error(trouble: &StoreError) -> Self {
-        match trouble {
-            StoreError::TimedOut { .. } => Self::CutShort,
-            StoreError::Contract { .. } | StoreError::Database { .. } => Self::Unfit,
-            // A right is tried again by the polls; what a schema cannot answer stays so.
-            StoreError::Unreachable { .. } | StoreError::Denied { .. } | StoreError::CannotAnswer { .. } => Self::Whole,
-        }
-    }
+/// What the payments' amounts count. Rows tell it by the type of their column; documents do not.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Unit {
+    Minor,
+    Whole,
 }
-
-/// The statement of every question, or why it cannot be asked.
-type Questions = BTreeMap<Question, Result<Checked, StoreError>>;
 
 /// What can be asked of one database, and why the rest cannot.
 pub(super) struct Bound {
     pub(super) profile: Profile,
     pub(super) facts: ServerFacts,
-    /// What the payments' amounts count.
     pub(super) unit: Unit,
-    questions: Questions,
-    /// Every rule, with the reason when it cannot be judged here.
-    pub(super) rules: Vec<(RuleFile, Option<StoreError>)>,
-    pub(super) looked: Looked,
+    pub(super) standing: Standing,
+    server: Server,
 }
 
-impl Bound {
-    /// The statement that answers, or why there is no answer.
-    pub(super) fn question(&self, question: Question) -> Result<&Checked, StoreError> {
-        statement(&self.questions, question)
+/// A transaction in which the questions of one profile are asked.
+pub(super) struct Asking<'a> {
+    pub(super) bound: &'a Bound,
+    pub(super) reading: &'a mut Reading,
+}
+
+impl Asking<'_> {
+    pub(super) async fn ask<T: Field>(&mut self, question: Question, given: &[Given]) -> Result<Vec<T>, StoreError> {
+        self.reading.ask(self.bound.profile.question(question)?, given).await
     }
 
-    /// Why this schema has no answer: then nobody waits for one.
-    pub(super) fn off(&self, question: Question) -> Option<String> {
-        self.profile.question(question).err()
-    }
-
-    /// The guarded call, when anything may be changed here.
-    pub(super) fn call(&self, name: &str) -> Result<Checked, String> {
-        match &self.facts.read_only {
-            Some(why) => Err(why.clone()),
-            None => self.profile.call(name).ok_or_else(|| format!("{name} needs the reference tables")),
+    /// A question that is off has no rows; any other failure stays one.
+    pub(super) async fn any<T: Field>(&mut self, question: Question, given: &[Given]) -> Result<Vec<T>, StoreError> {
+        match self.ask(question, given).await {
+            Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
+            other => other,
         }
     }
 
-    /// Whether the look should be taken again, and how soon.
-    pub(super) fn standing(&self) -> Standing {
-        if self.looked == Looked::Glance {
-            return Standing::Glanced;
+    /// A failure is an answer.
+    pub(super) async fn panel<T: Field>(&mut self, question: Question, given: &[Given]) -> Answer<Vec<T>> {
+        let rows = self.ask(question, given).await;
+        self.answer(rows)
+    }
+
+    /// Known, off where the schema has no answer, or not known.
+    pub(super) fn answer<T>(&self, asked: Result<T, StoreError>) -> Answer<T> {
+        match asked {
+            Ok(value) => Answer::known(value, self.reading.now),
+            Err(StoreError::CannotAnswer { why }) => Answer::off(why),
+            Err(why) => Answer::not_known(why.to_string()),
         }
-        let questions = self.questions.values().filter_map(|standing| standing.as_ref().err());
-        let troubles = questions.chain(self.rules.iter().filter_map(|(_, why)| why.as_ref()));
-        troubles.map(Standing::from_error).max().unwrap_or(Standing::Whole)
     }
 }
 
@@ -107,196 +93,128 @@ const MAPPING: &str = "SELECT f.prosrc AS text FROM pg_catalog.pg_proc f \
     JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
     WHERE n.nspname = 'unstuck' AND f.proname = 'service_target'";
 
-/// Connects, looks around, says goodbye.
-pub(super) async fn look_around(options: &StoreOptions) -> Result<Bound, StoreError> {
-    let time = options.connect_within.saturating_mul(3);
-    reading::read_once(options, time, "looking around", async |reading: &mut Reading<'_>| bind(options, reading).await)
-        .await
-}
-
 /// What the server says about itself.
 struct Server {
     version: String,
     database: String,
     role: String,
     standby: bool,
-    installed: Installed,
+    installed: bool,
 }
 
-impl Server {
-    /// What is known before anything else was looked at.
-    fn facts(&self, profile: &Profile) -> ServerFacts {
-        let not_yet = "The tables were not looked at yet.";
-        ServerFacts {
-            profile: profile.name.clone(),
-            server: format!("PostgreSQL {}", self.version.split(' ').next().unwrap_or("")),
-            database: self.database.clone(),
-            role: self.role.clone(),
-            environment: None,
-            excess_rights: Answer::not_known(not_yet),
-            off: Vec::new(),
-            sql: BTreeMap::new(),
-            read_only: Some(not_yet.to_owned()),
-        }
-    }
-}
+rows! { Server { version, database, role, standby, installed } }
 
-async fn bind(options: &StoreOptions, reading: &mut Reading<'_>) -> Result<Bound, StoreError> {
-    let server = server(reading).await?;
+/// Learns what the first poll needs, and nothing else.
+pub(super) async fn glance(options: &StoreOptions, reading: &mut Reading) -> Result<Bound, StoreError> {
+    let server: Server = only(reading.own(SERVER, &[]).await?)?;
+    let installed = if server.installed { Installed::Yes } else { Installed::No };
     let profile = match &options.mapping {
-        Some(mapping) => mapping::read(mapping, server.installed, reading).await?,
-        None => recognise::recognise(server.installed, reading).await?,
+        Some(mapping) => mapping::read(mapping, installed, reading).await?,
+        None => recognise::recognise(installed, reading).await?,
     };
-    let mut questions = questions(&profile, reading).await?;
-    let unit = amounts::unit(&mut questions, &profile, reading).await;
-    let mut rules = Vec::new();
-    for file in &profile.rules {
-        let standing = reading.plan(&file.checked).await;
-        only_about_the_file(reading, &standing)?;
-        rules.push((file.clone(), standing.err()));
-    }
-    let environment = named(&questions, reading).await;
-    let excess_rights = rights::read(&questions, reading).await;
-    let read_only = match read_only(options, &profile, &server, &environment, reading).await? {
-        // Over a mapping the functions turn whole units into minor ones.
-        None => amounts::why_read_only(unit).filter(|_| profile.mapping.is_none()).or_else(|| {
-            environment.as_ref().ok().and_then(Option::as_ref).and_then(|place| rights::too_many(place, &excess_rights))
-        }),
-        why => why,
-    };
-    let off = off(&questions, &rules);
+    let not_yet = "The tables were not looked at yet.";
     let facts = ServerFacts {
-        environment: environment.ok().flatten(),
-        excess_rights,
-        off,
-        sql: texts(&questions, &profile),
-        read_only,
-        ..server.facts(&profile)
+        profile: profile.name.clone(),
+        server: format!("PostgreSQL {}", server.version.split(' ').next().unwrap_or("")),
+        database: server.database.clone(),
+        role: server.role.clone(),
+        environment: None,
+        excess_rights: Answer::not_known(not_yet),
+        off: Vec::new(),
+        sql: BTreeMap::new(),
+        read_only: Some(not_yet.to_owned()),
     };
-    let looked = Looked::Closely;
-    Ok(Bound { profile, facts, unit, questions, rules, looked })
+    Ok(Bound { profile, facts, unit: Unit::Minor, standing: Standing::Glanced, server })
 }
 
-/// What is sent for each question that is answered, and for each rule.
-fn texts(questions: &Questions, profile: &Profile) -> BTreeMap<String, String> {
-    let asked = questions.values().flatten().map(|checked| (checked.file().to_owned(), checked.sql().to_owned()));
-    let judged = profile.rules.iter().map(|rule| {
-        let name = format!("rules {}: {}", rule.rule.id, rule.rule.sentence);
-        (name, rule.checked.sql().to_owned())
-    });
-    asked.chain(judged).collect()
-}
-
-async fn server(reading: &mut Reading<'_>) -> Result<Server, StoreError> {
-    let rows = reading.ask_own("the server", sqlx::query(SERVER)).await?;
-    let unreadable = || StoreError::Unreachable { why: "the server says nothing about itself".to_owned() };
-    let row = rows.first().ok_or_else(unreadable)?;
-    let reader = Reader::new("the server", row);
-    Ok(Server {
-        version: reader.get("version")?,
-        database: reader.get("database")?,
-        role: reader.get("role")?,
-        standby: reader.get("standby")?,
-        installed: if reader.get("installed")? { Installed::Yes } else { Installed::No },
-    })
-}
-
-async fn questions(profile: &Profile, reading: &mut Reading<'_>) -> Result<Questions, StoreError> {
-    let mut questions = BTreeMap::new();
-    for question in Question::all() {
-        let standing = match profile.question(question) {
-            Ok(checked) => reading.plan(checked).await.map(|()| checked.clone()),
-            Err(why) => Err(StoreError::CannotAnswer { why }),
-        };
-        only_about_the_file(reading, &standing)?;
-        questions.insert(question, standing);
-    }
-    Ok(questions)
-}
-
-/// A file's own fault switches its panel off; a lost connection or a used-up time fails the connect,
-/// because the rest was never looked at.
-fn only_about_the_file<T>(reading: &Reading<'_>, standing: &Result<T, StoreError>) -> Result<(), StoreError> {
-    match standing {
-        Err(error) if reading.is_lost() || matches!(error, StoreError::Unreachable { .. }) => Err(error.clone()),
-        Err(_) | Ok(_) => Ok(()),
-    }
-}
-
-/// The statement that answers, or why there is no answer.
-fn statement(questions: &Questions, question: Question) -> Result<&Checked, StoreError> {
-    match questions.get(&question) {
-        Some(known) => known.as_ref().map_err(Clone::clone),
-        None => Err(StoreError::CannotAnswer { why: format!("{} was not looked at", question.word()) }),
-    }
-}
-
-/// What the database says it is; `None` when it says nothing.
-async fn named(questions: &Questions, reading: &mut Reading<'_>) -> Result<Option<Environment>, StoreError> {
-    let asked = statement(questions, Question::Environment)?;
-    let rows = reading.ask(asked, &[]).await?;
-    let Some(row) = rows.first() else { return Ok(None) };
-    let reader = Reader::new(asked.file(), row);
-    let word = reader.text("kind")?;
-    let kind = word.parse().map_err(|_| reader.wrong("kind", "production, staging, development or demo", word))?;
-    Ok(Some(Environment { name: reader.get("name")?, kind }))
-}
-
-/// The reason why nothing can be changed here; `None` = guarded changes are possible.
-async fn read_only(
-    options: &StoreOptions,
-    profile: &Profile,
-    server: &Server,
-    environment: &Result<Option<Environment>, StoreError>,
-    reading: &mut Reading<'_>,
-) -> Result<Option<String>, StoreError> {
-    let because = |why: &str| Ok(Some(why.to_owned()));
-    if server.installed == Installed::No {
-        return because("This database has no schema unstuck. See: unstuck install --print");
-    }
-    if server.standby {
-        return because("This server is a standby: it only reads.");
-    }
-    let environment = match environment {
-        Ok(Some(environment)) => environment,
-        Ok(None) => return because("This database does not say which environment it is. See: unstuck install"),
-        Err(why) => return because(&why.to_string()),
-    };
-    if let Some(ours) = options.environment.as_ref().filter(|ours| *ours != environment) {
-        return Ok(Some(format!(
-            "The database says it is {} ({}), the configuration says {} ({}).",
-            environment.name,
-            environment.kind.band(),
-            ours.name,
-            ours.kind.band()
-        )));
-    }
-    if let Some(ours) = &profile.mapping {
-        let rows = reading.ask_own("schema unstuck", sqlx::query(MAPPING)).await?;
-        let theirs: Option<String> = rows.first().and_then(|row| row.try_get("text").ok());
-        if !theirs.is_some_and(|text| text.contains(&mapping::install::mark(ours))) {
-            return because(
-                "Schema unstuck was installed for another description of these tables. See: unstuck install --print",
-            );
+/// Compares every question with the tables, and finds out whether anything may be changed.
+pub(super) async fn look_around(options: &StoreOptions, reading: &mut Reading) -> Result<Bound, StoreError> {
+    let mut bound = glance(options, reading).await?;
+    if let Ok(unknown) = bound.profile.question(Question::Unknown)
+        && reading.describe(unknown).await.unwrap_or_default().get("amount").is_some_and(|kind| kind == "numeric")
+    {
+        bound.unit = Unit::Whole;
+        if options.mapping.is_none() {
+            let why = "amounts are whole units (numeric) here: find the payment by an id".to_owned();
+            bound.profile.questions.insert(Question::FindPaid, Err(StoreError::CannotAnswer { why }));
         }
     }
-    for checked in calls::CALLS.iter().filter_map(|name| profile.call(name)) {
-        let described = reading.describe(&checked).await;
-        only_about_the_file(reading, &described)?;
-        if let Err(why) = described {
-            return because(&why.to_string());
-        }
-    }
-    Ok(None)
+    bound.plan(reading).await;
+    let mut asking = Asking { bound: &bound, reading };
+    let environment = asking.ask(Question::Environment, &[]).await.map(|mut named| named.pop());
+    bound.facts.excess_rights = rights::read(&mut asking).await;
+    bound.facts.environment = environment.clone().ok().flatten();
+    bound.facts.read_only = bound.may_change(options, environment, reading).await.err();
+    Ok(bound)
 }
 
-fn off(questions: &Questions, rules: &[(RuleFile, Option<StoreError>)]) -> Vec<PanelOff> {
-    let of_questions = questions.iter().filter_map(|(question, standing)| {
-        let why = standing.as_ref().err()?.to_string();
-        Some(PanelOff { question: question.word().to_owned(), why })
-    });
-    let of_rules = rules
-        .iter()
-        .filter_map(|(file, why)| Some(PanelOff { question: file.rule.id.clone(), why: why.as_ref()?.to_string() }));
-    of_questions.chain(of_rules).collect()
+impl Bound {
+    /// Lets the server plan every question and rule. A file's own fault takes only its panel away.
+    async fn plan(&mut self, reading: &mut Reading) {
+        let mut troubles: Vec<(String, StoreError)> = Vec::new();
+        for (question, statement) in &mut self.profile.questions {
+            if let Ok(checked) = statement {
+                match reading.plan(checked).await {
+                    Ok(_) => drop(self.facts.sql.insert(checked.file().to_owned(), checked.sql().to_owned())),
+                    Err(why) => *statement = Err(why),
+                }
+            }
+            troubles.extend(statement.as_ref().err().map(|why| (question.word().to_owned(), why.clone())));
+        }
+        for file in &mut self.profile.rules {
+            let name = format!("rules {}: {}", file.rule.id, file.rule.sentence);
+            self.facts.sql.insert(name, file.checked.sql().to_owned());
+            file.unfit = reading.plan(&file.checked).await.err();
+            troubles.extend(file.unfit.clone().map(|why| (file.rule.id.clone(), why)));
+        }
+        self.standing = Standing::Whole;
+        for (question, why) in troubles {
+            self.standing = self.standing.max(match why {
+                StoreError::TimedOut { .. } | StoreError::Unreachable { .. } => Standing::CutShort,
+                StoreError::Contract { .. } | StoreError::Database { .. } | StoreError::Denied { .. } => {
+                    Standing::Unfit
+                }
+                StoreError::CannotAnswer { .. } => Standing::Whole,
+            });
+            self.facts.off.push(PanelOff { question, why: why.to_string() });
+        }
+    }
+
+    /// Says why nothing can be changed here.
+    async fn may_change(
+        &self,
+        options: &StoreOptions,
+        environment: Result<Option<Environment>, StoreError>,
+        reading: &mut Reading,
+    ) -> Result<(), String> {
+        if !self.server.installed {
+            return Err(NOT_INSTALLED.to_owned());
+        }
+        if self.server.standby {
+            return Err("This server is a standby: it only reads.".to_owned());
+        }
+        let theirs = environment.map_err(|why| why.to_string())?;
+        let theirs = theirs.ok_or("This database does not say which environment it is. See: unstuck install")?;
+        if let Some(ours) = options.environment.as_ref().filter(|ours| **ours != theirs) {
+            let [theirs, ours] = [&theirs, ours].map(|place| format!("{} ({})", place.name, place.kind.band()));
+            return Err(format!("The database says it is {theirs}, the configuration says {ours}."));
+        }
+        if let Some(mapping) = &options.mapping {
+            let made: Vec<String> = reading.own(MAPPING, &[]).await.map_err(|why| why.to_string())?;
+            if !made.iter().any(|text| text.contains(&mapping.mark())) {
+                let why = "Schema unstuck was installed for another description of these tables";
+                return Err(format!("{why}. See: unstuck install --print"));
+            }
+        } else if self.unit == Unit::Whole {
+            // The functions compare a plan's minor units with the payment's own column.
+            let why = "Amounts of payments are whole units (numeric): they are shown, and nothing is changed here.";
+            return Err(why.to_owned());
+        }
+        for name in calls::CALLS {
+            if let Ok(checked) = calls::call(name, self.profile.calls_off) {
+                reading.describe(&checked).await.map_err(|why| why.to_string())?;
+            }
+        }
+        rights::too_many(&theirs, &self.facts.excess_rights).map_or(Ok(()), Err)
+    }
 }

@@ -67,21 +67,20 @@ impl PgStore {
     /// No connection, or no answer in time.
     pub async fn discover(&self) -> Result<Discovery, StoreError> {
         const WHAT: &str = "looking for payments";
-        let mut found = self.at_desk_within(CATALOGUE, WHAT, async |reading| read::everything(reading).await).await?;
+        let mut found = self.at_desk(CATALOGUE, WHAT, async |reading| read::everything(reading).await).await?;
         found.propose(None);
         // The words decide which state is which, so they are looked at before the last word is said.
         let relations: Vec<Relation> = found.proposal.payments.iter().chain(&found.proposal.records).cloned().collect();
         for relation in relations {
             let Some(table) = found.tables.iter_mut().find(|table| table.written == relation.from) else { continue };
-            let looked = self.at_desk_within(ROWS, WHAT, async |reading| sample::look(table, &relation, reading).await);
+            let looked = self.at_desk(ROWS, WHAT, async |reading| sample::look(table, &relation, reading).await);
             not_seen(looked.await);
         }
         found.propose(None);
         if let Some(payments) = found.proposal.payments.clone()
             && let Some(table) = found.table(&payments)
         {
-            let asked =
-                self.at_desk_within(ROWS, WHAT, async |reading| sample::orders(table, &payments, reading).await);
+            let asked = self.at_desk(ROWS, WHAT, async |reading| sample::orders(table, &payments, reading).await);
             let orders = not_seen(asked.await).unwrap_or_default();
             found.proposal.payments = Some(payments::with_orders(payments, &orders));
         }

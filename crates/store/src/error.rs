@@ -10,10 +10,11 @@ use guard::store_error::StoreError;
 /// Turns a failure into its meaning. `what` says what was being done: `get_stuck`, `connecting`.
 pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
     tracing::warn!(what, error = %error, "the database answered with an error");
-    match error.as_database_error() {
-        Some(said) => database(said, what),
-        None => client(error, what),
+    if let Some(said) = error.as_database_error() {
+        return database(said, what);
     }
+    let how = if let sqlx::Error::Io(why) = error { format!(" ({})", why.kind()) } else { String::new() };
+    StoreError::Unreachable { why: format!("the connection was lost{how}") }
 }
 
 /// What the server said.
@@ -72,42 +73,9 @@ fn class(code: &str) -> &'static str {
     }
 }
 
-/// What went wrong on our side of the wire.
-fn client(error: &sqlx::Error, what: &str) -> StoreError {
-    let why = if matches!(error, sqlx::Error::Tls(_)) {
-        "the encrypted connection could not be made"
-    } else if matches!(error, sqlx::Error::Configuration(_)) {
-        "the address of the database is not valid"
-    } else if matches!(
-        error,
-        sqlx::Error::ColumnDecode { .. } | sqlx::Error::ColumnNotFound(_) | sqlx::Error::Decode(_)
-    ) {
-        return StoreError::Database {
-            sqlstate: "none".to_owned(),
-            meaning: format!("{what}: the answer could not be read"),
-        };
-    } else if let sqlx::Error::Io(why) = error {
-        return StoreError::Unreachable { why: format!("the connection was lost ({})", why.kind()) };
-    } else {
-        "the connection was lost"
-    };
-    StoreError::Unreachable { why: why.to_owned() }
-}
-
-/// Whether the connection can be used again after this.
+/// Whether the connection cannot be used again after this.
 pub(super) fn is_lost(error: &sqlx::Error) -> bool {
-    match error.as_database_error().and_then(DatabaseError::code) {
-        Some(code) => code.starts_with("57P") || code.starts_with("08") || code == "25P03",
-        None => !matches!(
-            error,
-            sqlx::Error::ColumnDecode { .. }
-                | sqlx::Error::ColumnNotFound(_)
-                | sqlx::Error::Decode(_)
-                | sqlx::Error::Encode(_)
-                | sqlx::Error::TypeNotFound { .. }
-                | sqlx::Error::RowNotFound
-        ),
-    }
+    sqlstate(error).is_none_or(|code| code.starts_with("57P") || code.starts_with("08") || code == "25P03")
 }
 
 /// Whether tables, columns or types are not what they were when the statement was prepared: somebody changed
@@ -136,13 +104,6 @@ mod tests {
         assert!(is_lost(&error));
         let why = "the connection was lost (other error)".to_owned();
         assert_eq!(meaning(&error, "get_stuck"), StoreError::Unreachable { why });
-    }
-
-    #[test]
-    fn an_unreadable_answer_does_not_lose_the_connection() {
-        let error = sqlx::Error::ColumnNotFound("x".to_owned());
-        assert!(!is_lost(&error));
-        assert!(matches!(meaning(&error, "get_stuck"), StoreError::Database { .. }));
     }
 
     #[test]

@@ -27,14 +27,7 @@ const ROLES: &str = "SELECT coalesce( \
     '')";
 
 /// The roles of a script. No other word begins with one of them.
-const OWN_ROLES: &[&str] = &[
-    "unstuck_definer",
-    "unstuck_books",
-    "unstuck_reader",
-    "unstuck_operator",
-    "unstuck_approver",
-    "unstuck_recoverer",
-];
+const OWN_ROLES: &[&str] = &["definer", "books", "reader", "operator", "approver", "recoverer"];
 
 /// An install script, built in or made from a mapping. The console never runs it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,15 +44,14 @@ impl Script {
     /// The same script with roles of one database alone: their names end in `suffix`.
     #[must_use]
     pub fn with_roles(&self, suffix: &str) -> Self {
-        let text =
-            OWN_ROLES.iter().fold(self.text.clone(), |text, role| text.replace(role, &format!("{role}{suffix}")));
-        Self { text }
+        let roles = OWN_ROLES.iter().map(|role| format!("unstuck_{role}"));
+        Self { text: roles.fold(self.text.clone(), |text, role| text.replace(&role, &format!("{role}{suffix}"))) }
     }
 }
 
 /// The install script for the reference tables.
 pub fn script() -> Script {
-    Script { text: library::text("reference/install.sql").unwrap_or_default().to_owned() }
+    Script { text: library::install(&["roles", "log", "evidence", "actions", "service", "settlement", "rights"]) }
 }
 
 /// What the names of this database's roles end in; mostly nothing.

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use super::postgres::PgStore;
 use super::reading::Reading;
-use super::rows::Reader;
 use guard::store_error::StoreError;
 
 /// `what hash`, a line an object: written by `UNSTUCK_BLESS=1 cargo test installed` from a fresh installation.
@@ -31,21 +30,13 @@ impl PgStore {
     /// # Errors
     /// No connection, no schema `unstuck`, or no right to read its tables.
     pub async fn differences(&self) -> Result<Vec<String>, StoreError> {
-        const WHAT: &str = "schema unstuck";
-        let found = self
-            .at_desk_within(self.options.audit_within, WHAT, async |reading: &mut Reading<'_>| {
-                reading.ask_own(WHAT, sqlx::query(PLAIN)).await?;
-                let rows = reading.ask_own(WHAT, sqlx::query(FOUND)).await?;
-                rows.iter()
-                    .map(|row| {
-                        let reader = Reader::new(WHAT, row);
-                        Ok((reader.get("what")?, reader.get("hash")?))
-                    })
-                    .collect::<Result<BTreeMap<String, String>, StoreError>>()
-            })
-            .await?;
+        let work = async |reading: &mut Reading| {
+            reading.own::<String>(PLAIN, &[]).await?;
+            reading.own::<(String, String)>(FOUND, &[]).await
+        };
+        let found = self.at_desk(self.options.audit_within, "schema unstuck", work).await?;
         let left = listed(BEFORE);
-        let mapped = self.bound().await?.profile.mapping.is_some();
+        let mapped = self.options.mapping.is_some();
         let counts = |what: &str| !mapped || !is_made_from_mapping(what);
         let found = found.into_iter().filter(|(what, hash)| counts(what) && left.get(what) != Some(hash)).collect();
         Ok(compare(&listed(if mapped { LISTED_MAPPED } else { LISTED }), &found))

@@ -1,7 +1,7 @@
 //! PostgreSQL behind the query contract: profiles, the SQL gate, rows, polls, guarded functions.
 //!
-//! A text from a file reaches a server only as a [`statement::Checked`], and only through `vouched`,
-//! `explained` and `scripted` below: the one place that tells sqlx to trust it. Everything else we send is a literal.
+//! A text from a file reaches a server only as a [`statement::Checked`], and only through `vouched`
+//! and `scripted` below: the one place that tells sqlx to trust it. Everything else we send is a literal.
 
 use sqlx::{AssertSqlSafe, SqlSafeStr, SqlStr};
 use tokio::time::Instant;
@@ -9,7 +9,6 @@ use tokio::time::Instant;
 mod act;
 pub mod address;
 pub mod background;
-mod booked;
 pub mod calls;
 mod case;
 pub mod chain;
@@ -38,17 +37,12 @@ fn vouched(checked: &statement::Checked) -> SqlStr {
     trusted(checked.sql().to_owned())
 }
 
-/// The same, only planned: nothing is read.
-fn explained(checked: &statement::Checked) -> SqlStr {
-    trusted(["EXPLAIN ", checked.sql()].concat())
-}
-
 /// A checked install script, whole. Never on a console connection.
 fn scripted(script: &install::Script) -> SqlStr {
     trusted(script.text().to_owned())
 }
 
-/// The choke point: only the three functions above call it, and each takes what passed the gate.
+/// The choke point: only the two functions above call it, and each takes what passed the gate.
 fn trusted(text: String) -> SqlStr {
     AssertSqlSafe(text).into_sql_str()
 }

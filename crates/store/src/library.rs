@@ -13,6 +13,11 @@ pub(crate) fn mapped(name: &str) -> Option<&'static str> {
     text(&format!("mapped/{name}.sql"))
 }
 
+/// Parts of the install script, one after another.
+pub(crate) fn install(parts: &[&str]) -> String {
+    parts.iter().filter_map(|part| text(&format!("install/{part}.sql"))).collect::<Vec<_>>().join("\n")
+}
+
 /// The rules of a folder, with the names of their files.
 pub(crate) fn rules(folder: &str) -> impl Iterator<Item = (&'static str, &'static str)> {
     FILES
@@ -32,7 +37,7 @@ mod tests {
         for word in &known {
             assert!(text(&format!("reference/{word}.sql")).is_some(), "queries/reference/{word}.sql is missing");
         }
-        let pieces = ["schema", "indexes", "install", "payment_columns", "key_columns"];
+        let pieces = ["schema", "indexes", "payment_columns", "key_columns"];
         for (path, _) in FILES {
             let Some(stem) = path.rsplit('/').next().and_then(|name| name.strip_suffix(".sql")) else { continue };
             let other = path.contains("/rules/") || path.starts_with("install/") || path.contains("/install/");

@@ -180,14 +180,14 @@ impl Mapping {
         }
     }
 
-    /// SHA-256 over what payments and keys are: what schema `unstuck` was installed for.
-    pub(crate) fn hash(&self) -> String {
+    /// The line by which a console knows that schema `unstuck` is made from its own mapping: a hash over payments and keys.
+    pub(crate) fn mark(&self) -> String {
         let described = self.tables.iter().filter(|(relation, _)| **relation != Relation::Outbox).map(|(_, table)| {
             let roles: Vec<_> = table.roles.iter().map(|(role, placed)| (role, &placed.source)).collect();
             format!("{} {roles:?}", table.from)
         });
         let described: Vec<String> = described.collect();
-        guard::plan::hash_of(&described.iter().map(String::as_str).collect::<Vec<&str>>()).to_string()
+        format!("-- mapping {}", guard::plan::hash_of(&described.iter().map(String::as_str).collect::<Vec<&str>>()))
     }
 
     /// Whether the payment row carries its own idempotency key.

@@ -6,15 +6,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use sqlx::Row as _;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use super::connect::{self, Bound, Looked};
+use super::connect::{self, Asking, Bound, Standing};
 use super::options::StoreOptions;
 use super::poll::{self, Books, PollState};
 use super::profile::{self, Index};
-use super::reading::{self, Fit, Line, Reading};
+use super::question::Question;
+use super::reading::{Fit, Given, Reading};
+use super::rows::Field;
 use super::{clock, locked};
 use guard::snapshot::{ServerFacts, Snapshot};
 use guard::store_error::StoreError;
@@ -26,10 +27,10 @@ const INDEXES: &str = "SELECT c.relname::text AS name FROM pg_catalog.pg_class c
 pub struct PgStore {
     pub(super) options: StoreOptions,
     pub(super) books: std::sync::Mutex<Books>,
-    pub(super) beside: Mutex<Option<Line>>,
+    pub(super) beside: Mutex<Option<Reading>>,
     bound: std::sync::Mutex<Option<Known>>,
-    polling: Mutex<PollState>,
-    desk: Mutex<Option<Line>>,
+    polling: Mutex<Option<(Reading, PollState)>>,
+    desk: Mutex<Option<Reading>>,
 }
 
 /// What the last look around told.
@@ -70,7 +71,7 @@ impl PgStore {
     /// What was learned on the last connect; `None` before the first.
     pub fn facts(&self) -> Option<ServerFacts> {
         let (_, bound) = self.known()?;
-        (bound.looked == Looked::Closely).then(|| bound.facts.clone())
+        (bound.standing != Standing::Glanced).then(|| bound.facts.clone())
     }
 
     /// The indexes that the questions over the reference tables need and that are not in the database.
@@ -79,20 +80,31 @@ impl PgStore {
     /// No connection.
     pub async fn missing_indexes(&self) -> Result<Vec<Index>, StoreError> {
         let names: Vec<String> = profile::indexes().map(|index| index.name.to_owned()).collect();
-        let rows = self
-            .at_desk("the catalogue", async |reading: &mut Reading<'_>| {
-                reading.ask_own("the catalogue", sqlx::query(INDEXES).bind(names)).await
-            })
-            .await?;
-        let found: Vec<String> = rows.iter().filter_map(|row| row.try_get("name").ok()).collect();
+        let ask = async |reading: &mut Reading| reading.own(INDEXES, &[Given::Texts(names)]).await;
+        let found: Vec<String> = self.at_desk(self.options.read_within, "the indexes", ask).await?;
         Ok(profile::indexes().filter(|index| !found.iter().any(|name| name == index.name)).collect())
     }
 
     /// Looks around anew; what was known is replaced when it succeeds.
     pub(super) async fn look_around(&self) -> Result<Arc<Bound>, StoreError> {
-        let bound = Arc::new(connect::look_around(&self.options).await?);
+        let (mut line, time) = (None, self.options.connect_within.saturating_mul(3));
+        let look = async |reading: &mut Reading| {
+            let bound = connect::look_around(&self.options, reading).await;
+            // What does not fit is named by this very look.
+            reading.fit = Fit::Fine;
+            bound
+        };
+        let bound = self.read(&mut line, time, "looking around", look).await;
+        if let Some(line) = line {
+            line.close().await;
+        }
+        Ok(self.learn(bound?))
+    }
+
+    fn learn(&self, bound: Bound) -> Arc<Bound> {
+        let bound = Arc::new(bound);
         *locked(&self.bound) = Some(Known { looked: clock(), bound: Arc::clone(&bound), used: false });
-        Ok(bound)
+        bound
     }
 
     /// What is known of the database, and since when.
@@ -103,107 +115,94 @@ impl PgStore {
     /// What is known, or else is learned now.
     pub(super) async fn bound(&self) -> Result<Arc<Bound>, StoreError> {
         match self.known() {
-            Some((_, bound)) if bound.looked == Looked::Closely => Ok(bound),
+            Some((_, bound)) if bound.standing != Standing::Glanced => Ok(bound),
             Some(_) | None => self.look_around().await,
         }
     }
 
     /// For a new connection of the polls. After a loss everything may be different: tables, rights, the
     /// server itself; so only a look that no poll has gone by yet is good enough.
-    async fn bound_anew(&self) -> Result<(Line, Arc<Bound>), StoreError> {
-        let fresh = locked(&self.bound).as_ref().filter(|known| !known.used).map(|k| Arc::clone(&k.bound));
-        let bound = match fresh {
-            None if connect::may_glance(&self.options) => return self.glance().await,
-            None => self.look_around().await?,
-            Some(bound) => bound,
-        };
-        Ok((Line::open(&self.options).await?, bound))
-    }
-
-    /// Learns only what the first poll needs, on its own connection.
-    async fn glance(&self) -> Result<(Line, Arc<Bound>), StoreError> {
-        let line = Line::open(&self.options).await?;
-        let time = self.options.connect_within;
-        let read = reading::read(&self.options, line, time, "looking around", async |reading: &mut Reading<'_>| {
-            connect::glance(reading).await
-        })
-        .await;
-        let bound = Arc::new(read.result?);
-        let lost = || StoreError::Unreachable { why: "the connection was lost".to_owned() };
-        let line = read.line.ok_or_else(lost)?;
-        *locked(&self.bound) = Some(Known { looked: clock(), bound: Arc::clone(&bound), used: false });
-        Ok((line, bound))
-    }
-
-    /// A line to keep. After a statement that no longer fits the tables, everything is looked at anew with the
-    /// next question, and what then does not fit is named; not more often than every few seconds.
-    pub(super) fn kept(&self, line: Option<Line>) -> Option<Line> {
-        let mut line = line?;
-        if line.fit() == Fit::InDoubt {
-            let mut known = locked(&self.bound);
-            if known.as_ref().is_none_or(|known| clock().duration_since(known.looked) >= self.options.look_again) {
-                *known = None;
-                return None;
-            }
-            line.doubt_is_known();
+    async fn bound_anew(&self, line: &mut Reading) -> Result<Arc<Bound>, StoreError> {
+        if let Some(known) = locked(&self.bound).as_ref().filter(|known| !known.used) {
+            return Ok(Arc::clone(&known.bound));
         }
-        Some(line)
+        let look = async |reading: &mut Reading| connect::glance(&self.options, reading).await;
+        Ok(self.learn(line.read(&self.options, self.options.connect_within, "looking around", look).await?))
+    }
+
+    /// A connection to keep. After a statement that no longer fits the tables, everything is looked at anew with the
+    /// next question, and what then does not fit is named; not more often than every few seconds.
+    fn kept(&self, line: Reading) -> Option<Reading> {
+        let mut known = locked(&self.bound);
+        let is_old = |known: &Known| clock().duration_since(known.looked) >= self.options.look_again;
+        if line.fit == Fit::InDoubt && known.as_ref().is_none_or(is_old) {
+            *known = None;
+            return None;
+        }
+        line.lost().is_ok().then_some(line)
     }
 
     /// Polls once: one read-only transaction.
     pub async fn poll(&self) -> Result<Snapshot, StoreError> {
-        let mut state = self.polling.lock().await;
-        let (line, bound) = match (state.line.take(), self.known()) {
-            (Some(line), Some((_, bound))) => (line, bound),
-            (old, _) => {
-                drop(old);
-                let anew = self.bound_anew().await?;
-                state.connected();
-                locked(&self.books).reconnected();
-                anew
-            }
+        let mut polling = self.polling.lock().await;
+        let (mut line, mut state, bound) = if let Some(((line, state), (_, bound))) = polling.take().zip(self.known()) {
+            (line, state, bound)
+        } else {
+            let mut line = Reading::open(&self.options).await?;
+            let bound = self.bound_anew(&mut line).await?;
+            locked(&self.books).begin_again();
+            (line, PollState::default(), bound)
         };
         if let Some(known) = locked(&self.bound).as_mut() {
             known.used = true;
         }
-        let time = self.options.poll_within;
-        let (options, books) = (&self.options, &self.books);
-        let kept = &mut *state;
-        let read = reading::read(options, line, time, "the poll", async |reading: &mut Reading<'_>| {
-            poll::poll(options, &bound, kept, books, reading).await
-        })
-        .await;
-        state.line = self.kept(read.line);
-        read.result
+        let work = async |reading: &mut Reading| {
+            Ok(poll::poll(&self.options, &mut state, &self.books, &mut Asking { bound: &bound, reading }).await)
+        };
+        let polled = line.read(&self.options, self.options.poll_within, "the poll", work).await;
+        *polling = self.kept(line).map(|line| (line, state));
+        polled
+    }
+
+    /// Reads on the connection that is kept, or on a new one.
+    pub(super) async fn read<T>(
+        &self,
+        kept: &mut Option<Reading>,
+        time: Duration,
+        what: &str,
+        work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
+        let mut line = match kept.take() {
+            Some(line) => line,
+            None => Reading::open(&self.options).await?,
+        };
+        let read = line.read(&self.options, time, what, work).await;
+        *kept = self.kept(line);
+        read
     }
 
     /// Reads for a person. A connection that died while nobody looked is replaced first.
     pub(super) async fn at_desk<T>(
         &self,
-        what: &str,
-        work: impl AsyncFnOnce(&mut Reading<'_>) -> Result<T, StoreError>,
-    ) -> Result<T, StoreError> {
-        self.at_desk_within(self.options.read_within, what, work).await
-    }
-
-    /// The same for what may take longer than a person waits at a screen.
-    pub(super) async fn at_desk_within<T>(
-        &self,
         time: Duration,
         what: &str,
-        work: impl AsyncFnOnce(&mut Reading<'_>) -> Result<T, StoreError>,
+        work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         let mut desk = self.desk.lock().await;
-        let kept = match desk.take() {
-            Some(mut line) => line.is_alive().await.then_some(line),
-            None => None,
-        };
-        let line = match kept {
-            Some(line) => line,
-            None => Line::open(&self.options).await?,
-        };
-        let read = reading::read(&self.options, line, time, what, work).await;
-        *desk = self.kept(read.line);
-        read.result
+        if let Some(mut line) = desk.take() {
+            *desk = line.is_alive().await.then_some(line);
+        }
+        self.read(&mut desk, time, what, work).await
+    }
+
+    /// Asks one question for a person. Returns its rows and the database's time.
+    pub(super) async fn ask<T: Field>(&self, question: Question, given: &[Given]) -> Result<Rows<T>, StoreError> {
+        let bound = self.bound().await?;
+        let checked = bound.profile.question(question)?;
+        let time = if question == Question::Chain { self.options.audit_within } else { self.options.read_within };
+        let ask = async |reading: &mut Reading| Ok((reading.ask(checked, given).await?, reading.now));
+        self.at_desk(time, question.word(), ask).await
     }
 }
+
+type Rows<T> = (Vec<T>, payments::time::Instant);

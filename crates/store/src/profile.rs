@@ -4,16 +4,17 @@ mod header;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::calls;
+use super::calls::CallsOff;
 use super::library;
 use super::question::Question;
 use super::statement::Checked;
 use guard::snapshot::Signal;
+use guard::store_error::StoreError;
 use payments::rule::Rule;
 use triage::case::OrderPaid;
 
 /// What is said of everything that only schema `unstuck` can answer.
-const NOT_INSTALLED: &str = "This database has no schema unstuck. See: unstuck install --print";
+pub(super) const NOT_INSTALLED: &str = "This database has no schema unstuck. See: unstuck install --print";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RuleFile {
@@ -24,6 +25,8 @@ pub struct RuleFile {
     pub checked: Checked,
     /// The index with which no row can break it.
     pub proof: Option<Proof>,
+    /// Why the server does not take the query.
+    pub(super) unfit: Option<StoreError>,
 }
 
 /// A unique index that proves a rule. One over fewer of the columns, or over all rows, proves it too.
@@ -87,79 +90,52 @@ pub struct Profile {
     pub(super) rules_off: Vec<(Rule, String)>,
     /// How often an order may be paid.
     pub(super) order_paid: OrderPaid,
-    /// The hash of the mapping it is made from; `None` for the reference tables.
-    pub(super) mapping: Option<String>,
+    pub(super) calls_off: Option<CallsOff>,
     /// Signals that `get_pulse` has no row for because there is no table for them, and why.
     pub(super) signals_off: BTreeMap<Signal, String>,
-    questions: BTreeMap<Question, Result<Checked, String>>,
+    /// The statement of every question, or why it cannot be asked. `CannotAnswer` means that it is off.
+    pub(super) questions: BTreeMap<Question, Result<Checked, StoreError>>,
 }
 
 impl Profile {
     /// The questions over the reference tables.
     pub fn reference(installed: Installed) -> Self {
-        let answer = |question: Question| {
-            let file = format!("reference/{}.sql", question.word());
-            let text = library::text(&file).ok_or_else(|| format!("there is no {file}"))?;
-            Ok(Checked::shipped(&file, text, installed))
-        };
-        let rules =
-            library::rules("reference").map(|(file, text)| (file, text, Ok(Checked::shipped(file, text, installed))));
+        let shipped = |file: &str| Ok(Checked::shipped(file, library::text(file).unwrap_or_default(), installed));
+        let answer = |question: Question| shipped(&format!("reference/{}.sql", question.word()));
         let tables = RECOGNISED_BY.iter().map(|(table, _)| *table).chain(indexes().map(|index| index.table));
-        let tables: BTreeSet<&str> = tables.collect();
-        let tables = tables.into_iter().map(str::to_owned).collect();
-        let off = (installed == Installed::No).then(|| (Signal::HandedOver, NOT_INSTALLED.to_owned()));
-        let mut profile = Self::new("reference".to_owned(), tables, off.into_iter().collect());
-        profile.answer(installed, answer);
-        profile.judge(rules);
-        profile
+        let tables = tables.collect::<BTreeSet<&str>>().into_iter().map(str::to_owned).collect();
+        Self { tables, ..Self::new("reference", installed, answer, |file, _| shipped(file)) }
     }
 
-    /// One that answers nothing yet. An order is held to be paid once.
-    pub(super) fn new(name: String, tables: Vec<String>, signals_off: BTreeMap<Signal, String>) -> Self {
-        Self {
-            name,
-            tables,
-            rules: Vec::new(),
-            rules_off: Vec::new(),
-            order_paid: OrderPaid::Once,
-            mapping: None,
-            signals_off,
-            questions: BTreeMap::new(),
-        }
-    }
-
-    /// Writes down what answers every question, or why nothing does.
-    pub(super) fn answer(&mut self, installed: Installed, answer: impl Fn(Question) -> Result<Checked, String>) {
-        let without = |question: Question| installed == Installed::No && question.needs_schema();
-        let answers = Question::all().map(|question| match answer(question) {
-            Ok(_) if without(question) => (question, Err(NOT_INSTALLED.to_owned())),
-            answer => (question, answer),
-        });
-        self.questions = answers.collect();
-    }
-
-    /// Takes rules by file, text with the header, and the statement.
-    pub(super) fn judge(&mut self, rules: impl Iterator<Item = (&'static str, &'static str, Result<Checked, String>)>) {
-        for (file, text, statement) in rules {
+    /// Writes down what answers every question and each rule of a folder, or why nothing does.
+    pub(super) fn new(
+        folder: &str,
+        installed: Installed,
+        answer: impl Fn(Question) -> Result<Checked, String>,
+        judge: impl Fn(&str, &str) -> Result<Checked, String>,
+    ) -> Self {
+        let (mut rules, mut rules_off) = (Vec::new(), Vec::new());
+        for (file, text) in library::rules(folder) {
             let Some((rule, needs, proof)) = header::parse(file, text) else { continue };
-            match statement {
-                Ok(checked) => self.rules.push(RuleFile { rule, needs, checked, proof }),
-                Err(why) => self.rules_off.push((rule, why)),
+            match judge(file, text) {
+                Ok(checked) => rules.push(RuleFile { rule, needs, checked, proof, unfit: None }),
+                Err(why) => rules_off.push((rule, why)),
             }
         }
+        let missing = (installed == Installed::No).then(|| NOT_INSTALLED.to_owned());
+        let statement = |question: Question| match (answer(question), missing.clone()) {
+            (Ok(_), Some(why)) if question.needs_schema() => Err(StoreError::CannotAnswer { why }),
+            (answer, _) => answer.map_err(|why| StoreError::CannotAnswer { why }),
+        };
+        let questions = Question::all().map(|question| (question, statement(question))).collect();
+        let signals_off = missing.map(|why| (Signal::HandedOver, why)).into_iter().collect();
+        let (name, order_paid) = (folder.to_owned(), OrderPaid::Once);
+        Self { name, tables: Vec::new(), rules, rules_off, order_paid, calls_off: None, signals_off, questions }
     }
 
     /// The query that answers, or the reason why there is none.
-    pub fn question(&self, question: Question) -> Result<&Checked, String> {
-        self.questions
-            .get(&question)
-            .map_or_else(|| Err("not asked".to_owned()), |known| known.as_ref().map_err(Clone::clone))
-    }
-
-    /// The guarded call of this name. Only a lease can be held, and only the reference tables are compared with settlement
-    /// reports.
-    pub(super) fn call(&self, name: &str) -> Option<Checked> {
-        let nowhere_else = self.mapping.is_some() && ["do_hold", "do_release", "do_settle"].contains(&name);
-        if nowhere_else { None } else { calls::call(name) }
+    pub fn question(&self, question: Question) -> Result<&Checked, StoreError> {
+        let none = || StoreError::CannotAnswer { why: "nothing can be looked for without a cause".to_owned() };
+        self.questions.get(&question).ok_or_else(none)?.as_ref().map_err(Clone::clone)
     }
 }

@@ -8,19 +8,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::DateTime;
-use sqlx::postgres::{PgArguments, PgRow, Postgres};
-use sqlx::query::Query;
-use sqlx::{Connection, Executor, PgConnection, Row};
+use sqlx::{Column as _, Connection as _, Executor as _, Row as _, Statement as _, TypeInfo as _};
 use tokio::time::Instant;
 
-use super::address::{Carrying, Session};
+use super::address::Session;
 use super::error::{does_not_fit, is_lost, meaning, sqlstate, with_grant};
 use super::options::{APPLICATION, Pooling, StoreOptions};
-use super::rows::Reader;
+use super::rows::{Field, Reader};
 use super::statement::Checked;
-use super::{clock, explained, vouched};
+use super::{clock, vouched};
 use guard::store_error::StoreError;
 use payments::fault::step;
+use payments::ids::RecordId;
 
 const BEGIN: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 
@@ -46,8 +45,21 @@ const CANCEL: &str = "SELECT pg_catalog.pg_cancel_backend($1)";
 pub(super) enum Given {
     Int(i64),
     Text(String),
-    At(Option<payments::time::Instant>),
+    Texts(Vec<String>),
+    Null,
+    At(payments::time::Instant),
     Json(serde_json::Value),
+}
+
+impl Given {
+    pub(super) fn int(number: impl TryInto<i64>) -> Self {
+        Self::Int(number.try_into().unwrap_or(i64::MAX))
+    }
+
+    /// A record, and how many rows about it at most.
+    pub(super) fn record(id: &RecordId, most: i64) -> [Self; 3] {
+        [Self::Text(id.scope.as_str().to_owned()), Self::Text(id.key.as_str().to_owned()), Self::Int(most)]
+    }
 }
 
 /// The columns of an answer, by name, each with PostgreSQL's word for its type.
@@ -56,68 +68,83 @@ pub(super) type Columns = BTreeMap<String, String>;
 /// Whether the statements still fit the tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fit {
-    /// Nothing was said against it.
     Fine,
     /// The server refused one for what it names.
     InDoubt,
 }
 
-/// A connection and what is known about it.
-pub(super) struct Line {
-    connection: PgConnection,
-    pooling: Pooling,
-    role: String,
-    carrying: Carrying,
-    fit: Fit,
-    /// The server process behind the running transaction; a pooler changes it.
-    pid: Option<i32>,
+/// Opens a connection of the console.
+pub(super) async fn open(options: &StoreOptions) -> Result<Session, StoreError> {
+    let mut session = step("connect", "", options.open(APPLICATION)).await?;
+    if options.pooling == Pooling::Transaction {
+        session.pooling = Pooling::Transaction;
+    }
+    Ok(session)
 }
 
-impl Line {
+/// How much longer than the time that is left the server may take, before it is told anew.
+const SLACK: Duration = Duration::from_millis(300);
+
+/// A connection that only reads, and its running transaction.
+pub(super) struct Reading {
+    session: Session,
+    /// The server process behind the transaction; a pooler changes it.
+    pid: Option<i32>,
+    deadline: Instant,
+    /// The time the server gives one statement.
+    limit: Duration,
+    /// The database's clock when the transaction began.
+    pub(super) now: payments::time::Instant,
+    /// How many statements were sent.
+    pub(super) asked: u32,
+    pub(super) fit: Fit,
+    lost: Option<StoreError>,
+}
+
+impl Reading {
     pub(super) async fn open(options: &StoreOptions) -> Result<Self, StoreError> {
-        let Session { connection, pooling, role, carrying, .. } =
-            step("connect", "", options.open(APPLICATION)).await?;
-        let pooling = if options.pooling == Pooling::Transaction { options.pooling } else { pooling };
-        Ok(Self { connection, pooling, role, carrying, fit: Fit::Fine, pid: None })
+        let (session, limit, now) = (open(options).await?, Duration::ZERO, DateTime::UNIX_EPOCH);
+        Ok(Self { session, pid: None, deadline: clock(), limit, now, asked: 0, fit: Fit::Fine, lost: None })
     }
 
-    /// Whether the next transaction may meet another server connection.
-    pub(super) fn pooling(&self) -> Pooling {
-        self.pooling
-    }
-
-    /// The connection, for what is not a question: preparing, guarded calls.
-    pub(super) fn connection(&mut self) -> &mut PgConnection {
-        &mut self.connection
-    }
-
-    /// Whether the statements sent on it still fit the tables.
-    pub(super) fn fit(&self) -> Fit {
-        self.fit
-    }
-
-    /// The doubt was noted; a new look around is not due yet.
-    pub(super) fn doubt_is_known(&mut self) {
-        self.fit = Fit::Fine;
-    }
-
-    /// Whether the server still answers on it.
+    /// Whether the server still answers.
     pub(super) async fn is_alive(&mut self) -> bool {
-        let asking = self.connection.execute("SELECT 1");
+        let asking = self.session.connection.execute("SELECT 1");
         matches!(step("alive", "", tokio::time::timeout(Duration::from_secs(1), asking)).await, Ok(Ok(_)))
     }
 
-    /// Says goodbye. Whether the server hears it does not matter.
     pub(super) async fn close(self) {
-        let closing = async {
-            self.connection.close().await.ok();
-            self.carrying.end().await;
-        };
-        step("close", "", tokio::time::timeout(Duration::from_secs(1), closing)).await.ok();
+        self.session.close().await;
     }
 
-    /// Stops what the server still does for us, from a second connection, then gives this one up.
-    async fn stop(self, options: &StoreOptions) {
+    /// Runs `work` in one read-only transaction within `time`. When the server stops answering, its
+    /// statement is cancelled beside and the connection counts as lost.
+    pub(super) async fn read<T>(
+        &mut self,
+        options: &StoreOptions,
+        time: Duration,
+        what: &str,
+        work: impl AsyncFnOnce(&mut Self) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
+        (self.deadline, self.asked, self.fit) = (clock() + time, 0, Fit::Fine);
+        // The server's own limit comes first; ours is for a server that does not answer at all.
+        let patience = self.deadline + Duration::from_millis(500);
+        let working = async {
+            self.start().await.map_err(|error| self.lose(&error, what))?;
+            let result = work(self).await;
+            self.lost()?;
+            let ended = step("end", "reading", self.session.connection.execute("COMMIT")).await;
+            ended.map_err(|error| self.lose(&error, what)).and(result)
+        };
+        if let Ok(result) = tokio::time::timeout_at(patience, working).await {
+            return result;
+        }
+        self.stop(options).await;
+        Err(self.lost.insert(StoreError::TimedOut { what: format!("{what}: the server does not answer") }).clone())
+    }
+
+    /// Stops what the server still does for us, from a second connection.
+    async fn stop(&self, options: &StoreOptions) {
         let Some(pid) = self.pid else { return };
         let cancelling = async {
             let mut other = options.open(APPLICATION).await?;
@@ -125,189 +152,84 @@ impl Line {
             other.close().await;
             cancel.map(drop).map_err(|error| meaning(&error, "cancelling"))
         };
-        match step("cancel", "", tokio::time::timeout(Duration::from_secs(2), cancelling)).await {
-            Ok(Ok(())) => {}
-            Ok(Err(error)) => {
-                tracing::warn!(pid, error = %error, "our statement could not be cancelled");
-            }
-            Err(_) => tracing::warn!(pid, "cancelling our statement took too long"),
-        }
-    }
-}
-
-/// Whether a line can be used again, and what was read.
-pub(super) struct Read<T> {
-    /// The line, when it is still good.
-    pub(super) line: Option<Line>,
-    /// What was read, or why nothing was.
-    pub(super) result: Result<T, StoreError>,
-}
-
-/// Runs `work` in one read-only transaction within `time`. When the server stops answering, its
-/// statement is cancelled beside and the line is given up.
-pub(super) async fn read<T>(
-    options: &StoreOptions,
-    mut line: Line,
-    time: Duration,
-    what: &str,
-    work: impl AsyncFnOnce(&mut Reading<'_>) -> Result<T, StoreError>,
-) -> Read<T> {
-    let deadline = clock() + time;
-    // The server's own limit comes first; ours is for a server that does not answer at all.
-    let patience = deadline + Duration::from_millis(500);
-    let working = async {
-        let mut reading = Reading::begin(&mut line, deadline).await.map_err(|error| meaning(&error, what))?;
-        let result = work(&mut reading).await;
-        let lost = reading.is_lost();
-        if !lost {
-            reading.end().await.map_err(|error| meaning(&error, what))?;
-        }
-        Ok::<_, StoreError>((lost, result))
-    };
-    match tokio::time::timeout_at(patience, working).await {
-        Ok(Ok((false, result))) => Read { line: Some(line), result },
-        Ok(Ok((true, result))) => Read { line: None, result },
-        Ok(Err(error)) => Read { line: None, result: Err(error) },
-        Err(_) => {
-            line.stop(options).await;
-            Read {
-                line: None,
-                result: Err(StoreError::TimedOut { what: format!("{what}: the server does not answer") }),
-            }
-        }
-    }
-}
-
-/// The same on a connection of its own, which is closed afterwards.
-pub(super) async fn read_once<T>(
-    options: &StoreOptions,
-    time: Duration,
-    what: &str,
-    work: impl AsyncFnOnce(&mut Reading<'_>) -> Result<T, StoreError>,
-) -> Result<T, StoreError> {
-    let read = read(options, Line::open(options).await?, time, what, work).await;
-    if let Some(line) = read.line {
-        line.close().await;
-    }
-    read.result
-}
-
-/// How much longer than the time that is left the server may take, before it is told anew.
-const SLACK: Duration = Duration::from_millis(300);
-
-/// A running read-only transaction.
-pub(super) struct Reading<'l> {
-    line: &'l mut Line,
-    deadline: Instant,
-    /// The time the server gives one statement.
-    limit: Duration,
-    now: payments::time::Instant,
-    asked: u32,
-    lost: Option<StoreError>,
-}
-
-impl<'l> Reading<'l> {
-    async fn begin(line: &'l mut Line, deadline: Instant) -> Result<Self, sqlx::Error> {
-        let mut reading =
-            Self { line, deadline, limit: Duration::ZERO, now: DateTime::UNIX_EPOCH, asked: 0, lost: None };
-        reading.start().await?;
-        Ok(reading)
+        let cancelled = step("cancel", "", tokio::time::timeout(Duration::from_secs(2), cancelling)).await;
+        tracing::warn!(pid, ?cancelled, "the server did not stop our statement by itself");
     }
 
     /// Starts the transaction. One statement gets two thirds of the time, so that a slow one leaves some to the others.
     async fn start(&mut self) -> Result<(), sqlx::Error> {
-        self.line.pid = None;
-        step("begin", "reading", self.line.connection.execute(BEGIN)).await?;
+        self.pid = None;
+        step("begin", "reading", self.session.connection.execute(BEGIN)).await?;
         self.limit = left(self.deadline).mul_f64(2.0 / 3.0);
-        let persistent = self.line.pooling == Pooling::Session;
-        let first = sqlx::query(FIRST).persistent(persistent).bind(limit(self.limit));
-        let row = step("first", "reading", first.fetch_one(&mut self.line.connection)).await?;
+        let first = sqlx::query(FIRST).persistent(self.keeps_statements()).bind(limit(self.limit));
+        let row = step("first", "reading", first.fetch_one(&mut self.session.connection)).await?;
         self.asked = self.asked.saturating_add(1);
-        self.line.pid = Some(row.try_get("pid")?);
-        let now = Reader::new("the first statement", &row).get("now");
-        self.now = now.map_err(|error| sqlx::Error::Decode(Box::new(error)))?;
+        (self.pid, self.now) = (row.try_get("pid")?, row.try_get("now")?);
         Ok(())
     }
 
-    /// The database's clock when the transaction began.
-    pub(super) fn now(&self) -> payments::time::Instant {
-        self.now
+    fn keeps_statements(&self) -> bool {
+        self.session.pooling == Pooling::Session
     }
 
-    /// How many statements were sent.
-    pub(super) fn asked(&self) -> u32 {
-        self.asked
-    }
-
-    /// Whether the connection went away: nothing more can be asked.
-    pub(super) fn is_lost(&self) -> bool {
-        self.lost.is_some()
-    }
-
-    /// An error when the connection went away.
+    /// An error when the connection went away: nothing more can be asked.
     pub(super) fn lost(&self) -> Result<(), StoreError> {
         self.lost.clone().map_or(Ok(()), Err)
     }
 
     /// Asks one question. A failure concerns this question only, unless the connection went away.
-    pub(super) async fn ask(&mut self, checked: &Checked, given: &[Given]) -> Result<Vec<PgRow>, StoreError> {
-        let persistent = self.line.pooling == Pooling::Session;
-        let given = given.get(..usize::from(checked.parameters()).min(given.len())).unwrap_or(&[]);
-        let query = bind(sqlx::query(vouched(checked)).persistent(persistent), given);
-        self.guarded(checked.file(), query).await
+    ///
+    /// One row that cannot be read fails all of them: a list with a hole looks like a list without.
+    pub(super) async fn ask<T: Field>(&mut self, checked: &Checked, given: &[Given]) -> Result<Vec<T>, StoreError> {
+        let what = checked.file();
+        let mut query = sqlx::query(vouched(checked)).persistent(self.keeps_statements());
+        for nth in 0..usize::from(checked.parameters()) {
+            query = match given.get(nth) {
+                Some(Given::Int(number)) => query.bind(number),
+                Some(Given::Text(text)) => query.bind(text),
+                Some(Given::Texts(texts)) => query.bind(texts),
+                Some(Given::At(instant)) => query.bind(instant),
+                Some(Given::Json(document)) => query.bind(document),
+                Some(Given::Null) | None => query.bind(None::<String>),
+            };
+        }
+        self.ready(what).await?;
+        self.asked = self.asked.saturating_add(1);
+        match step("ask", what, query.fetch_all(&mut self.session.connection)).await {
+            Ok(rows) => rows.iter().map(|row| Reader::new(what, row).nth(0)).collect(),
+            Err(error) => Err(self.undo(&error, checked).await),
+        }
     }
 
-    /// Asks one of our own statements.
-    pub(super) async fn ask_own(
-        &mut self,
-        what: &str,
-        query: Query<'static, Postgres, PgArguments>,
-    ) -> Result<Vec<PgRow>, StoreError> {
-        self.guarded(what, query.persistent(false)).await
+    /// Asks the server about itself, with a statement that is a literal of ours.
+    pub(super) async fn own<T: Field>(&mut self, sql: &'static str, given: &[Given]) -> Result<Vec<T>, StoreError> {
+        self.ask(&Checked::written("the catalogue", sql.to_owned(), sql), given).await
     }
 
     /// Lets the server plan a question: then it looks up every name in it, and our right to read each table.
-    pub(super) async fn plan(&mut self, checked: &Checked) -> Result<(), StoreError> {
-        let nothing =
-            (0..checked.parameters()).fold(sqlx::query(explained(checked)), |query, _| query.bind(None::<String>));
-        self.guarded(checked.file(), nothing.persistent(false)).await.map(drop)
+    pub(super) async fn plan(&mut self, checked: &Checked) -> Result<Vec<String>, StoreError> {
+        self.ask(&checked.explained(), &[]).await
     }
 
     /// What the server says about a question when it prepares it.
     pub(super) async fn describe(&mut self, checked: &Checked) -> Result<Columns, StoreError> {
-        self.ready(checked.file()).await?;
-        loop {
-            match step("prepare", checked.file(), self.line.connection.prepare(vouched(checked))).await {
-                Ok(statement) => {
-                    let described = described(&statement);
-                    return self.forget_statement(checked.file()).await.map(|()| described);
-                }
+        let what = checked.file();
+        let statement = loop {
+            self.ready(what).await?;
+            match step("prepare", what, self.session.connection.prepare(vouched(checked))).await {
+                Ok(statement) => break statement,
                 // Behind a pooler somebody else has a statement of that name; the driver's next name is another.
-                Err(error) if sqlstate(&error).as_deref() == Some("42P05") => {
-                    drop(self.undo(&error, checked.file()).await);
-                    self.lost()?;
-                }
-                Err(error) => return Err(self.undo(&error, checked.file()).await),
+                Err(error) if sqlstate(&error).as_deref() == Some("42P05") => drop(self.undo(&error, checked).await),
+                Err(error) => return Err(self.undo(&error, checked).await),
             }
+        };
+        // Others get the server connection after us: the name that preparing gave is taken back.
+        if !self.keeps_statements() {
+            let forgetting = step("forget", what, self.session.connection.clear_cached_statements());
+            forgetting.await.map_err(|error| self.lose(&error, what))?;
         }
-    }
-
-    /// Takes back the name that preparing gave to a statement, where others get the server connection after us.
-    async fn forget_statement(&mut self, what: &str) -> Result<(), StoreError> {
-        if self.line.pooling == Pooling::Session {
-            return Ok(());
-        }
-        let forgetting = step("forget", what, self.line.connection.clear_cached_statements());
-        forgetting.await.map_err(|error| meaning(&error, what))
-    }
-
-    async fn guarded(&mut self, what: &str, query: Query<'_, Postgres, PgArguments>) -> Result<Vec<PgRow>, StoreError> {
-        self.ready(what).await?;
-        self.asked = self.asked.saturating_add(1);
-        match step("ask", what, query.fetch_all(&mut self.line.connection)).await {
-            Ok(rows) => Ok(rows),
-            Err(error) => Err(self.undo(&error, what).await),
-        }
+        let columns = statement.columns().iter();
+        Ok(columns.map(|column| (column.name().to_owned(), column.type_info().name().to_ascii_lowercase())).collect())
     }
 
     /// Makes sure that the next statement ends in time.
@@ -317,68 +239,44 @@ impl<'l> Reading<'l> {
         if left.is_zero() {
             return Err(StoreError::TimedOut { what: format!("{what}: the time was used up before it was asked") });
         }
-        if self.limit <= left.saturating_add(SLACK) {
-            return Ok(());
+        if self.limit > left.saturating_add(SLACK) {
+            let time = sqlx::query(TIME_LEFT).persistent(self.keeps_statements()).bind(limit(left));
+            let told = step("time", what, time.execute(&mut self.session.connection)).await;
+            told.map_err(|error| self.lose(&error, what))?;
+            self.limit = left;
         }
-        let persistent = self.line.pooling == Pooling::Session;
-        let time = sqlx::query(TIME_LEFT).persistent(persistent).bind(limit(left));
-        match step("time", what, time.execute(&mut self.line.connection)).await {
-            Ok(_) => {
-                self.limit = left;
-                Ok(())
-            }
-            Err(error) => Err(self.lose(&error, what)),
-        }
+        Ok(())
     }
 
     /// Ends the transaction that a failure broke, and starts the next one.
-    async fn undo(&mut self, error: &sqlx::Error, what: &str) -> StoreError {
-        let said = with_grant(meaning(error, what), &self.line.role);
-        if does_not_fit(error) {
-            self.line.fit = Fit::InDoubt;
-        }
+    async fn undo(&mut self, error: &sqlx::Error, checked: &Checked) -> StoreError {
+        let what = checked.file();
         if is_lost(error) {
-            self.lost = Some(said.clone());
-            return said;
+            return self.lose(error, what);
         }
-        let again = match step("undo", what, self.line.connection.execute("ROLLBACK")).await {
-            Ok(_) => self.start().await,
-            Err(error) => Err(error),
+        if does_not_fit(error) {
+            self.fit = Fit::InDoubt;
+        }
+        let again = async {
+            step("undo", what, self.session.connection.execute("ROLLBACK")).await?;
+            self.start().await
         };
-        if let Err(error) = again {
-            self.lose(&error, what);
+        match again.await {
+            Ok(()) => with_grant(meaning(error, what), &self.session.role),
+            Err(error) => self.lose(&error, what),
         }
-        said
     }
 
     /// Notes that nothing more can be asked, and why.
     fn lose(&mut self, error: &sqlx::Error, what: &str) -> StoreError {
-        let lost = meaning(error, what);
-        self.lost = Some(lost.clone());
-        lost
-    }
-
-    async fn end(self) -> Result<(), sqlx::Error> {
-        step("end", "reading", self.line.connection.execute("COMMIT")).await.map(drop)
+        self.lost.insert(meaning(error, what)).clone()
     }
 }
 
-fn bind<'q>(mut query: Query<'q, Postgres, PgArguments>, given: &[Given]) -> Query<'q, Postgres, PgArguments> {
-    for value in given {
-        query = match value {
-            Given::Int(number) => query.bind(*number),
-            Given::Text(text) => query.bind(text.clone()),
-            Given::At(instant) => query.bind(*instant),
-            Given::Json(document) => query.bind(document.clone()),
-        };
-    }
-    query
-}
-
-fn described(statement: &sqlx::postgres::PgStatement) -> Columns {
-    use sqlx::{Column, Statement, TypeInfo};
-    let word = |kind: &sqlx::postgres::PgTypeInfo| kind.name().to_ascii_lowercase();
-    statement.columns().iter().map(|c| (c.name().to_owned(), word(c.type_info()))).collect()
+/// The row of a question that always has one.
+pub(super) fn only<T>(rows: Vec<T>) -> Result<T, StoreError> {
+    let why = || StoreError::Unreachable { why: "it gave no row where there always is one".to_owned() };
+    rows.into_iter().next().ok_or_else(why)
 }
 
 fn left(deadline: Instant) -> Duration {

@@ -9,77 +9,84 @@ mod detail;
 mod lists;
 mod reader;
 
-use sqlx::postgres::PgRow;
-
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::chain::ChainRow;
 use guard::log::LogEntry;
 use guard::snapshot::{HandedOver, Offender, ProviderHealth, Recoverer, WhatChanged};
 use guard::store_error::StoreError;
+use payments::environment::Environment;
 use payments::rates::Minute;
-use payments::record::{Record, RecordDetail};
+use payments::record::{Lease, Record, RecordDetail};
 use payments::rule::Breach;
 use payments::settlement::{Break, Report};
+use payments::sweep::Booked;
 use payments::timeline::TimelineEntry;
+use triage::candidates::Candidate;
 use triage::others::Other;
 
-pub(super) use detail::evidence;
-pub(super) use lists::{RatesLine, candidate, pulses};
+pub(super) use column::Field;
+pub(super) use lists::{RatesLine, pulses};
 pub(super) use reader::Reader;
 
-/// Functions that read a row: each field from the column of its name, or of the name beside it.
+/// Says how a row is read: each field from the column of its name, or of the name beside it.
 macro_rules! rows {
     (@ $field:ident) => { stringify!($field) };
     (@ $field:ident $column:literal) => { $column };
-    ($($read:ident -> $row:ident { $($field:ident $(: $column:literal)?),* })*) => {$(
-        pub(super) fn $read(file: &str, row: &PgRow) -> Result<$row, StoreError> {
-            let reader = Reader::new(file, row);
-            Ok($row { $($field: reader.get(rows!(@ $field $($column)?))?),* })
+    ($($row:ident { $($field:ident $(: $column:literal)?),* })*) => {$(
+        impl $crate::rows::Field for $row {
+            fn field(reader: &$crate::rows::Reader<'_>, _: &str) -> Result<Self, StoreError> {
+                Ok(Self { $($field: reader.get(rows!(@ $field $($column)?))?),* })
+            }
         }
     )*};
 }
+pub(super) use rows;
 
 rows! {
-    record -> Record {
+    Record {
         id: "key", order: "order_id", payment: "payment_id", status, payment_status, recovery_point, lease, attempt, provider,
         provider_ref, money: "amount", first_key_use, created_at, changed_at, owner, version
     }
-    record_detail -> RecordDetail {
+    RecordDetail {
         record, fingerprint, response_code, provider_key, last_attempt_at, siblings, ref_owner
     }
-    minute -> Minute { requests, ok, conflict, mismatch, replayed, unavailable, failed }
-    rates -> RatesLine { minute, counts, next_id }
-    change -> WhatChanged { at, kind, what, who }
-    provider -> ProviderHealth { provider, calls, timeouts, errors, p95_ms, unknown }
-    recoverer -> Recoverer { last_at, last_what, next_at }
-    offender -> Offender { scope, route, key, conflicts, mismatches, last_at }
-    handed_over -> HandedOver { id, owner, by, at, note }
-    other -> Other { id, order: "order_id", provider_ref: "ref", at, at_risk: "amount", what }
-    timeline -> TimelineEntry { at, lane, what, detail, reference: "ref", money: "amount" }
-    breach -> Breach {
+    Lease { until: "lease_until", holder: "lease_holder" }
+    Candidate { id: "key", order: "order_id", payment: "payment_id", why, money: "amount", at, matched: "why" }
+    Booked { charge: "nth", id: "key", payment: "payment_id", order: "order_id", provider_ref, is_paid }
+    Environment { name, kind }
+    Minute { requests, ok, conflict, mismatch, replayed, unavailable, failed }
+    RatesLine { minute, counts, next_id }
+    WhatChanged { at, kind, what, who }
+    ProviderHealth { provider, calls, timeouts, errors, p95_ms, unknown }
+    Recoverer { last_at, last_what, next_at }
+    Offender { scope, route, key, conflicts, mismatches, last_at }
+    HandedOver { id, owner, by, at, note }
+    Other { id, order: "order_id", provider_ref: "ref", at, at_risk: "amount", what }
+    TimelineEntry { at, lane, what, detail, reference: "ref", money: "amount" }
+    Breach {
         scope, key, order: "order_id", payment: "payment_id", reference: "ref", money: "amount", at, detail
     }
-    log_entry -> LogEntry {
+    LogEntry {
         id, at, entry, action, target: "key", operator, session_user, environment, plan_hash, reason, ticket, result, detail,
         intent: "intent_id"
     }
-    chain_row -> ChainRow {
+    ChainRow {
         id, at, entry, action, scope, key, operator, session_user, application, environment, plan_hash, reason, ticket, result,
         detail, intent: "intent_id", evidence: "evidence_id", data, prev_hash, hash, whole
     }
-    approval -> ApprovalRequest {
+    ApprovalRequest {
         number: "id", at, action, id: "key", order: "order_id", money: "amount", operator, session_user, reason, ticket, plan_hash,
         version, attempt, evidence: "evidence_id", expires_at, state, decided_by, decided_session, decided_at, decided_reason,
         act_until, break_glass_from, plan
     }
-    resume -> ResumeRequest {
+    ResumeRequest {
         number: "id", at, id: "key", order: "order_id", money: "amount", attempt, version, plan_hash, approval, operator, reason,
         ticket, not_after, state, state_at, worker, detail
     }
-    report -> Report {
+    Report {
         hash, name, provider, lines, matched, loaded_at, from: "from_at", to: "to_at", ours, theirs, stated
     }
-    broken -> Break {
+    Break {
         number: "id", kind, provider, provider_ref: "ref", record: "key", order: "order_id", payment: "payment_id",
         ours: "ours_amount", theirs: "theirs_amount", at, first_seen, owner, report, line
     }

@@ -9,9 +9,10 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::act::call::{Answered, Failed, Word, call};
+use super::address::Session;
 use super::options::StoreOptions;
 use super::postgres::PgStore;
-use super::reading::Line;
+use super::reading;
 use guard::store_error::StoreError;
 use payments::ids::{Operator, ProviderName};
 use payments::money::Totals;
@@ -38,7 +39,7 @@ pub enum Begun {
     LoadedBefore(Box<Settled>),
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize)]
 pub struct Settled {
     pub report: Report,
     pub breaks: BTreeMap<String, u64>,
@@ -64,7 +65,7 @@ pub enum NotSettled {
 /// A connection on which a report is loaded.
 pub struct Settling<'s> {
     store: &'s PgStore,
-    line: Line,
+    line: Session,
     environment: String,
     operator: Operator,
 }
@@ -77,7 +78,7 @@ impl<'s> Settling<'s> {
         let environment = place.map(|place| place.name.clone()).ok_or_else(|| StoreError::CannotAnswer {
             why: "the database has no schema unstuck, or no name: unstuck install".to_owned(),
         })?;
-        Ok(Self { store, line: Line::open(&store.options).await?, environment, operator })
+        Ok(Self { store, line: reading::open(&store.options).await?, environment, operator })
     }
 
     /// Begins a load. The same file, by its hash, is loaded once.
@@ -86,7 +87,7 @@ impl<'s> Settling<'s> {
         let said = self.send(order).await?;
         match said.get("number").and_then(Value::as_i64) {
             Some(load) => Ok(Begun::Loading(Load(load))),
-            None => Ok(Begun::LoadedBefore(Box::new(settled(&said)?))),
+            None => Ok(Begun::LoadedBefore(Box::new(settled(said)?))),
         }
     }
 
@@ -97,7 +98,7 @@ impl<'s> Settling<'s> {
     /// Compares the whole report with the books and makes it visible.
     pub async fn finish(&mut self, load: Load, lines: u64, stated: Option<&Totals>) -> Result<Settled, NotSettled> {
         let said = self.send(json!({"step": "finish", "number": load.0, "lines": lines, "stated": stated})).await?;
-        settled(&said)
+        settled(said)
     }
 
     pub async fn close(self) {
@@ -119,11 +120,7 @@ impl<'s> Settling<'s> {
     }
 }
 
-fn settled(said: &Value) -> Result<Settled, NotSettled> {
-    let read = |part: &str| said.get(part).cloned().unwrap_or(Value::Null);
-    let wrong = |why: serde_json::Error| NotSettled::Refused(format!("the database's answer cannot be read: {why}"));
-    Ok(Settled {
-        report: serde_json::from_value(read("report")).map_err(wrong)?,
-        breaks: serde_json::from_value(read("breaks")).map_err(wrong)?,
-    })
+fn settled(said: Value) -> Result<Settled, NotSettled> {
+    serde_json::from_value(said)
+        .map_err(|why| NotSettled::Refused(format!("the database's answer cannot be read: {why}")))
 }

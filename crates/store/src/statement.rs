@@ -24,6 +24,11 @@ impl Checked {
         Self { file: file.to_owned(), sql, parameters }
     }
 
+    /// The same, only planned: nothing is read.
+    pub(super) fn explained(&self) -> Self {
+        Self { sql: ["EXPLAIN ", &self.sql].concat(), ..self.clone() }
+    }
+
     /// The file it came from, as messages name it.
     pub fn file(&self) -> &str {
         &self.file

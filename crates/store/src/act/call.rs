@@ -4,13 +4,13 @@ use serde_json::Value;
 use sqlx::postgres::PgRow;
 use sqlx::{Executor, PgConnection};
 
-use super::super::error::{is_lost, meaning, sqlstate};
-use super::super::options::Pooling;
-use super::super::postgres::PgStore;
-use super::super::reading::Line;
-use super::super::rows::Reader;
-use super::super::statement::Checked;
-use super::super::vouched;
+use crate::address::Session;
+use crate::error::{is_lost, meaning, sqlstate};
+use crate::options::Pooling;
+use crate::postgres::PgStore;
+use crate::rows::Reader;
+use crate::statement::Checked;
+use crate::{calls, vouched};
 use guard::store_error::StoreError;
 use payments::fault::step;
 use payments::ids::LogId;
@@ -48,28 +48,21 @@ impl From<Failed> for StoreError {
     }
 }
 
-pub(crate) async fn call(store: &PgStore, line: &mut Line, function: &str, order: Value) -> Result<Answered, Failed> {
+pub(crate) async fn call(
+    store: &PgStore,
+    line: &mut Session,
+    function: &str,
+    order: Value,
+) -> Result<Answered, Failed> {
     let bound = store.bound().await.map_err(|why| Failed::Nothing(format!("{why}.")))?;
-    let checked = bound.call(function).map_err(Failed::Nothing)?;
-    let pooling = line.pooling();
-    let sending = send(line.connection(), &checked, order, pooling);
-    let rows = match tokio::time::timeout(store.options.act_within, sending).await {
-        Ok(Ok(rows)) => rows,
-        Ok(Err((Sent::No, error))) => return Err(Failed::Nothing(said(&error, function))),
-        Ok(Err((Sent::Yes, error))) => return Err(failure(&error, function)),
-        Err(_) => {
-            return Err(Failed::Lost(format!("The database did not answer {function} in time.")));
-        }
-    };
+    let checked = bound.facts.read_only.clone().map_or_else(|| calls::call(function, bound.profile.calls_off), Err);
+    let checked = checked.map_err(Failed::Nothing)?;
+    let sending = send(&mut line.connection, &checked, order, line.pooling);
+    let late = |_| Failed::Lost(format!("The database did not answer {function} in time."));
+    let rows = tokio::time::timeout(store.options.act_within, sending).await.map_err(late)??;
     // An answer that cannot be read was still an answer of a call that ran.
     let row = rows.first().ok_or_else(|| Failed::Lost(format!("{function} gave no row.")))?;
     answered(checked.file(), row).map_err(|why| Failed::Lost(format!("{why}.")))
-}
-
-/// Whether the call had left when something failed.
-enum Sent {
-    No,
-    Yes,
 }
 
 async fn send(
@@ -77,25 +70,27 @@ async fn send(
     checked: &Checked,
     order: Value,
     pooling: Pooling,
-) -> Result<Vec<PgRow>, (Sent, sqlx::Error)> {
+) -> Result<Vec<PgRow>, Failed> {
+    let not_sent = |error| Failed::Nothing(said(&error, checked.file()));
+    let sent = |error| failure(&error, checked.file());
     match pooling {
         // Prepared first: a failure up to here is certain to have changed nothing. Then one message, one
         // implicit transaction; reading to the end of it means its commit was confirmed.
         Pooling::Session => {
             let preparing = step("prepare", checked.file(), connection.prepare(vouched(checked)));
-            preparing.await.map_err(|error| (Sent::No, error))?;
+            preparing.await.map_err(not_sent)?;
             let query = sqlx::query(vouched(checked)).bind(order);
-            step("call", checked.file(), query.fetch_all(connection)).await.map_err(|error| (Sent::Yes, error))
+            step("call", checked.file(), query.fetch_all(connection)).await.map_err(sent)
         }
         // A pooler may change the server between two messages, unless a transaction holds it.
         Pooling::Transaction => {
-            step("begin", checked.file(), connection.execute("BEGIN")).await.map_err(|error| (Sent::No, error))?;
+            step("begin", checked.file(), connection.execute("BEGIN")).await.map_err(not_sent)?;
             let query = sqlx::query(vouched(checked)).persistent(false).bind(order);
             let rows = step("call", checked.file(), query.fetch_all(&mut *connection)).await;
             let end = if rows.is_ok() { "COMMIT" } else { "ROLLBACK" };
             let ended = step("end", checked.file(), connection.execute(end)).await;
-            let rows = rows.map_err(|error| (Sent::Yes, error))?;
-            ended.map_err(|error| (Sent::Yes, error))?;
+            let rows = rows.map_err(sent)?;
+            ended.map_err(sent)?;
             Ok(rows)
         }
     }
@@ -118,7 +113,7 @@ fn said(error: &sqlx::Error, function: &str) -> String {
 
 fn answered(file: &str, row: &PgRow) -> Result<Answered, StoreError> {
     let reader = Reader::new(file, row);
-    let word = match reader.text("outcome")?.as_str() {
+    let word = match reader.get::<String>("outcome")?.as_str() {
         "done" => Word::Done,
         "refused" => Word::Refused,
         "conflict" => Word::Conflict,

@@ -15,6 +15,7 @@ use super::tunnel;
 use super::{Address, Wanted};
 use crate::options::Pooling;
 use guard::store_error::StoreError;
+use payments::fault::step;
 
 /// Sent once on every new connection, as one message, so that a pooler cannot part it. Only a server that was given
 /// our start-up message itself says `client`: a pooler sets the name afterwards, or not at all.
@@ -28,27 +29,20 @@ pub(crate) struct Session {
     pub(crate) pooling: Pooling,
     /// Who we are there, unless a pooler changes it.
     pub(crate) role: String,
-    pub(crate) carrying: Carrying,
+    /// The task that carries an encrypted connection.
+    carrying: Option<JoinHandle<()>>,
     standby: bool,
     read_only: bool,
 }
 
-/// The task that carries an encrypted connection, when there is one.
-pub(crate) struct Carrying(Option<JoinHandle<()>>);
-
-impl Carrying {
-    /// Waits a moment until the last word was carried over.
-    pub(crate) async fn end(self) {
-        if let Some(task) = self.0 {
-            tokio::time::timeout(Duration::from_secs(1), task).await.ok();
-        }
-    }
-}
-
 impl Session {
+    /// Says goodbye. Whether the server hears it does not matter.
     pub(crate) async fn close(self) {
-        self.connection.close().await.ok();
-        self.carrying.end().await;
+        let closing = async {
+            self.connection.close().await.ok();
+            self.carrying?.await.ok()
+        };
+        step("close", "", tokio::time::timeout(Duration::from_secs(1), closing)).await.ok();
     }
 
     fn is(&self, wanted: Wanted) -> bool {
@@ -83,14 +77,15 @@ impl Address {
         // Two servers are tried in the time of one.
         let share = if self.places.len() > 1 { within.div_f32(2.0) } else { within };
         let within = self.connect_timeout.unwrap_or(share);
+        let otherwise = (self.wanted == Wanted::PreferStandby).then_some(Wanted::Any);
         let mut failures = Vec::new();
-        for wanted in self.wanted.in_turn() {
+        for wanted in std::iter::once(self.wanted).chain(otherwise) {
             for place in &self.places {
                 let target = self.target(place, command.as_ref(), within);
                 match self.enter(place, application, &target).await {
-                    Ok(session) if session.is(*wanted) => return Ok(session),
+                    Ok(session) if session.is(wanted) => return Ok(session),
                     Ok(session) => {
-                        failures.push(Failure::NotWanted(*wanted).for_people(&target));
+                        failures.push(Failure::NotWanted(wanted).for_people(&target));
                         session.close().await;
                     }
                     // Whoever is refused by one server is not tried on the next: psql does the same.
@@ -193,6 +188,6 @@ async fn greet(options: &PgConnectOptions, carrying: Option<JoinHandle<()>>) -> 
         standby: flag("standby")?,
         read_only: flag("read_only")?,
         connection,
-        carrying: Carrying(carrying),
+        carrying,
     })
 }

@@ -2,12 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use sqlx::postgres::PgRow;
-
-use super::super::poll::each;
-use super::super::profile::{Installed, Profile, RECOGNISED_BY};
-use super::super::reading::Reading;
-use super::super::rows::Reader;
+use crate::profile::{Installed, Profile, RECOGNISED_BY};
+use crate::reading::{Given, Reading};
 use guard::store_error::StoreError;
 
 const COLUMNS: &str = "SELECT c.relname::text AS relation, a.attname::text AS name \
@@ -16,14 +12,9 @@ const COLUMNS: &str = "SELECT c.relname::text AS relation, a.attname::text AS na
     WHERE c.relkind IN ('r', 'p', 'v', 'm', 'f') AND pg_catalog.pg_table_is_visible(c.oid) AND c.relname = ANY ($1)";
 
 /// The questions over the reference tables, when they are there.
-pub(super) async fn recognise(installed: Installed, reading: &mut Reading<'_>) -> Result<Profile, StoreError> {
+pub(super) async fn recognise(installed: Installed, reading: &mut Reading) -> Result<Profile, StoreError> {
     let tables: Vec<String> = RECOGNISED_BY.iter().map(|(table, _)| (*table).to_owned()).collect();
-    let rows = reading.ask_own("the catalogue", sqlx::query(COLUMNS).bind(tables)).await?;
-    let pair = |file: &str, row: &PgRow| {
-        let reader = Reader::new(file, row);
-        Ok::<_, StoreError>((reader.get("relation")?, reader.get("name")?))
-    };
-    match lacks(&each(pair)("the catalogue", &rows)?.into_iter().collect()) {
+    match lacks(&reading.own(COLUMNS, &[Given::Texts(tables)]).await?.into_iter().collect()) {
         None => Ok(Profile::reference(installed)),
         Some(why) => Err(StoreError::CannotAnswer { why }),
     }

@@ -1,11 +1,7 @@
 //! What our role may do beyond SELECT and EXECUTE, and where that is too much to act with.
 
-use super::super::poll::each;
-use super::super::question::Question;
-use super::super::reading::Reading;
-use super::super::rows::Reader;
-use super::{Questions, statement};
-use guard::store_error::StoreError;
+use super::Asking;
+use crate::question::Question;
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};
 
@@ -13,19 +9,9 @@ use payments::environment::{Environment, EnvironmentKind};
 const NAMED: usize = 3;
 
 /// The rights the catalogue lists; NOT KNOWN when it does not answer.
-pub(super) async fn read(questions: &Questions, reading: &mut Reading<'_>) -> Answer<Vec<String>> {
-    match listed(questions, reading).await {
-        Ok(rights) => Answer::known(rights, reading.now()),
-        Err(why) => Answer::not_known(why.to_string()),
-    }
-}
-
-async fn listed(questions: &Questions, reading: &mut Reading<'_>) -> Result<Vec<String>, StoreError> {
-    let asked = statement(questions, Question::Rights)?;
-    each(|file, row| {
-        let reader = Reader::new(file, row);
-        Ok(format!("{} on {}", reader.text("right")?, reader.text("on_what")?))
-    })(asked.file(), &reading.ask(asked, &[]).await?)
+pub(super) async fn read(asking: &mut Asking<'_>) -> Answer<Vec<String>> {
+    let rights = asking.ask::<(String, String)>(Question::Rights, &[]).await;
+    asking.answer(rights.map(|rights| rights.iter().map(|(right, on)| format!("{right} on {on}")).collect()))
 }
 
 /// Why nothing may be changed with these rights; `None` = they are few enough for this place. With more rights

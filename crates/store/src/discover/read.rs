@@ -1,15 +1,12 @@
 //! Reads the catalogue: every name first, then everything about the tables that may matter.
 
-use sqlx::types::Json;
-use sqlx::{FromRow, Row as _};
-
 use super::Discovery;
 use super::catalogue::Table;
 use super::lexicon::Sense as S;
 use super::names::{comment_senses, senses, weigh};
 use super::proposal::Proposal;
-use crate::error::meaning;
-use crate::reading::Reading;
+use crate::reading::{Given, Reading};
+use crate::rows::{Field, Reader, rows};
 use guard::store_error::StoreError;
 
 /// Every table's name and columns: quick on 10,000 tables.
@@ -40,13 +37,20 @@ const PROMISES: &[(S, i32)] = &[
     (S::Order, 1),
 ];
 
-#[derive(Debug, FromRow)]
 struct Outline {
     database: String,
     id: i64,
     name: String,
     comment: Option<String>,
     columns: Vec<String>,
+}
+
+rows! { Outline { database, id, name, comment, columns } }
+
+impl Field for Table {
+    fn field(reader: &Reader<'_>, column: &str) -> Result<Self, StoreError> {
+        reader.document(column)
+    }
 }
 
 impl Outline {
@@ -59,18 +63,12 @@ impl Outline {
 }
 
 /// The tables that may hold payments, keys or events, and how many there are in all.
-pub(super) async fn everything(reading: &mut Reading<'_>) -> Result<Discovery, StoreError> {
-    const WHAT: &str = "the catalogue";
-    let rows = reading.ask_own(WHAT, sqlx::query(NAMES)).await?;
-    let outlines: Result<Vec<Outline>, sqlx::Error> = rows.iter().map(Outline::from_row).collect();
-    let mut outlines = outlines.map_err(|error| meaning(&error, WHAT))?;
+pub(super) async fn everything(reading: &mut Reading) -> Result<Discovery, StoreError> {
+    let mut outlines: Vec<Outline> = reading.own(NAMES, &[]).await?;
     let all = outlines.len();
     let database = outlines.first().map(|outline| outline.database.clone()).unwrap_or_default();
     outlines.sort_by_cached_key(|outline| std::cmp::Reverse(outline.promise()));
-    let ids: Vec<i64> = outlines.iter().take(CLOSELY).map(|outline| outline.id).collect();
-    let rows = reading.ask_own(WHAT, sqlx::query(TABLES).bind(ids)).await?;
-    let tables: Result<Vec<Table>, sqlx::Error> =
-        rows.iter().map(|row| row.try_get::<Json<Table>, _>("relation").map(|Json(table)| table)).collect();
-    let tables = tables.map_err(|error| meaning(&error, WHAT))?;
+    let ids = outlines.iter().take(CLOSELY).map(|outline| outline.id.to_string()).collect();
+    let tables = reading.own(TABLES, &[Given::Texts(ids)]).await?;
     Ok(Discovery { database, all, tables, proposal: Proposal::default() })
 }

@@ -3,11 +3,11 @@
 //! Every statement is put together from names the server quoted, passes the gate and has a time limit.
 
 use chrono::TimeDelta;
-use sqlx::FromRow;
 
 use super::catalogue::{Kind, Seen, Table};
 use super::proposal::Relation;
 use crate::reading::Reading;
+use crate::rows::rows;
 use crate::statement::Checked;
 use guard::store_error::StoreError;
 use payments::time::Instant;
@@ -28,21 +28,23 @@ const WHOLE: f64 = 3_000_000.0;
 /// More words than this are no states.
 const MOST_WORDS: usize = 40;
 
-#[derive(Debug, FromRow)]
+#[derive(Debug)]
 struct Word {
     word: String,
     oldest: Option<Instant>,
     newest: Option<Instant>,
 }
 
-#[derive(Debug, Default, FromRow)]
+#[derive(Debug, Default)]
 pub(super) struct Orders {
     pub(super) paid: i64,
     pub(super) several: i64,
 }
 
+rows! { Word { word, oldest, newest } Orders { paid, several } }
+
 /// Fills in what was seen in the status of a relation, and how far its clock is ahead.
-pub(super) async fn look(table: &mut Table, relation: &Relation, reading: &mut Reading<'_>) -> Result<(), StoreError> {
+pub(super) async fn look(table: &mut Table, relation: &Relation, reading: &mut Reading) -> Result<(), StoreError> {
     let (Some(status), Some(made)) = (relation.column("status"), relation.column("created_at")) else { return Ok(()) };
     let (Some(state), Some(time)) = (table.column(status), table.column(made)) else { return Ok(()) };
     let text = WORDS
@@ -50,9 +52,9 @@ pub(super) async fn look(table: &mut Table, relation: &Relation, reading: &mut R
         .replace("{made}", &time.written)
         .replace("{part}", &part(table))
         .replace("{from}", &table.written);
-    let words: Vec<Word> = ask("the words of a status", &text, reading).await?;
+    let words: Vec<Word> = reading.ask(&Checked::written("the words of a status", text, ""), &[]).await?;
     let newest = words.iter().filter_map(|word| word.newest).max();
-    let ahead = newest.map_or(TimeDelta::zero(), |newest| newest.signed_duration_since(reading.now()));
+    let ahead = newest.map_or(TimeDelta::zero(), |newest| newest.signed_duration_since(reading.now));
     let seen = if words.len() > MOST_WORDS { Vec::new() } else { seen(&words) };
     for column in &mut table.columns {
         if column.name == status {
@@ -66,26 +68,13 @@ pub(super) async fn look(table: &mut Table, relation: &Relation, reading: &mut R
 }
 
 /// Whether an order is paid several times here.
-pub(super) async fn orders(
-    table: &Table,
-    payments: &Relation,
-    reading: &mut Reading<'_>,
-) -> Result<Orders, StoreError> {
+pub(super) async fn orders(table: &Table, payments: &Relation, reading: &mut Reading) -> Result<Orders, StoreError> {
     let order = payments.column("order_id").and_then(|order| table.column(order));
     let (Some(order), Some(paid)) = (order, payments.condition(table, &["succeeded"])) else {
         return Ok(Orders::default());
     };
     let text = ORDERS.replace("{order}", &order.written).replace("{paid}", &paid).replace("{from}", &table.written);
-    Ok(ask("paid orders", &text, reading).await?.pop().unwrap_or_default())
-}
-
-async fn ask<T>(what: &str, text: &str, reading: &mut Reading<'_>) -> Result<Vec<T>, StoreError>
-where
-    T: for<'r> FromRow<'r, sqlx::postgres::PgRow>,
-{
-    let rows = reading.ask(&Checked::written(what, text.to_owned(), ""), &[]).await?;
-    let read: Result<Vec<T>, sqlx::Error> = rows.iter().map(T::from_row).collect();
-    read.map_err(|error| crate::error::meaning(&error, what))
+    Ok(reading.ask(&Checked::written("paid orders", text, ""), &[]).await?.pop().unwrap_or_default())
 }
 
 /// What is read of a large table: its newest rows, where an index has them in order.

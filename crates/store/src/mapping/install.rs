@@ -12,13 +12,8 @@ use super::{Mapping, Relation, SAME_ROW};
 use crate::install::Script;
 use crate::library;
 use crate::options::StoreOptions;
-use crate::reading::{self, Reading};
-use crate::rows::Reader;
+use crate::reading::{Given, Reading};
 use guard::store_error::StoreError;
-
-/// The parts, in their order. The functions made from the mapping go before the last two.
-const BEFORE: &[&str] = &["roles", "log", "evidence", "actions"];
-const AFTER: &[&str] = &["decisions", "rights"];
 
 /// The files of `queries/mapped/install`, with what their functions take and give.
 pub(crate) const FUNCTIONS: &[(&str, &str, &str)] = &[
@@ -47,20 +42,20 @@ const WHOLE: &str = "SELECT n.nspname::text AS schema, c.relname::text AS name F
 /// # Errors
 /// No connection, a table or column that is not there, or a mapped SELECT, on which no right can be given.
 pub async fn script(mapping: &Mapping, options: &StoreOptions) -> Result<Script, StoreError> {
-    reading::read_once(options, options.read_within, "install", async |reading: &mut Reading<'_>| {
+    let work = async |reading: &mut Reading| {
         let (whole, grants) = named_whole(&vetted(mapping, reading).await?, reading).await?;
-        let functions = functions(&whole, &mapping.hash(), reading).await?;
-        let part = |name: &&str| library::text(&format!("install/{name}.sql")).unwrap_or_default();
-        let mut text: Vec<&str> = BEFORE.iter().map(part).collect();
-        text.extend([grants.as_str(), functions.as_str()]);
-        text.extend(AFTER.iter().map(part));
-        Ok(Script { text: text.join("\n") })
-    })
-    .await
+        let functions = functions(&whole, &mapping.mark(), reading).await?;
+        let before = library::install(&["roles", "log", "evidence", "actions"]);
+        Ok(Script { text: [before, grants, functions, library::install(&["decisions", "rights"])].join("\n") })
+    };
+    let mut line = Reading::open(options).await?;
+    let script = line.read(options, options.read_within, "install", work).await;
+    line.close().await;
+    script
 }
 
 /// The mapping with its tables' whole names: the functions have a search path of their own. With the grants to read them.
-async fn named_whole(mapping: &Mapping, reading: &mut Reading<'_>) -> Result<(Mapping, String), StoreError> {
+async fn named_whole(mapping: &Mapping, reading: &mut Reading) -> Result<(Mapping, String), StoreError> {
     let mut whole = mapping.clone();
     let mut grants = "-- The service's tables: read, and nothing else.\n\n".to_owned();
     for (relation, table) in &mut whole.tables {
@@ -73,11 +68,9 @@ async fn named_whole(mapping: &Mapping, reading: &mut Reading<'_>) -> Result<(Ma
         if table.is_select() {
             return Err(wrong("is a SELECT, on which no right can be given. Make a view of it and name the view"));
         }
-        let rows = reading.ask_own("the catalogue", sqlx::query(WHOLE).bind(table.from.clone())).await?;
-        let row = rows.first().ok_or_else(|| wrong("is not there, or this login may not see it"))?;
-        let reader = Reader::new("the catalogue", row);
-        let schema = quoted(&reader.text("schema")?);
-        let name = format!("{schema}.{}", quoted(&reader.text("name")?));
+        let found: Option<(String, String)> = reading.own(WHOLE, &[Given::Text(table.from.clone())]).await?.pop();
+        let (schema, name) = found.ok_or_else(|| wrong("is not there, or this login may not see it"))?;
+        let (schema, name) = (quoted(&schema), format!("{}.{}", quoted(&schema), quoted(&name)));
         let roles = "unstuck_books, unstuck_reader";
         writeln!(grants, "GRANT USAGE ON SCHEMA {schema} TO {roles};\nGRANT SELECT ON {name} TO {roles};").ok();
         table.from = name;
@@ -85,13 +78,8 @@ async fn named_whole(mapping: &Mapping, reading: &mut Reading<'_>) -> Result<(Ma
     Ok((whole, grants))
 }
 
-/// The line by which a console knows that the functions are made from its own mapping.
-pub(crate) fn mark(hash: &str) -> String {
-    format!("-- mapping {hash}")
-}
-
 /// Every function that reads the service's tables. What the mapping has no column for gives NULL.
-async fn functions(mapping: &Mapping, hash: &str, reading: &mut Reading<'_>) -> Result<String, StoreError> {
+async fn functions(mapping: &Mapping, mark: &str, reading: &mut Reading) -> Result<String, StoreError> {
     let relations = relations(mapping, reading).await?;
     let mut all = format!("\n-- Made from {} [schemas.{}].\n\n", mapping.file, mapping.name);
     for (name, takes, gives) in FUNCTIONS {
@@ -102,7 +90,7 @@ async fn functions(mapping: &Mapping, hash: &str, reading: &mut Reading<'_>) -> 
             return Err(StoreError::CannotAnswer { why: format!("{}: $body$ may not stand in it", mapping.file) });
         }
         let head = format!("CREATE OR REPLACE FUNCTION unstuck.{name}({takes}) RETURNS {gives}");
-        let (mark, body) = (mark(hash), body.trim());
+        let body = body.trim();
         writeln!(all, "{head}\nLANGUAGE sql STABLE SECURITY DEFINER {AS_READ}\nAS $body$\n{mark}\n{body}\n$body$;\n")
             .ok();
     }

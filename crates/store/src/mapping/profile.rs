@@ -1,16 +1,14 @@
 //! What can be asked through a mapping: its tables are looked at once, and every question is written for them.
 
-use sqlx::Row as _;
-
 use super::relation::{Bound, Types, quoted, source};
 use super::template::{self, Relations};
 use super::vet::vetted;
 use super::{Kind, Mapping, Relation, SAME_ROW, Source, Table};
-use crate::library;
 use crate::profile::{Installed, Profile};
 use crate::question::Question;
-use crate::reading::Reading;
+use crate::reading::{Given, Reading};
 use crate::statement::Checked;
+use crate::{calls, library};
 use guard::snapshot::Signal;
 use guard::store_error::StoreError;
 
@@ -59,20 +57,15 @@ const COLUMNS: &str = "SELECT a.attname::text AS name FROM pg_catalog.pg_attribu
 pub(crate) async fn read(
     mapping: &Mapping,
     installed: Installed,
-    reading: &mut Reading<'_>,
+    reading: &mut Reading,
 ) -> Result<Profile, StoreError> {
     let vetted = vetted(mapping, reading).await?;
     let relations = relations(&vetted, reading).await?;
-    let mut profile = write(&vetted, &relations, installed);
-    profile.mapping = Some(mapping.hash());
-    Ok(profile)
+    Ok(write(&vetted, &relations, installed))
 }
 
 /// The mapped tables with the types of their columns.
-pub(super) async fn relations<'m>(
-    mapping: &'m Mapping,
-    reading: &mut Reading<'_>,
-) -> Result<Relations<'m>, StoreError> {
+pub(super) async fn relations<'m>(mapping: &'m Mapping, reading: &mut Reading) -> Result<Relations<'m>, StoreError> {
     let mut relations = Relations::new();
     for (relation, table) in mapping.tables.iter().filter(|(_, table)| table.from != SAME_ROW) {
         let types = types(mapping, *relation, table, reading).await?;
@@ -95,43 +88,57 @@ fn write(mapping: &Mapping, relations: &Relations<'_>, installed: Installed) -> 
             (None, None) => Err(lacks(question).to_owned()),
         }
     };
-    let rules = library::rules("mapped").map(|(file, text)| (file, text, checked(file, text)));
-    let signals = Signal::ALL.into_iter().filter(|signal| *signal != Signal::Xmin).filter_map(|signal| {
-        let role = SIGNALS.iter().find(|(known, _)| *known == signal).map(|(_, role)| *role);
-        match role {
-            Some(role) => Some((signal, template::all_mapped(role, mapping, relations).err()?)),
-            None if signal == Signal::HandedOver => {
-                Some((signal, "escalated payments are listed here, not counted".to_owned()))
-            }
-            None => Some((signal, "open payments are counted under Unknown".to_owned())),
-        }
-    });
+    let mut profile = Profile::new("mapped", installed, answer, checked);
+    let lacking = |role| template::all_mapped(role, mapping, relations).err();
+    profile.signals_off.extend(SIGNALS.iter().filter_map(|(signal, role)| Some((*signal, lacking(role)?))));
+    profile.signals_off.insert(Signal::Pending, "open payments are counted under Unknown".to_owned());
+    profile.signals_off.insert(Signal::HandedOver, "escalated payments are listed here, not counted".to_owned());
     let tables = mapping.tables.values().filter(|table| table.from != SAME_ROW && !table.is_select());
-    let tables = tables.map(|table| table.from.clone()).collect();
-    let mut profile = Profile::new(mapping.name.clone(), tables, signals.collect());
-    profile.order_paid = mapping.order_paid();
-    profile.answer(installed, answer);
-    profile.judge(rules);
-    profile
+    profile.tables = tables.map(|table| table.from.clone()).collect();
+    Profile { name: mapping.name.clone(), order_paid: mapping.order_paid(), calls_off: Some(calls::MAPPED), ..profile }
 }
 
-/// Asks the server for the types of the columns that a mapping names.
+/// Asks the server for the types of the columns that a mapping names. An error names the first that it does not take.
 async fn types(
     mapping: &Mapping,
     relation: Relation,
     table: &Table,
-    reading: &mut Reading<'_>,
+    reading: &mut Reading,
 ) -> Result<Types, StoreError> {
     let mut named = columns(relation, table);
     if relation == Relation::Payments && mapping.key_is_on_payment() {
         let keys = mapping.tables.get(&Relation::IdempotencyKeys);
         named.extend(keys.into_iter().flat_map(|keys| columns(Relation::IdempotencyKeys, keys)));
     }
-    let names: Vec<String> = named.iter().map(|(_, _, expression)| expression.clone()).collect();
-    match probe(mapping, table, table.line, &names, reading).await {
-        Ok(types) => Ok(types),
-        Err(why) => Err(first_wrong(mapping, relation, table, &named, why, reading).await),
+    // A SELECT that is only prepared.
+    let probe = |line: usize, expressions: &str| {
+        Checked::written(
+            &format!("{}:{line}", mapping.file),
+            format!("SELECT {expressions} FROM {}", source(table)),
+            "",
+        )
+    };
+    let all: Vec<&str> = named.iter().map(|(_, _, expression)| expression.as_str()).collect();
+    let why = match reading.describe(&probe(table.line, &all.join(", "))).await {
+        Err(why @ StoreError::Database { .. }) => why,
+        described => return described,
+    };
+    let wrong = |line: usize, what: String| StoreError::CannotAnswer {
+        why: format!("{}:{line}: {what}. Put it right, or run: unstuck init", mapping.file),
+    };
+    let from = &table.from;
+    if reading.describe(&probe(table.line, "true")).await.is_err() {
+        return Err(wrong(table.line, format!("there is no table {from}, or this login may not see it")));
     }
+    for (line, role, expression) in &named {
+        if let Err(refused) = reading.describe(&probe(*line, expression)).await {
+            let known: Vec<String> = reading.own(COLUMNS, &[Given::Text(from.clone())]).await.unwrap_or_default();
+            let has = if known.is_empty() { refused.to_string() } else { format!("it has {}", known.join(", ")) };
+            let what = format!("{} in [schemas.{}.tables.{}]", role, mapping.name, relation.word());
+            return Err(wrong(*line, format!("{what} does not fit {from}: {expression}; {has}")));
+        }
+    }
+    Err(why)
 }
 
 /// Every expression over the table's columns that a mapping has: its line, its role, and the SQL.
@@ -150,48 +157,4 @@ fn columns(relation: Relation, table: &Table) -> Vec<(usize, String, String)> {
         }
     }
     all
-}
-
-/// Prepares a SELECT of these expressions: the server says what types they have.
-async fn probe(
-    mapping: &Mapping,
-    table: &Table,
-    line: usize,
-    expressions: &[String],
-    reading: &mut Reading<'_>,
-) -> Result<Types, StoreError> {
-    let text = format!("SELECT {} FROM {}", expressions.join(", "), source(table));
-    let place = format!("{}:{line}", mapping.file);
-    reading.describe(&Checked::written(&place, text, "")).await
-}
-
-/// Names the line, the table and the first column that the server does not take.
-async fn first_wrong(
-    mapping: &Mapping,
-    relation: Relation,
-    table: &Table,
-    named: &[(usize, String, String)],
-    why: StoreError,
-    reading: &mut Reading<'_>,
-) -> StoreError {
-    let wrong = |line: usize, what: String| StoreError::CannotAnswer {
-        why: format!("{}:{line}: {what}. Put it right, or run: unstuck init", mapping.file),
-    };
-    if !matches!(why, StoreError::Database { .. } | StoreError::CannotAnswer { .. }) {
-        return why;
-    }
-    let from = &table.from;
-    if probe(mapping, table, table.line, &["true".to_owned()], reading).await.is_err() {
-        return wrong(table.line, format!("there is no table {from}, or this login may not see it"));
-    }
-    for (line, role, expression) in named {
-        if let Err(refused) = probe(mapping, table, *line, std::slice::from_ref(expression), reading).await {
-            let known = reading.ask_own("the catalogue", sqlx::query(COLUMNS).bind(from.clone())).await;
-            let known: Vec<String> = known.iter().flatten().filter_map(|row| row.try_get("name").ok()).collect();
-            let has = if known.is_empty() { refused.to_string() } else { format!("it has {}", known.join(", ")) };
-            let what = format!("{} in [schemas.{}.tables.{}]", role, mapping.name, relation.word());
-            return wrong(*line, format!("{what} does not fit {from}: {expression}; {has}"));
-        }
-    }
-    why
 }

@@ -232,13 +232,7 @@ impl<'m> Bound<'m> {
 
     /// The time so many seconds ago, as a role's own type.
     pub(super) fn seconds_before_now(&self, number: &str, role: &str) -> String {
-        let ago = format!("now() - interval '1 second' * {number}::bigint");
-        let Some(Source::One(column)) = self.table.source(role) else { return format!("({ago})") };
-        match self.kind_of(column) {
-            "timestamp" => format!("(({ago}) AT TIME ZONE {})", self.zone()),
-            "date" => format!("(({ago}) AT TIME ZONE {})::date", self.zone()),
-            _ => format!("({ago})"),
-        }
+        self.parameter(&format!("(now() - interval '1 second' * {number}::bigint)"), role)
     }
 }
 

@@ -3,23 +3,22 @@
 
 use super::{Mapping, SAME_ROW, Source};
 use crate::gate::{self, Call, Form, Place};
-use crate::reading::Reading;
-use crate::rows::Reader;
+use crate::reading::{Given, Reading};
 use guard::store_error::StoreError;
 
 /// The first of the functions `$2`, in the schemas `$1` or on the search path, that the server calls volatile.
-const VOLATILE: &str = "SELECT c.nth AS nth \
+const VOLATILE: &str = "SELECT c.nth - 1 AS nth \
     FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS c (schema, name, nth) \
     WHERE EXISTS (SELECT 1 FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
         WHERE f.proname = c.name AND f.provolatile = 'v' \
-        AND CASE WHEN c.schema IS NULL THEN pg_catalog.pg_function_is_visible(f.oid) ELSE n.nspname = c.schema END) \
+        AND CASE WHEN c.schema = '' THEN pg_catalog.pg_function_is_visible(f.oid) ELSE n.nspname = c.schema END) \
     ORDER BY c.nth LIMIT 1";
 
 /// The mapping with its texts as they may be sent.
 ///
 /// # Errors
 /// One is refused: with the line of the configuration, the place in the text, and what to write instead.
-pub(super) async fn vetted(mapping: &Mapping, reading: &mut Reading<'_>) -> Result<Mapping, StoreError> {
+pub(super) async fn vetted(mapping: &Mapping, reading: &mut Reading) -> Result<Mapping, StoreError> {
     let mut vetted = mapping.clone();
     let mut calls: Vec<(Call, String)> = Vec::new();
     for (relation, table) in &mut vetted.tables {
@@ -41,17 +40,14 @@ pub(super) async fn vetted(mapping: &Mapping, reading: &mut Reading<'_>) -> Resu
     Ok(vetted)
 }
 
-async fn no_volatile(calls: &[(Call, String)], reading: &mut Reading<'_>) -> Result<(), StoreError> {
+async fn no_volatile(calls: &[(Call, String)], reading: &mut Reading) -> Result<(), StoreError> {
     if calls.is_empty() {
         return Ok(());
     }
-    let schemas: Vec<Option<String>> = calls.iter().map(|(call, _)| call.schema.clone()).collect();
-    let names: Vec<String> = calls.iter().map(|(call, _)| call.name.clone()).collect();
-    let rows = reading.ask_own("the functions", sqlx::query(VOLATILE).bind(schemas).bind(names)).await?;
-    let Some(row) = rows.first() else { return Ok(()) };
-    let nth: u64 = Reader::new("the functions", row).get("nth")?;
-    let found = usize::try_from(nth).ok().and_then(|nth| calls.get(nth.checked_sub(1)?));
-    let Some((call, place)) = found else { return Ok(()) };
+    let schemas = Given::Texts(calls.iter().map(|(call, _)| call.schema.clone().unwrap_or_default()).collect());
+    let names = Given::Texts(calls.iter().map(|(call, _)| call.name.clone()).collect());
+    let nth: Option<usize> = reading.own(VOLATILE, &[schemas, names]).await?.pop();
+    let Some((call, place)) = nth.and_then(|nth| calls.get(nth)) else { return Ok(()) };
     let why = format!(
         "{} may change something: PostgreSQL calls it volatile. Write one that is not, such as now()",
         call.name

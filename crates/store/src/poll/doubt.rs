@@ -2,9 +2,13 @@
 //!
 //! Asked with every poll, because all of it can change under an open connection.
 
-use crate::connect::Bound;
-use crate::reading::Reading;
-use crate::rows::Reader;
+use std::sync::Mutex;
+
+use super::Books;
+use crate::connect::Asking;
+use crate::locked;
+use crate::reading::{Given, only};
+use crate::rows::rows;
 use guard::snapshot::Doubt;
 use guard::store_error::StoreError;
 use payments::time::{Instant, Seconds, age, clock, words};
@@ -14,7 +18,7 @@ const LATE: Seconds = Seconds(10);
 
 /// `replayed_at` stands still while nothing is written, so it tells of a delay only when more was received than
 /// replayed, or when nothing is received at all. Everybody sees the row of a running WAL receiver.
-const SERVER: &str = "SELECT pg_catalog.pg_is_in_recovery() AS standby, \
+const SERVER: &str = "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, \
     pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, \
     coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) \
         AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, \
@@ -65,15 +69,18 @@ struct Look {
     hidden: Option<String>,
 }
 
+rows! { Look { now, standby, up_to_date, replayed_at, hidden } }
+
 /// Asks the server about itself. No answer is a doubt, too.
-pub(super) async fn read(server: &mut Server, bound: &Bound, reading: &mut Reading<'_>) -> Doubts {
-    let mut seen = look(bound, reading).await;
-    if matches!(&seen, Ok(one) if one.standby && !one.up_to_date) && server.up_to_date.is_none() {
+pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubts {
+    let tables = [Given::Texts(asking.bound.profile.tables.clone())];
+    let mut seen = asking.reading.own::<Look>(SERVER, &tables).await.and_then(only);
+    if matches!(&seen, Ok(one) if one.standby && !one.up_to_date) && locked(books).server.up_to_date.is_none() {
         // What was just received is replayed a moment later: one look alone cannot tell that from a delay.
-        seen = look(bound, reading).await;
+        seen = asking.reading.own::<Look>(SERVER, &tables).await.and_then(only);
     }
     match seen {
-        Ok(seen) => server.judge(&seen),
+        Ok(seen) => locked(books).server.judge(&seen),
         Err(why) => {
             let what = format!("How old and how complete this data is, is NOT KNOWN: {why}.");
             let mut doubts = Doubts::default();
@@ -81,19 +88,6 @@ pub(super) async fn read(server: &mut Server, bound: &Bound, reading: &mut Readi
             doubts
         }
     }
-}
-
-async fn look(bound: &Bound, reading: &mut Reading<'_>) -> Result<Look, StoreError> {
-    let rows = reading.ask_own("the server", sqlx::query(SERVER).bind(bound.profile.tables.clone())).await?;
-    let silent = || StoreError::Unreachable { why: "the server says nothing about itself".to_owned() };
-    let reader = Reader::new("the server", rows.first().ok_or_else(silent)?);
-    Ok(Look {
-        now: reading.now(),
-        standby: reader.get("standby")?,
-        up_to_date: reader.get("up_to_date")?,
-        replayed_at: reader.get("replayed_at")?,
-        hidden: reader.get("hidden")?,
-    })
 }
 
 impl Server {

@@ -6,13 +6,12 @@
 use chrono::DateTime;
 use std::sync::Mutex;
 
-use super::{Asking, Books, each, only};
+use super::{Asking, Books};
 use crate::locked;
 use crate::question::Question;
-use crate::reading::Given;
-use crate::rows::{self, RatesLine, Reader};
+use crate::reading::{Given, only};
+use crate::rows::RatesLine;
 use guard::store_error::StoreError;
-use payments::answer::Answer;
 use payments::rates::Rates;
 use payments::time::{Instant, Seconds};
 
@@ -23,8 +22,8 @@ pub(crate) const SLICE: i64 = 20_000;
 const SLICES: u32 = 3;
 
 /// How far back the tail starts, and the back-fill.
-const TAIL_MINUTES: i64 = 2;
-const HOUR_MINUTES: i64 = 60;
+const TAIL: Seconds = Seconds(120);
+const HOUR: Seconds = Seconds(3_600);
 
 /// What is known of the last hour.
 #[derive(Default)]
@@ -54,7 +53,7 @@ enum BackFill {
 
 impl RatesBook {
     fn begin(&mut self, after: i64, now: Instant) {
-        let from = next_minute(minutes(TAIL_MINUTES).before(now));
+        let from = next_minute(TAIL.before(now));
         self.tail = Some(Tail { after, from });
         self.rates.known_since = Some(from);
     }
@@ -91,52 +90,43 @@ impl RatesBook {
 }
 
 /// Reads what came since the last poll.
-pub(crate) async fn tail(asking: &mut Asking<'_, '_>, books: &Mutex<Books>) -> Answer<Rates> {
-    let now = asking.reading.now();
-    match read_tail(asking, books).await {
-        Ok(()) => Answer::known(locked(books).rates.rates.clone(), now),
-        Err(why) => asking.no_answer(Question::Rates, &why),
-    }
-}
-
-async fn read_tail(asking: &mut Asking<'_, '_>, books: &Mutex<Books>) -> Result<(), StoreError> {
-    let now = asking.reading.now();
+pub(crate) async fn tail(asking: &mut Asking<'_>, books: &Mutex<Books>) -> Result<Rates, StoreError> {
+    let now = asking.reading.now;
     if locked(books).rates.tail.is_none() {
-        let after = start(asking, TAIL_MINUTES).await?;
+        let after = start(asking, TAIL).await?;
         locked(books).rates.begin(after, now);
     }
     for _ in 0..SLICES {
         let after = locked(books).rates.tail.map_or(0, |tail| tail.after);
         let given = [Given::Int(after), Given::Int(SLICE)];
-        let lines = asking.ask(Question::Rates, &given, each(rows::rates)).await?;
+        let lines: Vec<RatesLine> = asking.ask(Question::Rates, &given).await?;
         locked(books).rates.add(&lines, now);
         let read: u64 = lines.iter().map(|line| line.counts.requests).sum();
         if i64::try_from(read).unwrap_or(i64::MAX) < SLICE {
             break;
         }
     }
-    Ok(())
+    Ok(locked(books).rates.rates.clone())
 }
 
-async fn start(asking: &mut Asking<'_, '_>, minutes: i64) -> Result<i64, StoreError> {
-    let first = only(|file, row| Reader::new(file, row).get("start_id"));
-    asking.ask(Question::RatesStart, &[Given::Int(minutes)], first).await
+async fn start(asking: &mut Asking<'_>, back: Seconds) -> Result<i64, StoreError> {
+    only(asking.ask(Question::RatesStart, &[Given::int(back.0 / 60)]).await?)
 }
 
 /// Reads one slice of the hour before the tail.
-pub(crate) async fn back_fill(asking: &mut Asking<'_, '_>, books: &Mutex<Books>) -> Result<(), StoreError> {
-    let now = asking.reading.now();
+pub(crate) async fn back_fill(asking: &mut Asking<'_>, books: &Mutex<Books>) -> Result<(), StoreError> {
+    let now = asking.reading.now;
     let known = locked(books).rates.back_fill;
     let after = match known {
         BackFill::At { after, .. } => after,
         BackFill::NotBegun | BackFill::Done => {
-            let (after, from) = (start(asking, HOUR_MINUTES).await?, next_minute(minutes(HOUR_MINUTES).before(now)));
+            let (after, from) = (start(asking, HOUR).await?, next_minute(HOUR.before(now)));
             locked(books).rates.back_fill = BackFill::At { after, from };
             after
         }
     };
     let given = [Given::Int(after), Given::Int(SLICE)];
-    let lines = asking.ask(Question::Rates, &given, each(rows::rates)).await?;
+    let lines: Vec<RatesLine> = asking.ask(Question::Rates, &given).await?;
     locked(books).rates.fill(&lines, now);
     Ok(())
 }
@@ -149,10 +139,6 @@ pub(crate) fn wants_back_fill(books: &Books) -> bool {
 /// Gives the back-fill up: the profile cannot answer. The minutes before the tail stay not known.
 pub(crate) fn give_up_back_fill(books: &mut Books) {
     books.rates.back_fill = BackFill::Done;
-}
-
-fn minutes(count: i64) -> Seconds {
-    Seconds(u64::try_from(count).unwrap_or(0).saturating_mul(60))
 }
 
 /// The start of the first full minute after `instant`.

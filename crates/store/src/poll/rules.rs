@@ -9,13 +9,11 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use super::rates::RatesBook;
-use super::{Asking, Books, each};
+use super::{Asking, Books};
+use crate::locked;
 use crate::options::StoreOptions;
-use crate::profile::{Proof, RuleFile};
+use crate::profile::RuleFile;
 use crate::reading::{Given, Reading};
-use crate::rows::Reader;
-use crate::{locked, rows};
 use entry::Entry;
 pub(crate) use entry::{Slice, Stretch};
 use guard::store_error::StoreError;
@@ -52,14 +50,9 @@ pub(crate) struct RuleBook {
 
 impl RuleBook {
     /// What is known about every rule, those included that this schema cannot be judged by.
-    pub(crate) fn reports(
-        &self,
-        rules: &[(RuleFile, Option<StoreError>)],
-        off: &[(Rule, String)],
-        policy: &RulePolicy,
-    ) -> Vec<RuleReport> {
-        let judged = rules.iter().map(|(file, off)| {
-            let state = match unanswerable(file, off.as_ref(), policy) {
+    pub(crate) fn reports(&self, rules: &[RuleFile], off: &[(Rule, String)], policy: &RulePolicy) -> Vec<RuleReport> {
+        let judged = rules.iter().map(|file| {
+            let state = match unanswerable(file, policy) {
                 Some(why) => RuleState::NotKnown { why },
                 None => self.entries.get(&file.rule.id).map_or_else(|| Entry::default().state(), Entry::state),
             };
@@ -74,15 +67,11 @@ impl RuleBook {
     }
 
     /// The next stretch of the past to ask about: rules take turns, so that a slow one does not hold up the others.
-    pub(crate) fn next_slice(
-        &self,
-        rules: &[(RuleFile, Option<StoreError>)],
-        options: &StoreOptions,
-    ) -> Option<(RuleFile, Slice)> {
+    pub(crate) fn next_slice(&self, rules: &[RuleFile], options: &StoreOptions) -> Option<(RuleFile, Slice)> {
         rules
             .iter()
-            .filter(|(file, off)| unanswerable(file, off.as_ref(), &options.policy.rules).is_none())
-            .filter_map(|(file, _)| {
+            .filter(|file| unanswerable(file, &options.policy.rules).is_none())
+            .filter_map(|file| {
                 let entry = self.entries.get(&file.rule.id)?;
                 Some((entry.turns, file, entry.next_slice(options.audit_every, self.now)?))
             })
@@ -90,16 +79,8 @@ impl RuleBook {
             .map(|(_, file, slice)| (file.clone(), slice))
     }
 
-    /// Writes down what a slice found, and how long it took.
-    pub(crate) fn sliced(
-        &mut self,
-        id: &str,
-        slice: Slice,
-        found: Result<Vec<Breach>, String>,
-        now: Instant,
-        took: Duration,
-    ) {
-        self.entries.entry(id.to_owned()).or_default().sliced(slice, found, now, took);
+    pub(crate) fn entry(&mut self, file: &RuleFile) -> &mut Entry {
+        self.entries.entry(file.rule.id.clone()).or_default()
     }
 
     /// Adds to the time spent on the past, and returns all of it.
@@ -109,7 +90,7 @@ impl RuleBook {
     }
 
     /// After a loss the database may be another one: everything is read again. What was broken stays so until then.
-    fn reconnected(&mut self) {
+    pub(super) fn begin_again(&mut self) {
         (self.began, self.spent) = (None, Duration::ZERO);
         self.entries.values_mut().for_each(Entry::begin_again);
     }
@@ -128,20 +109,12 @@ impl RuleBook {
     }
 }
 
-impl Books {
-    /// Forgets what hangs on one particular server: watermarks, and what was read.
-    pub(crate) fn reconnected(&mut self) {
-        self.rates = RatesBook::default();
-        self.rules.reconnected();
-    }
-}
-
 /// Why a rule cannot be judged at all: its file does not fit, or the policy lacks what it needs.
-fn unanswerable(file: &RuleFile, off: Option<&StoreError>, policy: &RulePolicy) -> Option<String> {
-    if let Some(off) = off {
+fn unanswerable(file: &RuleFile, policy: &RulePolicy) -> Option<String> {
+    if let Some(off) = &file.unfit {
         return Some(off.to_string());
     }
-    let values = policy_document(policy);
+    let values = serde_json::json!(policy);
     // Named as they are written in the configuration.
     let missing: Vec<&str> = file
         .needs
@@ -153,54 +126,46 @@ fn unanswerable(file: &RuleFile, off: Option<&StoreError>, policy: &RulePolicy) 
     if missing.is_empty() { None } else { Some(format!("{} {verb} not set in [policy.rules]", missing.join(", "))) }
 }
 
-fn policy_document(policy: &RulePolicy) -> serde_json::Value {
-    serde_json::to_value(policy).unwrap_or(serde_json::Value::Null)
-}
-
 /// Asks one rule about the rows touched in a stretch of time.
 pub(crate) async fn ask(
     file: &RuleFile,
     stretch: Stretch,
     policy: &RulePolicy,
-    reading: &mut Reading<'_>,
+    reading: &mut Reading,
 ) -> Result<Vec<Breach>, StoreError> {
-    let given = [Given::At(Some(stretch.since)), Given::At(Some(stretch.until)), Given::Json(policy_document(policy))];
-    let rows = reading.ask(&file.checked, &given).await?;
-    each(rows::breach)(file.checked.file(), &rows)
+    let given = [Given::At(stretch.since), Given::At(stretch.until), Given::Json(serde_json::json!(policy))];
+    reading.ask(&file.checked, &given).await
 }
 
 /// The index that proves a rule, if there is one.
-async fn proven(proof: &Proof, reading: &mut Reading<'_>) -> Option<String> {
-    let query = sqlx::query(PROOF).bind(proof.table.clone()).bind(proof.columns.clone()).bind(proof.only.clone());
-    let rows = reading.ask_own("the indexes", query).await.ok()?;
-    Reader::new("the indexes", rows.first()?).get("name").ok()
+async fn proven(file: &RuleFile, reading: &mut Reading) -> Option<String> {
+    let proof = file.proof.clone()?;
+    let given = [Given::Text(proof.table), Given::Texts(proof.columns), Given::Text(proof.only)];
+    reading.own(PROOF, &given).await.ok()?.pop()
 }
 
-pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_, '_>, books: &Mutex<Books>) {
-    let now = asking.reading.now();
+pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books: &Mutex<Books>) {
+    let now = asking.reading.now;
     let until = Seconds(policy.grace_s.unwrap_or(0)).before(now);
     {
         let book = &mut locked(books).rules;
         book.began.get_or_insert(now);
         book.now = now;
     }
-    for (file, off) in &asking.bound.rules {
+    for file in &asking.bound.profile.rules {
         let id = &file.rule.id;
         let due = {
             let book = &locked(books).rules;
-            (unanswerable(file, off.as_ref(), policy).is_none() && book.due(file, now)).then(|| book.window(id, until))
+            (unanswerable(file, policy).is_none() && book.due(file, now)).then(|| book.window(id, until))
         };
         let Some(stretch) = due else { continue };
-        let index = match &file.proof {
-            Some(proof) => proven(proof, asking.reading).await,
-            None => None,
-        };
+        let index = proven(file, asking.reading).await;
         let found = match index {
             Some(_) => Ok(Vec::new()),
             None => ask(file, stretch, policy, asking.reading).await,
         };
         let mut books = locked(books);
-        let entry = books.rules.entries.entry(id.clone()).or_default();
+        let entry = books.rules.entry(file);
         entry.tried_at = Some(now);
         entry.window(stretch, found.map_err(|why| why.to_string()), now);
         entry.index = index;
@@ -218,8 +183,8 @@ mod tests {
         DateTime::from_timestamp(1_800_000_000 + second, 0).unwrap()
     }
 
-    fn reference() -> Vec<(RuleFile, Option<StoreError>)> {
-        Profile::reference(Installed::Yes).rules.into_iter().map(|file| (file, None)).collect()
+    fn reference() -> Vec<RuleFile> {
+        Profile::reference(Installed::Yes).rules
     }
 
     #[test]
@@ -232,14 +197,14 @@ mod tests {
     #[test]
     fn a_console_that_was_just_opened_asks_every_rule_often() {
         let rules = reference();
-        let (slow, _) = rules.iter().find(|(file, _)| file.rule.cadence > EAGER_CADENCE).unwrap();
+        let slow = rules.iter().find(|file| file.rule.cadence > EAGER_CADENCE).unwrap();
         let mut book = RuleBook { began: Some(at(0)), ..RuleBook::default() };
         book.entries.entry(slow.rule.id.clone()).or_default().tried_at = Some(at(5));
         assert!(!book.due(slow, at(14)) && book.due(slow, at(15)));
         book.entries.entry(slow.rule.id.clone()).or_default().tried_at = Some(at(95));
         assert!(!book.due(slow, at(110)) && book.due(slow, slow.rule.cadence.after(at(95))));
         // After a loss it may be another database, and somebody looks because of it.
-        book.reconnected();
+        book.begin_again();
         assert!(book.due(slow, at(110)));
     }
 
@@ -249,13 +214,13 @@ mod tests {
         let options = StoreOptions::new(PgConnectOptions::new_without_pgpass());
         let mut book = RuleBook { now: at(0), ..RuleBook::default() };
         assert!(book.next_slice(&rules, &options).is_none(), "windows come first");
-        for (file, _) in &rules {
+        for file in &rules {
             let stretch = book.window(&file.rule.id, at(0));
             book.entries.entry(file.rule.id.clone()).or_default().window(stretch, Ok(Vec::new()), at(0));
         }
         let mut asked = Vec::new();
         while let Some((file, slice)) = book.next_slice(&rules, &options) {
-            book.sliced(&file.rule.id, slice, Ok(Vec::new()), at(0), Duration::from_millis(1));
+            book.entry(&file).sliced(slice, Ok(Vec::new()), at(0), Duration::from_millis(1));
             asked.push(file.rule.id);
         }
         assert!(asked.len() < 60 && asked.iter().zip(asked.iter().skip(1)).all(|(one, next)| one != next), "{asked:?}");

@@ -14,7 +14,8 @@ pub(super) fn parse(file: &str, text: &str) -> Option<Header> {
     let owned = |word: &str| said(word).map(str::to_owned);
     let severity = said("severity")?.parse().ok()?;
     let (id, sentence, next) = (owned("id")?, owned("sentence")?, owned("next")?);
-    let rule = Rule { id, sentence, severity, cadence: seconds(said("cadence")?)?, next, file: file.to_owned() };
+    let cadence = Seconds(said("cadence")?.strip_suffix('s')?.parse().ok()?);
+    let rule = Rule { id, sentence, severity, cadence, next, file: file.to_owned() };
     let needs = said("needs").map(|needs| needs.split(", ").map(str::to_owned).collect()).unwrap_or_default();
     let proof = match said("proof") {
         Some(proof) => Some(index(proof)?),
@@ -31,17 +32,6 @@ fn index(text: &str) -> Option<Proof> {
     Some(Proof { table: table.to_owned(), columns, only: only.to_owned() })
 }
 
-/// `10s`, `5m`.
-fn seconds(text: &str) -> Option<Seconds> {
-    let (number, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
-    let unit = match unit {
-        "s" => 1,
-        "m" => 60,
-        _ => return None,
-    };
-    number.parse::<u64>().ok()?.checked_mul(unit).map(Seconds)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -56,6 +46,5 @@ mod tests {
             assert!(needs.iter().all(|need| policy.get(need).is_some()), "{file}: {needs:?}");
             assert!(rule.cadence > Seconds(0), "{file}");
         }
-        assert_eq!((seconds("10s"), seconds("5m"), seconds("soon")), (Some(Seconds(10)), Some(Seconds(300)), None));
     }
 }

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::Reader;
 use guard::approval::{ApprovalState, ResumeState, StoredPlan};
 use guard::store_error::StoreError;
+use payments::environment::EnvironmentKind;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash, ProviderKey,
     ProviderName, ProviderRef, RecordId, ResumeId, Scope, Version,
@@ -16,6 +17,7 @@ use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};
 use payments::settlement::BreakKind;
 use payments::time::Instant;
+use triage::candidates::Matched;
 
 pub(crate) trait Column: Sized {
     /// What is expected, in PostgreSQL's words or ours.
@@ -25,7 +27,7 @@ pub(crate) trait Column: Sized {
     fn read(reader: &Reader<'_>, column: &str) -> Result<Option<Self>, StoreError>;
 }
 
-/// A field of a row: a column that must hold a value, or an `Option` of one.
+/// What is read from a row: a column that must hold a value, an `Option` of one, or several columns.
 pub(crate) trait Field: Sized {
     fn field(reader: &Reader<'_>, column: &str) -> Result<Self, StoreError>;
 }
@@ -39,6 +41,13 @@ impl<T: Column> Field for T {
 impl<T: Column> Field for Option<T> {
     fn field(reader: &Reader<'_>, column: &str) -> Result<Self, StoreError> {
         T::read(reader, column)
+    }
+}
+
+/// The first two columns, whatever they are called.
+impl<A: Field, B: Field> Field for (A, B) {
+    fn field(reader: &Reader<'_>, _: &str) -> Result<Self, StoreError> {
+        Ok((reader.nth(0)?, reader.nth(1)?))
     }
 }
 
@@ -61,6 +70,7 @@ macro_rules! columns {
 }
 
 columns!("bool": bool; );
+columns!("text[]": Vec<String>; );
 columns!("int4": i32; );
 columns!("int8": i64; LogId = LogId, EvidenceId = EvidenceId, ApprovalId = ApprovalId, ResumeId = ResumeId, Attempt = Attempt);
 columns!("jsonb": Value; );
@@ -91,6 +101,9 @@ macro_rules! checked {
 
 checked! {
     u64: i64, "a count" = |number: &i64| Self::try_from(*number).ok();
+    usize: i64, "a place" = |number: &i64| Self::try_from(*number).ok();
+    EnvironmentKind: String, "production, staging, development or demo" = |word: &String| word.parse().ok();
+    Matched: String, "what matched" = |why: &String| Some(if why.starts_with("amount") { Self::Amount } else { Self::Id });
     ApprovalState: String, "a state of an approval" = |word: &String| word.parse().ok();
     ResumeState: String, "a state of a hand back" = |word: &String| word.parse().ok();
     BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.word() == word);
@@ -127,9 +140,7 @@ impl Column for Totals {
     const EXPECTED: &'static str = "sums by currency";
 
     fn read(reader: &Reader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
-        let Some(sums) = reader.get::<Option<Value>>(column)? else { return Ok(None) };
-        let sums: BTreeMap<String, i64> =
-            serde_json::from_value(sums).map_err(|_| reader.wrong(column, Self::EXPECTED, "another form"))?;
+        let Some(sums) = reader.document::<Option<BTreeMap<String, i64>>>(column)? else { return Ok(None) };
         Ok(Some(sums.into_iter().map(|(currency, minor)| Money::new(minor, currency)).collect()))
     }
 }

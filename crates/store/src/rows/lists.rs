@@ -1,6 +1,4 @@
-//! Signals, rates and what a search found.
-
-use sqlx::postgres::PgRow;
+//! Signals and rates.
 
 use super::Reader;
 use super::column::Field;
@@ -9,17 +7,25 @@ use guard::store_error::StoreError;
 use payments::money::{AtRisk, Count, Money, Totals};
 use payments::rates::Minute;
 use payments::time::Instant;
-use triage::candidates::{Candidate, Matched};
-
-/// The word of the rows of `get_pulse` about stuck records without an unknown payment.
-const STUCK_ONLY: &str = "stuck_only";
 
 /// What one row of `get_pulse` counts.
-struct Line {
+pub(crate) struct Line {
+    /// `None`: stuck records without an unknown payment.
+    signal: Option<Signal>,
+    oldest: Option<Instant>,
     count: u64,
     /// The counting stopped there.
     more: bool,
     money: Option<Money>,
+}
+
+impl Field for Line {
+    fn field(reader: &Reader<'_>, _: &str) -> Result<Self, StoreError> {
+        let word: String = reader.get("signal")?;
+        let signal = (word != "stuck_only").then(|| word.parse().map_err(|_| reader.wrong("signal", "a signal", word)));
+        let (count, more, oldest) = (reader.get("count")?, reader.get("more")?, reader.get("oldest")?);
+        Ok(Self { signal: signal.transpose()?, oldest, count, more, money: reader.sum()? })
+    }
 }
 
 impl Line {
@@ -37,36 +43,28 @@ impl Line {
 
 /// Folds the rows of `get_pulse`, one per signal and currency, into one value per signal and the money at risk.
 /// A signal without a row is not known, and stays out; so does one of which none was met before the counting stopped.
-pub(crate) fn pulses(file: &str, rows: &[PgRow]) -> Result<(Vec<Pulse>, Option<AtRisk>), StoreError> {
+pub(crate) fn pulses(lines: &[Line]) -> (Vec<Pulse>, Option<AtRisk>) {
     let mut pulses: Vec<Pulse> = Vec::new();
     // Everything that is unknown, or stuck without that: each payment once.
     let mut at_risk = AtRisk::default();
-    let mut whole = false;
-    for row in rows {
-        let reader = Reader::new(file, row);
-        let word = reader.text("signal")?;
-        let line = Line { count: reader.get("count")?, more: reader.get("more")?, money: reader.sum()? };
-        if word == STUCK_ONLY || word == Signal::Unknown.word() {
+    for line in lines {
+        if matches!(line.signal, None | Some(Signal::Unknown)) {
             line.add_to(at_risk.count.get_or_insert(Count::Exactly(0)), &mut at_risk.money);
             let unpriced = if line.money.is_none() && !line.more { line.count } else { 0 };
             at_risk.unpriced = at_risk.unpriced.saturating_add(unpriced);
         }
-        if word == STUCK_ONLY {
-            whole = true;
-            continue;
-        }
-        let signal: Signal = word.parse().map_err(|_| reader.wrong("signal", "a signal", word))?;
+        let Some(signal) = line.signal else { continue };
         let known = pulses.iter().position(|pulse| pulse.signal == signal).map(|place| pulses.swap_remove(place));
         let mut pulse =
             known.unwrap_or(Pulse { signal, count: Count::Exactly(0), money: Totals::default(), oldest: None });
         let is_met = pulse.count.least().saturating_add(line.count) > 0;
         line.add_to(&mut pulse.count, &mut pulse.money);
-        pulse.oldest = [pulse.oldest, reader.get("oldest")?].into_iter().flatten().min();
+        pulse.oldest = [pulse.oldest, line.oldest].into_iter().flatten().min();
         if is_met || !line.more {
             pulses.push(pulse);
         }
     }
-    Ok((pulses, whole.then_some(at_risk)))
+    (pulses, lines.iter().any(|line| line.signal.is_none()).then_some(at_risk))
 }
 
 /// One minute of `get_rates`.
@@ -75,23 +73,4 @@ pub(crate) struct RatesLine {
     pub(crate) counts: Minute,
     /// The watermark to pass next time.
     pub(crate) next_id: i64,
-}
-
-impl Field for Minute {
-    fn field(reader: &Reader<'_>, _: &str) -> Result<Self, StoreError> {
-        super::minute(reader.file, reader.row)
-    }
-}
-
-pub(crate) fn candidate(file: &str, row: &PgRow) -> Result<Candidate, StoreError> {
-    let reader = Reader::new(file, row);
-    Ok(Candidate {
-        id: reader.get("key")?,
-        order: reader.get("order_id")?,
-        payment: reader.get("payment_id")?,
-        why: reader.get("why")?,
-        money: reader.get("amount")?,
-        at: reader.get("at")?,
-        matched: Matched::Id,
-    })
 }

@@ -14,8 +14,8 @@ const EPOCH_MICROS: i64 = 946_684_800_000_000;
 
 /// A row and the file it answers for.
 pub(crate) struct Reader<'r> {
-    pub(super) file: &'r str,
-    pub(super) row: &'r PgRow,
+    file: &'r str,
+    row: &'r PgRow,
 }
 
 impl<'r> Reader<'r> {
@@ -57,8 +57,17 @@ impl<'r> Reader<'r> {
         T::field(self, column)
     }
 
-    pub(crate) fn text(&self, column: &str) -> Result<String, StoreError> {
-        self.get(column)
+    /// The same by its place.
+    pub(crate) fn nth<T: Field>(&self, place: usize) -> Result<T, StoreError> {
+        self.get(self.row.columns().get(place).map_or("", Column::name))
+    }
+
+    /// Reads a document of a known form. What does not fit is named, and its content stays out of the message.
+    pub(crate) fn document<T: serde::de::DeserializeOwned>(&self, column: &str) -> Result<T, StoreError> {
+        serde_json::from_value(self.get::<Option<_>>(column)?.unwrap_or_default()).map_err(|error| {
+            tracing::warn!(column, error = %error, "a document could not be read");
+            self.wrong(column, "a document of the contract's form", "another form")
+        })
     }
 
     /// PostgreSQL's range of instants is wider than ours and has infinities, which the usual decoding panics at: so the
@@ -108,9 +117,6 @@ impl<'r> Reader<'r> {
     /// A `numeric` as a whole number and how many of its digits stand behind the point. `NaN` is no number.
     fn numeric(&self, column: &str) -> Result<Option<(i128, u32)>, StoreError> {
         let value = self.row.try_get_raw(column).map_err(|_| self.wrong(column, "numeric", "absent"))?;
-        if value.is_null() {
-            return Ok(None);
-        }
         Ok(value.as_bytes().ok().and_then(numeric_of))
     }
 }

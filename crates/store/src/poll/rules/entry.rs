@@ -65,7 +65,7 @@ fn same(a: &Breach, b: &Breach) -> bool {
 }
 
 #[derive(Default)]
-pub(super) struct Entry {
+pub(crate) struct Entry {
     /// When a window was last asked for, whatever came of it: a failing one waits for its turn again.
     pub(super) tried_at: Option<Instant>,
     /// The unique index that makes a breach impossible.
@@ -126,7 +126,7 @@ impl Entry {
     }
 
     /// Notes what a slice found, and makes the next one as long as the server's time allows.
-    pub(super) fn sliced(&mut self, slice: Slice, found: Result<Vec<Breach>, String>, now: Instant, took: Duration) {
+    pub(crate) fn sliced(&mut self, slice: Slice, found: Result<Vec<Breach>, String>, now: Instant, took: Duration) {
         self.turns = self.turns.saturating_add(1);
         let stretch = slice.stretch();
         let length = Duration::from_secs(age(stretch.since, stretch.until).0);
