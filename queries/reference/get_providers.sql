@@ -2,6 +2,7 @@
 -- $1 timestamptz: calls sent since then. Since: 1.
 -- errors are answers of 5xx and broken connections; p95_ms counts finished calls only; unknown counts payments in that state now,
 -- whenever they were called.
+-- With two ends a plan that is kept takes the time for a short one, and uses its index.
 WITH calls AS (
   SELECT
     c.provider,
@@ -10,7 +11,7 @@ WITH calls AS (
     count(*) FILTER (WHERE c.outcome = 'error') AS errors,
     floor(percentile_cont(0.95) WITHIN GROUP (ORDER BY extract(epoch FROM c.finished_at - c.at)::double precision * 1000))::bigint AS p95_ms
   FROM provider_calls c
-  WHERE c.at >= $1::timestamptz
+  WHERE c.at >= $1::timestamptz AND c.at < $1::timestamptz + interval '1 year'
   GROUP BY c.provider
 ),
 open_payments AS (

@@ -8,17 +8,23 @@
 -- webhooks counts events, not deliveries: a second delivery of one event is not a second thing to do, and a forged one hides none.
 -- xmin: the oldest other transaction of this database. Its row is missing when sessions of other roles are hidden from us
 -- (grant pg_read_all_stats to see them) and none of those we see is in a transaction.
-WITH open_payments AS MATERIALIZED (
+WITH open_payments AS NOT MATERIALIZED (
   SELECT p.scope, p.key, p.status, p.currency, p.amount, p.created_at AS at
   FROM payments p
   WHERE p.status IN ('created', 'pending', 'unknown')
   ORDER BY p.created_at
   LIMIT 20001
 ),
-stuck AS MATERIALIZED (
+open_sums AS MATERIALIZED (
+  SELECT CASE WHEN p.status = 'unknown' THEN 'unknown' WHEN p.at < (SELECT now() - interval '1 second' * $1::bigint) THEN 'pending' END AS signal,
+    CASE WHEN p.amount IS NOT NULL THEN p.currency END AS currency, count(*) AS n, sum(p.amount) AS amount, max(p.amount) AS largest, min(p.at) AS oldest
+  FROM open_payments p
+  GROUP BY 1, 2
+),
+stuck AS NOT MATERIALIZED (
   SELECT k.scope, k.key, k.created_at AS at
   FROM idempotency_keys k
-  WHERE k.status = 'processing' AND k.locked_until < now() - interval '1 second' * $1::bigint
+  WHERE k.status = 'processing' AND k.locked_until < (SELECT now() - interval '1 second' * $1::bigint)
   ORDER BY k.created_at
   LIMIT 20001
 ),
@@ -56,7 +62,7 @@ handed AS (
 counted AS MATERIALIZED (
   SELECT s.stuck, o.open, w.waiting, u.unapplied, CASE WHEN s.stuck > 20000 THEN 1000 ELSE 20000 END AS priced
   FROM (SELECT count(*) AS stuck FROM stuck) s
-  CROSS JOIN (SELECT count(*) AS open FROM open_payments) o
+  CROSS JOIN (SELECT coalesce(sum(n), 0) AS open FROM open_sums) o
   CROSS JOIN (SELECT count(*) AS waiting FROM waiting) w
   CROSS JOIN (SELECT count(*) AS unapplied FROM unapplied) u
 ),
@@ -95,10 +101,6 @@ seen AS (
   SELECT 'stuck_only', s.currency, s.amount, s.at
   FROM priced s
   WHERE s.status IS DISTINCT FROM 'unknown'
-  UNION ALL
-  SELECT CASE p.status WHEN 'unknown' THEN 'unknown' ELSE 'pending' END, p.currency, p.amount, p.at
-  FROM open_payments p
-  WHERE p.status = 'unknown' OR p.at < now() - interval '1 second' * $1::bigint
   UNION ALL
   SELECT 'outbox', p.currency, p.amount, b.at
   FROM waiting b
@@ -151,6 +153,8 @@ LEFT JOIN (
     min(s.at) AS oldest
   FROM seen s
   GROUP BY s.signal, CASE WHEN s.amount IS NOT NULL THEN s.currency END
+  UNION ALL
+  SELECT o.signal, o.currency, o.n, o.amount, o.largest, o.oldest FROM open_sums o
 ) g ON g.signal = names.signal
 UNION ALL
 SELECT 'xmin', NULL, CASE WHEN r.started IS NULL THEN 0 ELSE 1 END::bigint, NULL, NULL, r.started, now(), false

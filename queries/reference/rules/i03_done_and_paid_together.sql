@@ -7,19 +7,31 @@
 -- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
 -- A record becomes done by a worker that made it or took its lease: both leave a trace in time order (creation, attempt), so no
 -- index on the record's own updated_at is needed. A payment whose record is gone is I5's.
-WITH worked_on AS (
-  SELECT k.scope, k.key, k.order_id, k.status, k.recovery_point, k.provider_ref, k.response_code, k.created_at, k.updated_at
-  FROM idempotency_keys k
-  WHERE k.created_at > $1::timestamptz - interval '2 minutes' AND k.created_at <= $2::timestamptz
-    AND (k.created_at > $1::timestamptz OR k.updated_at > $1::timestamptz)
-  UNION ALL
-  SELECT k.scope, k.key, k.order_id, k.status, k.recovery_point, k.provider_ref, k.response_code, k.created_at, k.updated_at
+-- Most keys have one successful record and one succeeded payment in the same stretch. Only the others are looked up; a second payment
+-- is one of those in its own stretch.
+WITH odd AS MATERIALIZED (
+  SELECT t.scope, t.key
   FROM (
-    SELECT DISTINCT a.scope, a.key
+    SELECT k.scope, k.key, k.status = 'done' AS told, false AS paid
+    FROM idempotency_keys k
+    WHERE k.created_at > $1::timestamptz - interval '2 minutes' AND k.created_at <= $2::timestamptz
+      AND greatest(k.created_at, k.updated_at) > $1::timestamptz AND (k.status = 'processing' OR k.response_code BETWEEN 200 AND 299)
+    UNION ALL
+    SELECT a.scope, a.key, false, false
     FROM payment_attempts a
     WHERE a.attempt > 1 AND a.started_at > $1::timestamptz - interval '2 minutes' AND a.started_at <= $2::timestamptz
-  ) again
-  JOIN idempotency_keys k ON k.scope = again.scope AND k.key = again.key AND k.created_at <= $1::timestamptz - interval '2 minutes'
+    UNION ALL
+    SELECT p.scope, p.key, false, true
+    FROM payments p
+    WHERE p.status = 'succeeded' AND p.updated_at > $1::timestamptz AND p.updated_at <= $2::timestamptz
+  ) t
+  GROUP BY t.scope, t.key
+  HAVING (count(*) = 2 AND bool_or(t.told) AND bool_or(t.paid)) IS NOT TRUE
+),
+worked_on AS (
+  SELECT k.scope, k.key, k.order_id, k.status, k.recovery_point, k.provider_ref, k.response_code, k.created_at, k.updated_at
+  FROM odd o
+  JOIN idempotency_keys k ON k.scope = o.scope AND k.key = o.key
 ),
 told AS (
   SELECT k.scope, k.key, k.order_id, k.provider_ref, k.response_code, k.updated_at, paid.n, paid.id, paid.amount, paid.currency
@@ -30,22 +42,15 @@ told AS (
     WHERE p.scope = k.scope AND p.key = k.key AND p.status = 'succeeded'
   ) paid ON true
   WHERE k.status = 'done' AND k.response_code BETWEEN 200 AND 299 AND paid.n <> 1
-    AND k.updated_at <= now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0)
-    AND k.created_at > now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint
+    AND k.updated_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
+    AND k.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
 ),
 paid AS (
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.updated_at, k.recovery_point
   FROM worked_on k
   JOIN payments p ON p.scope = k.scope AND p.key = k.key AND p.status = 'succeeded'
-  WHERE k.status = 'processing' AND p.updated_at <= now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0)
-    AND p.created_at > now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint
-  UNION
-  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.updated_at, k.recovery_point
-  FROM payments p
-  JOIN idempotency_keys k ON k.scope = p.scope AND k.key = p.key
-  WHERE p.status = 'succeeded' AND k.status = 'processing' AND p.updated_at > $1::timestamptz AND p.updated_at <= $2::timestamptz
-    AND p.created_at <= $1::timestamptz
-    AND p.created_at > now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint
+  WHERE k.status = 'processing' AND p.updated_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
+    AND p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
 )
 SELECT
   b.scope, b.key, b.order_id, b.payment_id, b.ref, b.amount, b.currency, b.at, b.detail

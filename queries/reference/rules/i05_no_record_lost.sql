@@ -8,9 +8,26 @@
 -- A removed record leaves no mark on its payment, so the 200 newest payments that are not final are asked about every time; that
 -- another payment lost its record later is found when its time is read again. A record that was made again, with a payment of its own,
 -- is not the one that was lost.
-WITH asked AS (
+-- Most payments meet their older record in the same stretch. Only the others are looked up.
+WITH alone AS MATERIALIZED (
+  SELECT t.scope, t.key
+  FROM (
+    SELECT p.scope, p.key, p.created_at AS paid_at, NULL::timestamptz AS recorded_at
+    FROM payments p
+    WHERE p.updated_at > $1::timestamptz AND p.updated_at <= $2::timestamptz
+      AND p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
+    UNION ALL
+    SELECT k.scope, k.key, NULL, k.created_at
+    FROM idempotency_keys k
+    WHERE k.created_at > $1::timestamptz - interval '2 seconds' AND k.created_at <= $2::timestamptz
+  ) t
+  GROUP BY t.scope, t.key
+  HAVING min(t.paid_at) < coalesce(min(t.recorded_at), 'infinity')
+),
+asked AS (
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.status, p.created_at, p.updated_at
-  FROM payments p
+  FROM alone a
+  JOIN payments p ON p.scope = a.scope AND p.key = a.key
   WHERE p.updated_at > $1::timestamptz AND p.updated_at <= $2::timestamptz
   UNION ALL
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.status, p.created_at, p.updated_at
@@ -35,8 +52,8 @@ LEFT JOIN LATERAL (
   FROM payments n
   WHERE k.created_at > p.created_at AND n.scope = k.scope AND n.key = k.key AND n.id <> p.id AND n.created_at >= k.created_at
 ) again ON true
-WHERE p.created_at > now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint
-  AND p.created_at <= now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0)
+WHERE p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
+  AND p.created_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
   AND (k.key IS NULL OR again.at IS NOT NULL)
 ORDER BY p.updated_at DESC, p.id
 LIMIT 200

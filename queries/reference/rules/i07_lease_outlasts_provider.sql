@@ -37,8 +37,8 @@ LEFT JOIN LATERAL (
 ) pay ON true
 WHERE a.started_at > $1::timestamptz AND a.started_at <= $2::timestamptz
   AND NOT starts_with(a.worker, 'operator:')
-  AND a.lease_until - a.started_at < interval '1 millisecond' * greatest(($3::jsonb ->> 'provider_timeout_s')::bigint * 1000,
-    (SELECT max(c.timeout_ms) FROM provider_calls c WHERE c.at > $1::timestamptz AND c.at <= $2::timestamptz + interval '10 minutes'))
+  AND a.lease_until - a.started_at < (SELECT interval '1 millisecond' * greatest(($3::jsonb ->> 'provider_timeout_s')::bigint * 1000, max(c.timeout_ms))
+    FROM provider_calls c WHERE c.at > $1::timestamptz AND c.at <= $2::timestamptz + interval '10 minutes')
   AND a.lease_until - a.started_at < interval '1 millisecond' * coalesce(used.timeout_ms, ($3::jsonb ->> 'provider_timeout_s')::bigint * 1000)
 ORDER BY a.started_at DESC, a.id DESC
 LIMIT 200
