@@ -87,7 +87,8 @@ async fn print(
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), InstallError> {
-    out.block(script(mapping, variable).await?.text());
+    let suffix = if let Ok(options) = owner(variable) { install::roles(&options).await? } else { String::new() };
+    out.block(script(mapping, variable).await?.with_roles(&suffix).text());
     if let (Some(name), Some(kind)) = (&common.environment, args.kind) {
         let name = named(Some(name))?;
         let word = EnvironmentKind::from(kind).word();
