@@ -3,11 +3,15 @@
 use std::fs::File;
 use std::io::{ErrorKind, Read as _};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use super::{Config, ConfigError, read};
 use store::address::Variable;
 
 const LONGEST: u64 = 256 * 1024;
+
+/// How long a pipe may take.
+const PATIENCE: Duration = Duration::from_secs(10);
 
 /// What the configuration is looked for with: given, so that a test can give its own.
 pub struct ConfigInputs<'a> {
@@ -68,9 +72,15 @@ pub fn text_of(path: &Path) -> Result<String, ConfigError> {
         };
         ConfigError::Unreadable(path.to_owned(), why)
     };
-    let mut bytes = Vec::new();
-    let file = File::open(path).map_err(failed)?;
-    file.take(LONGEST.saturating_add(1)).read_to_end(&mut bytes).map_err(failed)?;
+    // Opening a pipe waits for a writer, and nothing can interrupt that.
+    let ((done, read), file) = (std::sync::mpsc::channel(), path.to_owned());
+    std::thread::spawn(move || {
+        let mut bytes = Vec::new();
+        let whole = File::open(file).and_then(|file| file.take(LONGEST.saturating_add(1)).read_to_end(&mut bytes));
+        done.send(whole.map(|_| bytes)).ok();
+    });
+    let late = format!("it did not end within {} s; is it a pipe that nobody writes to?", PATIENCE.as_secs());
+    let bytes = read.recv_timeout(PATIENCE).unwrap_or(Err(std::io::Error::other(late))).map_err(failed)?;
     if u64::try_from(bytes.len()).is_ok_and(|length| length > LONGEST) {
         return Err(ConfigError::TooLarge(path.to_owned()));
     }
