@@ -1,5 +1,5 @@
 //! The sweep against the truth: what the provider took and our books do not show is found without a report, and an
-//! ordinary day raises nothing. On several seeds.
+//! ordinary day raises nothing. On ten seeds.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use unstuck::shell::sweep::Charges;
 use crate::support::cluster::shared;
 use crate::support::proof::LogGuard;
 
-const SEEDS: u64 = 4;
+const SEEDS: u64 = 10;
 
 /// So many worlds run at once.
 const WORLDS: usize = 3;
@@ -71,9 +71,9 @@ async fn an_order_charged_twice_is_found() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_ordinary_day_has_nothing_to_find() {
-    for seed in 0..2 {
-        let minute = Duration::from_mins(1);
-        let found = Box::pin(swept("calm", seed, minute, |found| *found != Found::default())).await;
+    let day = |seed| async move {
+        let found = Box::pin(swept("calm", seed, Duration::from_mins(1), |found| *found != Found::default())).await;
         assert_eq!(found, Found::default(), "seed {seed}");
-    }
+    };
+    futures_util::stream::iter(0..SEEDS).for_each_concurrent(WORLDS, day).await;
 }
