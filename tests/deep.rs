@@ -21,6 +21,7 @@ mod deep {
     mod lost;
     mod model;
     mod outage;
+    mod plans;
     mod polling;
     mod pooler;
     mod proof;
@@ -28,10 +29,14 @@ mod deep {
     mod races;
     mod recording;
     mod refunds;
+    mod schemas;
     mod second;
+    mod shards;
     mod standby;
     mod story;
     mod tape;
     mod terminal;
     mod ticket;
+    mod unlucky;
+    mod upgrade;
 }

@@ -2,20 +2,20 @@
 
 mod decided;
 
-use std::path::Path;
 use std::sync::Arc;
 
 use console::signals::alarm::Level;
 use guard::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::money::Money;
+use payments::rule::{Reach, RuleState};
 use store::background::Background;
-use store::mapping::Mapping;
 use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
-use unstuck::cli::config;
 
 use super::calm::{assess, line};
+use crate::support::acting::described;
+use crate::support::command::Place;
 use crate::support::store::{Ground, Tables};
 
 /// A database with these tables, and the console on it with this description.
@@ -27,12 +27,6 @@ async fn opened(tables: &str, described: &str) -> (Ground, PgStore) {
     let mut options = ground.options();
     options.mapping = Some(Arc::new(self::described(described)));
     (ground, PgStore::new(options))
-}
-
-/// The first schema of a configuration.
-fn described(text: &str) -> Mapping {
-    let config = config::read(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap();
-    config.schemas.into_iter().next().expect("a schema")
 }
 
 /// What a poll says once every rule has read the whole table.
@@ -216,4 +210,63 @@ async fn the_server_calls_every_function_volatile_that_acts_waits_or_reaches_out
         stat_reset.*|drop_replication_slot|log_backend_memory_contexts)|query_to_xml.*|ts_stat|setseed|random|clock_timestamp|\
         brin_summarize.*|gin_clean_pending_list)$')";
     assert_eq!(ground.text(others).await, "");
+}
+
+#[tokio::test]
+async fn an_open_payment_from_the_future_or_without_a_time_is_never_good() {
+    for made in ["now() + interval '1 day'", "NULL"] {
+        let (mut ground, store) =
+            opened(&TRANSFERS.replace("timestamp NOT NULL", "timestamp"), TRANSFERS_DESCRIBED).await;
+        ground.run(&format!("UPDATE shop.transfers SET made = {made} WHERE state = 'SENT'")).await;
+        let snapshot = store.poll().await.unwrap();
+        assert_eq!(assess(&snapshot).level, Level::NotKnown, "{made}");
+        assert_eq!(snapshot.rules.iter().find(|report| report.rule.id == "I16").unwrap().breaches().len(), 3);
+    }
+}
+
+#[tokio::test]
+async fn only_an_index_that_refuses_every_breach_proves_a_rule() {
+    for (index, proves) in [
+        ("(invoice) WHERE state = 'SETTLED'", "I1"),
+        ("(invoice)", "I1"),
+        ("(bank_ref) WHERE bank_ref IS NOT NULL", "I4"),
+        ("(invoice) WHERE state = 'SENT'", ""),
+        ("(invoice) WHERE state = 'SETTLED' AND total > 5", ""),
+        ("(invoice, bank_ref)", ""),
+        ("(invoice); CREATE TABLE older () INHERITS (transfers)", ""),
+    ] {
+        let tables = format!("{TRANSFERS}; CREATE UNIQUE INDEX ON transfers {index}");
+        let (_ground, store) = opened(&tables, TRANSFERS_DESCRIBED).await;
+        let mut rules = store.poll().await.unwrap().rules;
+        rules.retain(|report| matches!(report.state, RuleState::Holds { reach: Reach::Index(_), .. }));
+        assert_eq!(rules.into_iter().map(|report| report.rule.id).collect::<String>(), proves, "{index}");
+    }
+}
+
+#[tokio::test]
+async fn an_e_mail_address_or_card_digits_give_candidates_and_never_an_answer() {
+    let (mut ground, _) = opened(TRANSFERS, TRANSFERS_DESCRIBED).await;
+    ground.run("ALTER TABLE shop.transfers ADD mail text, ADD tail text").await;
+    ground.run("UPDATE shop.transfers SET mail = 'Ada@Example.org', tail = '4242' WHERE invoice = 7").await;
+    ground.run("UPDATE shop.transfers SET invoice = 4242 WHERE invoice = 9").await;
+    let described = TRANSFERS_DESCRIBED.replace("time_zone", "email = \"mail\"\ncard_last4 = \"tail\"\ntime_zone");
+    let place = Place::new().with("UNSTUCK_DATABASE_URL", &ground.url()).file("unstuck.toml", &described);
+    let told = |text: &str| {
+        let ran = place.run(&["triage", text]);
+        ran.said + &ran.complained
+    };
+    for (text, by) in [
+        ("ada@example.org", "e-mail"),
+        ("Charged twice! Regards, Ada <ADA@example.org>.", "e-mail"),
+        ("my card ending in 4242, EUR 10.50", "last four digits"),
+        ("card number 4242", "last four digits"),
+        ("**** **** **** 4242", "last four digits"),
+        ("xxxx-4242", "last four digits"),
+    ] {
+        let told = told(text);
+        assert!(told.contains("1 candidate;") && told.contains("order 7,") && told.contains(by), "{text}: {told}");
+    }
+    assert!(told("card 4242, EUR 99.00").contains("Nothing was found"), "another amount is somebody else's");
+    let named = told("order 4242, from ada@example.org");
+    assert!(named.contains("4242") && !named.contains("candidate") && !named.contains("Nothing was found"), "{named}");
 }

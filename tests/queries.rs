@@ -42,8 +42,8 @@ async fn missing_indexes_are_named_with_the_statement_that_makes_them() {
     let mut ground = Ground::new(Tables::Plain).await;
     let store = ground.store();
     let missing = store.missing_indexes().await.unwrap();
-    let index = missing.iter().find(|index| index.name == "ix_payments_order").unwrap();
-    ground.run(index.definition).await;
+    let index = missing.iter().find(|index| index.definition.contains("ix_payments_order")).unwrap();
+    ground.run(&index.definition).await;
     assert_eq!(store.missing_indexes().await.unwrap().len(), missing.len() - 1);
 }
 
@@ -176,6 +176,31 @@ async fn every_rule_finds_what_was_planted_for_it_and_nothing_else() {
         let found = audit(&mut ground, &rules).await;
         ground.run("ROLLBACK").await;
         assert_eq!(found, BTreeMap::from([(format!("I{number}"), planted)]), "i{number:02}.sql");
+    }
+}
+
+/// Rules skip the keys whose rows meet in one stretch: wherever the past is cut, nothing may hide in the cut.
+#[tokio::test]
+async fn rules_find_the_same_however_the_past_is_cut() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    ground.run(include_str!("fixtures/violations/i03.sql")).await;
+    ground.run(include_str!("fixtures/violations/i05.sql")).await;
+    // A second success of each key, minutes after the first.
+    let second = "INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency) \
+        SELECT 'again-' || id, order_id, scope, key, provider, status, amount, currency FROM payments WHERE status = 'succeeded'";
+    ground.run(second).await;
+    for file in reference_rules().iter().filter(|file| ["I3", "I5"].contains(&file.rule.id.as_str())) {
+        let rule = file.checked.sql().replace("$1", "(cut - $1::interval)").replace("$2", "cut").replace("$3", "$2");
+        let all = format!(
+            "SELECT array_agg(DISTINCT r::text) FROM generate_series(now(), now() - interval '1 day', -$1::interval) cut, LATERAL ({rule}) r"
+        );
+        let mut found: Vec<Vec<String>> = Vec::new();
+        for length in ["2 days", "17 minutes", "41 seconds"] {
+            let query =
+                sqlx::query_scalar(AssertSqlSafe(all.clone())).bind(length).bind(serde_json::json!(policy().rules));
+            found.push(query.fetch_one(&mut ground.admin).await.unwrap());
+        }
+        assert!(found[0].len() > 1 && found.iter().all(|cut| *cut == found[0]), "{}: {found:#?}", file.rule.id);
     }
 }
 

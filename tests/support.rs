@@ -1,5 +1,6 @@
 //! What several integration tests share.
 
+pub mod acting;
 pub mod cluster;
 pub mod command;
 pub mod console;

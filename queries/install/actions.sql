@@ -645,7 +645,7 @@ BEGIN
     why := pg_catalog.format('Request %s is for another plan (%s). Read it again.', r.id, pg_catalog.left(r.plan_hash, 6));
   ELSIF r.session_role = session_user THEN
     why := pg_catalog.format('Request %s was made with this very login (%s). Approval is a second person''s, with a login of their own.', r.id, r.session_role);
-  ELSIF pg_catalog.lower(pg_catalog.btrim(r.operator)) = pg_catalog.lower(pg_catalog.btrim(o ->> 'operator')) THEN
+  ELSIF unstuck.as_seen(r.operator) = unstuck.as_seen(o ->> 'operator') THEN
     why := pg_catalog.format('%s asked for this. Nobody decides about their own plan.', r.operator);
   ELSIF NOT pg_catalog.pg_has_role(session_user, 'unstuck_approver', 'MEMBER') THEN
     why := 'This login is not one of the approvers (unstuck_approver). Ask one of them.';

@@ -436,7 +436,7 @@ BEGIN
     why := 'This record has no such look-up. Read it again.';
   ELSIF e.session_role = session_user THEN
     why := pg_catalog.format('Look-up %s was stored with this very login (%s). A second person disputes it, with a login of their own.', e.id, e.session_role);
-  ELSIF pg_catalog.lower(pg_catalog.btrim(e.operator)) = pg_catalog.lower(pg_catalog.btrim(o ->> 'operator')) THEN
+  ELSIF unstuck.as_seen(e.operator) = unstuck.as_seen(o ->> 'operator') THEN
     why := pg_catalog.format('%s made this look-up. Nobody disputes their own: look the payment up again.', e.operator);
   ELSIF words IS NULL OR coalesce(pg_catalog.btrim(o ->> 'ticket'), '') = '' THEN
     why := 'A dispute has a reason and a ticket: somebody will have to decide on them.';

@@ -155,6 +155,20 @@ AS $body$
     ELSE pg_catalog.format('%s (says %s)', pg_catalog.left(pg_catalog.btrim(o ->> 'operator'), 100), session_user) END
 $body$;
 
+-- A name as a reader sees it: without case, spaces, characters that show nothing, and other forms of the same letter.
+CREATE OR REPLACE FUNCTION unstuck.as_seen(name text) RETURNS text
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+BEGIN
+  name := pg_catalog.regexp_replace(name, E'[\\u0001-\\u0020\\u007f-\\u00a0\\u00ad\\u034f\\u061c\\u115f\\u1160\\u1680\\u17b4\\u17b5\\u180b-\\u180f\\u2000-\\u200f'
+    '\\u2028-\\u202f\\u205f-\\u206f\\u2800\\u3000\\u3164\\ufe00-\\ufe0f\\ufeff\\uffa0\\ufff0-\\ufffb\\U0001bca0-\\U0001bca3\\U0001d173-\\U0001d17a\\U000e0000-\\U000e0fff]', '', 'g');
+  IF pg_catalog.getdatabaseencoding() = 'UTF8' THEN
+    name := pg_catalog.normalize(name, 'NFKC');
+  END IF;
+  RETURN pg_catalog.lower(name);
+END
+$body$;
+
 -- A number of an order; NULL for what is none, so that an order written by hand is refused and not an error.
 CREATE OR REPLACE FUNCTION unstuck.number(p text) RETURNS bigint
 LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp

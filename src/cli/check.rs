@@ -150,12 +150,10 @@ fn replace(file: &Path, text: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// The line, with what waits for a second person behind it.
+/// The line, with what waits for a second person and what nobody confirmed behind it.
 fn with_waiting(line: String, snapshot: &Snapshot) -> String {
-    match waiting_sentence(snapshot, snapshot.db_now) {
-        Some(waits) => format!("{line} {waits}."),
-        None => line,
-    }
+    let notes = [waiting_sentence(snapshot, snapshot.db_now), snapshot.not_confirmed.clone()];
+    notes.iter().flatten().fold(line, |line, note| format!("{line} {note}."))
 }
 
 /// The money of everything stuck and unknown. `unknown_amounts`: how many have no known one.

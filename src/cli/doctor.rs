@@ -14,6 +14,8 @@ use store::address::Variable;
 pub enum CheckState {
     /// As it should be.
     Good,
+    /// Not possible on these tables, and no fault.
+    Off,
     /// Wrong; the fix is known.
     Wrong,
     /// Not known.
@@ -53,6 +55,7 @@ pub async fn run(settings: &Settings, variable: Variable<'_>, out: &mut Out<'_>)
     for finding in &findings {
         let sign = match finding.standing {
             CheckState::Good => "ok",
+            CheckState::Off => "--",
             CheckState::Wrong => "!!",
             CheckState::NotKnown => " ?",
         };
@@ -119,15 +122,18 @@ async fn database(settings: &Settings) -> Vec<Finding> {
     if facts.environment.is_some() {
         findings.push(database::installed(store.differences().await));
     }
-    findings.push(match store.poll().await {
-        Ok(snapshot) => database::clock(snapshot.db_now, clock::now(), settings.policy.skew),
-        Err(error) => {
-            Finding::not_known(format!("one poll: {error}"), "read the reason above; a slow poll often lacks an index")
+    let unanswered = |why: String| Finding::not_known(why, "read the reason above; a slow poll often lacks an index");
+    match store.poll().await {
+        Ok(snapshot) => {
+            findings.push(database::clock(snapshot.db_now, clock::now(), settings.policy.skew));
+            findings.extend(snapshot.unanswered().first().map(|(_, why)| unanswered(format!("one poll: {why}"))));
+            findings.extend(snapshot.doubts.into_iter().map(|doubt| Finding::not_known(doubt.what, doubt.next)));
+            let fix = "look at each in that file, then take it out of not_confirmed";
+            findings.extend(snapshot.not_confirmed.map(|guesses| Finding::not_known(guesses, fix)));
         }
-    });
-    if settings.mapping.is_none() {
-        findings.extend(database::indexes(store.missing_indexes().await));
+        Err(error) => findings.push(unanswered(format!("one poll: {error}"))),
     }
+    findings.extend(database::indexes(store.missing_indexes().await));
     findings
 }
 

@@ -15,7 +15,7 @@ use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::{Settings, connect};
 use ask::Answers;
 use guard::snapshot::Signal;
-use payments::time::{Seconds, age, words};
+use payments::time::{age, words};
 use store::address::Variable;
 use store::discover::Discovery;
 
@@ -44,9 +44,10 @@ pub async fn run(
     if !args.yes && !args.print {
         ask::all(&mut found, &mut Answers { input: &mut std::io::stdin().lock() }, out);
     }
+    found.keep_unnamed();
 
     let file = config::find(common.config.as_deref(), &ConfigInputs::usual(variable));
-    let before = file.as_deref().filter(|file| file.exists()).map(std::fs::read_to_string).transpose()?;
+    let before = file.as_deref().filter(|file| file.exists()).map(config::text_of).transpose()?;
     let place = file.unwrap_or_else(|| PathBuf::from("unstuck.toml"));
     let name = settings.mapping.as_ref().map_or_else(|| schema_name(&found.database), |mapping| mapping.name.clone());
     let (text, added) = write::add(before.as_deref().unwrap_or(""), &name, &found.proposal)
@@ -58,12 +59,14 @@ pub async fn run(
         out.block(&text);
         return Ok(ExitCode::Ok);
     }
-    let took = right_now(&Settings::resolve(common, config, variable)?, out).await;
-    missing_index(&found, took, out);
+    if let Err(why) = right_now(&Settings::resolve(common, config, variable)?, out).await {
+        out.line(&format!("What is open right now, and at what cost, is not known: {why}"));
+    }
     if added.is_empty() {
         out.line(&format!("{} describes this database already; nothing was changed.", place.display()));
     } else {
-        std::fs::write(&place, text).map_err(|error| Failure::finding(format!("{}: {error}", place.display())))?;
+        let failed = |why| Failure::finding(format!("{}: nothing was changed: {why}", place.display()));
+        write::save(&place, &text).map_err(failed)?;
         out.line(&format!("Added to {}. Start the console: unstuck", place.display()));
     }
     Ok(ExitCode::Ok)
@@ -85,38 +88,24 @@ fn schema_name(database: &str) -> String {
     database.chars().map(plain).collect()
 }
 
-/// Says how many payments are open, as the console will count them. Gives the milliseconds that a poll takes.
-async fn right_now(settings: &Settings, out: &mut Out<'_>) -> Option<u64> {
-    let polled = match connect::patient_store(settings) {
-        Ok(store) => store.poll().await.map_err(|error| error.to_string()),
-        Err(error) => Err(error.to_string()),
-    };
-    let snapshot = polled
-        .inspect_err(|why| out.line(&format!("How many payments are open right now is not known: {why}")))
-        .ok()?;
+/// Says what is open, as the console will count it, and which indexes it misses.
+async fn right_now(settings: &Settings, out: &mut Out<'_>) -> Result<(), Box<dyn std::error::Error>> {
+    let store = connect::patient_store(settings)?;
+    let snapshot = store.poll().await?;
     let limit = words(settings.policy.stuck_after);
-    out.line(&match snapshot.pulse_of(Signal::Unknown) {
-        None => "How many payments are open right now is not known.".to_owned(),
-        Some(pulse) if pulse.count.least() == 0 => format!("Right now: no payment is open for more than {limit}."),
-        Some(pulse) => {
-            let oldest = pulse.oldest.map_or(Seconds(0), |oldest| age(oldest, snapshot.db_now));
-            let not_known = || "of amounts that are not known".to_owned();
-            let money = if pulse.money.is_empty() { not_known() } else { pulse.money.to_string() };
-            let (count, oldest) = (pulse.count, words(oldest));
-            format!("Right now: {count} payments open for more than {limit}, the oldest for {oldest}, {money}.")
-        }
-    });
-    Some(snapshot.cost.millis)
-}
-
-/// Rows from which on a poll should not read the whole table.
-const MANY: f64 = 10_000.0;
-
-fn missing_index(found: &Discovery, took: Option<u64>, out: &mut Out<'_>) {
-    let large = found.proposal.payments.as_ref().is_some_and(|payments| payments.rows >= MANY);
-    if let (true, Some(statement)) = (large, found.missing_index()) {
-        let cost = took.map_or_else(String::new, |millis| format!("; this one took {millis} ms"));
-        out.line(&format!("Missing index: {statement}"));
-        out.line(&format!("  Without it each poll reads the whole table{cost}."));
+    for (signal, what) in [(Signal::Unknown, "payments open"), (Signal::Stuck, "keys in progress")] {
+        let Some(pulse) = snapshot.pulse_of(signal) else { continue };
+        let mut parts = vec![format!("Right now: {} {what} for more than {limit}", pulse.count)];
+        parts.extend(pulse.oldest.map(|oldest| format!("the oldest for {}", words(age(oldest, snapshot.db_now)))));
+        parts.extend((!pulse.money.is_empty()).then(|| pulse.money.to_string()));
+        out.line(&format!("{}.", parts.join(", ")));
     }
+    let failed = snapshot.pulse.unanswered().map(|why| format!("What is open right now is not known: {why}"));
+    let doubts = snapshot.doubts.iter().map(|doubt| format!("{} {}", doubt.what, doubt.next));
+    doubts.chain(failed).chain(snapshot.not_confirmed.clone()).for_each(|line| out.line(&line));
+    for index in store.missing_indexes().await? {
+        out.line(&format!("Missing index: {}", index.definition));
+        out.line(&format!("  {}; this poll took {} ms", index.why, snapshot.cost.millis));
+    }
+    Ok(())
 }

@@ -20,9 +20,6 @@ use store::postgres::PgStore;
 /// The pause after the first, second, … failure in a row, in seconds; the last one is kept for ever.
 const BACK_OFF: [u64; 5] = [1, 2, 4, 8, 15];
 
-/// A poll that takes longer than this is given up by the console, whatever the server does.
-const DEADLINE: Duration = Duration::from_secs(10);
-
 /// The store, as soon as its database answered.
 pub type StoreSlot = watch::Receiver<Option<Arc<PgStore>>>;
 
@@ -133,17 +130,12 @@ impl Poller {
         }
     }
 
+    /// The store has a time limit for each part: the password command, every server, the poll.
     async fn once(&self) -> Result<Box<guard::snapshot::Snapshot>, StoreError> {
-        let attempt = async {
-            let mut snapshot = self.store.poll().await?;
-            self.keep.send_if_modified(|known| known.replace(Arc::clone(&self.store)).is_none());
-            snapshot.rules.extend(self.swept.borrow().iter().cloned());
-            Ok(Box::new(snapshot))
-        };
-        match tokio::time::timeout(DEADLINE, attempt).await {
-            Ok(result) => result,
-            Err(_) => Err(StoreError::TimedOut { what: format!("no answer within {} s", DEADLINE.as_secs()) }),
-        }
+        let mut snapshot = self.store.poll().await?;
+        self.keep.send_if_modified(|known| known.replace(Arc::clone(&self.store)).is_none());
+        snapshot.rules.extend(self.swept.borrow().iter().cloned());
+        Ok(Box::new(snapshot))
     }
 }
 

@@ -1,4 +1,4 @@
-//! PgBouncer in transaction mode is noticed without a setting, and what others keep on its connections stays.
+//! PgBouncer is noticed without a setting, is outlived, and what others keep on its connections stays.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::os::unix::process::CommandExt as _;
@@ -6,9 +6,12 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use demo::cluster::Cluster;
+use guard::action::Request;
+use guard::log::Outcome;
 use guard::log::RefusedEvent;
 use guard::snapshot::Signal;
-use payments::ids::Operator;
+use nix::sys::signal::Signal::{SIGUSR1, SIGUSR2};
+use payments::ids::{Operator, RecordId};
 use secrecy::SecretString;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sqlx::{ConnectOptions as _, Connection as _, Executor as _, Row as _};
@@ -17,25 +20,29 @@ use store::background::Background;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
+use super::standby::until;
+use crate::support::acting::act;
 use crate::support::cluster;
 use crate::support::store::{Ground, Tables, demo, policy};
 
 /// A running PgBouncer; it ends with this value.
 struct Pooler {
     process: Child,
+    command: Command,
     port: u16,
 }
 
 impl Pooler {
-    /// Before a cluster, with `size` server connections for each role.
-    fn start(cluster: &Cluster, user: &str, size: u32) -> Self {
+    /// Before a cluster, with one server connection for each role.
+    fn start(cluster: &Cluster, user: &str, mode: &str) -> Self {
         let sockets = cluster.directory().expect("a cluster of our own").join("s");
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let users = sockets.join("users.txt");
         std::fs::write(&users, format!("\"{user}\" \"\"\n")).unwrap();
         let settings = format!(
             "[databases]\n* = host={} port={}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\n\
-             unix_socket_dir =\nauth_type = trust\nauth_file = {}\npool_mode = transaction\ndefault_pool_size = {size}\n",
+             unix_socket_dir =\nauth_type = trust\nauth_file = {}\npool_mode = {mode}\ndefault_pool_size = 1\n\
+             server_reset_query =\n",
             sockets.display(),
             cluster.loopback().unwrap().0,
             users.display()
@@ -50,7 +57,11 @@ impl Pooler {
         if std::fs::metadata("/proc/self").unwrap().uid() != owner.uid() {
             command.uid(owner.uid()).gid(owner.gid());
         }
-        Self { process: command.spawn().unwrap(), port }
+        Self { process: command.spawn().unwrap(), command, port }
+    }
+
+    fn signal(&self, signal: nix::sys::signal::Signal) {
+        nix::sys::signal::kill(nix::unistd::Pid::from_raw(self.process.id().try_into().unwrap()), signal).unwrap();
     }
 }
 
@@ -66,7 +77,7 @@ async fn a_pooler_in_transaction_mode_is_served_and_others_keep_their_statements
     let cluster = cluster::own().await;
     let ground = Ground::on_cluster(&cluster, Tables::Installed).await;
     let (user, name) = (&ground.login.name, ground.database.name());
-    let pooler = Pooler::start(&cluster, user, 1);
+    let pooler = Pooler::start(&cluster, user, "transaction");
     let theirs = PgConnectOptions::new_without_pgpass().host("127.0.0.1").port(pooler.port).username(user);
     let theirs = theirs.database(name).ssl_mode(PgSslMode::Disable).extra_float_digits(None).application_name("theirs");
     let mut other = loop {
@@ -103,4 +114,43 @@ async fn a_pooler_in_transaction_mode_is_served_and_others_keep_their_statements
     let row = other.fetch_one("SELECT count(*) FROM pg_prepared_statements").await.unwrap();
     assert_eq!(row.get::<i64, _>(0), 1, "and none of ours");
     other.close().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_pooler_with_one_connection_is_paused_and_restarted() {
+    let cluster = cluster::own().await;
+    for mode in ["transaction", "session"] {
+        let ground = Ground::on_cluster(&cluster, Tables::Installed).await;
+        let (user, name) = (&ground.login.name, ground.database.name());
+        let mut pooler = Pooler::start(&cluster, user, mode);
+        let address = SecretString::from(format!("postgres://{user}@127.0.0.1:{}/{name}", pooler.port));
+        let store = PgStore::new(StoreOptions::at(Address::read(Some(&address), &|_| None).unwrap()));
+        let back = || until(&store, |seen| seen.pulse_of(Signal::Stuck).is_some_and(|pulse| pulse.count.least() == 2));
+        back().await;
+        // The record is read in both modes. An action needs a connection of its own, and the session keeps the only one.
+        match (mode, act(&store, &RecordId::new("acme", "k-102"), Request::Note).await) {
+            ("transaction", Outcome::Done { .. }) => {}
+            ("session", Outcome::Refused { why }) if why.contains("pooler") && why.contains("Nothing was sent") => {}
+            other => panic!("{other:?}"),
+        }
+
+        // A pause lets sessions go on, and holds transactions back.
+        pooler.signal(SIGUSR1);
+        if mode == "transaction" {
+            while store.poll().await.is_ok() {}
+            let why = store.poll().await.unwrap_err().to_string();
+            assert!(why.contains("a pooler that is paused"), "{why}");
+        } else {
+            back().await;
+        }
+        pooler.signal(SIGUSR2);
+        back().await;
+
+        pooler.process.kill().unwrap();
+        pooler.process.wait().unwrap();
+        assert!(store.poll().await.unwrap_err().to_string().contains("the connection was lost"));
+        assert!(store.poll().await.unwrap_err().to_string().contains("nothing listens at"));
+        pooler.process = pooler.command.spawn().unwrap();
+        back().await;
+    }
 }

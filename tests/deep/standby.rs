@@ -1,4 +1,4 @@
-//! A streaming standby says how old its data is, and that it was promoted.
+//! A streaming standby says how old its data is, that it was promoted, and that its clock jumped.
 
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
@@ -9,13 +9,18 @@ use std::time::Duration;
 
 use console::signals::alarm::{self, Level, Normals};
 use demo::cluster::{Cluster, ServerSource};
-use guard::snapshot::Snapshot;
+use guard::action::Request;
+use guard::log::Outcome;
+use guard::snapshot::{Signal, Snapshot};
+use payments::ids::RecordId;
 use payments::time::Seconds;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
+use store::address::Address;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
+use crate::support::acting::act;
 use crate::support::cluster;
 use crate::support::store::{Ground, Tables};
 
@@ -24,16 +29,17 @@ struct Standby {
     programs: PathBuf,
     data: PathBuf,
     port: u16,
+    variables: Vec<(&'static str, PathBuf)>,
 }
 
 impl Standby {
-    fn from_cluster(cluster: &Cluster) -> Option<Self> {
+    fn from_cluster(cluster: &Cluster, variables: Vec<(&'static str, PathBuf)>) -> Option<Self> {
         let ServerSource::System { path, .. } = cluster.source() else { return None };
         // `initdb` may be a link; the other programs stand where it points to.
         let programs = std::fs::canonicalize(path.join("initdb")).ok()?.parent()?.to_owned();
         let sockets = cluster.directory()?.join("s");
         let port = std::net::TcpListener::bind("127.0.0.1:0").ok()?.local_addr().ok()?.port();
-        let standby = Self { programs, data: sockets.join("standby"), port };
+        let standby = Self { programs, data: sockets.join("standby"), port, variables };
         let primary = cluster.loopback()?.0.to_string();
         let sockets_text = sockets.display().to_string();
         standby.run(
@@ -55,6 +61,7 @@ impl Standby {
         if std::fs::metadata("/proc/self").unwrap().uid() != owner.uid() {
             command.uid(owner.uid()).gid(owner.gid());
         }
+        command.envs(self.variables.clone());
         let ran = command.stdout(Stdio::null()).status().unwrap();
         assert!(ran.success(), "{program}: {ran}");
     }
@@ -75,22 +82,22 @@ async fn run_sql(server: &mut PgConnection, what: &'static str) {
     sqlx::query(what).execute(server).await.unwrap();
 }
 
-/// Polls until the picture is as wanted.
-async fn until(store: &PgStore, wanted: impl Fn(&Snapshot) -> bool) -> Snapshot {
-    loop {
-        let snapshot = store.poll().await.unwrap();
-        if wanted(&snapshot) {
+/// Polls until there is a picture, and it is as wanted.
+pub async fn until(store: &PgStore, wanted: impl Fn(&Snapshot) -> bool) -> Snapshot {
+    for _ in 0..600 {
+        if let Some(snapshot) = store.poll().await.ok().filter(&wanted) {
             return snapshot;
         }
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
+    panic!("{:?}", store.poll().await)
 }
 
 #[tokio::test]
 async fn a_standby_says_how_old_it_is_and_that_it_was_promoted() {
     let primary = cluster::own().await;
     let mut ground = Ground::on_cluster(&primary, Tables::Installed).await;
-    let Some(standby) = Standby::from_cluster(&primary) else {
+    let Some(standby) = Standby::from_cluster(&primary, Vec::new()) else {
         println!("skipped: a standby needs the system's PostgreSQL");
         return;
     };
@@ -114,4 +121,54 @@ async fn a_standby_says_how_old_it_is_and_that_it_was_promoted() {
     assert!(promoted.doubts[0].what.contains("this standby was promoted at"), "{:?}", promoted.doubts);
     assert!(alarm::assess(&promoted, &Normals::new()).level >= Level::NotKnown);
     server.close().await.unwrap();
+}
+
+#[tokio::test]
+async fn after_a_failover_the_console_finds_the_new_primary_and_acts_there() {
+    let primary = cluster::own().await;
+    let ground = Ground::on_cluster(&primary, Tables::Installed).await;
+    let standby = Standby::from_cluster(&primary, Vec::new()).expect("the system's PostgreSQL");
+    let (host, port) = (standby.data.parent().unwrap().display(), primary.loopback().unwrap().0);
+    let (user, name, other) = (&ground.login.name, ground.database.name(), standby.port);
+    let both = format!("host={host},{host} port={port},{other} user={user} dbname={name} target_session_attrs=primary");
+    let store = PgStore::new(StoreOptions::at(Address::read(Some(&both.into()), &|_| None).unwrap()));
+    let counted = |seen: &Snapshot| seen.pulse_of(Signal::Stuck).is_some_and(|pulse| pulse.count.least() == 2);
+    until(&store, counted).await;
+    primary.kill9().unwrap();
+    while store.poll().await.is_ok() {}
+    let why = store.poll().await.unwrap_err().to_string();
+    assert!(why.contains("is a standby, not the primary"), "{why}");
+    run_sql(&mut standby.reach(ground.database.admin_options()).connect().await.unwrap(), "SELECT pg_promote()").await;
+    let back = until(&store, counted).await;
+    assert_eq!((back.behind, back.doubts), (Seconds(0), Vec::new()));
+    let outcome = act(&store, &RecordId::new("acme", "k-102"), Request::Note).await;
+    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+}
+
+#[tokio::test]
+async fn a_clock_that_jumps_is_told_and_hides_no_breach() {
+    let primary = cluster::own().await;
+    let ground = Ground::on_cluster(&primary, Tables::Installed).await;
+    let offset = primary.directory().unwrap().join("s/offset");
+    let set = |to: &str| std::fs::write(&offset, to).unwrap();
+    set("+0");
+    let library = PathBuf::from(format!("/usr/lib/{}-linux-gnu/faketime/libfaketime.so.1", std::env::consts::ARCH));
+    assert!(library.exists(), "this test needs libfaketime: apt-get install libfaketime (.ci/deep does it)");
+    let faked =
+        vec![("LD_PRELOAD", library), ("FAKETIME_TIMESTAMP_FILE", offset.clone()), ("FAKETIME_NO_CACHE", "1".into())];
+    let copy = Standby::from_cluster(&primary, faked).expect("the system's PostgreSQL");
+    let mut server = copy.reach(ground.database.admin_options()).connect().await.unwrap();
+    run_sql(&mut server, "SELECT pg_promote()").await;
+    let mut options = StoreOptions::new(copy.reach(ground.database.login_options(&ground.login)));
+    options.poll_within = Duration::from_secs(20);
+    let store = PgStore::new(options);
+    assert_eq!(store.poll().await.unwrap().doubts, []);
+    set("+2h");
+    let ahead = store.poll().await.unwrap().doubts.remove(0).what;
+    assert!(ahead.contains("the database's clock jumped") && ahead.contains("ahead"), "{ahead}");
+    set("+0");
+    demo::sql::run(&mut server, include_str!("../fixtures/violations/i01.sql")).await.unwrap();
+    let back = store.poll().await.unwrap();
+    assert!(back.doubts[0].what.ends_with("back."), "{:?}", back.doubts);
+    assert_eq!(back.rules[0].breaches().len(), 1, "it was written before the time that windows had read to");
 }

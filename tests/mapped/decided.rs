@@ -1,30 +1,27 @@
 //! On a schema of a team's own, people decide and the service's own code writes: from the stuck payment to the finished one,
 //! and every way in which somebody else is first.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::plan::{Armed, Words, draw};
-use guard::plan_line::{PlanLine, ReadBack};
+use guard::plan::draw;
+use guard::plan_line::ReadBack;
 use guard::record_facts::RecordFacts;
-use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Mode, Observed, ObservedMoney};
-use payments::ids::{Operator, PaymentId, ProviderName, ProviderRef, RecordId};
-use payments::policy::Context;
+use payments::ids::RecordId;
 use payments::time::Now;
 use serde_json::{Value, json};
 use sqlx::{Connection, Executor, PgConnection};
 use store::install;
-use store::installed::{FOUND, is_made_from_mapping};
 use store::mapping::{Mapping, install::script};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
 use super::{TRANSFERS, TRANSFERS_DESCRIBED, described, opened};
+use crate::support::acting::{arm, context, found_paid};
 use crate::support::people::{Person, with};
-use crate::support::store::{Ground, demo, policy};
+use crate::support::store::{Ground, demo};
 
 const PAYMENT: &str = "00000000-0000-0000-0000-000000000002";
 const STATE: &str = "SELECT state || ' ' || bank_ref FROM shop.transfers WHERE invoice = 2";
@@ -47,59 +44,12 @@ async fn installed() -> (Ground, StoreOptions, Mapping) {
     (ground, options, mapping)
 }
 
-fn context() -> Context {
-    let (environment, policy) = (demo(), policy());
-    Context { environment, operator: Operator::new("kim"), role: "console".to_owned(), policy, terms: BTreeMap::new() }
-}
-
 async fn facts(store: &PgStore) -> RecordFacts {
     store.record_facts(&RecordId::new("payment", PAYMENT)).await.unwrap().expect("the payment")
 }
 
-fn arm(request: Request, facts: &RecordFacts) -> (Armed, Vec<PlanLine>) {
-    let (now, context) = (Now(facts.at), context());
-    let plan = draw(request, facts, &context, now).unwrap_or_else(|refused| panic!("{refused}"));
-    let lines = plan.promises().to_vec();
-    let words = Words {
-        reason: "the bank says it is paid".to_owned(),
-        ticket: "INC-2291".to_owned(),
-        phrase: plan.phrase().shown().to_owned(),
-        ..Words::default()
-    };
-    (plan.arm(facts, &words, &context, now).unwrap_or_else(|refused| panic!("{refused}")), lines)
-}
-
-/// Asks the provider, which has one charge, and stores what it said.
 async fn looked_up(store: &PgStore) -> RecordFacts {
-    let before = facts(store).await;
-    let (armed, _) = arm(Request::LookUp, &before);
-    let money = ObservedMoney { amount: 1050, captured: Some(1050), refunded: Some(0), currency: "EUR".to_owned() };
-    let charge = Observed {
-        provider_ref: ProviderRef::new("b2"),
-        aliases: Vec::new(),
-        reference: Some(PaymentId::new(PAYMENT)),
-        order: None,
-        provider_key: None,
-        class: Class::Succeeded,
-        raw: "paid".to_owned(),
-        money,
-        created_at: None,
-        mode: Some(Mode::Test),
-    };
-    let outcome = LookupOutcome::Found { unanswered: None, others: Absence::Consistent, observed: vec![charge] };
-    let evidence = Evidence {
-        id: None,
-        operator: Operator::new("kim"),
-        provider: ProviderName::new("lab"),
-        started_at: before.at,
-        outcome,
-        disputed: None,
-        steps: Vec::new(),
-    };
-    let intent = store.begin_lookup(&armed).await.unwrap();
-    let kept = store.keep(armed, intent, &evidence).await;
-    assert!(matches!(kept, Outcome::Done { .. }), "{kept:?}");
-    facts(store).await
+    found_paid(store, &RecordId::new("payment", PAYMENT)).await
 }
 
 /// The service's own worker, with rights on its own table.
@@ -134,17 +84,22 @@ async fn close(service: &mut PgConnection, id: i64, how: &str) -> (String, Strin
 #[tokio::test]
 async fn the_list_is_what_an_installation_for_a_mapping_makes() {
     let (mut ground, options, _) = installed().await;
-    ground.run("SET search_path = pg_catalog").await;
-    let rows: Vec<(String, String)> = sqlx::query_as(FOUND).fetch_all(&mut ground.admin).await.unwrap();
-    let lines =
-        rows.iter().filter(|(what, _)| !is_made_from_mapping(what)).map(|(what, hash)| format!("{what} {hash}\n"));
-    let found: String = lines.collect();
+    let store = PgStore::new(options);
+    let found = store.installed().await.unwrap();
+    let found = found.iter().map(|(what, hash)| [what, " ", hash, "\n"].concat()).collect::<String>();
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/store/src/installed_mapped.txt");
     if std::env::var_os("UNSTUCK_BLESS").is_some() {
         std::fs::write(&file, &found).unwrap();
     }
     assert_eq!(std::fs::read_to_string(&file).unwrap(), found, "UNSTUCK_BLESS=1 cargo test the_list_is_what writes it");
-    assert_eq!(PgStore::new(options).differences().await.unwrap(), Vec::<String>::new());
+    assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
+    // Whoever makes the look for another payment of the order blind, and leaves the mapping's mark in it.
+    let made = ground.text("SELECT pg_get_functiondef('unstuck.service_order_paid_by'::regproc)").await;
+    ground.run(&made.replace("LIMIT 1", "LIMIT 0")).await;
+    ground.run("GRANT EXECUTE ON FUNCTION unstuck.service_version(text, text) TO PUBLIC").await;
+    let changed =
+        ["service_order_paid_by", "service_version"].map(|name| format!("function {name}(text, text): changed"));
+    assert_eq!(store.differences().await.unwrap(), changed);
 }
 
 #[tokio::test]
@@ -269,7 +224,9 @@ async fn notes_are_kept_and_another_description_only_reads() {
         assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     }
     assert!(draw(Request::Hold, &facts(&store).await, &context(), Now(facts(&store).await.at)).is_err());
-    assert_eq!(store.poll().await.unwrap().handed_over.value().unwrap().len(), 1);
+    let snapshot = store.poll().await.unwrap();
+    assert_eq!(snapshot.handed_over.value().unwrap().len(), 1);
+    assert!(super::alarms(&snapshot).contains("1 record escalated"), "{}", super::alarms(&snapshot));
     ground.run("UPDATE shop.transfers SET state = 'SETTLED' WHERE invoice = 2").await;
     let later = PgStore::new(options.clone()).poll().await.unwrap();
     assert_eq!(later.handed_over.value().unwrap().len(), 0, "its end takes it off the list");

@@ -101,8 +101,11 @@ async fn nobody_approves_their_own_plan_and_only_an_approver_decides() {
     asker.go("refuse", "do_decide", &decision(&order, request, "refused", None)).await.is("refused", "this very login");
     // The same person with a second login, and the same login under a second name.
     let mut second = Person::new(&mut ground, "KIM ", APPROVER).await;
-    let seconds = second.look_up("not_found", json!([])).await;
-    second.go("approve", "do_decide", &yes(seconds)).await.is("refused", "Nobody decides about their own plan");
+    for name in ["KIM ", "k\u{200b}im", "kim\u{2060}\u{e0020}", "\u{3164}kim\u{a0}", "\u{ff4b}im"] {
+        second.name = name;
+        let seconds = second.look_up("not_found", json!([])).await;
+        second.go("approve", "do_decide", &yes(seconds)).await.is("refused", "Nobody decides about their own plan");
+    }
     asker.name = "lee";
     let lent = asker.look_up("not_found", json!([])).await;
     asker.go("approve", "do_decide", &yes(lent)).await.is("refused", "this very login");

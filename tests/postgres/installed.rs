@@ -2,19 +2,15 @@
 
 use std::path::Path;
 
-use sqlx::{Executor, Row};
-use store::installed::FOUND;
+use sqlx::Executor;
 
 use crate::support::store::{Ground, Tables};
 
 #[tokio::test]
 async fn the_list_is_what_an_installation_makes() {
-    let mut ground = Ground::new(Tables::Installed).await;
-    ground.run("SET search_path = pg_catalog").await;
-    let rows = sqlx::query(FOUND).fetch_all(&mut ground.admin).await.unwrap();
-    let lines: Vec<String> =
-        rows.iter().map(|row| format!("{} {}\n", row.get::<String, _>(0), row.get::<String, _>(1))).collect();
-    let found = lines.concat();
+    let ground = Ground::new(Tables::Installed).await;
+    let found = ground.store().installed().await.unwrap();
+    let found = found.iter().map(|(what, hash)| [what, " ", hash, "\n"].concat()).collect::<String>();
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/store/src/installed.txt");
     if std::env::var_os("UNSTUCK_BLESS").is_some() {
         std::fs::write(&file, &found).unwrap();

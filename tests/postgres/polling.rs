@@ -270,3 +270,17 @@ async fn a_column_that_goes_while_the_console_runs_is_named_and_its_return_is_se
     all_beside(&store).await;
     assert!(store.poll().await.unwrap().pulse.value().is_some());
 }
+
+#[tokio::test]
+async fn a_right_that_is_granted_while_the_console_runs_shows_by_itself() {
+    let mut ground = Ground::new(Tables::Installed).await;
+    ground.run("REVOKE SELECT ON outbox FROM unstuck_reader").await;
+    let mut options = ground.options();
+    options.look_again = Duration::ZERO;
+    let store = PgStore::new(options);
+    store.connect().await.unwrap();
+    assert_eq!(count(&store.poll().await.unwrap(), Signal::Stuck), None);
+    ground.run("GRANT SELECT ON outbox TO unstuck_reader").await;
+    all_beside(&store).await;
+    assert_eq!(count(&store.poll().await.unwrap(), Signal::Stuck), Some(2));
+}

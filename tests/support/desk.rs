@@ -43,7 +43,7 @@ impl Desk {
         match wish {
             TicketWish::Find(question, clue) => {
                 let (text, paid) = match clue {
-                    SearchTerm::Id(text) => (text, false),
+                    SearchTerm::Id(text) | SearchTerm::Hint(text) => (text, false),
                     SearchTerm::Paid(paid) => (format!("{:?}", paid.amounts), true),
                 };
                 let found = match self.exactly {

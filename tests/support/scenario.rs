@@ -253,6 +253,7 @@ fn build_incident() -> Snapshot {
         db_now: at,
         behind: Seconds(0),
         doubts: vec![],
+        not_confirmed: None,
         signals_off: BTreeMap::new(),
         // Every unknown payment here is one of a stuck record.
         at_risk: Some(AtRisk {

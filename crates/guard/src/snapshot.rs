@@ -164,6 +164,9 @@ pub struct Snapshot {
     /// Why the whole picture may be calmer than the truth.
     #[serde(default)]
     pub doubts: Vec<Doubt>,
+    /// Says which parts of the mapping are guesses that nobody confirmed.
+    #[serde(default)]
+    pub not_confirmed: Option<String>,
     /// The signals. One that is neither here nor in `signals_off` is not known.
     pub pulse: Answer<Vec<Pulse>>,
     /// Signals that this schema has no table for, each with what the profile says.
@@ -265,4 +268,13 @@ pub struct PanelOff {
     /// The question: `get_stuck`.
     pub question: String,
     pub why: String,
+    pub lack: Lack,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Lack {
+    /// These tables have no answer, and nobody waits for one.
+    Off,
+    /// The server refused the question: its answer is not known.
+    Failed,
 }

@@ -9,7 +9,7 @@ use super::connect::{Asking, Bound, Standing};
 use super::poll::rates::{back_fill, give_up_back_fill, wants_back_fill};
 use super::poll::rules;
 use super::postgres::PgStore;
-use super::reading::{Reading, only};
+use super::reading::{Plans, Reading, only};
 use super::{clock, locked};
 use guard::store_error::StoreError;
 
@@ -69,7 +69,7 @@ impl PgStore {
 
     async fn one_slice(&self, kept: &mut Option<Reading>, bound: &Bound) -> Result<Background, StoreError> {
         let work = async |reading: &mut Reading| back_fill(&mut Asking { bound, reading }, &self.books).await;
-        match self.read(kept, self.options.read_within, "the last hour", work).await {
+        match self.read(kept, Plans::Kept, self.options.read_within, "the last hour", work).await {
             Ok(()) => Ok(Background::Worked { rest: SHORT_REST }),
             Err(error @ (StoreError::TimedOut { .. } | StoreError::Unreachable { .. })) => Err(error),
             Err(error) => {
@@ -99,7 +99,7 @@ impl PgStore {
             }
             Ok((u32::try_from(consoles).unwrap_or(u32::MAX), clock().duration_since(began)))
         };
-        let (consoles, took) = self.read(kept, time, "the past", work).await?;
+        let (consoles, took) = self.read(kept, Plans::Kept, time, "the past", work).await?;
         let shares = consoles.clamp(1, MOST_CONSOLES).saturating_mul(BUDGET);
         let rest =
             if locked(&self.books).rules.spend(took) < AT_ONCE { SHORT_REST } else { took.saturating_mul(shares) };

@@ -30,6 +30,11 @@ pub(super) type CallsOff = (&'static [&'static str], &'static str);
 pub(super) const MAPPED: CallsOff =
     (&["do_hold", "do_release", "do_settle"], "Holds and settlement reports need the reference tables.");
 
+pub(super) const REMOTE: CallsOff = (
+    &["do_adopt", "do_fail", "do_reverse", "do_not_charged", "do_hand_back", "do_ask", "do_hold", "do_release"],
+    "The tables are on other servers, where a change and its row in the log are not one commit.",
+);
+
 /// The statement that calls a function, or why it is not called.
 pub(super) fn call(name: &str, off: Option<CallsOff>) -> Result<Checked, String> {
     let answer = "SELECT d.outcome, d.why, d.log_id, d.version, d.read_back";

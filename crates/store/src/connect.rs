@@ -14,7 +14,7 @@ use super::question::Question;
 use super::reading::{Given, Reading, only};
 use super::rows::{Field, rows};
 use super::{calls, mapping};
-use guard::snapshot::{PanelOff, ServerFacts};
+use guard::snapshot::{Lack, PanelOff, ServerFacts};
 use guard::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::Environment;
@@ -93,6 +93,11 @@ const MAPPING: &str = "SELECT f.prosrc AS text FROM pg_catalog.pg_proc f \
     JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
     WHERE n.nspname = 'unstuck' AND f.proname = 'service_target'";
 
+/// Those of the tables `$1` that are on another server, whole or in part.
+const REMOTE: &str = "WITH RECURSIVE away AS (SELECT f.ftrelid AS id FROM pg_catalog.pg_foreign_table f \
+    UNION SELECT i.inhparent FROM pg_catalog.pg_inherits i JOIN away ON away.id = i.inhrelid) \
+    SELECT n.name FROM pg_catalog.unnest($1) AS n (name) JOIN away ON away.id = pg_catalog.to_regclass(n.name) ORDER BY 1";
+
 /// What the server says about itself.
 struct Server {
     version: String,
@@ -139,7 +144,9 @@ pub(super) async fn look_around(options: &StoreOptions, reading: &mut Reading) -
             bound.profile.questions.insert(Question::FindPaid, Err(StoreError::CannotAnswer { why }));
         }
     }
+    let remote: Vec<String> = reading.own(REMOTE, &[Given::Texts(bound.profile.tables.clone())]).await?;
     bound.plan(reading).await;
+    bound.list_off(&remote);
     let mut asking = Asking { bound: &bound, reading };
     let environment = asking.ask(Question::Environment, &[]).await.map(|mut named| named.pop());
     bound.facts.excess_rights = rights::read(&mut asking).await;
@@ -149,6 +156,19 @@ pub(super) async fn look_around(options: &StoreOptions, reading: &mut Reading) -
 }
 
 impl Bound {
+    /// Lists what is off besides questions, with these tables on other servers.
+    fn list_off(&mut self, remote: &[String]) {
+        let off = |name: &str, why: &str| PanelOff { question: name.to_owned(), why: why.to_owned(), lack: Lack::Off };
+        if !remote.is_empty() {
+            self.profile.calls_off.get_or_insert(calls::REMOTE);
+            let why = format!("rows of {} are on other servers: run unstuck doctor on each", remote.join(", "));
+            self.facts.off.push(off("the look at indexes and row security", &why));
+        }
+        let (names, why) = self.profile.calls_off.unwrap_or_default();
+        self.facts.off.extend(names.iter().map(|name| off(name, why)));
+        self.facts.off.extend(self.profile.rules_off.iter().map(|(rule, why)| off(&rule.id, why)));
+    }
+
     /// Lets the server plan every question and rule. A file's own fault takes only its panel away.
     async fn plan(&mut self, reading: &mut Reading) {
         let mut troubles: Vec<(String, StoreError)> = Vec::new();
@@ -176,7 +196,8 @@ impl Bound {
                 }
                 StoreError::CannotAnswer { .. } => Standing::Whole,
             });
-            self.facts.off.push(PanelOff { question, why: why.to_string() });
+            let lack = if matches!(why, StoreError::CannotAnswer { .. }) { Lack::Off } else { Lack::Failed };
+            self.facts.off.push(PanelOff { question, why: why.to_string(), lack });
         }
     }
 

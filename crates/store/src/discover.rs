@@ -4,7 +4,6 @@
 
 mod catalogue;
 mod evidence;
-mod index;
 mod lexicon;
 mod names;
 mod outbox;
@@ -22,6 +21,7 @@ pub use catalogue::{Column, Table};
 pub use evidence::Certainty;
 pub use proposal::{Entry, Proposal, Relation};
 
+use super::mapping::Source;
 use super::postgres::PgStore;
 use guard::store_error::StoreError;
 
@@ -43,15 +43,21 @@ pub struct Discovery {
 }
 
 impl Discovery {
-    /// The statement for the index that finds open payments, when there is none.
-    pub fn missing_index(&self) -> Option<String> {
-        let payments = self.proposal.payments.as_ref()?;
-        index::missing(self.table(payments)?, payments)
-    }
-
     /// The table of a relation.
     pub fn table(&self, relation: &Relation) -> Option<&Table> {
         self.tables.iter().find(|table| table.written == relation.from)
+    }
+
+    /// Keeps the words that rows have and nobody gave a state in the proposal, so that the console says so.
+    pub fn keep_unnamed(&mut self) {
+        for relation in self.proposal.payments.iter_mut().chain(&mut self.proposal.records) {
+            let table = self.tables.iter().find(|table| table.written == relation.from);
+            let Some(status) = table.and_then(|table| table.column(relation.column("status")?)) else { continue };
+            relation.unnamed.retain(|word| status.seen.iter().any(|seen| seen.word == *word));
+            if !relation.unnamed.is_empty() {
+                relation.set("not_named", Source::Many(relation.unnamed.clone()), Certainty::Sure);
+            }
+        }
     }
 
     /// Proposes anew, with this table for the payments when a person chose it.

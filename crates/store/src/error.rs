@@ -4,6 +4,7 @@
 //! How connecting fails is told in `address/failure.rs`.
 
 use sqlx::error::DatabaseError;
+use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
 use guard::store_error::StoreError;
 
@@ -11,6 +12,10 @@ use guard::store_error::StoreError;
 pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
     tracing::warn!(what, error = %error, "the database answered with an error");
     if let Some(said) = error.as_database_error() {
+        if is_about_another_server(error) {
+            let meaning = format!("{what}: a server that holds a part of the tables is away: {}", said.message());
+            return StoreError::Database { sqlstate: sqlstate(error).unwrap_or_default(), meaning };
+        }
         return database(said, what);
     }
     let how = if let sqlx::Error::Io(why) = error { format!(" ({})", why.kind()) } else { String::new() };
@@ -66,6 +71,7 @@ fn class(code: &str) -> &'static str {
         "25" => "the transaction does not allow it",
         "40" => "somebody else was faster",
         "42" => "the statement does not fit this database",
+        "53" if code == "53100" => "the server's disk is full",
         "53" => "the server is out of resources",
         "54" => "a limit of the server is too low",
         "58" | "XX" => "the server has an internal error",
@@ -76,6 +82,12 @@ fn class(code: &str) -> &'static str {
 /// Whether the connection cannot be used again after this.
 pub(super) fn is_lost(error: &sqlx::Error) -> bool {
     sqlstate(error).is_none_or(|code| code.starts_with("57P") || code.starts_with("08") || code == "25P03")
+}
+
+/// Whether the server lost a connection of its own, to a shard. What ends ours is FATAL, or a pooler's 08P01.
+pub(super) fn is_about_another_server(error: &sqlx::Error) -> bool {
+    let said = error.as_database_error().and_then(|said| said.try_downcast_ref::<PgDatabaseError>());
+    is_lost(error) && said.is_some_and(|said| said.severity() == PgSeverity::Error && said.code() != "08P01")
 }
 
 /// Whether tables, columns or types are not what they were when the statement was prepared: somebody changed

@@ -5,14 +5,15 @@
 
 use std::collections::BTreeMap;
 
+use super::mapping::install::bodies;
 use super::postgres::PgStore;
-use super::reading::Reading;
+use super::reading::{Given, Reading};
 use guard::store_error::StoreError;
 
 /// `what hash`, a line an object: written by `UNSTUCK_BLESS=1 cargo test installed` from a fresh installation.
 const LISTED: &str = include_str!("installed.txt");
 
-/// The same for a mapped schema, without the functions that are made from the mapping.
+/// The same for a mapped schema.
 const LISTED_MAPPED: &str = include_str!("installed_mapped.txt");
 
 /// Functions that an earlier version made and this one does not use. Nobody may call them, and an upgrade removes nothing.
@@ -30,23 +31,21 @@ impl PgStore {
     /// # Errors
     /// No connection, no schema `unstuck`, or no right to read its tables.
     pub async fn differences(&self) -> Result<Vec<String>, StoreError> {
-        let work = async |reading: &mut Reading| {
-            reading.own::<String>(PLAIN, &[]).await?;
-            reading.own::<(String, String)>(FOUND, &[]).await
-        };
-        let found = self.at_desk(self.options.audit_within, "schema unstuck", work).await?;
-        let left = listed(BEFORE);
-        let mapped = self.options.mapping.is_some();
-        let counts = |what: &str| !mapped || !is_made_from_mapping(what);
-        let found = found.into_iter().filter(|(what, hash)| counts(what) && left.get(what) != Some(hash)).collect();
-        Ok(compare(&listed(if mapped { LISTED_MAPPED } else { LISTED }), &found))
+        let mut found = self.installed().await?;
+        found.retain(|what, hash| !BEFORE.lines().any(|left| left == format!("{what} {hash}")));
+        Ok(compare(&listed(if self.options.mapping.is_some() { LISTED_MAPPED } else { LISTED }), &found))
     }
-}
 
-/// Whether a line is about a function whose text follows from the mapping.
-pub fn is_made_from_mapping(what: &str) -> bool {
-    let name = what.strip_prefix("function ").and_then(|what| what.split('(').next());
-    name.is_some_and(|name| super::mapping::install::FUNCTIONS.iter().any(|(made, _, _)| *made == name))
+    /// Every object of schema `unstuck` with its hash.
+    pub async fn installed(&self) -> Result<BTreeMap<String, String>, StoreError> {
+        let work = async |reading: &mut Reading| {
+            let made =
+                if let Some(mapping) = &self.options.mapping { bodies(mapping, reading).await?.1 } else { vec![] };
+            reading.own::<String>(PLAIN, &[]).await?;
+            reading.own::<(String, String)>(FOUND, &[Given::Json(made.into_iter().collect())]).await
+        };
+        Ok(self.at_desk(self.options.audit_within, "schema unstuck", work).await?.into_iter().collect())
+    }
 }
 
 fn listed(text: &str) -> BTreeMap<String, String> {

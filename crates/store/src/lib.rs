@@ -16,6 +16,7 @@ mod connect;
 pub mod discover;
 mod error;
 pub mod gate;
+pub mod indexes;
 pub mod install;
 pub mod installed;
 pub mod library;

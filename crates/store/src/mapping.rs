@@ -2,6 +2,7 @@
 //!
 //! Owns what a mapping may say. How it becomes SQL is in `relation`, what can be asked through it in `profile`.
 
+mod indexes;
 pub mod install;
 mod profile;
 mod relation;
@@ -10,9 +11,11 @@ mod vet;
 
 use std::collections::BTreeMap;
 
+use guard::snapshot::Doubt;
 use strum::VariantArray as _;
 use triage::case::OrderPaid;
 
+pub(crate) use indexes::missing_indexes;
 pub(crate) use profile::read;
 
 /// A schema as `[schemas.NAME]` of the configuration describes it.
@@ -77,6 +80,8 @@ pub enum Kind {
     Time,
     /// Words of the status column, or a condition.
     State,
+    /// Words of the status column that rows have and nobody gave a state.
+    Words,
     /// One of these words, which is no column.
     Setting(&'static [&'static str]),
     /// The zone of timestamps without one.
@@ -110,10 +115,13 @@ impl Relation {
                 ("succeeded", Kind::State, false),
                 ("refunded", Kind::State, false),
                 ("failed", Kind::State, false),
+                ("not_named", Kind::Words, false),
                 ("provider", Kind::Text, false),
                 ("provider_ref", Kind::Id, false),
                 ("provider_key", Kind::Text, false),
                 ("customer_id", Kind::Id, false),
+                ("email", Kind::Text, false),
+                ("card_last4", Kind::Text, false),
                 ("created_at", Kind::Time, true),
                 ("updated_at", Kind::Time, false),
                 ("time_zone", Kind::Zone, false),
@@ -124,6 +132,8 @@ impl Relation {
                 ("status", Kind::Text, false),
                 ("in_progress", Kind::State, false),
                 ("done", Kind::State, false),
+                ("failed", Kind::State, false),
+                ("not_named", Kind::Words, false),
                 ("lease_until", Kind::Time, false),
                 ("locked_at", Kind::Time, false),
                 ("attempt", Kind::Number, false),
@@ -151,6 +161,17 @@ impl Relation {
 /// The table that carries the payments may carry the keys, too.
 pub const SAME_ROW: &str = "@payments";
 
+impl Source {
+    /// The columns or status words that it names.
+    pub fn words(&self) -> &[String] {
+        match self {
+            Self::One(word) => std::slice::from_ref(word),
+            Self::Many(words) => words,
+            Self::Value(_) | Self::Where(_) => &[],
+        }
+    }
+}
+
 impl Table {
     /// Whether it is a SELECT and no table or view.
     pub(crate) fn is_select(&self) -> bool {
@@ -170,6 +191,24 @@ impl Mapping {
             Some(Source::One(word)) if word == "several" => OrderPaid::Several,
             _ => OrderPaid::Once,
         }
+    }
+
+    /// Says what `init` proposed and nobody confirmed.
+    pub(crate) fn guesses(&self) -> Option<String> {
+        let roles = Some(self.not_confirmed.join(", ")).filter(|roles| !roles.is_empty())?;
+        Some(format!("Not confirmed in {}: {roles}", self.file))
+    }
+
+    /// Rows with a status that nobody named may be stuck, and no signal counts them.
+    pub(crate) fn doubts(&self) -> impl Iterator<Item = Doubt> {
+        self.tables.values().filter_map(|table| {
+            let Placed { source, line } =
+                table.roles.get("not_named").filter(|role| !role.source.words().is_empty())?;
+            Some(Doubt {
+                what: format!("What status {} of {} means is NOT KNOWN.", source.words().join(", "), table.from),
+                next: format!("{}:{line}: move each word from not_named to its state.", self.file),
+            })
+        })
     }
 
     /// Names the provider of all payments, where no column says which it is.

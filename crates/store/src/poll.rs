@@ -18,9 +18,10 @@ use super::options::StoreOptions;
 use super::question::Question;
 use super::reading::{Given, only};
 use super::{clock, locked, rows};
-use guard::snapshot::{Cost, Pulse, Signal, Snapshot};
+use guard::snapshot::{Cost, HandedOver, Pulse, Signal, Snapshot};
 use guard::store_error::StoreError;
 use payments::answer::Answer;
+use payments::money::{Count, Totals};
 use payments::record::Record;
 use payments::settlement::Reconciliation;
 use payments::time::Seconds;
@@ -30,7 +31,7 @@ use rules::RuleBook;
 /// How often the slower panels are asked.
 const SLOW: Duration = Duration::from_secs(5);
 
-/// How often the lists of records are read while the signals stay the same.
+/// How often the lists of records are read while the signals stay the same; costly ones up to three times as seldom.
 const SAME_LISTS: Duration = Duration::from_secs(10);
 
 /// How far back the providers' numbers, the offenders and the changes go.
@@ -71,6 +72,7 @@ impl Books {
     pub(super) fn begin_again(&mut self) {
         self.rates = RatesBook::default();
         self.rules.begin_again();
+        self.server.clocks = None;
     }
 }
 
@@ -82,25 +84,36 @@ pub(super) async fn poll(
     asking: &mut Asking<'_>,
 ) -> Snapshot {
     let (began, db_now, profile) = (clock(), asking.reading.now, &asking.bound.profile);
-    let doubt::Doubts { behind, doubts } = doubt::read(books, asking).await;
+    let doubt::Doubts { behind, mut doubts } = doubt::read(books, asking).await;
+    doubts.extend(options.mapping.iter().flat_map(|mapping| mapping.doubts()));
     let limits = [options.policy.stuck_after.0, options.policy.rules.outbox_limit_s.unwrap_or(60)].map(Given::int);
     let counted = asking.ask(Question::Pulse, &limits).await.map(|lines| rows::pulses(&lines));
     let at_risk = counted.as_ref().ok().and_then(|(_, at_risk)| at_risk.clone());
-    let pulse = asking.answer(counted.map(|(pulse, _)| pulse));
+    let mut pulse = asking.answer(counted.map(|(pulse, _)| pulse));
     let lists = lists(asking, state.lists.take(), &pulse, options).await;
     let Lists { stuck, unknown, .. } = state.lists.insert(lists).clone();
     let rates = rates::tail(asking, books).await;
     let rates = asking.answer(rates);
     let (due, slow) = match state.slow.take().filter(|(due, _)| clock() < *due) {
         Some(known) => known,
-        None => (clock() + SLOW, slow_panels(asking, &[Given::Int(options.page)]).await),
+        None => (clock() + SLOW, slow_panels(asking, options).await),
     };
     state.slow = Some((due, slow.clone()));
+    if let (Some(_), Answer::Known { value: pulse, .. }) = (&options.mapping, &mut pulse) {
+        pulse.extend(slow.handed_over.value().map(|listed| escalated(listed, options.page)));
+    }
     rules::windows(&options.policy.rules, asking, books).await;
     let rules = locked(books).rules.reports(&profile.rules, &profile.rules_off, &options.policy.rules);
     let millis = u64::try_from(clock().duration_since(began).as_millis()).unwrap_or(u64::MAX);
     let (cost, signals_off) = (Cost { queries: asking.reading.asked, millis }, profile.signals_off.clone());
     Snapshot { db_now, behind, doubts, pulse, signals_off, at_risk, stuck, unknown, rates, rules, cost, ..slow }
+}
+
+/// Over a mapping, what was escalated is counted on its list.
+fn escalated(listed: &[HandedOver], page: i64) -> Pulse {
+    let many = u64::try_from(listed.len()).unwrap_or(u64::MAX);
+    let count = if many < page.unsigned_abs() { Count::Exactly(many) } else { Count::MoreThan(many.saturating_sub(1)) };
+    Pulse { signal: Signal::HandedOver, count, money: Totals::default(), oldest: listed.iter().map(|one| one.at).min() }
 }
 
 /// Reads the lists when a signal changed, when the signals are not known, and every few seconds.
@@ -111,9 +124,12 @@ async fn lists(asking: &mut Asking<'_>, last: Option<Lists>, pulse: &Answer<Vec<
     if let Some(last) = last.filter(|last| clock() < last.due && !signals.is_empty() && last.signals == signals) {
         return last;
     }
+    let began = clock();
     let stuck = asking.panel(Question::Stuck, &[Given::int(with.policy.stuck_after.0), Given::Int(with.page)]).await;
     let unknown = asking.panel(Question::Unknown, &[Given::Int(with.page)]).await;
-    Lists { due: clock() + SAME_LISTS, signals, stuck, unknown }
+    let rest = clock().duration_since(began).saturating_mul(1_000).clamp(SAME_LISTS, SAME_LISTS * 3);
+    let failed = stuck.unanswered().or(unknown.unanswered()).is_some();
+    Lists { due: if failed { began } else { began + rest }, signals, stuck, unknown }
 }
 
 /// The reports and what is open of them: known together or not at all.
@@ -123,7 +139,8 @@ async fn reconciliation(asking: &mut Asking<'_>, page: &[Given]) -> Result<Recon
     Ok(Reconciliation { reports, breaks })
 }
 
-async fn slow_panels(asking: &mut Asking<'_>, page: &[Given]) -> Snapshot {
+async fn slow_panels(asking: &mut Asking<'_>, options: &StoreOptions) -> Snapshot {
+    let page = &[Given::Int(options.page)];
     let (now, short) = (asking.reading.now, [Given::Int(SHORT)]);
     let back = |length: Seconds| [Given::At(length.before(now)), Given::Int(SHORT)];
     let recoverer = asking.ask(Question::Recoverer, &[]).await.and_then(only);
@@ -138,6 +155,7 @@ async fn slow_panels(asking: &mut Asking<'_>, page: &[Given]) -> Snapshot {
         approvals: asking.panel(Question::Approvals, &short).await,
         resumes: asking.panel(Question::Requests, &short).await,
         handed_over: asking.panel(Question::HandedOver, page).await,
+        not_confirmed: options.mapping.as_ref().and_then(|mapping| mapping.guesses()),
         ..Snapshot::default()
     }
 }

@@ -1,7 +1,7 @@
 //! PostgreSQL behind the query contract: who holds which connection, and what is shared between them.
 //!
 //! Polls have a connection of their own, so has a person's reading (`desk`), so has the work beside the
-//! polls; a guarded call gets a fresh one each time. None waits for another.
+//! polls; a guarded call gets a fresh one each time. None waits for another while the server has connections.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,16 +12,12 @@ use tokio::time::Instant;
 use super::connect::{self, Asking, Bound, Standing};
 use super::options::StoreOptions;
 use super::poll::{self, Books, PollState};
-use super::profile::{self, Index};
 use super::question::Question;
-use super::reading::{Fit, Given, Reading};
+use super::reading::{Fit, Given, Plans, Reading};
 use super::rows::Field;
 use super::{clock, locked};
 use guard::snapshot::{ServerFacts, Snapshot};
 use guard::store_error::StoreError;
-
-const INDEXES: &str = "SELECT c.relname::text AS name FROM pg_catalog.pg_class c \
-    WHERE c.relkind IN ('i', 'I') AND c.relname = ANY ($1)";
 
 /// PostgreSQL behind the query contract. Connects when it is first asked, and again when it lost the server.
 pub struct PgStore {
@@ -74,17 +70,6 @@ impl PgStore {
         (bound.standing != Standing::Glanced).then(|| bound.facts.clone())
     }
 
-    /// The indexes that the questions over the reference tables need and that are not in the database.
-    ///
-    /// # Errors
-    /// No connection.
-    pub async fn missing_indexes(&self) -> Result<Vec<Index>, StoreError> {
-        let names: Vec<String> = profile::indexes().map(|index| index.name.to_owned()).collect();
-        let ask = async |reading: &mut Reading| reading.own(INDEXES, &[Given::Texts(names)]).await;
-        let found: Vec<String> = self.at_desk(self.options.read_within, "the indexes", ask).await?;
-        Ok(profile::indexes().filter(|index| !found.iter().any(|name| name == index.name)).collect())
-    }
-
     /// Looks around anew; what was known is replaced when it succeeds.
     pub(super) async fn look_around(&self) -> Result<Arc<Bound>, StoreError> {
         let (mut line, time) = (None, self.options.connect_within.saturating_mul(3));
@@ -94,7 +79,7 @@ impl PgStore {
             reading.fit = Fit::Fine;
             bound
         };
-        let bound = self.read(&mut line, time, "looking around", look).await;
+        let bound = self.read(&mut line, Plans::AsNeeded, time, "looking around", look).await;
         if let Some(line) = line {
             line.close().await;
         }
@@ -148,7 +133,7 @@ impl PgStore {
         let (mut line, mut state, bound) = if let Some(((line, state), (_, bound))) = polling.take().zip(self.known()) {
             (line, state, bound)
         } else {
-            let mut line = Reading::open(&self.options).await?;
+            let mut line = Reading::open(&self.options, Plans::Kept).await?;
             let bound = self.bound_anew(&mut line).await?;
             locked(&self.books).begin_again();
             (line, PollState::default(), bound)
@@ -164,21 +149,31 @@ impl PgStore {
         polled
     }
 
-    /// Reads on the connection that is kept, or on a new one.
+    /// Reads on the connection that is kept, or on a new one. Where the server has none to give, that of the polls is lent.
     pub(super) async fn read<T>(
         &self,
         kept: &mut Option<Reading>,
+        plans: Plans,
         time: Duration,
         what: &str,
         work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        let mut line = match kept.take() {
-            Some(line) => line,
-            None => Reading::open(&self.options).await?,
-        };
-        let read = line.read(&self.options, time, what, work).await;
-        *kept = self.kept(line);
-        read
+        let opened = if let Some(line) = kept.take() { Ok(line) } else { Reading::open(&self.options, plans).await };
+        match opened {
+            Ok(mut line) => {
+                let read = line.read(&self.options, time, what, work).await;
+                *kept = self.kept(line);
+                read
+            }
+            Err(why @ StoreError::Unreachable { .. }) => {
+                let mut polling = self.polling.lock().await;
+                let (mut line, state) = polling.take().ok_or(why)?;
+                let read = line.read(&self.options, time, what, work).await;
+                *polling = self.kept(line).map(|line| (line, state));
+                read
+            }
+            Err(why) => Err(why),
+        }
     }
 
     /// Reads for a person. A connection that died while nobody looked is replaced first.
@@ -192,7 +187,7 @@ impl PgStore {
         if let Some(mut line) = desk.take() {
             *desk = line.is_alive().await.then_some(line);
         }
-        self.read(&mut desk, time, what, work).await
+        self.read(&mut desk, Plans::AsNeeded, time, what, work).await
     }
 
     /// Asks one question for a person. Returns its rows and the database's time.

@@ -2,7 +2,7 @@
 
 mod header;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::calls::CallsOff;
 use super::library;
@@ -34,29 +34,8 @@ pub struct RuleFile {
 pub struct Proof {
     pub table: String,
     pub columns: Vec<String>,
-    /// Which rows it is over, as PostgreSQL writes it.
+    /// Which rows it is over, as `proof.sql` compares it.
     pub only: String,
-}
-
-/// An index the questions are paid with.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Index {
-    pub name: &'static str,
-    table: &'static str,
-    pub definition: &'static str,
-    pub why: &'static str,
-}
-
-/// The indexes that the questions over the reference tables are paid with: `indexes.sql`, a comment and a statement each.
-pub fn indexes() -> impl Iterator<Item = Index> {
-    let lines = library::text("reference/indexes.sql").unwrap_or_default().lines();
-    lines.clone().zip(lines.skip(1)).filter_map(|(comment, statement)| {
-        let definition = statement.strip_suffix(';')?;
-        let (_, named) = definition.split_once(" CONCURRENTLY ")?;
-        let mut words = named.split(' ');
-        let (name, table) = (words.next()?, words.nth(1)?);
-        Some(Index { name, table, definition, why: comment.strip_prefix("-- ")? })
-    })
 }
 
 /// Whether schema `unstuck` is in the database.
@@ -102,9 +81,11 @@ impl Profile {
     pub fn reference(installed: Installed) -> Self {
         let shipped = |file: &str| Ok(Checked::shipped(file, library::text(file).unwrap_or_default(), installed));
         let answer = |question: Question| shipped(&format!("reference/{}.sql", question.word()));
-        let tables = RECOGNISED_BY.iter().map(|(table, _)| *table).chain(indexes().map(|index| index.table));
-        let tables = tables.collect::<BTreeSet<&str>>().into_iter().map(str::to_owned).collect();
-        Self { tables, ..Self::new("reference", installed, answer, |file, _| shipped(file)) }
+        let tables = RECOGNISED_BY.iter().map(|(table, _)| *table).chain(["payment_attempts", "service_events"]);
+        Self {
+            tables: tables.map(str::to_owned).collect(),
+            ..Self::new("reference", installed, answer, |file, _| shipped(file))
+        }
     }
 
     /// Writes down what answers every question and each rule of a folder, or why nothing does.

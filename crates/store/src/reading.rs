@@ -12,7 +12,7 @@ use sqlx::{Column as _, Connection as _, Executor as _, Row as _, Statement as _
 use tokio::time::Instant;
 
 use super::address::Session;
-use super::error::{does_not_fit, is_lost, meaning, sqlstate, with_grant};
+use super::error::{does_not_fit, is_about_another_server, is_lost, meaning, sqlstate, with_grant};
 use super::options::{APPLICATION, Pooling, StoreOptions};
 use super::rows::{Field, Reader};
 use super::statement::Checked;
@@ -34,10 +34,14 @@ const FIRST: &str = "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now()
     pg_catalog.set_config('intervalstyle', 'postgres', true), pg_catalog.set_config('extra_float_digits', '1', true), \
     pg_catalog.set_config('bytea_output', 'hex', true), \
     pg_catalog.set_config('jit', 'off', true), pg_catalog.set_config('max_parallel_workers_per_gather', '0', true), \
+    pg_catalog.set_config('plan_cache_mode', $2, true), pg_catalog.set_config('random_page_cost', '1.1', true), \
     CASE WHEN pg_catalog.version() LIKE '%linux%' AND pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL \
         THEN pg_catalog.set_config('client_connection_check_interval', '200ms', true) END";
 
 const TIME_LEFT: &str = "SELECT pg_catalog.set_config('statement_timeout', $1, true)";
+
+/// Who keeps readers from a table, or waits to. Tables that the statement `$1` names come first.
+const LOCKER: &str = include_str!("locker.sql");
 
 const CANCEL: &str = "SELECT pg_catalog.pg_cancel_backend($1)";
 
@@ -73,6 +77,14 @@ pub(super) enum Fit {
     InDoubt,
 }
 
+/// When the server plans a statement.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Plans {
+    /// Once: planning polls and rules anew costs as much as running them.
+    Kept,
+    AsNeeded,
+}
+
 /// Opens a connection of the console.
 pub(super) async fn open(options: &StoreOptions) -> Result<Session, StoreError> {
     let mut session = step("connect", "", options.open(APPLICATION)).await?;
@@ -98,13 +110,16 @@ pub(super) struct Reading {
     /// How many statements were sent.
     pub(super) asked: u32,
     pub(super) fit: Fit,
+    plans: Plans,
     lost: Option<StoreError>,
 }
 
 impl Reading {
-    pub(super) async fn open(options: &StoreOptions) -> Result<Self, StoreError> {
+    pub(super) async fn open(options: &StoreOptions, plans: Plans) -> Result<Self, StoreError> {
+        // Nobody has seen the plans over a team's own tables.
+        let plans = if options.mapping.is_some() { Plans::AsNeeded } else { plans };
         let (session, limit, now) = (open(options).await?, Duration::ZERO, DateTime::UNIX_EPOCH);
-        Ok(Self { session, pid: None, deadline: clock(), limit, now, asked: 0, fit: Fit::Fine, lost: None })
+        Ok(Self { session, pid: None, deadline: clock(), limit, now, asked: 0, fit: Fit::Fine, plans, lost: None })
     }
 
     /// Whether the server still answers.
@@ -161,7 +176,8 @@ impl Reading {
         self.pid = None;
         step("begin", "reading", self.session.connection.execute(BEGIN)).await?;
         self.limit = left(self.deadline).mul_f64(2.0 / 3.0);
-        let first = sqlx::query(FIRST).persistent(self.keeps_statements()).bind(limit(self.limit));
+        let plans = if self.plans == Plans::Kept { "force_generic_plan" } else { "auto" };
+        let first = sqlx::query(FIRST).persistent(self.keeps_statements()).bind(limit(self.limit)).bind(plans);
         let row = step("first", "reading", first.fetch_one(&mut self.session.connection)).await?;
         self.asked = self.asked.saturating_add(1);
         (self.pid, self.now) = (row.try_get("pid")?, row.try_get("now")?);
@@ -251,7 +267,7 @@ impl Reading {
     /// Ends the transaction that a failure broke, and starts the next one.
     async fn undo(&mut self, error: &sqlx::Error, checked: &Checked) -> StoreError {
         let what = checked.file();
-        if is_lost(error) {
+        if is_lost(error) && !is_about_another_server(error) {
             return self.lose(error, what);
         }
         if does_not_fit(error) {
@@ -259,10 +275,16 @@ impl Reading {
         }
         let again = async {
             step("undo", what, self.session.connection.execute("ROLLBACK")).await?;
-            self.start().await
+            self.start().await?;
+            if sqlstate(error).as_deref() != Some("55P03") {
+                return Ok(None::<String>);
+            }
+            let locker = sqlx::query_scalar(LOCKER).persistent(false).bind(checked.sql());
+            step("ask", "the locks", locker.fetch_optional(&mut self.session.connection)).await
         };
         match again.await {
-            Ok(()) => with_grant(meaning(error, what), &self.session.role),
+            Ok(Some(who)) => StoreError::TimedOut { what: format!("{what}: somebody holds a lock on the table {who}") },
+            Ok(None) => with_grant(meaning(error, what), &self.session.role),
             Err(error) => self.lose(&error, what),
         }
     }

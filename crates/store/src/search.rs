@@ -27,6 +27,7 @@ impl PgStore {
         let text = |text: &str| Given::Text(text.trim().replace('\0', ""));
         let given = match clue {
             SearchTerm::Id(id) => [text(id), Given::int(MOST_CANDIDATES), Given::Null],
+            SearchTerm::Hint(hint) => [Given::Null, Given::int(MOST_CANDIDATES), text(hint)],
             SearchTerm::Paid(paid) => return self.by_amount(paid).await,
         };
         Ok(self.ask(Question::Find, &given).await?.0)
@@ -36,7 +37,7 @@ impl PgStore {
         let mut all: Vec<Candidate> = Vec::new();
         for span in &paid.spans {
             let given = [Given::Json(json!(paid.amounts)), Given::At(span.from), Given::At(span.to), Given::Int(PAID)];
-            let (mut found, _) = self.ask::<Candidate>(Question::FindPaid, &given).await?;
+            let mut found: Vec<Candidate> = self.ask(Question::FindPaid, &given).await?.0;
             found.retain(|one| one.money.as_ref().is_some_and(|money| paid.means(money)));
             found.retain(|one| !all.iter().any(|known| known.payment == one.payment));
             all.extend(found);

@@ -33,4 +33,6 @@ pub enum Matched {
     Word,
     /// By an amount and a day: it may be anybody's, and a person chooses.
     Amount,
+    /// By an e-mail address or the last four digits of a card: anybody can name them, and a person chooses.
+    Hint,
 }

@@ -1,7 +1,7 @@
 //! What a customer gives, as things to look for: ids, and an amount with a day.
 //!
 //! Owns the order in which they are tried. The text as it stands comes first, since it may be an id with spaces in it;
-//! then its words; an amount last, and only when no id was found: it names a purchase of anybody.
+//! then its words; e-mail, card and amount last, and only when nothing was found: they name a purchase of anybody.
 
 use std::collections::VecDeque;
 
@@ -13,6 +13,7 @@ use payments::time::Instant;
 
 mod amount;
 mod day;
+mod hint;
 
 pub use amount::AskedAmount;
 pub use day::Span;
@@ -26,6 +27,8 @@ const MOST_WORDS: usize = 40;
 pub enum SearchTerm {
     /// An order, payment, key, provider ref or customer, as it is written.
     Id(String),
+    /// An e-mail address, or the last four digits of a card.
+    Hint(String),
     Paid(Paid),
 }
 
@@ -62,13 +65,15 @@ impl SearchTerms {
     /// Everything in a text that may lead to a purchase. `now` says what "yesterday" is.
     pub fn from_text(text: &str, now: Instant) -> Self {
         let text = text.trim();
-        let (spans, rest) = day::spans(text, now);
-        let dated = rest != text;
+        let (hints, plain) = hint::hints(text);
+        let (spans, rest) = day::spans(&plain, now);
+        let dated = rest != plain;
         let (amounts, rest) = amount::amounts(&rest);
         let given = Paid { amounts, spans };
         let paid = (!given.amounts.is_empty()).then(|| SearchTerm::Paid(given.clone()));
         // What is a day or an amount is no id: an order with that number is somebody else's.
-        let more = words(&rest, text).into_iter().map(SearchTerm::Id).chain(paid).collect();
+        let ids = words(&rest, text).into_iter().map(SearchTerm::Id);
+        let more = ids.chain(hints.into_iter().map(SearchTerm::Hint)).chain(paid).collect();
         Self { whole: Some(SearchTerm::Id(text.to_owned())), more, tried: 0, dated, given: Some(given) }
     }
 
@@ -82,9 +87,9 @@ impl SearchTerms {
         };
         let mark = |one: Candidate| match one.matched {
             Matched::Id if !fits(&one) => Candidate { matched: Matched::Word, ..one },
-            Matched::Id | Matched::Word | Matched::Amount => one,
+            Matched::Id | Matched::Word | Matched::Amount | Matched::Hint => one,
         };
-        found.into_iter().map(mark).collect()
+        found.into_iter().filter(|one| one.matched != Matched::Hint || fits(one)).map(mark).collect()
     }
 
     /// What to look for next, when so much was found so far; `None`: that is all.
@@ -93,8 +98,8 @@ impl SearchTerms {
             return Some(whole);
         }
         let whole_was_it = self.tried == 0 && found > 0;
-        let amount_is_left = matches!(self.more.front(), Some(SearchTerm::Paid(_)));
-        if whole_was_it || found >= MOST_CANDIDATES || (amount_is_left && found > 0) {
+        let no_id_is_left = matches!(self.more.front(), Some(SearchTerm::Hint(_) | SearchTerm::Paid(_)));
+        if whole_was_it || found >= MOST_CANDIDATES || (no_id_is_left && found > 0) {
             self.more.clear();
         }
         self.tried = self.tried.saturating_add(1);

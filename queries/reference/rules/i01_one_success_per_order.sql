@@ -3,7 +3,7 @@
 -- severity: critical
 -- cadence: 10s
 -- next: Open triage for the order: find out which charge is the double, then refund that one at the provider.
--- proof: payments (order_id) WHERE (status = 'succeeded'::text)
+-- proof: payments (order_id) WHERE status = 'succeeded'
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
 -- The payment named is the latest of them: the one most likely not to be wanted.
 WITH twice AS (

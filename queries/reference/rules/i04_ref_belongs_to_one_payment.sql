@@ -3,7 +3,7 @@
 -- severity: critical
 -- cadence: 10s
 -- next: Open both payments: one charge was counted twice. Do not adopt it again; escalate it.
--- proof: payments (provider, provider_ref) WHERE (provider_ref IS NOT NULL)
+-- proof: payments (provider, provider_ref) WHERE provider_ref IS NOT NULL
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
 WITH shared AS (
   SELECT DISTINCT p.provider, p.provider_ref

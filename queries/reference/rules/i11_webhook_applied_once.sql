@@ -3,7 +3,7 @@
 -- severity: critical
 -- cadence: 10s
 -- next: Check what the second application did to the payment, then escalate it: the inbox does not know its events.
--- proof: webhook_events (provider, event_id) WHERE (applied_at IS NOT NULL)
+-- proof: webhook_events (provider, event_id) WHERE applied_at IS NOT NULL
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
 WITH repeated AS (
   SELECT DISTINCT w.provider, w.event_id

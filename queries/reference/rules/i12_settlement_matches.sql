@@ -1,7 +1,7 @@
 -- id: I12
 -- sentence: Every provider charge in the settlement has one payment of ours, in its currency, of at least what was captured.
 -- severity: critical
--- cadence: 60s
+-- cadence: 40s
 -- next: Find the order by the ref at the provider: an orphan was charged and nobody's order knows; a mismatch needs a correction. Escalate it.
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
 -- A payment whose ref only its record knows yet (charged, not finished) counts as the one. Less may be captured than was authorised, and in

@@ -81,6 +81,8 @@ fn fits(role: &str, kind: Kind, source: &Source) -> Result<(), String> {
         (Kind::Id | Kind::Text | Kind::Amount | Kind::Number | Kind::Time | Kind::Zone, Source::Many(_)) => {
             Err(format!("`{role}` must be one column"))
         }
+        (Kind::State, _) | (Kind::Id | Kind::Text | Kind::Scope, Source::Value(_)) => Ok(()),
+        (_, Source::Where(_) | Source::Value(_)) => Err(format!("`{role}` must be a name in quotes")),
         _ => Ok(()),
     }
 }

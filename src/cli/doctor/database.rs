@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::Finding;
+use super::{CheckState, Finding};
 use crate::cli::settings::{Settings, SettingsError};
-use guard::snapshot::ServerFacts;
+use guard::snapshot::{Lack, ServerFacts};
 use guard::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::EnvironmentKind;
 use payments::time::{self, Instant, Now, Seconds};
-use store::profile::{self, Index};
+use store::indexes::Index;
 
 /// Nothing could be tried.
 pub fn no_store(error: &SettingsError, settings: &Settings) -> Finding {
@@ -53,7 +53,7 @@ pub fn facts(facts: &ServerFacts, settings: &Settings) -> Vec<Finding> {
         rights(facts),
     ];
     findings.push(match &facts.read_only {
-        None => Finding::good("actions: look-up, resume, hold, release, note and escalate are possible"),
+        None => Finding::good("actions: possible, unless listed as off"),
         Some(why) => Finding::wrong(format!("actions: not possible. {why}"), fix_of_actions(facts)),
     });
     findings.extend(panels(facts));
@@ -136,22 +136,19 @@ fn few(all: &[String]) -> String {
 
 /// Questions with the same reason stand in one line.
 fn panels(facts: &ServerFacts) -> Vec<Finding> {
-    let mut by_reason: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    let mut by_reason: BTreeMap<(Lack, &str), Vec<&str>> = BTreeMap::new();
     for off in &facts.off {
-        by_reason.entry(&off.why).or_default().push(&off.question);
+        by_reason.entry((off.lack, &off.why)).or_default().push(&off.question);
     }
     if by_reason.is_empty() {
         return vec![Finding::good("contract: every question and every invariant can be asked")];
     }
-    by_reason
-        .into_iter()
-        .map(|(why, questions)| {
-            Finding::not_known(
-                format!("contract: {} not asked: {why}", questions.join(", ")),
-                "the panels say NOT KNOWN; correct the file or the schema, or live without them",
-            )
-        })
-        .collect()
+    let fix = "the panels say NOT KNOWN; correct the file or the schema, or live without them";
+    let line = |((lack, why), names): ((Lack, &str), Vec<&str>)| match (lack, names.join(", ")) {
+        (Lack::Off, names) => Finding { standing: CheckState::Off, what: format!("off: {names}: {why}"), fix: None },
+        (Lack::Failed, names) => Finding::not_known(format!("contract: {names} not asked: {why}"), fix),
+    };
+    by_reason.into_iter().map(line).collect()
 }
 
 /// The difference of the two clocks: holds, leases and evidence are judged by the database's.
@@ -169,15 +166,10 @@ pub fn clock(theirs: Instant, ours: Now, allowed: Seconds) -> Finding {
 
 /// Missing indexes, each with the statement that makes it.
 pub fn indexes(missing: Result<Vec<Index>, StoreError>) -> Vec<Finding> {
-    let missing = match missing {
-        Ok(missing) => missing,
-        Err(why) => return vec![Finding::not_known(format!("indexes: {why}"), "read the reason above")],
-    };
-    if missing.is_empty() {
-        return vec![Finding::good(format!("indexes: all {} are there", profile::indexes().count()))];
+    let wrong = |index: Index| Finding::wrong(format!("indexes: one is missing: {}", index.why), index.definition);
+    match missing {
+        Ok(none) if none.is_empty() => vec![Finding::good("indexes: none is missing on this server")],
+        Ok(missing) => missing.into_iter().map(wrong).collect(),
+        Err(why) => vec![Finding::not_known(format!("indexes: {why}"), "read the reason above")],
     }
-    missing
-        .into_iter()
-        .map(|index| Finding::wrong(format!("indexes: {} is missing: {}", index.name, index.why), index.definition))
-        .collect()
 }

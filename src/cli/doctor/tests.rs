@@ -5,12 +5,11 @@ use std::path::Path;
 use super::*;
 use crate::cli::args::Common;
 use crate::cli::config;
-use guard::snapshot::{PanelOff, ServerFacts};
+use guard::snapshot::{Lack, PanelOff, ServerFacts};
 use guard::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::time::{Now, Seconds};
-use store::profile;
 
 fn settings(text: &str) -> Settings {
     let config = config::read(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap();
@@ -56,13 +55,13 @@ fn rights_environments_and_panels_are_told_apart() {
     odd.read_only = Some("This database has no schema unstuck. See: unstuck install --print".into());
     odd.environment = Some(Environment { name: "prod".into(), kind: EnvironmentKind::Staging });
     odd.off = ["get_log", "get_evidence"]
-        .map(|question| PanelOff { question: question.into(), why: "no schema unstuck".into() })
+        .map(|question| PanelOff { question: question.into(), why: "no right".into(), lack: Lack::Failed })
         .into();
     let all = database::facts(&odd, &settings(PROD));
     assert_eq!(one(&all, "and 4 more"), CheckState::Wrong);
     assert_eq!(one(&all, "actions: not possible"), CheckState::Wrong);
     assert_eq!(one(&all, "the database says prod (STAGING), the configuration prod (PROD)"), CheckState::Wrong);
-    assert_eq!(one(&all, "get_log, get_evidence not asked: no schema unstuck"), CheckState::NotKnown);
+    assert_eq!(one(&all, "get_log, get_evidence not asked: no right"), CheckState::NotKnown);
     assert_eq!(code(&all), ExitCode::Finding, "a finding is sure");
     odd.excess_rights = Answer::not_known("permission denied");
     odd.environment = None;
@@ -81,10 +80,6 @@ fn clocks_and_indexes_have_their_fix() {
     let here = clock::now();
     let apart = |seconds: u64| database::clock(Seconds(seconds).after(here.0), Now(here.0), Seconds(120)).standing;
     assert_eq!((apart(5), apart(600)), (CheckState::Good, CheckState::Wrong));
-    let one = profile::indexes().filter(|index| index.name == "ix_keys_processing");
-    let missing = database::indexes(Ok(one.collect()));
-    assert_eq!(missing.len(), 1);
-    assert!(missing[0].fix.as_ref().unwrap().starts_with("CREATE INDEX CONCURRENTLY ix_keys_processing"));
     assert_eq!(database::indexes(Ok(Vec::new()))[0].standing, CheckState::Good);
     assert_eq!(
         database::indexes(Err(StoreError::Unreachable { why: "gone".to_owned() }))[0].standing,

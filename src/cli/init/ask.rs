@@ -38,7 +38,7 @@ impl Answers<'_> {
 /// The answer for "there is none".
 const NONE: &str = "-";
 
-/// What is asked about a column, by its role.
+/// What is asked about each role.
 const QUESTIONS: &[(&str, &str)] = &[
     ("order_id", "Which column holds the order that is paid?"),
     ("amount", "Which column holds the amount?"),
@@ -49,6 +49,8 @@ const QUESTIONS: &[(&str, &str)] = &[
     ("created_at", "Which column says when the row was made?"),
     ("key", "Which column holds the idempotency key?"),
     ("id", "Which column identifies a row?"),
+    ("amount_unit", "Does the amount count minor units, as cents, or major units, as euros?"),
+    ("order_paid", "Some orders have two paid payments. Is an order paid once, or several times, as with renewals?"),
 ];
 
 const STATES: &[&str] = &["created", "open", "unknown", "succeeded", "refunded", "failed"];
@@ -59,7 +61,6 @@ pub fn all(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) 
     let tables = &found.tables;
     if let Some(payments) = &mut found.proposal.payments {
         columns(payments, tables, answers, out);
-        unit(payments, answers, out);
         currency(payments, answers, out);
         words(payments, answers, out);
     }
@@ -101,20 +102,15 @@ fn columns(relation: &mut Relation, tables: &[Table], answers: &mut Answers<'_>,
         if entry.certainty == Certainty::Sure {
             continue;
         }
-        match answers.choose(question, &text(&entry.source), &known, out) {
+        let known = match *role {
+            "amount_unit" => &["minor", "major"],
+            "order_paid" => &["once", "several"],
+            _ => known.as_slice(),
+        };
+        match answers.choose(question, &text(&entry.source), known, out) {
             Some(none) if none == NONE => relation.entries.retain(|entry| entry.role != *role),
             Some(column) => *entry = Entry { source: Source::One(column), certainty: Certainty::Sure, ..entry.clone() },
             None => return,
-        }
-    }
-}
-
-fn unit(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
-    let Some(entry) = payments.entries.iter_mut().find(|entry| entry.role == "amount_unit") else { return };
-    if entry.certainty == Certainty::Unsure {
-        let question = "Does the amount count minor units, as cents, or major units, as euros?";
-        if let Some(unit) = answers.choose(question, &text(&entry.source), &["minor", "major"], out) {
-            *entry = Entry { source: Source::One(unit), certainty: Certainty::Sure, ..entry.clone() };
         }
     }
 }

@@ -1,5 +1,10 @@
 //! The mapping as text of the configuration. What stands there already stays as a person wrote it.
 
+use std::fs::Permissions;
+use std::io::{self, Write as _};
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
+use std::path::Path;
+
 use store::discover::{Certainty, Proposal, Relation};
 use store::mapping::{self, SAME_ROW, Source};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
@@ -24,6 +29,20 @@ pub fn add(text: &str, schema: &str, proposal: &Proposal) -> Result<(String, Vec
         list.as_array_mut().ok_or("not_confirmed must be a list")?.extend(unsure);
     }
     Ok((document.to_string(), added))
+}
+
+/// Replaces the file whole or not at all: a full disk must not cost a person their configuration.
+pub fn save(file: &Path, text: &str) -> io::Result<()> {
+    let file = file.canonicalize().or_else(|_| std::path::absolute(file))?;
+    let folder = file.parent().unwrap_or(&file);
+    let mut new = tempfile::Builder::new().permissions(Permissions::from_mode(0o666)).tempfile_in(folder)?;
+    if let Ok(old) = file.metadata() {
+        new.as_file().set_permissions(old.permissions())?;
+        chown(&new, Some(old.uid()), Some(old.gid())).ok();
+    }
+    new.write_all(text.as_bytes())?;
+    new.as_file().sync_all()?;
+    Ok(new.persist(file).map(drop)?)
 }
 
 /// The relations to write, with their names there.

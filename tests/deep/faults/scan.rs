@@ -43,12 +43,11 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "execute",
         "inside `cancel`, which is one step: it stops a statement that only reads",
     ),
-    ("crates/store/src/reading.rs", "close", "inside `cancel`"),
+    ("crates/store/src/postgres.rs", "glance", "before a poll, which is no action"),
     ("crates/store/src/reading.rs", "work", "the caller's questions; what they await is on the way"),
-    ("crates/store/src/record_facts.rs", "ask", "leads to `Reading::ask`, by the poll's way of asking"),
-    ("crates/store/src/search.rs", "ask", "leads to `Reading::ask`, by the poll's way of asking"),
-    ("crates/store/src/case.rs", "ask", "leads to `Reading::ask`, by the poll's way of asking"),
-    ("crates/store/src/act.rs", "ask", "leads to `Reading::ask`, by the poll's way of asking"),
+    ("crates/store/src/record_facts.rs", "any", "leads to `Reading::ask`"),
+    ("crates/store/src/record_facts.rs", "panel", "leads to `Reading::ask`"),
+    ("crates/store/src/case.rs", "any", "leads to `Reading::ask`"),
 ];
 
 fn root() -> PathBuf {

@@ -27,8 +27,8 @@ pub enum Control {
 
 /// What the console says of its own accord, besides its files. Word for word.
 const OWN_READS: &[&str] = &[
-    "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now() AS now, pg_catalog.set_config('statement_timeout', $1, true), pg_catalog.set_config('idle_in_transaction_session_timeout', '10s', true), pg_catalog.set_config('lock_timeout', '100ms', true), pg_catalog.set_config('timezone', 'UTC', true), pg_catalog.set_config('datestyle', 'ISO, MDY', true), pg_catalog.set_config('intervalstyle', 'postgres', true), pg_catalog.set_config('extra_float_digits', '1', true), pg_catalog.set_config('bytea_output', 'hex', true), pg_catalog.set_config('jit', 'off', true), pg_catalog.set_config('max_parallel_workers_per_gather', '0', true), CASE WHEN pg_catalog.version() LIKE '%linux%' AND pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL THEN pg_catalog.set_config('client_connection_check_interval', '200ms', true) END",
-    "SELECT c.relname::text AS name FROM pg_catalog.pg_index i JOIN pg_catalog.pg_class c ON c.oid = i.indexrelid WHERE i.indrelid = pg_catalog.to_regclass($1) AND i.indisunique AND i.indisvalid AND i.indexprs IS NULL AND (i.indpred IS NULL OR pg_catalog.pg_get_expr(i.indpred, i.indrelid) = $3) AND NOT EXISTS (SELECT 1 FROM pg_catalog.pg_attribute a WHERE a.attrelid = i.indexrelid AND a.attnum <= i.indnkeyatts AND a.attname <> ALL ($2)) LIMIT 1",
+    "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now() AS now, pg_catalog.set_config('statement_timeout', $1, true), pg_catalog.set_config('idle_in_transaction_session_timeout', '10s', true), pg_catalog.set_config('lock_timeout', '100ms', true), pg_catalog.set_config('timezone', 'UTC', true), pg_catalog.set_config('datestyle', 'ISO, MDY', true), pg_catalog.set_config('intervalstyle', 'postgres', true), pg_catalog.set_config('extra_float_digits', '1', true), pg_catalog.set_config('bytea_output', 'hex', true), pg_catalog.set_config('jit', 'off', true), pg_catalog.set_config('max_parallel_workers_per_gather', '0', true), pg_catalog.set_config('plan_cache_mode', $2, true), pg_catalog.set_config('random_page_cost', '1.1', true), CASE WHEN pg_catalog.version() LIKE '%linux%' AND pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL THEN pg_catalog.set_config('client_connection_check_interval', '200ms', true) END",
+    "SELECT pg_catalog.set_config('enable_seqscan', 'off', true)",
     "SELECT (pg_catalog.count(*) + 1) / 2 AS consoles FROM pg_catalog.pg_stat_activity WHERE application_name = 'unstuck' AND datname = pg_catalog.current_database()",
     "SELECT pg_catalog.set_config('search_path', 'pg_catalog', true)",
     "SELECT pg_catalog.set_config('statement_timeout', $1, true)",
@@ -41,6 +41,8 @@ const OWN_READS: &[&str] = &[
 /// Looks at the catalogue: files of ours that no team can lay another over.
 const OWN_FILES: &[&str] = &[
     installed::FOUND,
+    include_str!("../../../crates/store/src/poll/rules/proof.sql"),
+    include_str!("../../../crates/store/src/locker.sql"),
     include_str!("../../../crates/store/src/discover/names.sql"),
     include_str!("../../../crates/store/src/discover/tables.sql"),
 ];
@@ -116,6 +118,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "has_schema_privilege",
     "has_sequence_privilege",
     "has_table_privilege",
+    "having",
     "in",
     "interval",
     "join",
@@ -130,6 +133,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "length",
     "limit",
     "lower",
+    "ltrim",
     "materialized",
     "max",
     "min",

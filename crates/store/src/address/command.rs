@@ -6,8 +6,8 @@ use std::time::Duration;
 use secrecy::SecretString;
 use tokio::process::Command;
 
-/// Cloud tools take seconds to start; a person at a screen does not wait longer.
-const PATIENCE: Duration = Duration::from_secs(8);
+/// Cloud tools take seconds to start, and more to renew a login.
+const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The characters that only a shell understands.
 const SHELL: &[char] = &['|', '&', ';', '<', '>', '(', ')', '$', '`', '*', '?', '~', '{', '#', '\n'];

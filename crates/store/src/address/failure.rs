@@ -82,7 +82,8 @@ impl Failure {
         let why = match self {
             Self::Unreachable(why) => unreachable(why, place),
             Self::TimedOut => format!(
-                "{place} did not answer within {} s: look at the address, the firewall and the VPN",
+                "{place} did not answer within {} s: look at the address, the firewall and the VPN, or for a pooler that \
+                 is paused or has no free connection",
                 within.as_secs_f32().ceil()
             ),
             Self::NotEncrypted => format!(

@@ -43,7 +43,7 @@ pub(super) fn from_file(file: Option<&Path>, place: &Place, user: &str, database
     };
     let name = file.display();
     let nothing = |source: String| Password { text: None, source };
-    let Ok(metadata) = std::fs::metadata(file) else {
+    let Some(metadata) = std::fs::metadata(file).ok().filter(std::fs::Metadata::is_file) else {
         return nothing(format!("PGPASSWORD or {name}"));
     };
     if metadata.permissions().mode() & 0o077 != 0 {

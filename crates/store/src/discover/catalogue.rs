@@ -4,13 +4,9 @@ use serde::Deserialize;
 
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
 pub struct Table {
-    pub schema: String,
     pub name: String,
     /// Schema and name as SQL has to write them.
     pub written: String,
-    /// As `pg_class.relkind` has it.
-    #[serde(default)]
-    pub kind: String,
     /// The planner's estimate; negative or zero: never counted.
     pub rows: f64,
     pub comment: Option<String>,
@@ -53,7 +49,6 @@ pub struct Seen {
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
 pub struct Link {
     pub columns: Vec<String>,
-    pub schema: String,
     pub table: String,
 }
 
@@ -91,14 +86,6 @@ pub enum Kind {
 impl Table {
     pub fn column(&self, name: &str) -> Option<&Column> {
         self.columns.iter().find(|column| column.name == name)
-    }
-
-    pub fn is_view(&self) -> bool {
-        matches!(self.kind.as_str(), "v" | "m")
-    }
-
-    pub fn is_partitioned(&self) -> bool {
-        self.kind == "p"
     }
 
     /// The type of the primary key's first column.

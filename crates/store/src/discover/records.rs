@@ -168,8 +168,10 @@ fn put_words(relation: &mut Relation, status: &Column, ends: Ends) {
         Ends::All => &[State::Succeeded, State::Refunded, State::Failed][..],
         Ends::Succeeded => &[State::Succeeded],
     };
+    relation.unnamed = words.unnamed();
+    let failed = if ends == Ends::All { Vec::new() } else { words.in_states(&[State::Refunded, State::Failed]) };
     let in_progress = words.in_states(&[State::Created, State::Open, State::Unknown]);
-    for (name, mine) in [("in_progress", in_progress), ("done", words.in_states(final_ones))] {
+    for (name, mine) in [("in_progress", in_progress), ("done", words.in_states(final_ones)), ("failed", failed)] {
         if !mine.is_empty() {
             relation.set(name, Source::Many(mine), words.certainty);
         }

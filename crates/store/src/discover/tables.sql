@@ -47,10 +47,8 @@ indexes AS (
   GROUP BY i.indrelid
 )
 SELECT pg_catalog.json_build_object(
-  'schema', n.nspname,
   'name', r.relname,
   'written', pg_catalog.quote_ident(n.nspname) || '.' || pg_catalog.quote_ident(r.relname),
-  'kind', r.relkind,
   'rows', GREATEST(r.reltuples, (
     SELECT pg_catalog.sum(GREATEST(p.reltuples, 0)) FROM pg_catalog.pg_inherits i
     JOIN pg_catalog.pg_class p ON p.oid = i.inhrelid WHERE i.inhparent = r.oid)),

@@ -12,11 +12,11 @@ use super::{Mapping, Relation, SAME_ROW};
 use crate::install::Script;
 use crate::library;
 use crate::options::StoreOptions;
-use crate::reading::{Given, Reading};
+use crate::reading::{Given, Plans, Reading};
 use guard::store_error::StoreError;
 
 /// The files of `queries/mapped/install`, with what their functions take and give.
-pub(crate) const FUNCTIONS: &[(&str, &str, &str)] = &[
+const FUNCTIONS: &[(&str, &str, &str)] = &[
     ("service_version", "text, text", "text"),
     ("service_target", "text, text, text", "unstuck.target"),
     ("service_read_back", "text, text, text", "jsonb"),
@@ -43,12 +43,17 @@ const WHOLE: &str = "SELECT n.nspname::text AS schema, c.relname::text AS name F
 /// No connection, a table or column that is not there, or a mapped SELECT, on which no right can be given.
 pub async fn script(mapping: &Mapping, options: &StoreOptions) -> Result<Script, StoreError> {
     let work = async |reading: &mut Reading| {
-        let (whole, grants) = named_whole(&vetted(mapping, reading).await?, reading).await?;
-        let functions = functions(&whole, &mapping.mark(), reading).await?;
+        let (grants, bodies) = bodies(mapping, reading).await?;
+        let mut functions = format!("\n-- Made from {} [schemas.{}].\n\n", mapping.file, mapping.name);
+        for ((name, takes, gives), (_, body)) in FUNCTIONS.iter().zip(bodies) {
+            let head = format!("CREATE OR REPLACE FUNCTION unstuck.{name}({takes}) RETURNS {gives}");
+            writeln!(functions, "{head}\nLANGUAGE sql STABLE SECURITY DEFINER {AS_READ}\nAS $body${body}$body$;\n")
+                .ok();
+        }
         let before = library::install(&["roles", "log", "evidence", "actions"]);
         Ok(Script { text: [before, grants, functions, library::install(&["decisions", "rights"])].join("\n") })
     };
-    let mut line = Reading::open(options).await?;
+    let mut line = Reading::open(options, Plans::AsNeeded).await?;
     let script = line.read(options, options.read_within, "install", work).await;
     line.close().await;
     script
@@ -59,7 +64,7 @@ async fn named_whole(mapping: &Mapping, reading: &mut Reading) -> Result<(Mappin
     let mut whole = mapping.clone();
     let mut grants = "-- The service's tables: read, and nothing else.\n\n".to_owned();
     for (relation, table) in &mut whole.tables {
-        if table.from == SAME_ROW || *relation == Relation::Outbox {
+        if table.from == SAME_ROW || (*relation == Relation::Outbox && table.is_select()) {
             continue;
         }
         let wrong = |why: &str| StoreError::CannotAnswer {
@@ -71,30 +76,31 @@ async fn named_whole(mapping: &Mapping, reading: &mut Reading) -> Result<(Mappin
         let found: Option<(String, String)> = reading.own(WHOLE, &[Given::Text(table.from.clone())]).await?.pop();
         let (schema, name) = found.ok_or_else(|| wrong("is not there, or this login may not see it"))?;
         let (schema, name) = (quoted(&schema), format!("{}.{}", quoted(&schema), quoted(&name)));
-        let roles = "unstuck_books, unstuck_reader";
+        let roles = if *relation == Relation::Outbox { "unstuck_reader" } else { "unstuck_books, unstuck_reader" };
         writeln!(grants, "GRANT USAGE ON SCHEMA {schema} TO {roles};\nGRANT SELECT ON {name} TO {roles};").ok();
         table.from = name;
     }
     Ok((whole, grants))
 }
 
-/// Every function that reads the service's tables. What the mapping has no column for gives NULL.
-async fn functions(mapping: &Mapping, mark: &str, reading: &mut Reading) -> Result<String, StoreError> {
-    let relations = relations(mapping, reading).await?;
-    let mut all = format!("\n-- Made from {} [schemas.{}].\n\n", mapping.file, mapping.name);
-    for (name, takes, gives) in FUNCTIONS {
+/// The text of every function that reads the service's tables, by its name.
+type Bodies = Vec<(&'static str, String)>;
+
+/// The grants and the functions. What the mapping has no column for gives NULL.
+pub(crate) async fn bodies(mapping: &Mapping, reading: &mut Reading) -> Result<(String, Bodies), StoreError> {
+    let (whole, grants) = named_whole(&vetted(mapping, reading).await?, reading).await?;
+    let relations = relations(&whole, reading).await?;
+    let mut all = Vec::new();
+    for (name, _, gives) in FUNCTIONS {
         let text = library::mapped(&format!("install/{name}")).unwrap_or_default();
-        let select = template::fill(name, &text.replace("{minor units}", MINOR_UNITS), mapping, &relations);
+        let select = template::fill(name, &text.replace("{minor units}", MINOR_UNITS), &whole, &relations);
         let body = select.map_or_else(|_| format!("SELECT NULL::{gives}"), |select| select.sql().to_owned());
         if body.contains("$body$") {
             return Err(StoreError::CannotAnswer { why: format!("{}: $body$ may not stand in it", mapping.file) });
         }
-        let head = format!("CREATE OR REPLACE FUNCTION unstuck.{name}({takes}) RETURNS {gives}");
-        let body = body.trim();
-        writeln!(all, "{head}\nLANGUAGE sql STABLE SECURITY DEFINER {AS_READ}\nAS $body$\n{mark}\n{body}\n$body$;\n")
-            .ok();
+        all.push((*name, format!("\n{}\n{}\n", mapping.mark(), body.trim())));
     }
-    Ok(all)
+    Ok((grants, all))
 }
 
 #[cfg(test)]

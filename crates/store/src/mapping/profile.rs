@@ -4,7 +4,7 @@ use super::relation::{Bound, Types, quoted, source};
 use super::template::{self, Relations};
 use super::vet::vetted;
 use super::{Kind, Mapping, Relation, SAME_ROW, Source, Table};
-use crate::profile::{Installed, Profile};
+use crate::profile::{Installed, Profile, Proof};
 use crate::question::Question;
 use crate::reading::{Given, Reading};
 use crate::statement::Checked;
@@ -92,10 +92,24 @@ fn write(mapping: &Mapping, relations: &Relations<'_>, installed: Installed) -> 
     let lacking = |role| template::all_mapped(role, mapping, relations).err();
     profile.signals_off.extend(SIGNALS.iter().filter_map(|(signal, role)| Some((*signal, lacking(role)?))));
     profile.signals_off.insert(Signal::Pending, "open payments are counted under Unknown".to_owned());
-    profile.signals_off.insert(Signal::HandedOver, "escalated payments are listed here, not counted".to_owned());
+    for file in &mut profile.rules {
+        file.proof = mapping.tables.get(&Relation::Payments).and_then(|table| proof(&file.rule.id, table));
+    }
     let tables = mapping.tables.values().filter(|table| table.from != SAME_ROW && !table.is_select());
     profile.tables = tables.map(|table| table.from.clone()).collect();
     Profile { name: mapping.name.clone(), order_paid: mapping.order_paid(), calls_off: Some(calls::MAPPED), ..profile }
+}
+
+/// The unique index that would prove a rule, in the table's own names.
+fn proof(rule: &str, table: &Table) -> Option<Proof> {
+    let words = |role| table.source(role).map_or(&[][..], Source::words);
+    let (columns, only) = match (rule, words("status"), words("succeeded")) {
+        ("I1", [status], [paid]) => (words("order_id"), format!("{status} = '{paid}'")),
+        ("I1", _, _) => (words("order_id"), String::new()),
+        ("I4", _, _) => (words("provider_ref"), format!("{} IS NOT NULL", words("provider_ref").first()?)),
+        _ => return None,
+    };
+    (!table.is_select()).then(|| Proof { table: table.from.clone(), columns: columns.to_vec(), only })
 }
 
 /// Asks the server for the types of the columns that a mapping names. An error names the first that it does not take.
@@ -151,7 +165,7 @@ fn columns(relation: Relation, table: &Table) -> Vec<(usize, String, String)> {
             (Source::Where(condition), _) => {
                 all.push((placed.line, (*role).to_owned(), format!("({condition}) IS TRUE AS {}", quoted(role))));
             }
-            (_, Kind::State | Kind::Setting(_) | Kind::Zone) | (Source::Value(_), _) => {}
+            (_, Kind::State | Kind::Words | Kind::Setting(_) | Kind::Zone) | (Source::Value(_), _) => {}
             (Source::One(column), _) => all.push(of_column(column)),
             (Source::Many(columns), _) => all.extend(columns.iter().map(of_column)),
         }

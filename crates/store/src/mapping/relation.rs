@@ -84,7 +84,7 @@ impl<'m> Bound<'m> {
     }
 
     /// Several states as one list of words where that is possible: the form an index is most likely made with.
-    fn one_of(&self, states: &[&str]) -> String {
+    pub(super) fn one_of(&self, states: &[&str]) -> String {
         let is_word = |state: &&str| !matches!(self.table.source(state), Some(Source::Value(_) | Source::Where(_)));
         if states.iter().all(is_word) {
             return self.has_word_of(states);
@@ -102,22 +102,11 @@ impl<'m> Bound<'m> {
 
     /// Whether the status column has a word of these states.
     fn has_word_of(&self, states: &[&str]) -> String {
-        let words = states.iter().filter_map(|state| self.table.source(state)).flat_map(|source| match source {
-            Source::One(word) => std::slice::from_ref(word),
-            Source::Many(words) => words.as_slice(),
-            Source::Value(_) | Source::Where(_) => &[],
-        });
+        let words = states.iter().filter_map(|state| self.table.source(state)).flat_map(Source::words);
         let words: Vec<String> = words.map(|word| literal(word)).collect();
-        match self.status() {
-            Some(status) if !words.is_empty() => format!("{status} IN ({})", words.join(", ")),
-            _ => "false".to_owned(),
-        }
-    }
-
-    fn status(&self) -> Option<String> {
         match self.table.source("status") {
-            Some(Source::One(column)) => Some(format!("t.{}", quoted(column))),
-            _ => None,
+            Some(Source::One(status)) if !words.is_empty() => format!("{} IN ({})", quoted(status), words.join(", ")),
+            _ => "false".to_owned(),
         }
     }
 
@@ -134,7 +123,7 @@ impl<'m> Bound<'m> {
                 vec![format!("{raw} AS {role}_raw"), format!("{utc} AS {role}")]
             }
             Kind::State => vec![format!("({}) AS is_{role}", self.state(role))],
-            Kind::Setting(_) | Kind::Zone => Vec::new(),
+            Kind::Setting(_) | Kind::Zone | Kind::Words => Vec::new(),
         }
     }
 

@@ -21,6 +21,9 @@ pub(super) fn fill(file: &str, text: &str, mapping: &Mapping, relations: &Relati
         all_mapped(roles, mapping, relations)?;
     }
     let kept = parts(&with_pieces(text)?, |roles| all_mapped(roles, mapping, relations).is_ok());
+    if kept.trim().is_empty() {
+        return Err("no table with a status is mapped".to_owned());
+    }
     let mut filled = String::with_capacity(kept.len());
     let mut rest = kept.as_str();
     while let Some((before, after)) = rest.split_once('{') {

@@ -1,4 +1,4 @@
-//! What makes a whole picture doubtful: a standby that is behind or was promoted, and rows that our role does not see.
+//! What makes a whole picture doubtful: a standby that is behind or was promoted, a clock that jumped, hidden rows.
 //!
 //! Asked with every poll, because all of it can change under an open connection.
 
@@ -16,6 +16,10 @@ use payments::time::{Instant, Seconds, age, clock, words};
 /// Data older than this is not now.
 const LATE: Seconds = Seconds(10);
 
+/// A clock that moves by more than this beside ours has jumped; that is told for so long.
+const JUMP: Seconds = Seconds(30);
+const JUMP_TOLD: Seconds = Seconds(600);
+
 /// `replayed_at` stands still while nothing is written, so it tells of a delay only when more was received than
 /// replayed, or when nothing is received at all. Everybody sees the row of a running WAL receiver.
 const SERVER: &str = "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, \
@@ -30,6 +34,10 @@ const SERVER: &str = "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recove
 #[derive(Default)]
 pub(super) struct Server {
     role: Role,
+    /// The database's clock and our steady one at the last poll of this connection.
+    pub(super) clocks: Option<(Instant, tokio::time::Instant)>,
+    /// From when to when the database's clock jumped last.
+    jumped: Option<(Instant, Instant)>,
     /// When everything received was replayed, as far as a poll saw it.
     up_to_date: Option<Instant>,
     /// When the last poll looked, and the newest change it saw replayed.
@@ -73,6 +81,7 @@ rows! { Look { now, standby, up_to_date, replayed_at, hidden } }
 
 /// Asks the server about itself. No answer is a doubt, too.
 pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubts {
+    notice_jump(&mut locked(books), asking.reading.now);
     let tables = [Given::Texts(asking.bound.profile.tables.clone())];
     let mut seen = asking.reading.own::<Look>(SERVER, &tables).await.and_then(only);
     if matches!(&seen, Ok(one) if one.standby && !one.up_to_date) && locked(books).server.up_to_date.is_none() {
@@ -88,6 +97,16 @@ pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubt
             doubts
         }
     }
+}
+
+/// Windows and rates go by the database's clock: after a jump they would skip rows, so they begin again.
+fn notice_jump(books: &mut Books, now: Instant) {
+    let expected = books.server.clocks.map(|(theirs, ours)| Seconds(ours.elapsed().as_secs()).after(theirs));
+    if let Some(expected) = expected.filter(|expected| age(*expected, now).max(age(now, *expected)) > JUMP) {
+        books.begin_again();
+        books.server.jumped = Some((expected, now));
+    }
+    books.server.clocks = Some((now, crate::clock()));
 }
 
 impl Server {
@@ -106,6 +125,14 @@ impl Server {
                 "Find out where the service writes, then open the console there.",
             ),
             Role::NotSeen | Role::Primary => {}
+        }
+        if let Some((from, to)) = self.jumped.filter(|(_, to)| look.now < JUMP_TOLD.after(*to)) {
+            let way = if to < from { "back" } else { "ahead, or this machine slept" };
+            let by = words(age(from, to).max(age(to, from)));
+            found.add(
+                format!("Ages and leases are NOT KNOWN: the database's clock jumped {by} {way}."),
+                "Compare the clocks before anybody acts: unstuck doctor",
+            );
         }
         if let Some(tables) = &look.hidden {
             found.add(

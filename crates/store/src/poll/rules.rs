@@ -10,10 +10,10 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use super::{Asking, Books};
-use crate::locked;
 use crate::options::StoreOptions;
 use crate::profile::RuleFile;
 use crate::reading::{Given, Reading};
+use crate::{clock, locked};
 use entry::Entry;
 pub(crate) use entry::{Slice, Stretch};
 use guard::store_error::StoreError;
@@ -29,13 +29,13 @@ const FIRST_WINDOW: Seconds = Seconds(60);
 const EAGER_CADENCE: Seconds = Seconds(10);
 const EAGER_FOR: Seconds = Seconds(90);
 
-/// The valid unique index that keeps `$3` of table `$1` from repeating in the columns `$2`.
-const PROOF: &str = "SELECT c.relname::text AS name FROM pg_catalog.pg_index i \
-    JOIN pg_catalog.pg_class c ON c.oid = i.indexrelid \
-    WHERE i.indrelid = pg_catalog.to_regclass($1) AND i.indisunique AND i.indisvalid AND i.indexprs IS NULL \
-    AND (i.indpred IS NULL OR pg_catalog.pg_get_expr(i.indpred, i.indrelid) = $3) \
-    AND NOT EXISTS (SELECT 1 FROM pg_catalog.pg_attribute a WHERE a.attrelid = i.indexrelid AND a.attnum <= i.indnkeyatts \
-        AND a.attname <> ALL ($2)) LIMIT 1";
+/// A window rests for 10 s a millisecond that it took, up to this: a breach is on screen within a minute.
+const LONGEST_REST: Seconds = Seconds(40);
+
+/// A row is committed a moment after the time it carries, so each window begins inside the last.
+const OVERLAP: Seconds = Seconds(3);
+
+const PROOF: &str = include_str!("rules/proof.sql");
 
 /// What is known about every rule, by id.
 #[derive(Default)]
@@ -73,7 +73,7 @@ impl RuleBook {
             .filter(|file| unanswerable(file, &options.policy.rules).is_none())
             .filter_map(|file| {
                 let entry = self.entries.get(&file.rule.id)?;
-                Some((entry.turns, file, entry.next_slice(options.audit_every, self.now)?))
+                Some((entry.place(), file, entry.next_slice(options.audit_every, self.now)?))
             })
             .min_by_key(|(turns, _, _)| *turns)
             .map(|(_, file, slice)| (file.clone(), slice))
@@ -96,16 +96,16 @@ impl RuleBook {
     }
 
     fn due(&self, file: &RuleFile, now: Instant) -> bool {
-        let tried = self.entries.get(&file.rule.id).and_then(|entry| entry.tried_at);
+        let Some((tried, rest)) = self.entries.get(&file.rule.id).and_then(|entry| entry.tried) else { return true };
         let eager = self.began.is_none_or(|began| now < EAGER_FOR.after(began));
-        let cadence = if eager { file.rule.cadence.min(EAGER_CADENCE) } else { file.rule.cadence };
-        tried.is_none_or(|tried| cadence.after(tried) <= now)
+        let cadence = if eager { file.rule.cadence.min(EAGER_CADENCE) } else { file.rule.cadence.max(rest) };
+        cadence.after(tried) <= now
     }
 
     /// The rows that no window has read yet, less those too young to be judged.
     fn window(&self, id: &str, until: Instant) -> Stretch {
         let read = self.entries.get(id).and_then(|entry| entry.read_to);
-        Stretch { since: read.unwrap_or_else(|| FIRST_WINDOW.before(until)), until }
+        Stretch { since: read.map_or(FIRST_WINDOW.before(until), |read| OVERLAP.before(read)), until }
     }
 }
 
@@ -159,6 +159,7 @@ pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books:
             (unanswerable(file, policy).is_none() && book.due(file, now)).then(|| book.window(id, until))
         };
         let Some(stretch) = due else { continue };
+        let began = clock();
         let index = proven(file, asking.reading).await;
         let found = match index {
             Some(_) => Ok(Vec::new()),
@@ -166,7 +167,8 @@ pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books:
         };
         let mut books = locked(books);
         let entry = books.rules.entry(file);
-        entry.tried_at = Some(now);
+        let rest = found.as_ref().map_or(0, |_| began.elapsed().saturating_mul(10_000).as_secs());
+        entry.tried = Some((now, Seconds(rest).min(LONGEST_REST)));
         entry.window(stretch, found.map_err(|why| why.to_string()), now);
         entry.index = index;
     }
@@ -199,9 +201,9 @@ mod tests {
         let rules = reference();
         let slow = rules.iter().find(|file| file.rule.cadence > EAGER_CADENCE).unwrap();
         let mut book = RuleBook { began: Some(at(0)), ..RuleBook::default() };
-        book.entries.entry(slow.rule.id.clone()).or_default().tried_at = Some(at(5));
+        book.entry(slow).tried = Some((at(5), Seconds(0)));
         assert!(!book.due(slow, at(14)) && book.due(slow, at(15)));
-        book.entries.entry(slow.rule.id.clone()).or_default().tried_at = Some(at(95));
+        book.entry(slow).tried = Some((at(95), Seconds(0)));
         assert!(!book.due(slow, at(110)) && book.due(slow, slow.rule.cadence.after(at(95))));
         // After a loss it may be another database, and somebody looks because of it.
         book.begin_again();

@@ -24,7 +24,7 @@ pub(super) fn parse(file: &str, text: &str) -> Option<Header> {
     Some((rule, needs, proof))
 }
 
-/// `table (column, …) WHERE (condition)`.
+/// `table (column, …) WHERE condition`.
 fn index(text: &str) -> Option<Proof> {
     let (index, only) = text.split_once(" WHERE ")?;
     let (table, columns) = index.strip_suffix(')')?.split_once(" (")?;

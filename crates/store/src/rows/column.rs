@@ -103,7 +103,11 @@ checked! {
     u64: i64, "a count" = |number: &i64| Self::try_from(*number).ok();
     usize: i64, "a place" = |number: &i64| Self::try_from(*number).ok();
     EnvironmentKind: String, "production, staging, development or demo" = |word: &String| word.parse().ok();
-    Matched: String, "what matched" = |why: &String| Some(if why.starts_with("amount") { Self::Amount } else { Self::Id });
+    Matched: String, "what matched" = |why: &String| Some(match why.as_str() {
+        "amount and day" => Self::Amount,
+        "e-mail" | "last four digits" => Self::Hint,
+        _ => Self::Id,
+    });
     ApprovalState: String, "a state of an approval" = |word: &String| word.parse().ok();
     ResumeState: String, "a state of a hand back" = |word: &String| word.parse().ok();
     BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.word() == word);

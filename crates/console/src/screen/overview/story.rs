@@ -86,6 +86,9 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
     }
     story.provider(world, snapshot, at);
     story.others(&assessment, snapshot);
+    if let Some(guesses) = &snapshot.not_confirmed {
+        story.push(Line::new(Role::Info, format!(" i {guesses}")), None);
+    }
     if let Some(waits) = waiting_sentence(snapshot, at) {
         story.push(Line::new(Role::Info, format!(" i {waits}: ")).and(Role::Key, "8"), None);
     }

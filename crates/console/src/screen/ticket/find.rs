@@ -107,6 +107,11 @@ pub fn view(model: &Model, canvas: &mut Canvas<'_>, area: Rect, room: LayoutSize
                         .then("it may be anybody's. Ask for the order, or for what the bank statement says, before you say anything."),
                 );
             }
+            if found.iter().any(|one| one.matched == Matched::Hint) {
+                lines.push(
+                    Line::new(Role::Caution, " ! Found by e-mail or card digits only: ").then("ask for the order."),
+                );
+            }
             lines.extend(scopes_line(found));
         }
     }

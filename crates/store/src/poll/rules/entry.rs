@@ -16,6 +16,9 @@ const SLICE_TAKES: Duration = Duration::from_millis(30);
 /// The shortest slice, and the first one.
 const SHORTEST: Seconds = Seconds(60);
 
+/// A window that fails and is longer than this is left to a new pass.
+const LONGEST_WINDOW: Seconds = Seconds(120);
+
 /// A slice longer than this has met nothing for long: the next one reads all that is left.
 const LONGEST: Seconds = Seconds(365 * 86_400);
 
@@ -66,8 +69,8 @@ fn same(a: &Breach, b: &Breach) -> bool {
 
 #[derive(Default)]
 pub(crate) struct Entry {
-    /// When a window was last asked for, whatever came of it: a failing one waits for its turn again.
-    pub(super) tried_at: Option<Instant>,
+    /// When a window was last asked for, whatever came of it, and the rest that its cost asks for.
+    pub(super) tried: Option<(Instant, Seconds)>,
     /// The unique index that makes a breach impossible.
     pub(super) index: Option<String>,
     /// Up to when windows have read.
@@ -79,16 +82,22 @@ pub(crate) struct Entry {
     /// How long the next slice is.
     length: Option<Seconds>,
     /// How many slices were asked.
-    pub(super) turns: u64,
+    turns: u64,
     seen: Vec<Seen>,
     since: Option<Instant>,
     window_failed: Option<String>,
+    /// When to try again, and why.
     slice_failed: Option<(Instant, String)>,
 }
 
 impl Entry {
     pub(super) fn begin_again(&mut self) {
         *self = Self { seen: std::mem::take(&mut self.seen), since: self.since, ..Self::default() };
+    }
+
+    /// Its place in the queue for slices. A rule that has passed everything waits for those that have not.
+    pub(super) fn place(&self) -> (bool, u64) {
+        (self.passed_at.is_some() && self.seen.is_empty() && self.slice_failed.is_none(), self.turns)
     }
 
     /// Notes what a window of a poll found. A failed one is read again with the next: nothing is skipped.
@@ -102,14 +111,20 @@ impl Entry {
                 self.read_to = Some(stretch.until);
                 self.answered(stretch, found, now);
             }
-            Err(why) => self.window_failed = Some(why),
+            Err(why) => {
+                // It only grows with each try. Slices have more time, and a budget.
+                if age(stretch.since, stretch.until) > LONGEST_WINDOW {
+                    self.begin_again();
+                }
+                self.window_failed = Some(why);
+            }
         }
     }
 
-    /// What to ask about next: in turn what no slice of this pass has read, and what broke the rule.
+    /// What to ask about next: what no slice of this pass has read, and every fourth time what broke the rule.
     pub(super) fn next_slice(&self, every: Duration, now: Instant) -> Option<Slice> {
         let read_to = self.read_to.filter(|_| self.index.is_none())?;
-        if self.slice_failed.as_ref().is_some_and(|(at, _)| now < ASK_AGAIN.after(*at)) {
+        if self.slice_failed.as_ref().is_some_and(|(at, _)| now < *at) {
             return None;
         }
         let again = self.seen.iter().min_by_key(|seen| seen.at).filter(|seen| ASK_AGAIN.after(seen.at) <= now);
@@ -122,7 +137,7 @@ impl Entry {
             let since = if length > LONGEST { EARLIEST } else { length.before(until).max(EARLIEST) };
             Slice::Further(Stretch { since, until })
         });
-        if self.turns.is_multiple_of(2) { further.or(again) } else { again.or(further) }
+        if self.turns % 4 == 1 { again.or(further) } else { further.or(again) }
     }
 
     /// Notes what a slice found, and makes the next one as long as the server's time allows.
@@ -134,7 +149,9 @@ impl Entry {
             Ok(found) => found,
             Err(why) => {
                 self.length = Some(Seconds(length.as_secs() / 8).max(SHORTEST));
-                self.slice_failed = Some((now, why));
+                // What runs into the time limit again and again must leave the other rules their time.
+                let again = self.slice_failed.as_ref().map_or(0, |_| took.saturating_mul(500).as_secs());
+                self.slice_failed = Some((ASK_AGAIN.max(Seconds(again)).after(now), why));
                 return;
             }
         };
@@ -267,6 +284,15 @@ mod tests {
         assert_eq!(entry.state(), RuleState::Holds { checked_at: at(60), reach: Reach::All(at(63)) });
         entry.index = Some("uq".to_owned());
         assert_eq!(entry.next_slice(EVERY, at(9_999)), None, "an index proves it");
+    }
+
+    #[test]
+    fn a_window_that_keeps_failing_is_left_to_the_slices() {
+        let mut entry = Entry { read_to: Some(at(0)), passed_at: Some(at(0)), ..Entry::default() };
+        entry.window(stretch(0, 130), Err("too slow".to_owned()), at(130));
+        entry.window(stretch(80, 140), Ok(Vec::new()), at(140));
+        assert_eq!(entry.state(), RuleState::Holds { checked_at: at(140), reach: Reach::Since(at(80)) });
+        assert_eq!(entry.next_slice(EVERY, at(140)), Some(Slice::Further(stretch(20, 80))));
     }
 
     #[test]

@@ -1,0 +1,81 @@
+//! What the server plans on large tables: the first screen reads partial indexes, and no poll reads a table whole.
+
+use std::sync::Arc;
+
+use demo::sql;
+use sqlx::{AssertSqlSafe, PgConnection};
+use store::options::StoreOptions;
+use store::postgres::PgStore;
+use store::profile::{Installed, Profile};
+use store::question::Question;
+
+use super::schemas::{Described, shapes};
+use crate::support::acting::described;
+use crate::support::store::{Ground, Tables};
+
+async fn plan(admin: &mut PgConnection, statement: &str, given: &str) -> String {
+    sql::run(admin, &format!("SET random_page_cost = 1.1; PREPARE asked AS {statement}")).await.unwrap();
+    let explain = sqlx::query_scalar(AssertSqlSafe(format!("EXPLAIN EXECUTE asked({given})"))).persistent(false);
+    let lines: Vec<String> = explain.fetch_all(&mut *admin).await.unwrap();
+    sql::run(admin, "DEALLOCATE asked").await.unwrap();
+    let whole = lines.iter().any(|line| line.contains("Seq Scan on") && !line.contains("Seq Scan on pg_"));
+    assert!(!whole, "{statement}\n{}", lines.join("\n"));
+    lines.join("\n")
+}
+
+#[tokio::test]
+async fn every_shape_uses_the_indexes_that_init_names() {
+    for (name, shape) in shapes() {
+        let mut shop = Described::new(&shape, 30_000, 5).await;
+        let named: Vec<&str> = shop.said.lines().filter_map(|line| line.strip_prefix("Missing index: ")).collect();
+        let doctor = shop.place.run(&["doctor"]).said;
+        for statement in named {
+            assert!(doctor.contains(statement), "{name}: {doctor}");
+            sql::run(&mut shop.admin, statement).await.unwrap();
+        }
+        let mut options = StoreOptions::new(shop.database.admin_options());
+        let text = std::fs::read_to_string(shop.place.path().join("unstuck.toml")).unwrap();
+        options.mapping = Some(Arc::new(described(&text)));
+        let store = PgStore::new(options);
+        assert_eq!(store.missing_indexes().await.unwrap(), [], "{name}");
+        let partial = sqlx::query_scalar(
+            "SELECT c.relname::text FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid WHERE i.indpred IS NOT NULL",
+        );
+        let partial: Vec<String> = partial.fetch_all(&mut shop.admin).await.unwrap();
+        assert_eq!(partial.len(), shape.lines().nth(1).unwrap().matches(" 5 ").count(), "{name}: one for each alarm");
+        for (file, statement) in store.connect().await.unwrap().sql {
+            let (given, least) = match file.rsplit(' ').next().unwrap() {
+                "get_pulse" => ("600, 60", partial.len()),
+                "get_stuck" => ("600, 200", 1),
+                "get_unknown" => ("200", 1),
+                _ if file.starts_with("rules") => ("now() - interval '10 seconds', now()", 0),
+                _ => continue,
+            };
+            let plan = plan(&mut shop.admin, &statement, given).await;
+            let uses = |index: &&String| plan.replace('"', "").contains(&format!(" {index} "));
+            assert!(partial.iter().filter(uses).count() >= least, "{name}, {file}: {plan}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_plans_that_are_kept_for_the_reference_tables_use_their_indexes() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    ground.run(include_str!("../fixtures/a_day.sql")).await;
+    ground.run(&include_str!("../../queries/reference/indexes.sql").replace("CONCURRENTLY", "")).await;
+    ground.run("ANALYZE; SET plan_cache_mode = force_generic_plan").await;
+    let profile = Profile::reference(Installed::No);
+    let questions = [
+        (Question::Pulse, "ix_payments_open ix_keys_processing ix_outbox_waiting ix_webhooks_waiting"),
+        (Question::Stuck, "ix_keys_processing"),
+        (Question::Unknown, "ix_payments_open"),
+        (Question::Providers, "ix_calls_at ix_payments_open"),
+        (Question::Offenders, "ix_requests_refused"),
+        (Question::Rates, "api_requests_pkey"),
+    ];
+    let questions = questions.map(|(question, indexes)| (profile.question(question).unwrap(), indexes));
+    for (checked, indexes) in questions.into_iter().chain(profile.rules.iter().map(|rule| (&rule.checked, "ix_"))) {
+        let plan = plan(&mut ground.admin, checked.sql(), &vec!["NULL"; checked.parameters().into()].join(", ")).await;
+        assert!(indexes.split(' ').all(|index| plan.contains(index)), "{}: {plan}", checked.file());
+    }
+}

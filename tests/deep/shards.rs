@@ -1,0 +1,202 @@
+//! Tables whose partitions stand on two other servers, behind `postgres_fdw`.
+
+use std::sync::Arc;
+
+use chrono::{DateTime, TimeDelta, Utc};
+use demo::cluster::Cluster;
+use demo::sql;
+use guard::action::Request;
+use guard::log::Outcome;
+use guard::snapshot::Signal;
+use payments::ids::RecordId;
+use payments::rule::RuleState;
+use serde_json::json;
+use sqlx::{AssertSqlSafe, ConnectOptions as _, Executor as _, SqlSafeStr as _, Statement as _, TypeInfo as _};
+use store::background::Background;
+use store::options::StoreOptions;
+use store::postgres::PgStore;
+use store::profile::{Installed, Profile};
+use store::question::Question;
+use store::statement::Checked;
+use store::{install, mapping};
+use triage::search_term::SearchTerm;
+
+use crate::support::acting::{act, described, found_paid};
+use crate::support::cluster::own;
+use crate::support::command::Place;
+use crate::support::store::{Ground, Tables, demo, install_unstuck, policy};
+
+/// Spreads every table over two new servers. The tables as they were stay in schema `whole`.
+async fn spread(ground: &mut Ground) -> [Cluster; 2] {
+    let shards = [own().await, own().await];
+    let tables = "SELECT table_name::text, string_agg(column_name || ' ' || data_type, ', ' ORDER BY ordinal_position), \
+        min(column_name::text) FILTER (WHERE column_name IN ('id', 'key', 'saga_id')) \
+        FROM information_schema.columns WHERE table_schema = 'public' GROUP BY 1 HAVING bool_or(column_name IN ('id', 'key', 'saga_id'))";
+    let tables: Vec<(String, String, String)> = sqlx::query_as(tables).fetch_all(&mut ground.admin).await.unwrap();
+    ground.run("CREATE EXTENSION postgres_fdw; CREATE SCHEMA whole").await;
+    for (name, columns, by) in &tables {
+        ground
+            .run(&format!(
+                "ALTER TABLE {name} SET SCHEMA whole; CREATE TABLE {name} ({columns}) PARTITION BY HASH ({by})"
+            ))
+            .await;
+    }
+    for (nth, shard) in shards.iter().enumerate() {
+        let (host, port) = (shard.directory().unwrap().join("s").display().to_string(), shard.loopback().unwrap().0);
+        let server = format!(
+            "CREATE SERVER shard{nth} FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '{host}', port '{port}', dbname 'postgres', use_remote_estimate 'true');
+             CREATE USER MAPPING FOR PUBLIC SERVER shard{nth} OPTIONS (user 'postgres', password_required 'false')"
+        );
+        ground.run(&server).await;
+        let mut there = shard.admin_options().connect().await.unwrap();
+        for (name, columns, _) in &tables {
+            sql::run(&mut there, &format!("CREATE TABLE {name}_{nth} ({columns})")).await.unwrap();
+            let part = format!("PARTITION OF {name} FOR VALUES WITH (MODULUS 2, REMAINDER {nth}) SERVER shard{nth}");
+            ground.run(&format!("CREATE FOREIGN TABLE {name}_{nth} {part}")).await;
+        }
+    }
+    for (name, _, _) in &tables {
+        ground.run(&format!("INSERT INTO {name} SELECT * FROM whole.{name}")).await;
+    }
+    assert_eq!(ground.number("SELECT count(DISTINCT tableoid) FROM payments").await, 2);
+    shards
+}
+
+/// The rows of a question over the tables of one schema, with parameters that find something.
+async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<String> {
+    ground.run(&format!("SET LOCAL search_path = {schema}")).await;
+    let now: DateTime<Utc> = sqlx::query_scalar("SELECT now()").fetch_one(&mut ground.admin).await.unwrap();
+    let text =
+        format!("SELECT q::text AS {schema} FROM ({}) q WHERE q::text NOT LIKE '(xmin,%' ORDER BY 1", checked.sql());
+    let statement = ground.admin.prepare(AssertSqlSafe(text).into_sql_str()).await.unwrap();
+    let is = |part: &str| checked.file().contains(part);
+    let mut times = [-30, 1].map(|days| now + TimeDelta::days(days)).into_iter();
+    let mut query = statement.query_scalar();
+    for (nth, kind) in statement.parameters().unwrap().unwrap_left().iter().enumerate() {
+        query = match kind.name() {
+            "TEXT" => query.bind(if nth == 0 && !is("get_find") { "acme" } else { "k-102" }),
+            "TIMESTAMPTZ" => query.bind(times.next()),
+            "JSONB" if is("rules") => query.bind(json!(policy().rules)),
+            "JSONB" => query.bind(json!([{"n": 0, "refs": [], "payment": "P-102", "minor": 4200, "exponent": 2}])),
+            _ => query.bind(if nth == 0 { 5_i64 } else { 500 }),
+        };
+    }
+    query.fetch_all(&mut ground.admin).await.unwrap_or_else(|why| panic!("{}: {why}", checked.file()))
+}
+
+#[tokio::test]
+async fn every_question_and_rule_gives_the_rows_that_it_gives_on_one_server() {
+    let mut ground = Ground::new(Tables::Installed).await;
+    ground.run(include_str!("../fixtures/others.sql")).await;
+    for number in 1..=16 {
+        let file = format!("{}/tests/fixtures/violations/i{number:02}.sql", env!("CARGO_MANIFEST_DIR"));
+        ground.run(&std::fs::read_to_string(file).unwrap()).await;
+    }
+    let _shards = spread(&mut ground).await;
+    let profile = Profile::reference(Installed::Yes);
+    let questions = Question::all().map(|question| profile.question(question).unwrap());
+    // One transaction has one now().
+    ground.run("BEGIN; SET LOCAL jit = off").await;
+    let mut empty = Vec::new();
+    for checked in questions.chain(profile.rules.iter().map(|rule| &rule.checked)) {
+        let whole = rows(&mut ground, "whole", checked).await;
+        assert_eq!(rows(&mut ground, "public", checked).await, whole, "{}", checked.file());
+        if whole.is_empty() && !checked.sql().contains("unstuck.") {
+            empty.push(checked.file());
+        }
+    }
+    ground.run("COMMIT").await;
+    assert!(empty.is_empty(), "nothing was compared: {empty:?}");
+}
+
+/// First screen, lists, rules, search, record, look-up, note and escalation. Returns the record of P-102.
+async fn work_on(options: &StoreOptions) -> RecordId {
+    let store = PgStore::new(options.clone());
+    store.poll().await.unwrap();
+    while store.run_background().await.unwrap() != Background::Idle {}
+    let snapshot = store.poll().await.unwrap();
+    assert_eq!(snapshot.unanswered(), []);
+    assert_eq!(snapshot.pulse_of(Signal::Unknown).unwrap().money.to_string(), "EUR 42.00");
+    let broken = snapshot.rules.iter().filter(|report| !matches!(report.state, RuleState::Holds { .. }));
+    let broken: Vec<_> = broken.map(|report| (report.rule.id.as_str(), report.breaches().len())).collect();
+    assert_eq!(broken, [("I1", 1)]);
+    let id = store.find(&SearchTerm::Id("P-102".to_owned())).await.unwrap().remove(0).id;
+    assert!(snapshot.unknown.value().unwrap().iter().any(|record| record.id == id));
+    assert_eq!(store.case(&id).await.unwrap().unwrap().payments.unwrap().len(), 1);
+    let facts = found_paid(&store, &id).await;
+    assert!(facts.evidence.len() == 1 && !facts.timeline.value().unwrap().is_empty(), "{facts:?}");
+    for request in [Request::Note, Request::HandOver] {
+        let outcome = act(&store, &id, request).await;
+        assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    }
+    let later = PgStore::new(options.clone()).poll().await.unwrap();
+    assert_eq!(later.pulse_of(Signal::HandedOver).unwrap().count.least(), 1);
+    id
+}
+
+fn doctor(ground: &Ground, configuration: &str) -> String {
+    Place::new().with("UNSTUCK_DATABASE_URL", &ground.url()).file("unstuck.toml", configuration).run(&["doctor"]).said
+}
+
+#[tokio::test]
+async fn the_reference_tables_are_read_and_noted_and_no_payment_is_changed() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    ground.run(include_str!("../fixtures/violations/i01.sql")).await;
+    let shards = spread(&mut ground).await;
+    install_unstuck(&ground.database).await;
+    ground.run(&format!("GRANT unstuck_operator TO {}", ground.login.name)).await;
+    let id = work_on(&ground.options()).await;
+    let store = ground.store();
+    let outcome = act(&store, &id, Request::Resume).await;
+    assert!(matches!(&outcome, Outcome::Refused { why } if why.contains("not one commit")), "{outcome:?}");
+    assert_eq!(ground.text("SELECT status FROM payments WHERE id = 'P-102'").await, "unknown");
+    let said = doctor(&ground, "");
+    assert!(said.contains("--  off: do_adopt, ") && said.contains("not one commit"), "{said}");
+    assert!(said.contains("run unstuck doctor on each") && !said.contains("CREATE INDEX"), "{said}");
+
+    // Half of the payments are no count, and our own server is not lost.
+    store.poll().await.unwrap();
+    shards[1].kill9().unwrap();
+    let half = store.poll().await.unwrap();
+    let why = half.pulse.unanswered().unwrap();
+    assert!(why.contains("holds a part of the tables is away") && why.contains("shard1"), "{why}");
+    shards[1].restart().await.unwrap();
+    assert_eq!(store.poll().await.unwrap().pulse_of(Signal::Stuck).unwrap().count.least(), 2);
+}
+
+const DESCRIBED: &str = r#"
+    [schemas.shop.tables.payments]
+    from = "public.payments"
+    id = "id"
+    order_id = "order_id"
+    amount = "amount"
+    currency = "currency"
+    status = "status"
+    unknown = ["unknown"]
+    succeeded = ["succeeded"]
+    failed = ["failed"]
+    provider = "provider"
+    provider_ref = "provider_ref"
+    created_at = "created_at"
+    updated_at = "updated_at"
+"#;
+
+#[tokio::test]
+async fn over_a_mapping_people_decide_as_on_one_server() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    ground.run(include_str!("../fixtures/violations/i01.sql")).await;
+    ground.run("UPDATE payments SET status = 'failed' WHERE status IN ('created', 'pending')").await;
+    let _shards = spread(&mut ground).await;
+    let (mapping, owner) = (described(DESCRIBED), StoreOptions::new(ground.database.admin_options()));
+    install::apply(&owner, &mapping::install::script(&mapping, &owner).await.unwrap(), &demo()).await.unwrap();
+    ground.run(&format!("GRANT unstuck_operator TO {}", ground.login.name)).await;
+    let mut options = ground.options();
+    options.mapping = Some(Arc::new(mapping));
+    let id = work_on(&options).await;
+    let outcome = act(&PgStore::new(options), &id, Request::Resume).await;
+    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    assert_eq!(ground.text("SELECT payment_id FROM unstuck.recoverer_decisions()").await, "P-102");
+    let said = doctor(&ground, DESCRIBED);
+    assert!(said.contains("rows of public.payments are on other servers") && said.contains("off: do_hold"), "{said}");
+    assert!(said.contains("is as this version installs it") && !said.contains("contract:"), "{said}");
+}

@@ -1,0 +1,83 @@
+//! A person who walks the guard and types everything right, on any schema.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use guard::action::Request;
+use guard::log::Outcome;
+use guard::plan::{Armed, Words, draw};
+use guard::plan_line::PlanLine;
+use guard::record_facts::RecordFacts;
+use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Mode, Observed, ObservedMoney};
+use payments::ids::{Operator, ProviderName, ProviderRef, RecordId};
+use payments::policy::Context;
+use payments::time::Now;
+use store::mapping::Mapping;
+use store::postgres::PgStore;
+use unstuck::cli::config;
+
+use super::store::{demo, policy};
+
+/// The first schema of a configuration.
+pub fn described(text: &str) -> Mapping {
+    let config = config::read(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap();
+    config.schemas.into_iter().next().expect("a schema")
+}
+
+pub fn context() -> Context {
+    let (environment, policy) = (demo(), policy());
+    Context { environment, operator: Operator::new("kim"), role: "console".to_owned(), policy, terms: BTreeMap::new() }
+}
+
+pub fn arm(request: Request, facts: &RecordFacts) -> (Armed, Vec<PlanLine>) {
+    let (now, context) = (Now(facts.at), context());
+    let plan = draw(request, facts, &context, now).unwrap_or_else(|refused| panic!("{refused}"));
+    let lines = plan.promises().to_vec();
+    let words = Words {
+        reason: "the bank says it is paid".to_owned(),
+        ticket: "INC-2291".to_owned(),
+        phrase: plan.phrase().shown().to_owned(),
+        ..Words::default()
+    };
+    (plan.arm(facts, &words, &context, now).unwrap_or_else(|refused| panic!("{refused}")), lines)
+}
+
+/// Asks the provider, which has one charge, and stores what it said.
+pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordFacts {
+    let before = store.record_facts(id).await.unwrap().expect("the payment");
+    let (armed, _) = arm(Request::LookUp, &before);
+    let record = &before.detail.record;
+    let amount = record.money.as_ref().expect("an amount").minor;
+    let money = ObservedMoney { amount, captured: Some(amount), refunded: Some(0), currency: "EUR".to_owned() };
+    let charge = Observed {
+        provider_ref: record.provider_ref.clone().unwrap_or_else(|| ProviderRef::new("ch_found")),
+        aliases: Vec::new(),
+        reference: record.payment.clone(),
+        order: None,
+        provider_key: None,
+        class: Class::Succeeded,
+        raw: "paid".to_owned(),
+        money,
+        created_at: None,
+        mode: Some(Mode::Test),
+    };
+    let outcome = LookupOutcome::Found { unanswered: None, others: Absence::Consistent, observed: vec![charge] };
+    let evidence = Evidence {
+        id: None,
+        operator: Operator::new("kim"),
+        provider: ProviderName::new("lab"),
+        started_at: before.at,
+        outcome,
+        disputed: None,
+        steps: Vec::new(),
+    };
+    let intent = store.begin_lookup(&armed).await.unwrap();
+    let kept = store.keep(armed, intent, &evidence).await;
+    assert!(matches!(kept, Outcome::Done { .. }), "{kept:?}");
+    store.record_facts(id).await.unwrap().expect("the payment")
+}
+
+/// Reads the record, and does what is asked.
+pub async fn act(store: &PgStore, id: &RecordId, request: Request) -> Outcome {
+    store.act(arm(request, &store.record_facts(id).await.unwrap().expect("the record")).0).await
+}
