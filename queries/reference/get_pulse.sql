@@ -155,6 +155,8 @@ LEFT JOIN (
   GROUP BY s.signal, CASE WHEN s.amount IS NOT NULL THEN s.currency END
   UNION ALL
   SELECT o.signal, o.currency, o.n, o.amount, o.largest, o.oldest FROM open_sums o
+  UNION ALL
+  SELECT 'stuck', NULL, r.stuck - r.priced, NULL, NULL, NULL FROM counted r WHERE r.stuck > r.priced
 ) g ON g.signal = names.signal
 UNION ALL
 SELECT 'xmin', NULL, CASE WHEN r.started IS NULL THEN 0 ELSE 1 END::bigint, NULL, NULL, r.started, now(), false

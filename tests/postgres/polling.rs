@@ -284,3 +284,13 @@ async fn a_right_that_is_granted_while_the_console_runs_shows_by_itself() {
     all_beside(&store).await;
     assert_eq!(count(&store.poll().await.unwrap(), Signal::Stuck), Some(2));
 }
+
+#[tokio::test]
+async fn more_stuck_records_than_are_counted_never_look_like_fewer() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    let many = "INSERT INTO idempotency_keys (scope, key, fingerprint, status, locked_until, created_at) \
+        SELECT 's', n, 'f', 'processing', now() - interval '1 hour', now() - interval '1 hour' FROM generate_series(1, 21000) n";
+    ground.run(many).await;
+    let snapshot = ground.store().poll().await.unwrap();
+    assert_eq!(snapshot.pulse_of(Signal::Stuck).unwrap().count.to_string(), "more than 20,000");
+}
