@@ -12,8 +12,10 @@ mod deep {
     mod bulk;
     mod cli;
     mod cluster;
+    mod databases;
     mod drill;
     mod faults;
+    mod first_screen;
     mod handback;
     mod keys;
     mod lab;
@@ -21,6 +23,7 @@ mod deep {
     mod lost;
     mod model;
     mod outage;
+    mod pages;
     mod plans;
     mod polling;
     mod pooler;
@@ -32,9 +35,11 @@ mod deep {
     mod schemas;
     mod second;
     mod shards;
+    mod soak;
     mod standby;
     mod story;
     mod tape;
+    mod team;
     mod terminal;
     mod ticket;
     mod unlucky;
