@@ -24,6 +24,7 @@ mod deep {
     mod model;
     mod outage;
     mod pages;
+    mod plans;
     mod polling;
     mod pooler;
     mod proof;
@@ -31,7 +32,9 @@ mod deep {
     mod races;
     mod recording;
     mod refunds;
+    mod schemas;
     mod second;
+    mod shards;
     mod soak;
     mod standby;
     mod story;
@@ -39,4 +42,6 @@ mod deep {
     mod team;
     mod terminal;
     mod ticket;
+    mod unlucky;
+    mod upgrade;
 }

@@ -115,6 +115,7 @@ impl Verdict {
             .collect();
         let why = causes.first().map(|first| format!("{} of them: {}", first.count(), first.why));
         let more = why.into_iter().chain(waiting_sentence(&snapshot, snapshot.db_now));
+        let more = more.chain(snapshot.not_confirmed.clone());
         let line = more.fold(alarm::check_line(&assessment, snapshot.db_now), |line, more| format!("{line} {more}."));
         Self {
             environment,

@@ -4,7 +4,6 @@
 
 mod catalogue;
 mod evidence;
-mod index;
 mod lexicon;
 mod names;
 mod outbox;
@@ -22,6 +21,7 @@ pub use catalogue::{Column, Table};
 pub use evidence::Certainty;
 pub use proposal::{Entry, Proposal, Relation};
 
+use super::mapping::Source;
 use super::postgres::PgStore;
 use guard::store_error::StoreError;
 
@@ -43,15 +43,21 @@ pub struct Discovery {
 }
 
 impl Discovery {
-    /// The statement for the index that finds open payments, when there is none.
-    pub fn missing_index(&self) -> Option<String> {
-        let payments = self.proposal.payments.as_ref()?;
-        index::missing(self.table(payments)?, payments)
-    }
-
     /// The table of a relation.
     pub fn table(&self, relation: &Relation) -> Option<&Table> {
         self.tables.iter().find(|table| table.written == relation.from)
+    }
+
+    /// Keeps the words that rows have and nobody gave a state in the proposal, so that the console says so.
+    pub fn keep_unnamed(&mut self) {
+        for relation in self.proposal.payments.iter_mut().chain(&mut self.proposal.records) {
+            let table = self.tables.iter().find(|table| table.written == relation.from);
+            let Some(status) = table.and_then(|table| table.column(relation.column("status")?)) else { continue };
+            relation.unnamed.retain(|word| status.seen.iter().any(|seen| seen.word == *word));
+            if !relation.unnamed.is_empty() {
+                relation.set("not_named", Source::Many(relation.unnamed.clone()), Certainty::Sure);
+            }
+        }
     }
 
     /// Proposes anew, with this table for the payments when a person chose it.
@@ -67,21 +73,20 @@ impl PgStore {
     /// No connection, or no answer in time.
     pub async fn discover(&self) -> Result<Discovery, StoreError> {
         const WHAT: &str = "looking for payments";
-        let mut found = self.at_desk_within(CATALOGUE, WHAT, async |reading| read::everything(reading).await).await?;
+        let mut found = self.at_desk(CATALOGUE, WHAT, async |reading| read::everything(reading).await).await?;
         found.propose(None);
         // The words decide which state is which, so they are looked at before the last word is said.
         let relations: Vec<Relation> = found.proposal.payments.iter().chain(&found.proposal.records).cloned().collect();
         for relation in relations {
             let Some(table) = found.tables.iter_mut().find(|table| table.written == relation.from) else { continue };
-            let looked = self.at_desk_within(ROWS, WHAT, async |reading| sample::look(table, &relation, reading).await);
+            let looked = self.at_desk(ROWS, WHAT, async |reading| sample::look(table, &relation, reading).await);
             not_seen(looked.await);
         }
         found.propose(None);
         if let Some(payments) = found.proposal.payments.clone()
             && let Some(table) = found.table(&payments)
         {
-            let asked =
-                self.at_desk_within(ROWS, WHAT, async |reading| sample::orders(table, &payments, reading).await);
+            let asked = self.at_desk(ROWS, WHAT, async |reading| sample::orders(table, &payments, reading).await);
             let orders = not_seen(asked.await).unwrap_or_default();
             found.proposal.payments = Some(payments::with_orders(payments, &orders));
         }

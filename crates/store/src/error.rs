@@ -4,16 +4,22 @@
 //! How connecting fails is told in `address/failure.rs`.
 
 use sqlx::error::DatabaseError;
+use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
 use guard::store_error::StoreError;
 
 /// Turns a failure into its meaning. `what` says what was being done: `get_stuck`, `connecting`.
 pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
     tracing::warn!(what, error = %error, "the database answered with an error");
-    match error.as_database_error() {
-        Some(said) => database(said, what),
-        None => client(error, what),
+    if let Some(said) = error.as_database_error() {
+        if is_about_another_server(error) {
+            let meaning = format!("{what}: a server that holds a part of the tables is away: {}", said.message());
+            return StoreError::Database { sqlstate: sqlstate(error).unwrap_or_default(), meaning };
+        }
+        return database(said, what);
     }
+    let how = if let sqlx::Error::Io(why) = error { format!(" ({})", why.kind()) } else { String::new() };
+    StoreError::Unreachable { why: format!("the connection was lost{how}") }
 }
 
 /// What the server said.
@@ -65,6 +71,7 @@ fn class(code: &str) -> &'static str {
         "25" => "the transaction does not allow it",
         "40" => "somebody else was faster",
         "42" => "the statement does not fit this database",
+        "53" if code == "53100" => "the server's disk is full",
         "53" => "the server is out of resources",
         "54" => "a limit of the server is too low",
         "58" | "XX" => "the server has an internal error",
@@ -72,42 +79,15 @@ fn class(code: &str) -> &'static str {
     }
 }
 
-/// What went wrong on our side of the wire.
-fn client(error: &sqlx::Error, what: &str) -> StoreError {
-    let why = if matches!(error, sqlx::Error::Tls(_)) {
-        "the encrypted connection could not be made"
-    } else if matches!(error, sqlx::Error::Configuration(_)) {
-        "the address of the database is not valid"
-    } else if matches!(
-        error,
-        sqlx::Error::ColumnDecode { .. } | sqlx::Error::ColumnNotFound(_) | sqlx::Error::Decode(_)
-    ) {
-        return StoreError::Database {
-            sqlstate: "none".to_owned(),
-            meaning: format!("{what}: the answer could not be read"),
-        };
-    } else if let sqlx::Error::Io(why) = error {
-        return StoreError::Unreachable { why: format!("the connection was lost ({})", why.kind()) };
-    } else {
-        "the connection was lost"
-    };
-    StoreError::Unreachable { why: why.to_owned() }
+/// Whether the connection cannot be used again after this.
+pub(super) fn is_lost(error: &sqlx::Error) -> bool {
+    sqlstate(error).is_none_or(|code| code.starts_with("57P") || code.starts_with("08") || code == "25P03")
 }
 
-/// Whether the connection can be used again after this.
-pub(super) fn is_lost(error: &sqlx::Error) -> bool {
-    match error.as_database_error().and_then(DatabaseError::code) {
-        Some(code) => code.starts_with("57P") || code.starts_with("08") || code == "25P03",
-        None => !matches!(
-            error,
-            sqlx::Error::ColumnDecode { .. }
-                | sqlx::Error::ColumnNotFound(_)
-                | sqlx::Error::Decode(_)
-                | sqlx::Error::Encode(_)
-                | sqlx::Error::TypeNotFound { .. }
-                | sqlx::Error::RowNotFound
-        ),
-    }
+/// Whether the server lost a connection of its own, to a shard. What ends ours is FATAL, or a pooler's 08P01.
+pub(super) fn is_about_another_server(error: &sqlx::Error) -> bool {
+    let said = error.as_database_error().and_then(|said| said.try_downcast_ref::<PgDatabaseError>());
+    is_lost(error) && said.is_some_and(|said| said.severity() == PgSeverity::Error && said.code() != "08P01")
 }
 
 /// Whether tables, columns or types are not what they were when the statement was prepared: somebody changed
@@ -136,13 +116,6 @@ mod tests {
         assert!(is_lost(&error));
         let why = "the connection was lost (other error)".to_owned();
         assert_eq!(meaning(&error, "get_stuck"), StoreError::Unreachable { why });
-    }
-
-    #[test]
-    fn an_unreadable_answer_does_not_lose_the_connection() {
-        let error = sqlx::Error::ColumnNotFound("x".to_owned());
-        assert!(!is_lost(&error));
-        assert!(matches!(meaning(&error, "get_stuck"), StoreError::Database { .. }));
     }
 
     #[test]

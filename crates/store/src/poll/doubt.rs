@@ -1,10 +1,14 @@
-//! What makes a whole picture doubtful: a standby that is behind or was promoted, and rows that our role does not see.
+//! What makes a whole picture doubtful: a standby that is behind or was promoted, a clock that jumped, hidden rows.
 //!
 //! Asked with every poll, because all of it can change under an open connection.
 
-use crate::connect::Bound;
-use crate::reading::Reading;
-use crate::rows::Reader;
+use std::sync::Mutex;
+
+use super::Books;
+use crate::connect::Asking;
+use crate::locked;
+use crate::reading::{Given, only};
+use crate::rows::rows;
 use guard::snapshot::Doubt;
 use guard::store_error::StoreError;
 use payments::time::{Instant, Seconds, age, clock, words};
@@ -12,9 +16,13 @@ use payments::time::{Instant, Seconds, age, clock, words};
 /// Data older than this is not now.
 const LATE: Seconds = Seconds(10);
 
+/// A clock that moves by more than this beside ours has jumped; that is told for so long.
+const JUMP: Seconds = Seconds(30);
+const JUMP_TOLD: Seconds = Seconds(600);
+
 /// `replayed_at` stands still while nothing is written, so it tells of a delay only when more was received than
 /// replayed, or when nothing is received at all. Everybody sees the row of a running WAL receiver.
-const SERVER: &str = "SELECT pg_catalog.pg_is_in_recovery() AS standby, \
+const SERVER: &str = "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, \
     pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, \
     coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) \
         AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, \
@@ -26,6 +34,10 @@ const SERVER: &str = "SELECT pg_catalog.pg_is_in_recovery() AS standby, \
 #[derive(Default)]
 pub(super) struct Server {
     role: Role,
+    /// The database's clock and our steady one at the last poll of this connection.
+    pub(super) clocks: Option<(Instant, tokio::time::Instant)>,
+    /// From when to when the database's clock jumped last.
+    jumped: Option<(Instant, Instant)>,
     /// When everything received was replayed, as far as a poll saw it.
     up_to_date: Option<Instant>,
     /// When the last poll looked, and the newest change it saw replayed.
@@ -65,15 +77,19 @@ struct Look {
     hidden: Option<String>,
 }
 
+rows! { Look { now, standby, up_to_date, replayed_at, hidden } }
+
 /// Asks the server about itself. No answer is a doubt, too.
-pub(super) async fn read(server: &mut Server, bound: &Bound, reading: &mut Reading<'_>) -> Doubts {
-    let mut seen = look(bound, reading).await;
-    if matches!(&seen, Ok(one) if one.standby && !one.up_to_date) && server.up_to_date.is_none() {
+pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubts {
+    notice_jump(&mut locked(books), asking.reading.now);
+    let tables = [Given::Texts(asking.bound.profile.tables.clone())];
+    let mut seen = asking.reading.own::<Look>(SERVER, &tables).await.and_then(only);
+    if matches!(&seen, Ok(one) if one.standby && !one.up_to_date) && locked(books).server.up_to_date.is_none() {
         // What was just received is replayed a moment later: one look alone cannot tell that from a delay.
-        seen = look(bound, reading).await;
+        seen = asking.reading.own::<Look>(SERVER, &tables).await.and_then(only);
     }
     match seen {
-        Ok(seen) => server.judge(&seen),
+        Ok(seen) => locked(books).server.judge(&seen),
         Err(why) => {
             let what = format!("How old and how complete this data is, is NOT KNOWN: {why}.");
             let mut doubts = Doubts::default();
@@ -83,17 +99,14 @@ pub(super) async fn read(server: &mut Server, bound: &Bound, reading: &mut Readi
     }
 }
 
-async fn look(bound: &Bound, reading: &mut Reading<'_>) -> Result<Look, StoreError> {
-    let rows = reading.ask_own("the server", sqlx::query(SERVER).bind(bound.profile.tables.clone())).await?;
-    let silent = || StoreError::Unreachable { why: "the server says nothing about itself".to_owned() };
-    let reader = Reader::new("the server", rows.first().ok_or_else(silent)?);
-    Ok(Look {
-        now: reading.now(),
-        standby: reader.get("standby")?,
-        up_to_date: reader.get("up_to_date")?,
-        replayed_at: reader.get("replayed_at")?,
-        hidden: reader.get("hidden")?,
-    })
+/// Windows and rates go by the database's clock: after a jump they would skip rows, so they begin again.
+fn notice_jump(books: &mut Books, now: Instant) {
+    let expected = books.server.clocks.map(|(theirs, ours)| Seconds(ours.elapsed().as_secs()).after(theirs));
+    if let Some(expected) = expected.filter(|expected| age(*expected, now).max(age(now, *expected)) > JUMP) {
+        books.begin_again();
+        books.server.jumped = Some((expected, now));
+    }
+    books.server.clocks = Some((now, crate::clock()));
 }
 
 impl Server {
@@ -112,6 +125,14 @@ impl Server {
                 "Find out where the service writes, then open the console there.",
             ),
             Role::NotSeen | Role::Primary => {}
+        }
+        if let Some((from, to)) = self.jumped.filter(|(_, to)| look.now < JUMP_TOLD.after(*to)) {
+            let way = if to < from { "back" } else { "ahead, or this machine slept" };
+            let by = words(age(from, to).max(age(to, from)));
+            found.add(
+                format!("Ages and leases are NOT KNOWN: the database's clock jumped {by} {way}."),
+                "Compare the clocks before anybody acts: unstuck doctor",
+            );
         }
         if let Some(tables) = &look.hidden {
             found.add(
