@@ -138,7 +138,7 @@ fn model() -> Model {
     let seen = SEEN.get().expect("polled before").clone();
     let at = Now(seen.db_now);
     update(&mut model, Msg::Resized(120, 32), at);
-    update(&mut model, Msg::Polled(Polled { generation: 1, result: Ok(Box::new(seen)), next_try: None }), at);
+    update(&mut model, Msg::Polled(Polled { generation: 1, result: Ok(seen.into()), next_try: None }), at);
     update(&mut model, Msg::Key(console::keys::key::Chord::char('2')), at);
     model
 }
@@ -172,7 +172,7 @@ fn take_a_poll(bencher: Bencher<'_, '_>) {
     let mut generation = 1;
     bencher.bench_local(|| {
         generation += 1;
-        let polled = Polled { generation, result: Ok(Box::new(seen.clone())), next_try: None };
+        let polled = Polled { generation, result: Ok(seen.clone().into()), next_try: None };
         update(&mut model, Msg::Polled(polled), Now(seen.db_now)).len()
     });
 }

@@ -21,7 +21,7 @@ fn refused() -> StoreError {
 fn freshness_goes_by_polls_and_then_by_seconds() {
     let mut picture = LatestPoll::default();
     assert_eq!(picture.freshness(EVERY, at(0)), Freshness::Waiting);
-    picture.take(1, Box::new(incident()), at(0));
+    picture.take(1, incident().into(), at(0));
     assert_eq!(picture.freshness(EVERY, at(4)), Freshness::Fresh(Seconds(4)));
     assert_eq!(picture.freshness(EVERY, at(5)), Freshness::Ageing(Seconds(5)));
     assert_eq!(picture.freshness(EVERY, at(15)), Freshness::Ageing(Seconds(15)));
@@ -33,7 +33,7 @@ fn freshness_goes_by_polls_and_then_by_seconds() {
 #[test]
 fn two_failed_polls_in_a_row_are_lost_and_one_good_one_is_not() {
     let mut picture = LatestPoll::default();
-    picture.take(1, Box::new(incident()), at(0));
+    picture.take(1, incident().into(), at(0));
     picture.fail(2, refused(), None, at(2));
     assert_eq!(picture.freshness(EVERY, at(2)), Freshness::Fresh(Seconds(2)));
     picture.fail(3, refused(), None, at(4));
@@ -43,7 +43,7 @@ fn two_failed_polls_in_a_row_are_lost_and_one_good_one_is_not() {
         picture.fail(generation, refused(), None, at(generation));
     }
     assert_eq!(picture.errors.len(), 4, "the last four are enough");
-    picture.take(20, Box::new(incident()), at(60));
+    picture.take(20, incident().into(), at(60));
     assert_eq!(picture.freshness(EVERY, at(61)), Freshness::Fresh(Seconds(1)));
     assert_eq!(picture.failures(), 0);
 }
@@ -62,7 +62,7 @@ fn the_database_clock_runs_on_between_polls() {
     let mut picture = LatestPoll::default();
     let mut snapshot = incident();
     snapshot.db_now = Seconds(100).after(noon());
-    picture.take(1, Box::new(snapshot), at(0));
+    picture.take(1, snapshot.into(), at(0));
     assert_eq!(picture.db_now(at(3)), Seconds(103).after(noon()));
 }
 

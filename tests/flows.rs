@@ -231,8 +231,11 @@ fn a_stale_picture_turns_actions_off() {
 fn an_older_poll_never_replaces_a_newer_one() {
     let mut console = Console::showing(incident());
     console.poll(incident());
-    let late =
-        console::msg::Polled { generation: 1, result: Ok(Box::new(crate::support::scenario::calm())), next_try: None };
+    let late = console::msg::Polled {
+        generation: 1,
+        result: Ok(std::sync::Arc::new(crate::support::scenario::calm())),
+        next_try: None,
+    };
     console.send(Msg::Polled(late));
     shows(&console, "9 PAYMENTS STUCK");
 }

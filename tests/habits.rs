@@ -262,7 +262,7 @@ fn a_new_screen_needs_a_name_a_view_and_one_line() {
 }
 
 #[tokio::test]
-async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_not_known() {
+async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_said() {
     let seen = async |command: &str| {
         let mut outside = unstuck::shell::outside::Outside { changes: Some(command.to_owned()), ..Default::default() };
         let mut snapshot = Snapshot { changes: Answer::off("no table"), ..incident() };
@@ -275,7 +275,7 @@ async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_not_known() {
     for (command, why) in
         [("exit 4", "exit status: 4"), ("echo yesterday a b", "line 1 unlike"), ("yes", "more than 1 MiB")]
     {
-        assert!(seen(command).await.changes.unanswered().unwrap().contains(why), "{command}");
+        assert!(seen(command).await.remarks.concat().contains(why), "{command}");
     }
 }
 

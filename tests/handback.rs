@@ -276,7 +276,7 @@ fn readings_out_of_order_end_nothing_twice_and_reopen_nothing() {
     // A poll that was overtaken.
     let old = Polled {
         generation: 1,
-        result: Ok(Box::new(with(&[handed_back(ResumeState::Taken)], before))),
+        result: Ok(std::sync::Arc::new(with(&[handed_back(ResumeState::Taken)], before))),
         next_try: None,
     };
     console.send(Msg::Polled(old));

@@ -326,3 +326,17 @@ async fn when_console_and_database_disagree_about_the_environment_the_console_re
         assert_eq!(PgStore::new(options).connect().await.unwrap().read_only.as_deref(), Some(said));
     }
 }
+
+#[tokio::test]
+async fn a_login_that_may_not_act_hears_it_before_the_plan_and_still_looks_up() {
+    let mut ground = Ground::new(Tables::Installed).await;
+    for (group, only_reads) in [("unstuck_reader", true), ("unstuck_approver", false)] {
+        ground.login = ground.database.create_login("dana", &[group]).await.unwrap();
+        let facts = ground.store().connect().await.unwrap();
+        assert_eq!(facts.read_only.is_some(), only_reads, "{group}");
+        let mut console = crate::support::console::Console::showing(crate::support::scenario::incident());
+        console.send(console::Msg::Connected(Box::new(facts)));
+        console.keys("2l").shows("ok DONE").keys("ar").shows("is no operator");
+        assert!(console.model.plan().is_none(), "{group}");
+    }
+}

@@ -3,7 +3,7 @@
 -- One that was marked failed before the next is another cause; a tenant's order of the same name is another customer.
 -- What our books show: who may have paid twice. Whether a charge stands, only the provider knows.
 SELECT DISTINCT ON (b.created_at, b.id) b.scope, b.key, b.order_id, b.provider_ref AS ref, b.created_at AS at, b.amount, b.currency,
-  'paid as ' || earlier.id || ' with key ' || earlier.key || ', and ' || round(extract(epoch FROM b.created_at - earlier.created_at))::text ||
+  'sent as ' || earlier.id || ' with key ' || earlier.key || ', and ' || round(extract(epoch FROM b.created_at - earlier.created_at))::text ||
     ' s later as ' || b.id || ' with a new key' AS what
 FROM payments b
 JOIN payments earlier ON earlier.scope = b.scope AND earlier.order_id = b.order_id AND earlier.amount = b.amount AND earlier.currency = b.currency

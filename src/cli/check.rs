@@ -60,7 +60,8 @@ pub async fn watch(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
     while out.hearing() == Hearing::Listens {
         for (polling, setup, said) in &mut all {
             let Some(polled) = polling.latest.borrow().clone() else { continue };
-            let (verdict, now) = (Verdict::new(None, polled.result.map(|snapshot| *snapshot), setup), clock::now().0);
+            let (verdict, now) =
+                (Verdict::new(None, polled.result.map(std::sync::Arc::unwrap_or_clone), setup), clock::now().0);
             if said.replace((verdict.part().level(), now.timestamp() / 60)) != *said {
                 out.line(&format!("{} {} {}", time::clock(now), setup.context.environment.name, verdict.line));
             }
@@ -115,7 +116,7 @@ impl Verdict {
             .collect();
         let why = causes.first().map(|first| format!("{} of them: {}", first.count(), first.why));
         let more = why.into_iter().chain(waiting_sentence(&snapshot, snapshot.db_now));
-        let more = more.chain(snapshot.not_confirmed.clone());
+        let more = more.chain(snapshot.remarks.clone());
         let line = more.fold(alarm::check_line(&assessment, snapshot.db_now), |line, more| format!("{line} {more}."));
         Self {
             environment,

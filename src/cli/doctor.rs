@@ -129,7 +129,7 @@ async fn database(settings: &Settings) -> Vec<Finding> {
             findings.extend(snapshot.unanswered().first().map(|(_, why)| unanswered(format!("one poll: {why}"))));
             findings.extend(snapshot.doubts.into_iter().map(|doubt| Finding::not_known(doubt.what, doubt.next)));
             let fix = "look at each in that file, then take it out of not_confirmed";
-            findings.extend(snapshot.not_confirmed.map(|guesses| Finding::not_known(guesses, fix)));
+            findings.extend(snapshot.remarks.into_iter().map(|guesses| Finding::not_known(guesses, fix)));
         }
         Err(error) => findings.push(unanswered(format!("one poll: {error}"))),
     }

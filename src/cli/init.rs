@@ -32,7 +32,7 @@ pub async fn run(
 ) -> CommandResult {
     let mut found = connect::store(settings)?.discover().await?;
     if args.json {
-        out.json(&json::of(&found.proposal));
+        out.json(&json::document(&found.proposal));
         return Ok(ExitCode::Ok);
     }
     if found.proposal.payments.is_none() && found.proposal.records.is_none() {
@@ -102,7 +102,7 @@ async fn right_now(settings: &Settings, out: &mut Out<'_>) -> Result<(), Box<dyn
     }
     let failed = snapshot.pulse.unanswered().map(|why| format!("What is open right now is not known: {why}"));
     let doubts = snapshot.doubts.iter().map(|doubt| format!("{} {}", doubt.what, doubt.next));
-    doubts.chain(failed).chain(snapshot.not_confirmed.clone()).for_each(|line| out.line(&line));
+    doubts.chain(failed).chain(snapshot.remarks.clone()).for_each(|line| out.line(&line));
     for index in store.missing_indexes().await? {
         out.line(&format!("Missing index: {}", index.definition));
         out.line(&format!("  {}; this poll took {} ms", index.why, snapshot.cost.millis));

@@ -70,7 +70,9 @@ impl Seen {
             (None, _) | (_, Answer::NotKnown { .. }) => {}
             (Some(Ok(more)), Answer::Known { value, .. }) => value.extend(more),
             (Some(Ok(all)), off) => *off = Answer::known(all, snapshot.db_now),
-            (Some(Err(why)), changes) => *changes = Answer::not_known(format!("the command of [changes] {why}")),
+            (Some(Err(why)), _) => {
+                snapshot.remarks.push(format!("Changes may be missing: the command of [changes] {why}"));
+            }
         }
     }
 }

@@ -9,9 +9,7 @@ use tokio::sync::{Notify, mpsc, watch};
 use super::clock;
 use super::outside::{Outside, Seen};
 use console::msg::{Msg, Polled};
-use guard::snapshot::{PanelOff, ServerFacts};
 use guard::store_error::StoreError;
-use payments::environment::Environment;
 use payments::time::Seconds;
 use store::background::Background;
 use store::postgres::PgStore;
@@ -76,8 +74,8 @@ async fn beside(mut store: StoreSlot, said: mpsc::Sender<Msg>) {
         let working = Arc::clone(&known);
         // A task of its own, so that a panic costs one piece and not the rest.
         let piece = tokio::spawn(async move { working.run_background().await }).await;
-        if let Some(facts) = known.facts().filter(|facts| told.as_ref() != Some(&matters(facts))) {
-            told = Some(matters(&facts));
+        if let Some(facts) = known.facts().filter(|facts| told.as_ref() != Some(facts)) {
+            told = Some(facts.clone());
             // Nobody listens any more when the console ends.
             let _ = said.send(Msg::Connected(Box::new(facts))).await;
         }
@@ -87,11 +85,6 @@ async fn beside(mut store: StoreSlot, said: mpsc::Sender<Msg>) {
         };
         tokio::time::sleep(pause).await;
     }
-}
-
-/// What is worth telling again when it changes.
-fn matters(facts: &ServerFacts) -> (Option<String>, Vec<PanelOff>, Option<Environment>) {
-    (facts.read_only.clone(), facts.off.clone(), facts.environment.clone())
 }
 
 #[derive(Clone)]
@@ -130,11 +123,11 @@ impl Poller {
     }
 
     /// The store has a time limit for each part: the password command, every server, the poll.
-    async fn once(&self) -> Result<Box<guard::snapshot::Snapshot>, StoreError> {
+    async fn once(&self) -> Result<Arc<guard::snapshot::Snapshot>, StoreError> {
         let mut snapshot = self.store.poll().await?;
         self.keep.send_if_modified(|known| known.replace(Arc::clone(&self.store)).is_none());
         self.outside.borrow().add_to(&mut snapshot);
-        Ok(Box::new(snapshot))
+        Ok(Arc::new(snapshot))
     }
 }
 

@@ -225,7 +225,6 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
         console.keys("<Esc>");
     }
     for (typed, says) in [
-        ("", "Type :approve and the beginning"),
         ("zz", "No plan that was asked for begins with zz."),
         ("\u{202e}\u{7}x", "No plan that was asked for begins with"),
     ] {
@@ -233,6 +232,8 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
         shows(&console, says);
         assert!(console.model.dialog.is_none());
     }
+    assert!(console.keys(":approve<Enter>").model.plan().is_some(), "one waits");
+    console.keys("<Esc>");
     let short: String = hash.chars().take(6).collect();
     // Two with the same beginning: one that waits is meant before one that is over.
     let mut twin = record_facts(&mut console).approvals[0].clone();

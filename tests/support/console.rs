@@ -160,7 +160,7 @@ impl Console {
         self.generation += 1;
         self.polled = self.now;
         self.world = Some(snapshot.clone());
-        self.send(Msg::Polled(Polled { generation: self.generation, result: Ok(Box::new(snapshot)), next_try: None }));
+        self.send(Msg::Polled(Polled { generation: self.generation, result: Ok(snapshot.into()), next_try: None }));
     }
 
     /// A failed poll.

@@ -254,7 +254,7 @@ fn build_incident() -> Snapshot {
         db_now: at,
         behind: Seconds(0),
         doubts: vec![],
-        not_confirmed: None,
+        remarks: Vec::new(),
         signals_off: BTreeMap::new(),
         // Every unknown payment here is one of a stuck record.
         at_risk: Some(AtRisk {
@@ -453,8 +453,10 @@ pub fn facts() -> ServerFacts {
         sql: BTreeMap::from([(
             "get_stuck".into(),
             "-- The oldest stuck records.\nSELECT scope, key\nFROM idempotency_keys\nLIMIT $2".into(),
-        )]),
+        )])
+        .into(),
         read_only: None,
+        closed: [].into(),
     }
 }
 

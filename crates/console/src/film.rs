@@ -71,11 +71,15 @@ impl MaskedConsole {
             Msg::Wake => Msg::Wake,
             Msg::Connected(facts) => Msg::Connected(self.masked(facts)?),
             Msg::Polled(Polled { generation, result, next_try }) => {
-                let mut result = result.clone();
+                let mut result = result.as_deref().cloned().map_err(Clone::clone);
                 if let Ok(snapshot) = &mut result {
                     free_text::of_snapshot(snapshot);
                 }
-                Msg::Polled(Polled { generation: *generation, result: self.masked(&result)?, next_try: *next_try })
+                Msg::Polled(Polled {
+                    generation: *generation,
+                    result: self.masked(&result)?.map(Into::into),
+                    next_try: *next_try,
+                })
             }
             Msg::RecordFacts(id, read) => {
                 let mut read = read.clone();

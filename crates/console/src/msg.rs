@@ -1,6 +1,7 @@
 //! What can happen to the model.
 
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 use super::effect::{Question, Run};
 use crate::keys::key::Chord;
@@ -57,7 +58,7 @@ pub enum Msg {
 pub struct Polled {
     /// Which poll: grows by one per poll.
     pub generation: u64,
-    pub result: Result<Box<Snapshot>, StoreError>,
+    pub result: Result<Arc<Snapshot>, StoreError>,
     /// After a failure: when the next try is due.
     pub next_try: Option<Instant>,
 }

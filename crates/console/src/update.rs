@@ -50,7 +50,11 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
                 model.world.facts = Some(*facts);
                 return Open::FindBox.into();
             }
-            if let (Some(why), Acting::On) = (&model.world.facts.insert(*facts).read_only, model.world.setup.acting) {
+            let said = model.world.facts.take().and_then(|before| before.read_only);
+            if let Some(why) = &model.world.facts.insert(*facts).read_only
+                && said.as_ref() != Some(why)
+                && model.world.setup.acting == Acting::On
+            {
                 return Out::caution(format!("Only reading here: {why}"), now);
             }
         }

@@ -159,13 +159,14 @@ impl World {
     }
 
     /// Why payments wait: groups with one cause each, the largest first.
-    pub fn causes(&self) -> Vec<Group> {
-        self.snapshot().map_or_else(Vec::new, |snapshot| cause::groups(snapshot, self.setup.context.policy.stuck_after))
+    pub fn causes(&self) -> &[Group] {
+        let Some(seen) = self.picture.shown() else { return &[] };
+        seen.causes.get_or_init(|| cause::groups(&seen.snapshot, self.setup.context.policy.stuck_after))
     }
 
     /// The records that wait for one reason.
     pub fn records_of(&self, why: &str) -> Vec<RecordId> {
-        self.causes().into_iter().find(|group| group.why == why).map_or_else(Vec::new, |group| group.records)
+        self.causes().iter().find(|group| group.why == why).map_or_else(Vec::new, |group| group.records.clone())
     }
 
     /// Whom the provider is asked about in one go: those it was not asked about lately first, then the oldest.
@@ -196,6 +197,11 @@ impl World {
             None => Some("What this database allows is not known yet. Wait for the connection.".into()),
             Some(facts) => facts.read_only.clone(),
         }
+    }
+
+    /// The same for a plan of one's own. Somebody who only approves may read plans, and make none.
+    pub fn why_no_plan(&self, request: Request, now: Now) -> Option<String> {
+        self.why_not(request, now).or_else(|| self.facts.as_ref()?.closed.get(&request).cloned())
     }
 
     /// The rows of a list that fit one page.

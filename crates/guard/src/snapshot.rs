@@ -1,11 +1,13 @@
 //! What one poll saw: one picture of one moment. It is replaced whole, so one frame never mixes two truths.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use super::approval::request::{ApprovalRequest, ResumeRequest};
 use super::log::LogEntry;
+use crate::action::Request;
 use payments::answer::Answer;
 use payments::environment::Environment;
 use payments::ids::{Key, Operator, ProviderName, RecordId, Scope};
@@ -164,9 +166,8 @@ pub struct Snapshot {
     /// Why the whole picture may be calmer than the truth.
     #[serde(default)]
     pub doubts: Vec<Doubt>,
-    /// Says which parts of the mapping are guesses that nobody confirmed.
-    #[serde(default)]
-    pub not_confirmed: Option<String>,
+    /// What is said beside the picture and raises no alarm: guesses of the mapping, a list of changes that failed.
+    pub remarks: Vec<String>,
     /// The signals. One that is neither here nor in `signals_off` is not known.
     pub pulse: Answer<Vec<Pulse>>,
     /// Signals that this schema has no table for, each with what the profile says.
@@ -257,9 +258,11 @@ pub struct ServerFacts {
     pub off: Vec<PanelOff>,
     /// The SQL behind each question, as it is sent: shown by `s`, so that every number can be followed.
     #[serde(skip)]
-    pub sql: BTreeMap<String, String>,
+    pub sql: Arc<BTreeMap<String, String>>,
     /// Why nothing can be changed here, when it cannot: no schema `unstuck`, a read-only profile, environments that disagree.
     pub read_only: Option<String>,
+    /// What this login cannot do on these tables, and why.
+    pub closed: BTreeMap<Request, String>,
 }
 
 /// A question that is not asked, and why.

@@ -7,6 +7,7 @@ mod recognise;
 mod rights;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::options::StoreOptions;
 use super::profile::{Installed, NOT_INSTALLED, Profile};
@@ -98,6 +99,10 @@ const REMOTE: &str = "WITH RECURSIVE away AS (SELECT f.ftrelid AS id FROM pg_cat
     UNION SELECT i.inhparent FROM pg_catalog.pg_inherits i JOIN away ON away.id = i.inhrelid) \
     SELECT n.name FROM pg_catalog.unnest($1) AS n (name) JOIN away ON away.id = pg_catalog.to_regclass(n.name) ORDER BY 1";
 
+/// Our functions that this login may not call.
+const DENIED: &str = "SELECT f.proname::text FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
+    WHERE n.nspname = 'unstuck' AND NOT pg_catalog.has_function_privilege(f.oid, 'EXECUTE')";
+
 /// What the server says about itself.
 struct Server {
     version: String,
@@ -126,8 +131,9 @@ pub(super) async fn glance(options: &StoreOptions, reading: &mut Reading) -> Res
         environment: None,
         excess_rights: Answer::not_known(not_yet),
         off: Vec::new(),
-        sql: BTreeMap::new(),
+        sql: Arc::default(),
         read_only: Some(not_yet.to_owned()),
+        closed: BTreeMap::new(),
     };
     Ok(Bound { profile, facts, unit: Unit::Minor, standing: Standing::Glanced, server })
 }
@@ -145,13 +151,20 @@ pub(super) async fn look_around(options: &StoreOptions, reading: &mut Reading) -
         }
     }
     let remote: Vec<String> = reading.own(REMOTE, &[Given::Texts(bound.profile.tables.clone())]).await?;
+    let denied: Vec<String> = reading.own(DENIED, &[]).await?;
     bound.plan(reading).await;
     bound.list_off(&remote);
     let mut asking = Asking { bound: &bound, reading };
     let environment = asking.ask(Question::Environment, &[]).await.map(|mut named| named.pop());
     bound.facts.excess_rights = rights::read(&mut asking).await;
     bound.facts.environment = environment.clone().ok().flatten();
-    bound.facts.read_only = bound.may_change(options, environment, reading).await.err();
+    let no_right = format!("Login {} is no operator. Ask for the role unstuck_operator.", bound.server.role);
+    let why_not = |name: &str| {
+        let is_denied = denied.iter().any(|denied| denied == name);
+        calls::call(name, bound.profile.calls_off).err().or(is_denied.then(|| no_right.clone()))
+    };
+    bound.facts.closed = calls::NEEDED.into_iter().filter_map(|(asked, name)| Some((asked, why_not(name)?))).collect();
+    bound.facts.read_only = bound.may_change(options, environment, reading).await.err().or(why_not("do_intent"));
     Ok(bound)
 }
 
@@ -171,11 +184,12 @@ impl Bound {
 
     /// Lets the server plan every question and rule. A file's own fault takes only its panel away.
     async fn plan(&mut self, reading: &mut Reading) {
+        let sql = Arc::make_mut(&mut self.facts.sql);
         let mut troubles: Vec<(String, StoreError)> = Vec::new();
         for (question, statement) in &mut self.profile.questions {
             if let Ok(checked) = statement {
                 match reading.plan(checked).await {
-                    Ok(_) => drop(self.facts.sql.insert(checked.file().to_owned(), checked.sql().to_owned())),
+                    Ok(_) => drop(sql.insert(checked.file().to_owned(), checked.sql().to_owned())),
                     Err(why) => *statement = Err(why),
                 }
             }
@@ -183,7 +197,7 @@ impl Bound {
         }
         for file in &mut self.profile.rules {
             let name = format!("rules {}: {}", file.rule.id, file.rule.sentence);
-            self.facts.sql.insert(name, file.checked.sql().to_owned());
+            sql.insert(name, file.checked.sql().to_owned());
             file.unfit = reading.plan(&file.checked).await.err();
             troubles.extend(file.unfit.clone().map(|why| (file.rule.id.clone(), why)));
         }

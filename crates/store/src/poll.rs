@@ -155,7 +155,7 @@ async fn slow_panels(asking: &mut Asking<'_>, options: &StoreOptions) -> Snapsho
         approvals: asking.panel(Question::Approvals, &short).await,
         resumes: asking.panel(Question::Requests, &short).await,
         handed_over: asking.panel(Question::HandedOver, page).await,
-        not_confirmed: options.mapping.as_ref().and_then(|mapping| mapping.guesses()),
+        remarks: options.mapping.iter().filter_map(|mapping| mapping.guesses()).collect(),
         ..Snapshot::default()
     }
 }

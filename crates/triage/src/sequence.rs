@@ -308,13 +308,15 @@ fn folded(steps: Vec<Step>) -> Vec<Step> {
     let mut kept: Vec<Step> = Vec::new();
     let same = |a: &Step, b: &Step| a.way == b.way && a.words == b.words;
     for step in steps {
-        let back = [1, 2].into_iter().find(|back| {
-            let earlier = kept.len().checked_sub(*back).and_then(|place| kept.get(place));
-            earlier.is_some_and(|earlier| same(earlier, &step))
-        });
-        match back.and_then(|back| kept.len().checked_sub(back)).and_then(|place| kept.get_mut(place)) {
-            Some(earlier) => earlier.times = earlier.times.saturating_add(1),
-            None => kept.push(step),
+        kept.push(step);
+        let repeated = match kept.as_slice() {
+            [.., a, again] if same(a, again) => 1,
+            [.., a, b, a_again, b_again] if same(a, a_again) && same(b, b_again) => 2,
+            _ => 0,
+        };
+        let again = kept.split_off(kept.len() - repeated);
+        for (earlier, again) in kept.iter_mut().rev().zip(again.iter().rev()) {
+            earlier.times = earlier.times.saturating_add(again.times);
         }
     }
     kept

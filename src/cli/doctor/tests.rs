@@ -27,8 +27,9 @@ fn facts() -> ServerFacts {
         environment: Some(Environment { name: "prod".into(), kind: EnvironmentKind::Production }),
         excess_rights: Answer::known(Vec::new(), clock::now().0),
         off: Vec::new(),
-        sql: std::collections::BTreeMap::new(),
+        sql: std::sync::Arc::default(),
         read_only: None,
+        closed: [].into(),
     }
 }
 

@@ -41,7 +41,7 @@ const RECORDS: Names = &[
 ];
 
 /// The whole answer, with what a person should confirm under `unsure`.
-pub fn of(proposal: &Proposal) -> Value {
+pub fn document(proposal: &Proposal) -> Value {
     let mut unsure = Vec::new();
     let mut part = |name: &str, relation: &Option<Relation>, names: Names| {
         relation.as_ref().map_or(Value::Null, |relation| one(name, relation, names, &mut unsure))

@@ -91,7 +91,7 @@ impl Menu {
             let many = BulkRequest::from_request(request).filter(|_| self.id.is_none());
             let title = many.map_or(request.title(), BulkRequest::title);
             let line = mark(place == self.at).and(Role::Key, format!("{key}  ")).and(Role::Heading, title);
-            match (world.why_not(request, now), self.says(world, request, now)) {
+            match (world.why_no_plan(request, now), self.says(world, request, now)) {
                 // The reason is the same for all: it is said once, below.
                 (Some(why), _) => {
                     off.push(key);

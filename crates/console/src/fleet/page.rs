@@ -28,7 +28,7 @@ const COLUMNS: &[Column] = &[
 struct Seen<'w> {
     world: &'w World,
     assessment: Option<Assessment>,
-    causes: Vec<Group>,
+    causes: &'w [Group],
 }
 
 fn assess(world: &World, now: Now) -> Option<Assessment> {
@@ -43,7 +43,7 @@ impl<'w> Seen<'w> {
         let assessment = assess(world, now);
         Self {
             world,
-            causes: assessment.iter().flat_map(|all| &all.waiting).flat_map(|_| world.causes()).collect(),
+            causes: if assessment.as_ref().is_some_and(|all| all.waiting.is_some()) { world.causes() } else { &[] },
             assessment,
         }
     }
@@ -52,7 +52,7 @@ impl<'w> Seen<'w> {
         Part {
             name: &self.world.setup.context.environment.name,
             assessment: self.assessment.as_ref(),
-            causes: &self.causes,
+            causes: self.causes,
         }
     }
 

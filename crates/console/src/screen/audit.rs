@@ -91,7 +91,9 @@ impl Screen for State {
         let Some(snapshot) = world.snapshot() else { return };
         let requests = asked::order(snapshot).into_iter().map(Row::Asked);
         let log = snapshot.log.value().into_iter().flatten().map(|entry| Row::Logged(entry.id));
-        self.list.sync(requests.chain(log).collect(), reading);
+        // Somebody waits for an answer to a request: it is shown at once.
+        let is_asked = requests.clone().any(|row| !self.list.order().contains(&row));
+        self.list.sync(requests.chain(log).collect(), if is_asked { Reading::No } else { reading });
     }
 
     fn on_command(&mut self, world: &World, command: RowCommand, _: Now) -> Option<Out> {

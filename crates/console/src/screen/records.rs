@@ -114,7 +114,7 @@ impl State {
         let here = self.records(world);
         let of_list = |id: &RecordId| here.iter().any(|record| record.id == *id);
         let count = |ids: &[RecordId]| ids.iter().filter(|id| of_list(id)).count();
-        let groups = world.causes().into_iter().map(|group| (count(&group.records), group.why));
+        let groups = world.causes().iter().map(|group| (count(&group.records), group.why.clone()));
         groups.filter(|(count, _)| *count > 0).map(|(count, why)| (why, count)).collect()
     }
 }

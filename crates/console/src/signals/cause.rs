@@ -1,7 +1,7 @@
 //! Why payments wait: groups of records with one cause that the evidence proves. What fits none has no common cause.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use guard::snapshot::{Signal, Snapshot, WhatChanged};
 use payments::ids::RecordId;
@@ -54,13 +54,17 @@ pub fn telling(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
     snapshot.changes.value().into_iter().flatten().filter(move |change| !is_round(change))
 }
 
-/// Which workers ended, when and how.
-pub fn deaths(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
-    let ended = snapshot.changes.value().into_iter().flatten().filter(|change| {
+/// The changes that tell that a worker ended.
+fn endings(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
+    snapshot.changes.value().into_iter().flatten().filter(|change| {
         let what = change.what.to_lowercase();
         ENDED.iter().any(|word| what.contains(word))
-    });
-    ended
+    })
+}
+
+/// Which workers ended, when and how.
+pub fn deaths(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
+    endings(snapshot)
         .filter_map(|change| {
             let (who, how) = change.what.split_once(' ')?;
             Some((change.at, who.to_owned(), how.trim_start_matches("was ").to_owned()))
@@ -83,8 +87,10 @@ fn is_off(change: &WhatChanged) -> bool {
 pub fn groups(snapshot: &Snapshot, late: Seconds) -> Vec<Group> {
     let mut by_reason: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
     let waiting = waiting(snapshot, late);
+    let endings: Vec<_> = endings(snapshot).collect();
     for record in &waiting {
-        by_reason.entry(reason(record, &waiting, snapshot)).or_default().push(record);
+        let ended = endings.iter().copied().find(|change| ended_its_worker(change, record));
+        by_reason.entry(reason(record, ended, &waiting, snapshot)).or_default().push(record);
     }
     let counted = snapshot.at_risk.as_ref().and_then(|all| all.count).map_or(0, Count::least);
     let unlisted = counted.saturating_sub(u64::try_from(waiting.len()).unwrap_or(u64::MAX));
@@ -111,15 +117,12 @@ pub fn waiting(snapshot: &Snapshot, late: Seconds) -> Vec<&Record> {
             || (alone && late.after(record.created_at) < snapshot.db_now)
     };
     let unknown = snapshot.unknown.value().into_iter().flatten().filter(open);
-    let mut all: BTreeMap<&RecordId, &Record> = BTreeMap::new();
-    for record in snapshot.stuck.value().into_iter().flatten().chain(unknown) {
-        all.entry(&record.id).or_insert(record);
-    }
-    all.into_values().collect()
+    let mut seen = HashSet::with_capacity(400);
+    snapshot.stuck.value().into_iter().flatten().chain(unknown).filter(|record| seen.insert(&record.id)).collect()
 }
 
 /// The strongest reason that the evidence gives.
-fn reason(record: &Record, all: &[&Record], snapshot: &Snapshot) -> String {
+fn reason(record: &Record, ended: Option<&WhatChanged>, all: &[&Record], snapshot: &Snapshot) -> String {
     let is_old = |record: &Record| DAY.after(record.created_at) < snapshot.db_now;
     let was_called = matches!(record.recovery_point, Some(RecoveryPoint::ProviderCalled | RecoveryPoint::Charged));
     let times_out = |provider| {
@@ -131,7 +134,7 @@ fn reason(record: &Record, all: &[&Record], snapshot: &Snapshot) -> String {
     let mut short_leases = snapshot.rules.iter().filter(|report| report.rule.id == "I7").flat_map(RuleReport::breaches);
     let has_short_lease = short_leases
         .any(|breach| breach.scope.as_ref().zip(breach.key.as_ref()) == Some((&record.id.scope, &record.id.key)));
-    match (worker_ended(record, snapshot), &record.provider) {
+    match (ended, &record.provider) {
         (Some(change), Some(provider)) if was_called => format!("{}, after calling {provider}", change.what),
         (Some(change), _) => change.what.clone(),
         _ if has_short_lease => "the lease is shorter than the provider's time-out".to_owned(),
@@ -144,16 +147,11 @@ fn reason(record: &Record, all: &[&Record], snapshot: &Snapshot) -> String {
     }
 }
 
-/// The change that says that the worker of a record ended while it had the lease.
-fn worker_ended<'s>(record: &Record, snapshot: &'s Snapshot) -> Option<&'s WhatChanged> {
-    let holder = record.lease.holder.as_ref()?.as_str();
-    let until = record.lease.until?;
-    snapshot.changes.value()?.iter().find(|change| {
-        let what = change.what.to_lowercase();
-        let names =
-            what.split(|c: char| c.is_whitespace() || c == ':' || c == ',').any(|word| word == holder.to_lowercase());
-        names && ENDED.iter().any(|word| what.contains(word)) && record.created_at <= change.at && change.at <= until
-    })
+/// Whether an ending names the worker of a record, while it had the lease.
+fn ended_its_worker(change: &WhatChanged, record: &Record) -> bool {
+    let Some((holder, until)) = record.lease.holder.as_ref().zip(record.lease.until) else { return false };
+    let mut words = change.what.split(|c: char| c.is_whitespace() || c == ':' || c == ',');
+    (record.created_at..=until).contains(&change.at) && words.any(|word| word.eq_ignore_ascii_case(holder.as_str()))
 }
 
 /// What changed shortly before a moment, the newest first: never called a cause.

@@ -131,14 +131,17 @@ impl Model {
             {
                 return Open::PlanMany(BulkRequest::LookUp, all, start).into();
             }
-            Open::Plan(request, ..) if let Some(why) = self.world.why_not(request, now) => {
+            Open::Plan(request, ..) if let Some(why) = self.world.why_no_plan(request, now) => {
                 return Out::caution(why, now);
             }
             Open::Plan(request, id, start) => {
                 return self.start_plan(request, start, Subject::One(Box::new(One::new(id.clone(), None))), id);
             }
             Open::PlanMany(many, targets, start) => {
-                return match (self.world.why_not(many.request(), now), targets.first().map(|first| first.id.clone())) {
+                return match (
+                    self.world.why_no_plan(many.request(), now),
+                    targets.first().map(|first| first.id.clone()),
+                ) {
                     (Some(why), _) => Out::caution(why, now),
                     (None, None) => Out::info("No record is left for this. Space marks one.", now).closing(),
                     (None, Some(first)) => {
@@ -169,6 +172,8 @@ impl Model {
 
     /// Opens the plan dialog and reads its first record. Sends nothing.
     fn start_plan(&mut self, request: Request, start: Start, subject: Subject, first: RecordId) -> Out {
+        // "Nothing was sent" must not stand below the next plan.
+        self.notice.take_if(|said| said.text.starts_with("Cancelled"));
         let steps = Steps::new(self.last_run.advance(), request, start, &self.last_ticket);
         self.dialog = Some(Dialog::Plan(Box::new(PlanDialog { steps, subject })));
         Effect::Prepare(self.last_run, first).into()

@@ -47,7 +47,6 @@ pub(super) fn run(model: &mut Model, text: &str, now: Now) -> Out {
         ("open", "") => Out::info("Type :open SCOPE KEY. A key is unique only within its scope.", now),
         ("find", "") => Out::info("Type :find and an order, payment, key, provider ref or customer.", now),
         ("open" | "find", what) => Effect::Find(what.to_owned()).into(),
-        ("approve", "") => Out::info("Type :approve and the beginning of the plan's hash. 8 lists what waits.", now),
         ("approve", hash) => approve(&model.world, hash).map_or_else(|why| Out::info(why, now), Out::from),
         ("help", _) => model.read(reader::help(&model.world, &model.scopes(now), &screens, COMMANDS)),
         ("q" | "quit", _) => Effect::Quit.into(),
@@ -75,8 +74,9 @@ fn approve(world: &World, start: &str) -> Result<Open, String> {
     let found =
         all.filter(|request| request.plan_hash.as_str().to_ascii_lowercase().starts_with(&start.to_ascii_lowercase()));
     let (waiting, over): (Vec<_>, Vec<_>) = found.partition(|request| request.state == ApprovalState::Waiting);
-    match if waiting.is_empty() { &over[..] } else { &waiting[..] } {
+    match if waiting.is_empty() && !start.is_empty() { &over[..] } else { &waiting[..] } {
         [one] => Ok(Open::Approval(one.id.clone(), one.number)),
+        _ if start.is_empty() => Err(format!("{} plans wait. 8 lists them.", waiting.len())),
         [] => Err(format!("No plan that was asked for begins with {start}. 8 lists what waits.")),
         several => Err(format!("{} plans begin with {start}: type more of it, or choose on screen 8.", several.len())),
     }

@@ -3,7 +3,9 @@
 //! Owns freshness (fresh, ageing, STALE, LOST), pausing, and the estimate of the database's
 //! clock between polls. Must not know screens. A snapshot is replaced whole.
 
+use crate::signals::cause::Group;
 use std::collections::VecDeque;
+use std::sync::{Arc, OnceLock};
 
 use guard::snapshot::Snapshot;
 use guard::store_error::StoreError;
@@ -45,7 +47,9 @@ impl Freshness {
 /// A snapshot and when it came.
 #[derive(Debug, Clone)]
 pub struct Seen {
-    pub snapshot: Box<Snapshot>,
+    pub snapshot: Arc<Snapshot>,
+    /// Why its payments wait: found once, not for every frame.
+    pub causes: OnceLock<Vec<Group>>,
     /// When it came, by the console's clock.
     pub at: Now,
 }
@@ -93,7 +97,7 @@ impl LatestPoll {
     }
 
     /// Takes a good poll; false when a newer one was taken before.
-    pub fn take(&mut self, generation: u64, snapshot: Box<Snapshot>, now: Now) -> PollAccepted {
+    pub fn take(&mut self, generation: u64, snapshot: Arc<Snapshot>, now: Now) -> PollAccepted {
         if generation < self.generation {
             return PollAccepted::Outdated;
         }
@@ -101,7 +105,7 @@ impl LatestPoll {
         self.failures = 0;
         self.lost_since = None;
         self.next_try = None;
-        let seen = Seen { snapshot, at: now };
+        let seen = Seen { snapshot, causes: OnceLock::new(), at: now };
         if self.paused.is_some() {
             self.newer = Some(seen);
             PollAccepted::Held

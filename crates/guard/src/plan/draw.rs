@@ -192,6 +192,7 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
             Ok((change, finished_uncharged(record.attempt)))
         }
         Step::LookUpFirst { why } => Err(Refused::new(why, "Do l first.")),
+        Step::Wait { why, look_again } if look_again <= dossier.at => Err(Refused::new(why, "Look again now (a l).")),
         Step::Wait { why, look_again } => {
             Err(Refused::new(why, format!("Look again (a l) after {}.", time::clock(look_again))))
         }

@@ -152,7 +152,7 @@ fn zone(created: &Column) -> Option<String> {
 
 /// The states by the words of the status column.
 fn put_words(relation: &mut Relation, status: &Column) {
-    let words = Words::of(status);
+    let words = Words::from_column(status);
     relation.unnamed = words.unnamed();
     for (state, name) in STATES {
         let mine = words.in_states(&[*state]);

@@ -163,7 +163,7 @@ enum Ends {
 }
 
 fn put_words(relation: &mut Relation, status: &Column, ends: Ends) {
-    let words = Words::of(status);
+    let words = Words::from_column(status);
     let final_ones = match ends {
         Ends::All => &[State::Succeeded, State::Refunded, State::Failed][..],
         Ends::Succeeded => &[State::Succeeded],

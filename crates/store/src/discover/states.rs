@@ -77,7 +77,7 @@ pub struct Words {
 }
 
 impl Words {
-    pub fn of(column: &Column) -> Self {
+    pub fn from_column(column: &Column) -> Self {
         if column.kind() == Kind::Bool {
             let states = vec![("false".to_owned(), Some(State::Open)), ("true".to_owned(), Some(State::Succeeded))];
             return Self { states, certainty: Sure };
@@ -176,22 +176,23 @@ mod tests {
     use super::State::{Created, Failed, Open, Refunded, Succeeded, Unknown};
     use super::*;
 
-    fn of(text: &str) -> Vec<Option<State>> {
+    fn states_in(text: &str) -> Vec<Option<State>> {
         let words: Vec<String> = text.split(' ').map(str::to_owned).collect();
         states(&words)
     }
 
     #[test]
     fn the_word_that_decides_is_not_always_the_first() {
-        let said = of("NEW requires_payment_method payment_failed charged_back partially_refunded TIMED_OUT unpaid");
+        let said =
+            states_in("NEW requires_payment_method payment_failed charged_back partially_refunded TIMED_OUT unpaid");
         assert_eq!(said, [Created, Open, Failed, Refunded, Refunded, Unknown, Open].map(Some));
-        assert_eq!(of("EN_ATTENTE bezahlt gagal rechazado"), [Open, Succeeded, Failed, Failed].map(Some));
-        assert_eq!(of("Q7 disputed received"), [None, None, None], "could be anything");
+        assert_eq!(states_in("EN_ATTENTE bezahlt gagal rechazado"), [Open, Succeeded, Failed, Failed].map(Some));
+        assert_eq!(states_in("Q7 disputed received"), [None, None, None], "could be anything");
     }
 
     #[test]
     fn a_hold_is_the_end_only_where_nothing_comes_after_it() {
-        assert_eq!(of("AUTHORIZED COMPLETED REVERSED"), [Open, Succeeded, Refunded].map(Some));
-        assert_eq!(of("APPROVED DECLINED REVERSED"), [Succeeded, Failed, Failed].map(Some));
+        assert_eq!(states_in("AUTHORIZED COMPLETED REVERSED"), [Open, Succeeded, Refunded].map(Some));
+        assert_eq!(states_in("APPROVED DECLINED REVERSED"), [Succeeded, Failed, Failed].map(Some));
     }
 }

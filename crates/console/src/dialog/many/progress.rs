@@ -129,7 +129,7 @@ fn answers(done: &[&Entry]) -> impl Iterator<Item = Line> {
 
 fn what_now(world: &World, bulk: &Many) -> String {
     match bulk.request {
-        BulkRequest::LookUp => "Esc closes this page. The one under it says what to do next.".to_owned(),
+        BulkRequest::LookUp => "Enter closes this page. NEXT then names the step for each, on 2, 3 and 7.".to_owned(),
         BulkRequest::Adopt => {
             let band = world.setup.context.environment.kind.band();
             format!("{band}: writing is off again. What was done is no longer marked.")

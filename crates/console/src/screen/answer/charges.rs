@@ -9,27 +9,18 @@ use payments::text::wide::{Align, Keep, fit};
 use payments::time::Instant;
 use triage::case::{Case, Charge, PaymentRow, money};
 
-/// Columns of amount, time, what it is and our books; the reference has the rest.
-const WIDTHS: (usize, usize, usize, usize) = (15, 16, 20, 11);
 /// Rows shown; a case may have hundreds.
 const MOST: usize = 20;
 
 /// The table; what the provider was not asked is said so.
 pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
+    let widest = case.charges.iter().flatten().map(|charge| what(charge).1.len()).fold(10, usize::max);
+    let widths = [15, 15, widest, 11, width.saturating_sub(widest + 52).max(6)];
     let row = |cells: [&str; 5], role: Role, keep: Keep| {
-        let rest = width.saturating_sub(WIDTHS.0 + WIDTHS.1 + WIDTHS.2 + WIDTHS.3 + 11).max(6);
-        let cell = |text: &str, width, align, keep| fit(text, width, align, keep, charset);
-        let [amount, at, what, books, reference] = cells;
-        Line::new(Role::Normal, "   ")
-            .and(role, cell(amount, WIDTHS.0, Align::Left, Keep::Start))
-            .then("  ")
-            .and(role, cell(at, WIDTHS.1, Align::Left, Keep::Start))
-            .then("  ")
-            .and(role, cell(what, WIDTHS.2, Align::Left, Keep::Start))
-            .then("  ")
-            .and(role, cell(books, WIDTHS.3, Align::Left, Keep::Start))
-            .then("  ")
-            .and(role, cell(reference, rest, Align::Left, keep))
+        let cells = cells.into_iter().zip(widths).zip([Keep::Start, Keep::Start, Keep::Start, Keep::Start, keep]);
+        cells.fold(Line::plain(" "), |line, ((text, width), keep)| {
+            line.then("  ").and(role, fit(text, width, Align::Left, keep, charset))
+        })
     };
     let mut lines =
         vec![row(["CUSTOMER SEES", "WHEN (UTC)", "WHAT IT IS", "OUR BOOKS", "PROVIDER"], Role::Heading, Keep::Start)];

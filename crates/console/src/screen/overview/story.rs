@@ -87,16 +87,18 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
         (None, None) => {}
     }
     story.runbooks(world, &assessment);
-    // Good news from the provider does not push an alarm off a small screen.
+    // Good news from the provider does not keep, and pushes no alarm off a small screen.
     if provider_rules(snapshot).all(|report| report.breaches().is_empty()) {
         story.others(&assessment, snapshot);
-        story.provider(world, snapshot, at);
+        if old.is_none() {
+            story.provider(world, snapshot, at);
+        }
     } else {
         story.provider(world, snapshot, at);
         story.others(&assessment, snapshot);
     }
-    if let Some(guesses) = &snapshot.not_confirmed {
-        story.push(Line::new(Role::Info, format!(" i {guesses}")), None);
+    for remark in &snapshot.remarks {
+        story.wrapped(&Line::new(Role::Info, format!(" i {remark}")), 3, None);
     }
     if let Some(waits) = waiting_sentence(snapshot, at) {
         story.push(Line::new(Role::Info, format!(" i {waits}: ")).and(Role::Key, "8"), None);
@@ -149,9 +151,7 @@ impl Story {
     }
 
     fn heading(&mut self, words: &str, more: &str) {
-        if self.rows.len() > 1 {
-            self.push(Line::empty(), None);
-        }
+        self.push(Line::empty(), None);
         self.push(Line::new(Role::Heading, words).and(Role::Dim, format!("   {more}")), None);
     }
 

@@ -17,8 +17,8 @@ pub fn lines(world: &World, id: &RecordId, width: usize) -> Option<Vec<Line>> {
     let sequence = Sequence::from_timeline(entries, provider, &deaths);
     let mut lines = lanes::drawing(&sequence, width, world.setup.look.charset())?;
     if let Some(off) = cause::no_recovery(world.snapshot()?) {
-        let who = off.who.as_ref().map_or_else(String::new, |who| format!(" by {who}"));
-        lines.push(Line::new(Role::Dim, "   no recovery   ").then(format!("{}{who} at {}", off.what, clock(off.at))));
+        let who = off.who.as_ref().map_or_else(String::new, |who| format!("{who}, "));
+        lines.push(Line::new(Role::Dim, "   no recovery   ").then(format!("{} ({who}{})", off.what, clock(off.at))));
     }
     Some(lines)
 }

@@ -11,7 +11,7 @@ use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::recovery::Step;
 use payments::rule::Breach;
 use payments::text::wide::{Keep, cut};
-use payments::time::{Now, age, clock, until, words};
+use payments::time::{Instant, Now, age, clock, until, words};
 
 const REPLAYED: &str = "The stored answer is replayed to retries.";
 const NOT_BY_HAND: &str = "Do not charge again by hand.";
@@ -221,7 +221,7 @@ pub fn next_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
         None if step == Step::NothingToDo && world.record(id).is_some_and(|record| doubt(world, record).is_some()) => {
             vec![lead("nothing to resume. a l asks the provider; v judges the customer's case.".to_owned())]
         }
-        None => step_lines(step, lead),
+        None => step_lines(step, world.db_now(now), lead),
     };
     lines.extend(second_line(world, id, now));
     lines
@@ -243,11 +243,12 @@ fn second_line(world: &World, id: &RecordId, now: Now) -> Option<Line> {
     })
 }
 
-fn step_lines(step: Step, lead: impl Fn(String) -> Line) -> Vec<Line> {
+fn step_lines(step: Step, at: Instant, lead: impl Fn(String) -> Line) -> Vec<Line> {
     match step {
         Step::LookUpFirst { why } => {
             vec![lead("look up first (a l): asks the provider, charges nothing. ".to_owned() + &why)]
         }
+        Step::Wait { why, look_again } if look_again <= at => vec![lead(format!("look again now (a l). {why}"))],
         Step::Wait { why, look_again } => vec![
             lead(format!("wait, and look again after {} (a l).", clock(look_again))),
             Line::plain(format!("         {why}")),

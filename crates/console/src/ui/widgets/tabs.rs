@@ -92,12 +92,12 @@ fn numbers(tabs: &[Tab]) -> Line {
 }
 
 fn push(line: &mut Line, tab: &Tab, title: &str) {
-    let words = format!("{} {title}", tab.digit);
     let count = if tab.count.is_empty() { String::new() } else { format!(" {}", tab.count) };
     match tab.here {
-        Here::Yes => line.push(Role::Selected, format!("[{words}{count}]")),
+        Here::Yes => line.push(Role::Selected, format!("[{} {title}{count}]", tab.digit)),
         Here::No => {
-            line.push(Role::Normal, words);
+            line.push(Role::Key, tab.digit.to_string());
+            line.push(Role::Normal, format!(" {title}"));
             line.push(tab.role, count);
         }
     }
