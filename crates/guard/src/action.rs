@@ -8,7 +8,7 @@ use payments::recovery::Step;
 use payments::time::Seconds;
 
 /// What a person can ask for from the action menu.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, strum::VariantArray)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
     /// Ask the provider what happened.
@@ -28,19 +28,34 @@ pub enum Request {
 
 impl Request {
     /// Every request, in the order of the menu.
-    pub const ALL: [Self; 7] =
-        [Self::LookUp, Self::Resume, Self::Hold, Self::Release, Self::Withdraw, Self::Note, Self::HandOver];
+    pub const ALL: &[Self] = strum::VariantArray::VARIANTS;
 
     /// The verb in menus and dialog titles.
     pub fn title(self) -> &'static str {
+        self.words().0
+    }
+
+    /// What the menu says beside it.
+    pub fn does(self) -> &'static str {
+        self.words().1
+    }
+
+    /// A function of the database without which it cannot succeed.
+    pub fn function(self) -> Option<&'static str> {
+        self.words().2
+    }
+
+    fn words(self) -> (&'static str, &'static str, Option<&'static str>) {
         match self {
-            Self::LookUp => "Provider look-up",
-            Self::Resume => "Resume",
-            Self::Hold => "Hold",
-            Self::Release => "Release the hold",
-            Self::Withdraw => "Withdraw the service retry",
-            Self::Note => "Add a note",
-            Self::HandOver => "Escalate to a person",
+            Self::LookUp => ("Provider look-up", "asks what happened. No charge, no change of state.", None),
+            Self::Resume => ("Resume", "goes on from the last safe point.", Some("do_adopt")),
+            Self::Hold => ("Hold", "keeps sweepers and retries off for a while.", Some("do_hold")),
+            Self::Release => ("Release the hold", "gives the lease back.", Some("do_release")),
+            Self::Withdraw => ("Withdraw the service retry", "no recoverer takes it up any more.", Some("do_withdraw")),
+            Self::Note => ("Add a note", "visible to everyone on this record.", Some("do_note")),
+            Self::HandOver => {
+                ("Escalate to a person", "sets an owner; sends nothing to the provider.", Some("do_hand_over"))
+            }
         }
     }
 }
@@ -112,9 +127,71 @@ pub enum Change {
     HandOver,
 }
 
+/// What a change decides about a payment, and on which word of the provider.
+#[derive(Debug, Clone, Copy)]
+pub struct Claim<'c> {
+    pub payment: &'c PaymentId,
+    /// `None`: the record's own amount.
+    pub money: Option<&'c Money>,
+    pub basis: Basis<'c>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub enum Basis<'c> {
+    Charge(EvidenceId, &'c ProviderRef),
+    NoCharge(Proof, KeyTerms),
+}
+
+/// When a second person has to agree.
+#[derive(Debug, Clone, Copy)]
+pub enum SecondPerson {
+    Never,
+    /// For a large amount in production, and where the evidence is in doubt.
+    ByRisk,
+    /// With the reason.
+    Always(&'static str),
+}
+
 impl Change {
     pub fn word(&self) -> &'static str {
         self.into()
+    }
+
+    /// `None`: it decides nothing about money.
+    pub fn claim(&self) -> Option<Claim<'_>> {
+        match self {
+            Self::Adopt { evidence, payment, provider_ref, money }
+            | Self::Reverse { evidence, payment, provider_ref, money } => {
+                Some(Claim { payment, money: Some(money), basis: Basis::Charge(*evidence, provider_ref) })
+            }
+            Self::Fail { evidence, payment, provider_ref, .. } => {
+                Some(Claim { payment, money: None, basis: Basis::Charge(*evidence, provider_ref) })
+            }
+            Self::NotCharged { proof, payment, money, terms } | Self::HandBack { proof, payment, money, terms } => {
+                Some(Claim { payment, money: Some(money), basis: Basis::NoCharge(*proof, *terms) })
+            }
+            Self::LookUp | Self::Hold { .. } | Self::Release | Self::Withdraw { .. } | Self::Note | Self::HandOver => {
+                None
+            }
+        }
+    }
+
+    /// The charge that it ends a payment with.
+    pub fn charge(&self) -> Option<&ProviderRef> {
+        if let Basis::Charge(_, charge) = self.claim()?.basis { Some(charge) } else { None }
+    }
+
+    pub fn second_person(&self) -> SecondPerson {
+        match self {
+            Self::HandBack { .. } => SecondPerson::Always("A charge may be made"),
+            Self::Reverse { .. } | Self::NotCharged { .. } => {
+                SecondPerson::Always("It ends a payment without the provider's no")
+            }
+            Self::Adopt { .. } | Self::Fail { .. } => SecondPerson::ByRisk,
+            Self::LookUp | Self::Hold { .. } | Self::Release | Self::Withdraw { .. } | Self::Note | Self::HandOver => {
+                SecondPerson::Never
+            }
+        }
     }
 
     /// How much a person has to do before it runs.

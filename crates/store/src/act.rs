@@ -21,30 +21,14 @@ use guard::store_error::StoreError;
 use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::ids::LogId;
 
-/// The function behind a change; `None` for what the store does not carry out.
-fn function(change: &Change) -> Option<&'static str> {
-    match change {
-        Change::Adopt { .. } => Some("do_adopt"),
-        Change::Fail { .. } => Some("do_fail"),
-        Change::Reverse { .. } => Some("do_reverse"),
-        Change::NotCharged { .. } => Some("do_not_charged"),
-        Change::HandBack { .. } => Some("do_hand_back"),
-        Change::Hold { .. } => Some("do_hold"),
-        Change::Release => Some("do_release"),
-        Change::Note => Some("do_note"),
-        Change::HandOver => Some("do_hand_over"),
-        // A look-up changes nothing of the database's; what is withdrawn is a consent.
-        Change::LookUp | Change::Withdraw { .. } => None,
-    }
-}
-
 impl PgStore {
     /// Carries out an armed change.
     pub async fn act(&self, armed: Armed) -> Outcome {
-        match function(armed.change()) {
-            Some(function) => self.carry_out(function, armed.order()).await,
-            None => Outcome::Refused { why: "This is not a change of the database. Nothing was sent.".to_owned() },
+        // A look-up changes nothing of the database's; what is withdrawn is a consent.
+        if matches!(armed.change(), Change::LookUp | Change::Withdraw { .. }) {
+            return Outcome::Refused { why: "This is not a change of the database. Nothing was sent.".to_owned() };
         }
+        self.carry_out(&format!("do_{}", armed.change().word()), armed.order()).await
     }
 
     /// Asks for approval, answers, or takes back.

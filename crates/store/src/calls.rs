@@ -1,7 +1,6 @@
 //! The guarded functions: the closed list of what can change anything in a database.
 
 use super::statement::Checked;
-use guard::action::Request;
 
 /// Each takes one order, a `jsonb`, and answers with one row.
 pub const CALLS: &[&str] = &[
@@ -23,16 +22,6 @@ pub const CALLS: &[&str] = &[
     "do_refusal",
     "do_close",
     "do_settle",
-];
-
-/// A function without which a request cannot succeed.
-pub(super) const NEEDED: [(Request, &str); 6] = [
-    (Request::Resume, "do_adopt"),
-    (Request::Hold, "do_hold"),
-    (Request::Release, "do_release"),
-    (Request::Withdraw, "do_withdraw"),
-    (Request::Note, "do_note"),
-    (Request::HandOver, "do_hand_over"),
 ];
 
 /// Functions that are not called on some tables, and why.

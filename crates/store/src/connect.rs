@@ -15,6 +15,7 @@ use super::question::Question;
 use super::reading::{Given, Reading, only};
 use super::rows::{Field, rows};
 use super::{calls, mapping};
+use guard::action::Request;
 use guard::snapshot::{Lack, PanelOff, ServerFacts};
 use guard::store_error::StoreError;
 use payments::answer::Answer;
@@ -163,7 +164,7 @@ pub(super) async fn look_around(options: &StoreOptions, reading: &mut Reading) -
         let is_denied = denied.iter().any(|denied| denied == name);
         calls::call(name, bound.profile.calls_off).err().or(is_denied.then(|| no_right.clone()))
     };
-    bound.facts.closed = calls::NEEDED.into_iter().filter_map(|(asked, name)| Some((asked, why_not(name)?))).collect();
+    bound.facts.closed = Request::ALL.iter().filter_map(|asked| Some((*asked, why_not(asked.function()?)?))).collect();
     bound.facts.read_only = bound.may_change(options, environment, reading).await.err().or(why_not("do_intent"));
     Ok(bound)
 }

@@ -34,7 +34,7 @@ impl Menu {
             Some(id) => *request != Request::Withdraw || was_handed_back(id),
             None => BulkRequest::from_request(*request).is_some(),
         };
-        Request::ALL.into_iter().filter(is_listed).collect()
+        Request::ALL.iter().copied().filter(is_listed).collect()
     }
 
     pub fn on_command(&mut self, world: &World, command: Command) -> Out {
@@ -119,14 +119,8 @@ impl Menu {
         let does = match (request, &self.id) {
             (Request::LookUp, None) => "2 a second. No charge, no change of state.",
             (_, None) => "at most 10: one canary first. No new charge. What needs more is left out.",
-            (Request::LookUp, _) => "asks what happened. No charge, no change of state.",
             (Request::Resume, Some(id)) if let Some(step) = world.step(id, now) => resume_title(&step),
-            (Request::Resume, _) => "goes on from the last safe point.",
-            (Request::Hold, _) => "keeps sweepers and retries off for a while.",
-            (Request::Release, _) => "gives the lease back.",
-            (Request::Withdraw, _) => "no recoverer takes it up any more.",
-            (Request::Note, _) => "visible to everyone on this record.",
-            (Request::HandOver, _) => "sets an owner; sends nothing to the provider.",
+            (_, Some(_)) => request.does(),
         };
         let facts = self.id.as_ref().and_then(|id| world.records.get(id));
         match facts.map(|facts| draw(request, facts, &world.setup.context, now)) {

@@ -36,12 +36,13 @@ pub enum Seat {
 impl Seat {
     pub fn allows(self, command: Command) -> bool {
         self == Self::OnCall
+            || matches!(command, Command::Ask(Request::LookUp | Request::Note | Request::HandOver))
             || !matches!(
                 command,
                 Command::Go
                     | Command::App(AppCommand::CommandLine | AppCommand::Sql)
                     | Command::Ticket(TicketCommand::Export | TicketCommand::Refunds)
-                    | Command::Ask(Request::Resume | Request::Hold | Request::Release | Request::Withdraw)
+                    | Command::Ask(_)
             )
     }
 }

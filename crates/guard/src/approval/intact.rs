@@ -38,6 +38,7 @@ impl StoredPlan {
     }
 
     /// Whether the promises are those that a plan makes for this change. Only what the provider said is free text.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "what is not listed cannot be approved")]
     fn promises_fit(&self) -> bool {
         let attempt = self.record.attempt;
         let ends = |status: PaymentStatus, charge: &ProviderRef| {
@@ -53,12 +54,7 @@ impl StoredPlan {
             }
             Change::NotCharged { .. } => self.promises == finished_uncharged(attempt),
             Change::HandBack { .. } => matches!(self.promises.as_slice(), [PlanLine::HandedBack { .. }]),
-            Change::LookUp
-            | Change::Hold { .. }
-            | Change::Release
-            | Change::Withdraw { .. }
-            | Change::Note
-            | Change::HandOver => false,
+            _ => false,
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::super::action::Change;
+use super::super::action::{Change, SecondPerson};
 use super::super::plan_line::PlanLine;
 use crate::plan::expect::{Expect, Wording};
 use crate::record_facts::RecordFacts;
@@ -26,25 +26,18 @@ pub enum Need {
 
 /// Whether `change` of this payment needs a second person in this environment.
 pub fn approval_needed(change: &Change, facts: &RecordFacts, environment: &Environment, policy: &Policy) -> Need {
-    match change {
-        Change::HandBack { .. } => Need::Yes("A charge may be made: a second person approves, always.".to_owned()),
-        Change::Reverse { .. } | Change::NotCharged { .. } => {
-            Need::Yes("It ends a payment without the provider's no: a second person approves, always.".to_owned())
+    let always = |why: &str| Need::Yes(format!("{why}: a second person approves, always."));
+    match change.second_person() {
+        SecondPerson::Never => Need::No,
+        SecondPerson::Always(why) => always(why),
+        SecondPerson::ByRisk if facts.evidence.iter().any(|one| one.disputed.is_some()) => {
+            always("A look-up of this payment is disputed")
         }
-        Change::Adopt { .. } | Change::Fail { .. } if facts.evidence.iter().any(|one| one.disputed.is_some()) => {
-            Need::Yes("A look-up of this payment is disputed: a second person approves, always.".to_owned())
+        SecondPerson::ByRisk if facts.newest_evidence().is_some_and(Evidence::is_from_reports) => {
+            always("The provider was not asked, settlement reports say it")
         }
-        Change::Adopt { .. } | Change::Fail { .. }
-            if facts.newest_evidence().is_some_and(Evidence::is_from_reports) =>
-        {
-            Need::Yes(
-                "The provider was not asked, settlement reports say it: a second person approves, always.".to_owned(),
-            )
-        }
-        Change::Adopt { .. } | Change::Fail { .. } => {
-            if environment.kind != EnvironmentKind::Production {
-                return Need::No;
-            }
+        SecondPerson::ByRisk if environment.kind != EnvironmentKind::Production => Need::No,
+        SecondPerson::ByRisk => {
             let Some(money) = &facts.detail.record.money else {
                 return Need::Yes(format!("The amount is not known, and {environment} is production."));
             };
@@ -54,12 +47,6 @@ pub fn approval_needed(change: &Change, facts: &RecordFacts, environment: &Envir
                 None => Need::Yes(format!("{environment} is production and {} has no approval limit.", money.currency)),
             }
         }
-        Change::LookUp
-        | Change::Hold { .. }
-        | Change::Release
-        | Change::Withdraw { .. }
-        | Change::Note
-        | Change::HandOver => Need::No,
     }
 }
 

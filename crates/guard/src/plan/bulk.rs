@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 
 use chrono::TimeDelta;
 
-use super::super::action::{Change, Request};
+use super::super::action::{Change, Request, resume_title};
 use super::super::approval::request::Need;
 use super::super::record_facts::RecordFacts;
-use super::{Armed, Phrase, Plan, Refused, Words, draw, hash_of};
+use super::{Armed, Phrase, Plan, Refused, Words, draw, hash_of, step_of};
 use payments::ids::{OrderId, PlanHash, RecordId, Target};
 use payments::money::{Money, Totals};
 use payments::policy::Context;
@@ -36,11 +36,7 @@ pub enum BulkRequest {
 impl BulkRequest {
     /// What a request of the menu comes to for several records; `None`: it is done one record at a time.
     pub fn from_request(request: Request) -> Option<Self> {
-        match request {
-            Request::LookUp => Some(Self::LookUp),
-            Request::Resume => Some(Self::Adopt),
-            Request::Hold | Request::Release | Request::Withdraw | Request::Note | Request::HandOver => None,
-        }
+        [Self::LookUp, Self::Adopt].into_iter().find(|bulk| bulk.request() == request)
     }
 
     /// The request each record's own plan is drawn up for.
@@ -243,8 +239,9 @@ fn one(
     let plan = draw(request.request(), &facts, context, now)?;
     match (&plan.change, request) {
         (Change::LookUp, BulkRequest::LookUp) | (Change::Adopt { .. }, BulkRequest::Adopt) => {}
-        (other, _) => {
-            return Err(Refused::new(format!("Its resume is {}, not adopt.", spoken(other)), "Do it alone."));
+        _ => {
+            let step = resume_title(&step_of(&facts, context).step);
+            return Err(Refused::new(format!("Its resume is: {step}."), "Do it alone."));
         }
     }
     match &plan.need {
@@ -253,38 +250,10 @@ fn one(
     }
 }
 
-fn spoken(change: &Change) -> &'static str {
-    match change {
-        Change::Fail { .. } => "finish as failed",
-        Change::Reverse { .. } => "finish as reversed",
-        Change::NotCharged { .. } => "finish as not charged",
-        Change::HandBack { .. } => "service retry",
-        Change::LookUp
-        | Change::Adopt { .. }
-        | Change::Hold { .. }
-        | Change::Release
-        | Change::Withdraw { .. }
-        | Change::Note
-        | Change::HandOver => change.word(),
-    }
-}
-
 /// Records that share an order or a charge with another of the list. Which of the two is right is a person's
 /// decision about these two, not a line of a list: both are left out.
 fn shared(plans: &[Plan]) -> BTreeMap<RecordId, Refused> {
-    let charge = |plan: &Plan| match &plan.change {
-        Change::Adopt { provider_ref, .. } => Some(provider_ref.to_string()),
-        Change::LookUp
-        | Change::Fail { .. }
-        | Change::Reverse { .. }
-        | Change::NotCharged { .. }
-        | Change::HandBack { .. }
-        | Change::Hold { .. }
-        | Change::Release
-        | Change::Withdraw { .. }
-        | Change::Note
-        | Change::HandOver => None,
-    };
+    let charge = |plan: &Plan| plan.change.charge().map(ToString::to_string);
     let order = |plan: &Plan| plan.record.order.as_ref().map(OrderId::to_string);
     let mut shared = BTreeMap::new();
     for plan in plans {

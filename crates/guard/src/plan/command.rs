@@ -4,13 +4,9 @@ use serde::Serialize;
 
 use super::expect::Expect;
 use super::{Plan, Words};
-use crate::action::Change;
+use crate::action::{Basis, Change};
 use crate::approval::StoredPlan;
-use payments::ids::{
-    ApprovalId, Attempt, EvidenceId, Key, Operator, PaymentId, PlanHash, ProviderRef, RecordId, ResumeId, Scope,
-    Version,
-};
-use payments::money::Money;
+use payments::ids::{ApprovalId, Attempt, EvidenceId, Key, Operator, PlanHash, RecordId, ResumeId, Scope, Version};
 use payments::policy::Context;
 
 /// What a guarded function of the database is told. It re-checks all of it under lock.
@@ -114,52 +110,35 @@ impl Plan {
             owner: Some(words.owner.trim().to_owned()).filter(|owner| !owner.is_empty()),
             ..Command::new(self.change.word(), &self.record.id, &words.reason, context)
         };
-        match &self.change {
-            Change::Adopt { evidence, .. } | Change::Fail { evidence, .. } | Change::Reverse { evidence, .. } => {
-                order.evidence_id = Some(*evidence);
-            }
-            Change::NotCharged { proof, terms, .. } | Change::HandBack { proof, terms, .. } => {
+        match self.change.claim().map(|claim| claim.basis) {
+            Some(Basis::Charge(evidence, _)) => order.evidence_id = Some(evidence),
+            Some(Basis::NoCharge(proof, terms)) => {
                 order.evidence_id = Some(proof.latest);
                 order.proof_id = Some(proof.first);
                 order.key_retention_s = Some(terms.retention.0);
                 order.key_margin_s = Some(terms.margin.0);
                 order.settle_s = Some(terms.settle.0);
             }
-            Change::Hold { length } => {
-                order.hold_seconds = Some(length.0);
-                order.key_retention_s = context.terms_of(&self.record).key_retention.map(|kept| kept.0);
-                order.key_margin_s = Some(context.policy.key_margin.0);
-            }
-            Change::LookUp | Change::Release | Change::Withdraw { .. } | Change::Note | Change::HandOver => {}
+            None => {}
+        }
+        if let Change::Hold { length } = self.change {
+            order.hold_seconds = Some(length.0);
+            order.key_retention_s = context.terms_of(&self.record).key_retention.map(|kept| kept.0);
+            order.key_margin_s = Some(context.policy.key_margin.0);
         }
         order
     }
 
     /// What must be true of payment and charge, and the reason a failed payment is given.
     pub(super) fn expected(&self) -> (Expect, Option<String>) {
-        let of = |payment: &PaymentId, provider_ref: Option<&ProviderRef>, money: Option<&Money>| Expect {
-            payment_id: Some(payment.clone()),
-            provider_ref: provider_ref.cloned(),
+        let Some(claim) = self.change.claim() else { return (Expect::default(), None) };
+        let money = claim.money.or(self.record.money.as_ref());
+        let expect = Expect {
+            payment_id: Some(claim.payment.clone()),
+            provider_ref: self.change.charge().cloned(),
             amount: money.map(|money| money.minor),
             currency: money.map(|money| money.currency.code().to_owned()),
         };
-        match &self.change {
-            Change::Adopt { payment, provider_ref, money, .. }
-            | Change::Reverse { payment, provider_ref, money, .. } => {
-                (of(payment, Some(provider_ref), Some(money)), None)
-            }
-            Change::Fail { payment, provider_ref, reason, .. } => {
-                (of(payment, Some(provider_ref), self.record.money.as_ref()), Some(reason.clone()))
-            }
-            Change::NotCharged { payment, money, .. } | Change::HandBack { payment, money, .. } => {
-                (of(payment, None, Some(money)), None)
-            }
-            Change::LookUp
-            | Change::Hold { .. }
-            | Change::Release
-            | Change::Withdraw { .. }
-            | Change::Note
-            | Change::HandOver => (Expect::default(), None),
-        }
+        (expect, if let Change::Fail { reason, .. } = &self.change { Some(reason.clone()) } else { None })
     }
 }
