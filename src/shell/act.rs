@@ -19,7 +19,7 @@ use guard::plan::Armed;
 use guard::record_facts::RecordFacts;
 use guard::store_error::StoreError;
 use payments::evidence::Evidence;
-use payments::ids::{LogId, ProviderName, RecordId};
+use payments::ids::{LogId, RecordId};
 use payments::policy::Context;
 use payments::query::Query;
 use payments::time::Instant;
@@ -186,6 +186,9 @@ fn stored_twin(after: &Result<Option<RecordFacts>, StoreError>, heard: &Evidence
     dossier.evidence.iter().find(same).cloned()
 }
 
+/// What came of an action, with the look-up that it made; or why nothing was sent.
+type Sent = Result<(Outcome, Option<Evidence>), String>;
+
 /// What one task needs.
 #[derive(Clone)]
 struct Work {
@@ -245,14 +248,29 @@ impl Work {
     }
 
     async fn act(self, armed: Armed, keeping: Keeping) -> (Outcome, Option<Evidence>) {
-        match self.store() {
-            Ok(store) if armed.change() == &Change::LookUp => {
-                let looked_up = Box::pin(self.look_up(store.as_ref(), armed, keeping)).await;
-                looked_up.unwrap_or_else(|why| (not_sent(&why), None))
-            }
-            Ok(store) => (store.act(armed).await, None),
-            Err(why) => (not_sent(&format!("{why}.")), None),
+        let sent = match self.store() {
+            Ok(store) if armed.change() == &Change::LookUp => Box::pin(self.look_up(&store, armed, keeping)).await,
+            Ok(store) if armed.change().claim().is_some() => Box::pin(self.confirm_and_act(&store, armed)).await,
+            Ok(store) => Ok((store.act(armed).await, None)),
+            Err(why) => Err(format!("{why}.")),
+        };
+        sent.unwrap_or_else(|why| (not_sent(&why), None))
+    }
+
+    /// Asks the provider once more: minutes pass between look-up and phrase, and a refund or a late charge takes seconds.
+    async fn confirm_and_act(&self, store: &PgStore, armed: Armed) -> Sent {
+        let (source, query) = self.whom_to_ask(store, &armed.id()).await?;
+        let last_look = source.answer(&query).await;
+        if armed.is_confirmed_by(&last_look) {
+            return Ok((store.act(armed).await, None));
         }
+        // Where it cannot be stored, the console keeps it for the session.
+        let look_up = armed.into_look_up(&self.context);
+        if let Ok(intent) = store.begin_lookup(&look_up).await {
+            store.keep(look_up, intent, &last_look).await;
+        }
+        let why = format!("asked once more, {} does not confirm your look-up.", last_look.provider);
+        Ok((not_sent(&why), Some(last_look)))
     }
 
     async fn consent(self, consent: ApprovalAction) -> (Outcome, Option<Evidence>) {
@@ -262,17 +280,8 @@ impl Work {
         }
     }
 
-    /// `Err`: why nothing was sent.
-    async fn look_up(
-        &self,
-        store: &PgStore,
-        armed: Armed,
-        keeping: Keeping,
-    ) -> Result<(Outcome, Option<Evidence>), String> {
-        let read = store.record_facts(&armed.id()).await.map_err(|why| format!("{why}."))?;
-        let dossier = read.ok_or("the record is not there.")?;
-        let query = Query::about(&dossier.detail, self.context.operator.clone());
-        let source = self.source(store, dossier.detail.record.provider.as_ref(), &query).await?;
+    async fn look_up(&self, store: &PgStore, armed: Armed, keeping: Keeping) -> Sent {
+        let (source, query) = self.whom_to_ask(store, &armed.id()).await?;
         match keeping {
             Keeping::ForTheSession => {
                 let evidence = source.answer(&query).await;
@@ -288,15 +297,18 @@ impl Work {
     }
 
     /// Who can tell about a payment: its provider, or the reports it sent where nobody can ask it.
-    async fn source(&self, store: &PgStore, name: Option<&ProviderName>, query: &Query) -> Result<Source<'_>, String> {
-        let Some(name) = name else {
+    async fn whom_to_ask(&self, store: &PgStore, id: &RecordId) -> Result<(Source<'_>, Query), String> {
+        let read = store.record_facts(id).await.map_err(|why| format!("{why}."))?;
+        let detail = read.ok_or("the record is not there.")?.detail;
+        let query = Query::about(&detail, self.context.operator.clone());
+        let Some(name) = &detail.record.provider else {
             return Err("which provider was asked is not known. Escalate it (a h).".to_owned());
         };
         if let Some(provider) = self.providers.iter().find(|provider| provider.name() == name) {
-            return Ok(Source::Provider(provider));
+            return Ok((Source::Provider(provider), query));
         }
-        match store.look_up_in_reports(query, name).await {
-            Ok(Some(evidence)) => Ok(Source::Reports(Box::new(evidence))),
+        match store.look_up_in_reports(&query, name).await {
+            Ok(Some(evidence)) => Ok((Source::Reports(Box::new(evidence)), query)),
             Ok(None) => Err(format!(
                 "no adapter is configured for provider {name}, and no settlement report that was loaded names this payment. \
                  Add [providers.{name}] to unstuck.toml, or load its report (unstuck reconcile)."

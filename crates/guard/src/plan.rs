@@ -7,6 +7,7 @@ use sha2::{Digest, Sha256};
 use super::action::{Change, ConfirmLevel, Request};
 use super::approval::request::{ApprovalRequest, ApprovalState, Need, StoredPlan};
 use super::record_facts::RecordFacts;
+use payments::evidence::Evidence;
 use payments::ids::{Attempt, PlanHash, RecordId};
 use payments::policy::{Context, Policy};
 use payments::record::Record;
@@ -39,6 +40,7 @@ pub struct Plan {
     wording: Wording,
     hash: PlanHash,
     hashed: Vec<String>,
+    said: String,
     need: Need,
     made_at: Instant,
     expires_at: Instant,
@@ -62,6 +64,8 @@ pub struct Words {
 pub struct Armed {
     order: Command,
     change: Change,
+    /// What the provider had said when the plan was made.
+    said: String,
 }
 
 impl Armed {
@@ -76,6 +80,24 @@ impl Armed {
 
     pub fn id(&self) -> RecordId {
         self.order.id()
+    }
+
+    /// Whether the provider still says what the plan rests on. No answer confirms nothing.
+    pub fn is_confirmed_by(&self, last_look: &Evidence) -> bool {
+        draw::said(last_look) == self.said
+    }
+
+    /// Gives the change up. What is left stores the look-up that spoke against it.
+    #[must_use]
+    pub fn into_look_up(self, context: &Context) -> Self {
+        let reason = format!("not confirmed right before {}", self.change.word());
+        let look_up = Command::new(Change::LookUp.word(), &self.id(), &reason, context);
+        let Command { version, attempt, plan_hash, ticket, .. } = self.order;
+        Self {
+            order: Command { version, attempt, plan_hash, ticket, ..look_up },
+            change: Change::LookUp,
+            said: self.said,
+        }
     }
 }
 

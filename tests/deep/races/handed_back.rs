@@ -18,7 +18,7 @@ async fn stuck(scene: &Scene, names: &[&str]) -> Vec<Stuck> {
     records
 }
 
-async fn opened(purpose: &str, names: &[&str]) -> (Scene, Two, Vec<Stuck>) {
+pub async fn opened(purpose: &str, names: &[&str]) -> (Scene, Two, Vec<Stuck>) {
     let mut scene = Scene::open(purpose, brisk_service()).await;
     let two = Box::pin(Two::at(&mut scene)).await;
     let records = stuck(&scene, names).await;

@@ -151,7 +151,7 @@ impl ProviderControl {
     }
 
     /// Gives back everything that a charge took. A second time changes nothing; `None`: there is no such charge.
-    pub(super) fn refund(&self, id: &str) -> Option<Charge> {
+    pub fn refund(&self, id: &str) -> Option<Charge> {
         let (charge, moved) = self.0.ledger.with(|ledger| {
             let charge = ledger.charges.iter_mut().find(|charge| charge.id == id)?;
             let left = charge.captured - charge.refunded;

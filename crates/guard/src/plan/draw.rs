@@ -51,7 +51,7 @@ pub fn draw(request: Request, dossier: &RecordFacts, context: &Context, now: Now
         Request::HandOver => (Change::HandOver, vec![written("new owner and the note", &Change::HandOver, dossier)]),
     };
     let record = dossier.detail.record.clone();
-    let latest = dossier.newest_evidence();
+    let said = dossier.newest_evidence().map_or_else(|| "no look-up".to_owned(), said);
     // The first seven are checked by the database against the order; the change's own parts stand last. What the
     // look-up said counts, not which row says so: looked up again with the same answer, it is the same plan.
     let mut hashed = vec![
@@ -64,7 +64,7 @@ pub fn draw(request: Request, dossier: &RecordFacts, context: &Context, now: Now
         context.operator.to_string(),
         context.role.clone(),
         env!("CARGO_PKG_VERSION").to_owned(),
-        latest.map_or_else(|| "no look-up".to_owned(), said),
+        said.clone(),
     ];
     hashed.extend(change.parts());
     let hash = hash_of(&hashed.iter().map(String::as_str).collect::<Vec<&str>>());
@@ -80,6 +80,7 @@ pub fn draw(request: Request, dossier: &RecordFacts, context: &Context, now: Now
         wording,
         hash,
         hashed,
+        said,
         need,
         made_at: now.0,
         expires_at: context.policy.plan_life.after(now.0),
@@ -94,7 +95,7 @@ fn written(what: &str, change: &Change, dossier: &RecordFacts) -> PlanLine {
 type Drawn = Result<(Change, Vec<PlanLine>), Refused>;
 
 /// What a look-up said, without what may differ between two that say the same.
-fn said(evidence: &Evidence) -> String {
+pub(super) fn said(evidence: &Evidence) -> String {
     match &evidence.outcome {
         LookupOutcome::Found { observed, .. } => {
             let mut charges: Vec<String> = observed

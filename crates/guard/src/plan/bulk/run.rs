@@ -136,7 +136,7 @@ impl BulkArmed {
         let words = Words { reason, ..self.words.clone() };
         let order = plan.order(&words, context);
         self.standing = Standing::Sent(plan.promises);
-        Ok(Armed { order, change: plan.change })
+        Ok(Armed { order, change: plan.change, said: plan.said })
     }
 
     /// Takes what came of the record that was sent, with the record read back after it. Gives each promise with

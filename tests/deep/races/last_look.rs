@@ -1,0 +1,46 @@
+//! The provider changes its word between the look-up and the phrase, which no lock of the database can see.
+
+use demo::provider::{Reach, ResponseMode};
+use guard::action::Request;
+
+use super::handed_back::opened;
+use super::{every_intent_ended, is_done, is_no, paid_once};
+use crate::support::scene::{Scene, by_hand};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_the_provider_no_longer_says_is_not_written() {
+    let mut scene = Scene::open("a last look", by_hand()).await;
+    let (records, login) = (scene.stuck(3).await, scene.login("kim").await);
+    let mut kim = scene.console("kim", &login).await;
+    for (stuck, heard) in records.iter().zip(["REVERSED", "SEVERAL CHARGES", "PROVIDER DID NOT ANSWER"]) {
+        let armed = kim.ready(stuck).await;
+        match heard {
+            "REVERSED" => drop(scene.desk().refund(&scene.desk().charges(&stuck.order)[0].id)),
+            "SEVERAL CHARGES" => scene.charge_with("another key", stuck).await,
+            _ => scene.desk().set_mood(ResponseMode { reading: Reach::Unavailable, ..ResponseMode::default() }),
+        }
+        let outcome = kim.act(armed).await.outcome;
+        assert!(is_no(&outcome), "{heard}: {outcome:?}");
+        assert_eq!(scene.payments(&stuck.order).await, "unknown -");
+        // The new answer is stored: nobody plans on the old one again.
+        assert_eq!(kim.read(stuck).await.newest_evidence().unwrap().outcome.word(), heard);
+        kim.plan(Request::Resume, stuck).await.unwrap_err();
+    }
+    scene.desk().set_mood(ResponseMode::default());
+    assert!(is_done(&kim.resume(&records[2]).await));
+    paid_once(&scene, &records[2]).await;
+    every_intent_ended(&scene).await;
+    scene.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_charge_that_arrives_after_the_approval_stops_the_retry() {
+    let (scene, mut two, records) = opened("a last look at nothing", &["late"]).await;
+    let armed = two.approved(&[&records[0]]).await.remove(0);
+    scene.charge_directly(&records[0]).await;
+    assert!(is_no(&two.kim.act(armed).await.outcome));
+    assert_eq!(two.kim.read(&records[0]).await.resumes, []);
+    assert!(is_done(&two.kim.resume(&records[0]).await));
+    paid_once(&scene, &records[0]).await;
+    scene.close().await;
+}
