@@ -23,7 +23,7 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
         Ok(read) => read.map_or(Found::Nothing, Found::Here),
         Err(failure) => Found::NotKnown(failure.why),
     };
-    let Place { found: (dossier, triage), settings, at_best } = match several::find(all, out, ask).await {
+    let Place { found: (dossier, triage), settings, at_best, .. } = match several::find(all, out, ask).await {
         Found::Here(place) => place,
         Found::NotKnown(why) => return Err(Failure::no_answer(why)),
         Found::Nothing => {

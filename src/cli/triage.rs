@@ -31,7 +31,7 @@ pub fn from_bundle(args: &TriageArgs, file: &Path, languages: &Languages, out: &
     let read = open_bundle::read(file).map_err(Failure::no_answer)?;
     read.passed_over.iter().for_each(|said| out.error(said));
     let language = languages.find(&args.language).map_err(Failure::not_known)?;
-    answer(args, &read.case, language, &format!("unstuck triage --from {}", file.display()), out)
+    answer(args, &read.case, &[], language, &format!("unstuck triage --from {}", file.display()), out)
 }
 
 /// Finds what was asked for in the database, and judges it.
@@ -45,11 +45,13 @@ pub async fn run(args: &TriageArgs, all: &[Settings], variable: Variable<'_>, ou
         found => Found::Here(found),
     };
     let found = match several::find(all, out, ask).await {
-        Found::Here(Place { found, settings, at_best }) => found.map(|found| (found, settings, at_best)),
+        Found::Here(Place { found, settings, at_best, silent }) => {
+            found.map(|found| (found, settings, at_best, silent))
+        }
         Found::Nothing => Err(Refused::Nothing(what.to_owned())),
         Found::NotKnown(why) => Err(Refused::NotKnown(why)),
     };
-    let (gathered, settings, at_best) = found.map_err(|refused| {
+    let (gathered, settings, at_best, silent) = found.map_err(|refused| {
         if args.form.json {
             out.json(&no_answer(what, &refused, language));
         }
@@ -66,18 +68,26 @@ pub async fn run(args: &TriageArgs, all: &[Settings], variable: Variable<'_>, ou
     let code = match &args.refunds {
         Some(file) => refunds::write(args, file, &gathered, out).await?,
         None if args.others => others::list(args, &gathered, out).await?,
-        None => answer(args, &gathered.case, language, &(gathered.link() + &place), out)?,
+        None => answer(args, &gathered.case, &silent, language, &(gathered.link() + &place), out)?,
     };
     Ok(if code == ExitCode::Ok { at_best } else { code })
 }
 
-/// The answer in the form that was asked for.
-fn answer(args: &TriageArgs, case: &Case, language: &Language, link: &str, out: &mut Out<'_>) -> CommandResult {
+/// The answer in the form that was asked for. `silent` tells of the databases that did not answer.
+fn answer(
+    args: &TriageArgs,
+    case: &Case,
+    silent: &[String],
+    language: &Language,
+    link: &str,
+    out: &mut Out<'_>,
+) -> CommandResult {
     if let Some(file) = &args.export {
         write_new(file, &to_json(case)?)?;
     }
     let masked = case.clone().masked();
-    let is = verdict::judge(&masked);
+    let mut is = verdict::judge(&masked);
+    is.missing.extend_from_slice(silent);
     if args.form.json {
         out.json(&as_json(&masked, &is, language, &[]));
     } else if args.form.md {

@@ -74,6 +74,8 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
         let (code, said) = team.run(&[&["-e", "us,dead"], command].concat());
         assert!(code == 3 && said.contains("more in dead") && said.contains("EUR 75.95"), "{code}: {said}");
     }
+    let (_, said) = team.run(&["-e", "us,dead", "triage", &first.order, "--json"]);
+    assert!(said.contains("\"NOT KNOWN whether there is more in dead"), "a script reads it too: {said}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -18,6 +18,8 @@ pub struct Place<'s, T> {
     pub settings: &'s Settings,
     /// The exit code of a good answer: it is not known while another database may have more.
     pub at_best: ExitCode,
+    /// A sentence for each database that did not answer.
+    pub silent: Vec<String>,
 }
 
 /// Asks all, and never mixes two: the same id in another database is another customer's.
@@ -46,14 +48,12 @@ pub async fn find<'s, T>(
             if all.len() > 1 {
                 out.error(&format!("Found in {names}."));
             }
-            for why in &silent {
-                out.error(&format!("NOT KNOWN whether there is more in {why}"));
+            for why in &mut silent {
+                why.insert_str(0, "NOT KNOWN whether there is more in ");
+                out.error(why);
             }
-            Found::Here(Place {
-                found,
-                settings,
-                at_best: if silent.is_empty() { ExitCode::Ok } else { ExitCode::NotKnown },
-            })
+            let at_best = if silent.is_empty() { ExitCode::Ok } else { ExitCode::NotKnown };
+            Found::Here(Place { found, settings, at_best, silent })
         }
     }
 }
