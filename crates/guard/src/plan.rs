@@ -19,6 +19,7 @@ mod bulk;
 mod command;
 mod draw;
 pub mod expect;
+mod last_look;
 mod phrase;
 
 pub use bulk::{Baseline, BulkArmed, BulkPlan, BulkRequest, LeftOut, Marked, Progress};
@@ -40,7 +41,7 @@ pub struct Plan {
     wording: Wording,
     hash: PlanHash,
     hashed: Vec<String>,
-    said: String,
+    rests_on: Option<Box<Evidence>>,
     need: Need,
     made_at: Instant,
     expires_at: Instant,
@@ -65,7 +66,7 @@ pub struct Armed {
     order: Command,
     change: Change,
     /// What the provider had said when the plan was made.
-    said: String,
+    rests_on: Option<Box<Evidence>>,
 }
 
 impl Armed {
@@ -80,24 +81,6 @@ impl Armed {
 
     pub fn id(&self) -> RecordId {
         self.order.id()
-    }
-
-    /// Whether the provider still says what the plan rests on. No answer confirms nothing.
-    pub fn is_confirmed_by(&self, last_look: &Evidence) -> bool {
-        draw::said(last_look) == self.said
-    }
-
-    /// Gives the change up. What is left stores the look-up that spoke against it.
-    #[must_use]
-    pub fn into_look_up(self, context: &Context) -> Self {
-        let reason = format!("not confirmed right before {}", self.change.word());
-        let look_up = Command::new(Change::LookUp.word(), &self.id(), &reason, context);
-        let Command { version, attempt, plan_hash, ticket, .. } = self.order;
-        Self {
-            order: Command { version, attempt, plan_hash, ticket, ..look_up },
-            change: Change::LookUp,
-            said: self.said,
-        }
     }
 }
 

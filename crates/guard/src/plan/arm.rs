@@ -26,7 +26,7 @@ impl Plan {
         order.approval = request.map(|request| request.number);
         let glass = request.is_some_and(|request| request.state == ApprovalState::Waiting);
         order.incident = glass.then(|| words.incident.trim().to_owned());
-        Ok(Armed { order, change: self.change, said: self.said })
+        Ok(Armed { order, change: self.change, rests_on: self.rests_on })
     }
 
     /// Asks a second person for this plan. Every check of [`Plan::arm`] but the approval and the phrase.

@@ -51,7 +51,7 @@ pub fn draw(request: Request, dossier: &RecordFacts, context: &Context, now: Now
         Request::HandOver => (Change::HandOver, vec![written("new owner and the note", &Change::HandOver, dossier)]),
     };
     let record = dossier.detail.record.clone();
-    let said = dossier.newest_evidence().map_or_else(|| "no look-up".to_owned(), said);
+    let latest = dossier.newest_evidence();
     // The first seven are checked by the database against the order; the change's own parts stand last. What the
     // look-up said counts, not which row says so: looked up again with the same answer, it is the same plan.
     let mut hashed = vec![
@@ -64,7 +64,7 @@ pub fn draw(request: Request, dossier: &RecordFacts, context: &Context, now: Now
         context.operator.to_string(),
         context.role.clone(),
         env!("CARGO_PKG_VERSION").to_owned(),
-        said.clone(),
+        latest.map_or_else(|| "no look-up".to_owned(), said),
     ];
     hashed.extend(change.parts());
     let hash = hash_of(&hashed.iter().map(String::as_str).collect::<Vec<&str>>());
@@ -80,7 +80,7 @@ pub fn draw(request: Request, dossier: &RecordFacts, context: &Context, now: Now
         wording,
         hash,
         hashed,
-        said,
+        rests_on: latest.cloned().map(Box::new),
         need,
         made_at: now.0,
         expires_at: context.policy.plan_life.after(now.0),

@@ -5,8 +5,8 @@ use guard::plan::*;
 use guard::plan_line::PlanLine;
 use guard::record_facts::RecordFacts;
 use guard::samples::record_facts;
-use payments::evidence::{Class, Evidence};
-use payments::ids::{Attempt, Operator, ResumeId, Version};
+use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Observed};
+use payments::ids::{Attempt, Operator, PaymentId, ResumeId, Version};
 use payments::policy::Context;
 use payments::record::RecordDetail;
 use payments::samples::{context, found, hit, now, stuck};
@@ -42,6 +42,23 @@ fn a_resume_by_the_book_is_armed() {
     assert_eq!(armed.order().action, "adopt");
     assert_eq!(armed.order().expect.amount, Some(12_840));
     assert_eq!(armed.order().expect.provider_ref.as_ref().map(payments::ids::ProviderRef::as_str), Some("ch_77ab"));
+}
+
+#[test]
+fn only_the_same_whole_answer_confirms_a_resume() {
+    let armed = plan().arm(&facts(), &words(), &context(), Now(now())).unwrap();
+    let confirms = |charge: &Observed, unanswered: Option<&str>, others| {
+        let outcome =
+            LookupOutcome::Found { observed: vec![charge.clone()], unanswered: unanswered.map(Into::into), others };
+        armed.is_confirmed_by(&Evidence { outcome, ..found(0, vec![]) })
+    };
+    let charge = hit("ch_77ab", Class::Succeeded);
+    let foreign = Observed { reference: Some(PaymentId::new("pay_other")), ..charge.clone() };
+    assert!(confirms(&charge, None, Absence::Consistent));
+    assert!(!confirms(&charge, Some("by order: 503"), Absence::Consistent));
+    assert!(!confirms(&charge, None, Absence::MayHaveMissed));
+    assert!(!confirms(&foreign, None, Absence::Consistent));
+    assert!(!confirms(&hit("ch_77ab", Class::Refunding), None, Absence::Consistent));
 }
 
 #[test]

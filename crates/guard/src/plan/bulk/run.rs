@@ -136,7 +136,7 @@ impl BulkArmed {
         let words = Words { reason, ..self.words.clone() };
         let order = plan.order(&words, context);
         self.standing = Standing::Sent(plan.promises);
-        Ok(Armed { order, change: plan.change, said: plan.said })
+        Ok(Armed { order, change: plan.change, rests_on: plan.rests_on })
     }
 
     /// Takes what came of the record that was sent, with the record read back after it. Gives each promise with
