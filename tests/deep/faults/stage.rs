@@ -129,6 +129,7 @@ impl Stage {
                     ChargeScript { latency: Some(std::time::Duration::ZERO), ..ChargeScript::default() },
                 )
                 .await;
+                self.desk().refund(&self.desk().charges(&stuck.order)[0].id);
                 self.run(SIBLING, &key).await;
             }
             Truth::Absent => self.run(NOTHING_FOUND, &key).await,
