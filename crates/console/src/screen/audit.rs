@@ -90,10 +90,12 @@ impl Screen for State {
     fn sync(&mut self, world: &World, reading: Reading) {
         let Some(snapshot) = world.snapshot() else { return };
         let requests = asked::order(snapshot).into_iter().map(Row::Asked);
-        let log = snapshot.log.value().into_iter().flatten().map(|entry| Row::Logged(entry.id));
-        // Somebody waits for an answer to a request: it is shown at once.
-        let is_asked = requests.clone().any(|row| !self.list.order().contains(&row));
-        self.list.sync(requests.chain(log).collect(), if is_asked { Reading::No } else { reading });
+        let log = snapshot.log.value().into_iter().flatten();
+        // Somebody waits for a request, and for the line of what they just did: both are shown at once.
+        let own = log.clone().filter(|entry| entry.operator.as_ref() == Some(&world.setup.context.operator));
+        let mut awaited = requests.clone().chain(own.map(|entry| Row::Logged(entry.id)));
+        let reading = if awaited.all(|row| self.list.order().contains(&row)) { reading } else { Reading::No };
+        self.list.sync(requests.chain(log.map(|entry| Row::Logged(entry.id))).collect(), reading);
     }
 
     fn on_command(&mut self, world: &World, command: RowCommand, _: Now) -> Option<Out> {
