@@ -17,6 +17,7 @@ use unstuck::shell::sweep::Charges;
 
 use crate::support::cluster::shared;
 use crate::support::proof::LogGuard;
+use crate::support::scene::Scene;
 
 const SEEDS: u64 = 10;
 
@@ -34,7 +35,7 @@ async fn swept(name: &str, seed: u64, limit: Duration, done: impl Fn(&Found) -> 
     let _log = LogGuard::over(cluster);
     let world = World::start_in(cluster, options).await.unwrap();
     world.story().await.unwrap();
-    let store = PgStore::new(StoreOptions::new(world.console_options()));
+    let store = PgStore::new(Scene::patient(StoreOptions::new(world.console_options())));
     let adapter = provider::built_in("lab").unwrap().named(ProviderName::new("labpay")).at(world.provider_url());
     let provider = HttpProvider::open(adapter, &|_| None, Limits { per_second: 500, ..Limits::default() }).unwrap();
     let mut charges = Charges::new(Arc::new(provider), vec![Arc::new(store)]);

@@ -1,6 +1,6 @@
 //! The provider changes its word between the look-up and the phrase, which no lock of the database can see.
 
-use demo::provider::{Reach, ResponseMode};
+use demo::provider::{ChargeScript, Reach, ResponseMode};
 use guard::action::Request;
 
 use super::handed_back::opened;
@@ -13,6 +13,7 @@ async fn what_the_provider_no_longer_says_is_not_written() {
     let (records, login) = (scene.stuck(3).await, scene.login("kim").await);
     let mut kim = scene.console("kim", &login).await;
     for (stuck, heard) in records.iter().zip(["REVERSED", "SEVERAL CHARGES", "PROVIDER DID NOT ANSWER"]) {
+        scene.desk().destine(&stuck.order, ChargeScript::default());
         let armed = kim.ready(stuck).await;
         match heard {
             "REVERSED" => drop(scene.desk().refund(&scene.desk().charges(&stuck.order)[0].id)),
