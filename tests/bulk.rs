@@ -340,7 +340,7 @@ fn a_planned_record_with_a_newer_version_refuses_the_plan_aloud() {
     let mut console = at_the_phrase("dark");
     console.write(PHRASE);
     let mut world = incident();
-    if let payments::answer::Answer::Known { value, .. } = &mut world.stuck {
+    if let payments::answer::Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut world.stuck) {
         value[2].version = Version::new("e".repeat(64));
     }
     console.poll(world);

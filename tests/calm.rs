@@ -37,8 +37,8 @@ type Silence = (&'static str, fn(&mut Snapshot));
 
 const SILENCES: &[Silence] = &[
     ("The signals", |s| s.pulse = slow()),
-    ("The list of stuck records", |s| s.stuck = slow()),
-    ("The list of unknown payments", |s| s.unknown = slow()),
+    ("The list of stuck records", |s| s.stuck = slow().into()),
+    ("The list of unknown payments", |s| s.unknown = slow().into()),
     ("Answers per minute", |s| s.rates = slow()),
     ("Calls to providers", |s| s.providers = slow()),
     ("The recoverer", |s| s.recoverer = slow()),

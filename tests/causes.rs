@@ -21,8 +21,8 @@ fn picture(records: Vec<Record>, changes: &[(u64, &str, &str)]) -> Snapshot {
         who: None,
     });
     Snapshot {
-        stuck: Answer::known(records, noon()),
-        unknown: Answer::known(Vec::new(), noon()),
+        stuck: Answer::known(records, noon()).into(),
+        unknown: Answer::known(Vec::new(), noon()).into(),
         providers: Answer::known(Vec::new(), noon()),
         changes: Answer::known(changes.collect(), noon()),
         ..calm()
@@ -66,7 +66,7 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
     };
     let mut records: Vec<Record> = (0..5).map(|n| open(&n.to_string(), 600 + n, "stripe")).collect();
     records.extend([open("old", 200_000, "stripe"), open("other", 700, "adyen"), open("young", 35, "stripe")]);
-    let mut snapshot = Snapshot { unknown: Answer::known(records, noon()), ..picture(Vec::new(), &[]) };
+    let mut snapshot = Snapshot { unknown: Answer::known(records, noon()).into(), ..picture(Vec::new(), &[]) };
     snapshot.signals_off.insert(Signal::Stuck, "no table of keys is mapped".to_owned());
     let expected = [
         (5, "no answer of stripe is stored; no common cause found"),

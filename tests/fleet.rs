@@ -2,6 +2,7 @@
 
 use console::fleet::Fleet;
 use console::keys::key::{Chord, Key};
+use console::msg::Polled;
 use console::{Acting, Effect, Msg};
 use guard::snapshot::Snapshot;
 use payments::money::{AtRisk, Count, Money};
@@ -78,4 +79,18 @@ fn keys_reach_one_database_and_no_key_leaves_its_dialog_for_another() {
     press(&mut fleet, Key::Esc.into());
     press(&mut fleet, Chord::char('0'));
     assert!(drawn(&fleet, 80, 24).contains("3 DATABASES"));
+}
+
+#[test]
+fn a_payment_more_is_drawn_at_once_and_the_same_ones_with_the_next_second() {
+    let one = Fleet::new(vec![Console::showing(stuck(41, 100)).model]);
+    let polled = |count| Msg::Polled(Polled { generation: 9, result: Ok(stuck(count, 100).into()), next_try: None });
+    assert!(one.can_wait(0, &polled(41)));
+    assert!(!one.can_wait(0, &polled(42)));
+}
+
+#[test]
+fn many_databases_with_the_same_trouble_are_counted_and_not_listed() {
+    let five = Fleet::new((0..5).map(|_| Console::showing(stuck(2, 100)).model).collect());
+    assert!(drawn(&five, 130, 36).contains("10 payments stuck or without an answer in all 5 databases"));
 }

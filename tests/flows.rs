@@ -97,7 +97,7 @@ fn the_phrase_takes_no_paste_and_no_burst() {
 fn a_newer_version_refuses_the_plan_aloud() {
     let mut console = at_the_phrase();
     let mut snapshot = incident();
-    if let Answer::Known { value, .. } = &mut snapshot.stuck {
+    if let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut snapshot.stuck) {
         value[0].version = Version::new("e".repeat(64));
     }
     console.poll(snapshot);
@@ -401,7 +401,7 @@ fn a_key_without_letters_is_confirmed_by_the_plan_hash() {
     let mut odd = stuck_records().remove(0);
     odd.id.key = Key::new("—*—");
     console.records.insert(odd.id.clone(), crate::support::scenario::record_facts(&odd, console.now.0));
-    snapshot.stuck = Answer::known(vec![odd], console.now.0);
+    snapshot.stuck = Answer::known(vec![odd], console.now.0).into();
     console.poll(snapshot);
     console.keys("2ao<Enter>");
     console.write("keeping the sweeper off for now").keys("<Tab>").write("INC-2291").keys("<Enter>");

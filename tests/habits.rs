@@ -195,7 +195,7 @@ fn a_charge_of_the_other_mode_is_refused_at_the_plan() {
 fn more_than_25_are_looked_up_after_one_question_and_one_that_changes_stops_no_other() {
     let all: Vec<_> =
         (0..30).map(|nth| record("s", &format!("key-{nth}"), "o", 100, 900 - nth, RecoveryPoint::Created)).collect();
-    let mut console = Console::showing(Snapshot { stuck: Answer::known(all.clone(), noon()), ..incident() });
+    let mut console = Console::showing(Snapshot { stuck: Answer::known(all.clone(), noon()).into(), ..incident() });
     console.records.extend(all.iter().map(|one| (one.id.clone(), record_facts(one, noon()))));
     console.keys("2L").shows("30 records").shows("Enter asks about all: about 15s");
     assert_eq!(console.lookups, 0);

@@ -132,7 +132,7 @@ fn fifty_newer_records_leave_the_cursor_where_it_was() {
         })
         .collect();
     records.extend(stuck_records());
-    snapshot.stuck = Answer::known(records, noon());
+    snapshot.stuck = Answer::known(records, noon()).into();
     console.poll(snapshot);
     assert_eq!(console.model.target(), on, "50 older and newer ones came in");
     assert_eq!(console.model.screens.list(console::place::ScreenId::STUCK).unwrap().list.arrived(), 50);

@@ -141,7 +141,7 @@ fn a_command_that_opens_a_record_leads_there_without_its_arguments() {
 #[test]
 fn what_names_a_customer_is_masked_and_stays_the_same_thing() {
     let mut snapshot = incident();
-    if let Answer::Known { value, .. } = &mut snapshot.stuck {
+    if let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut snapshot.stuck) {
         value[0].id = RecordId::new("anna@example.org", "k-1");
         value[1].id = RecordId::new("anna@example.org", "k-2");
     }

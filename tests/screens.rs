@@ -101,7 +101,7 @@ fn payments_only() -> Snapshot {
         Answer::Off { why: "no table is mapped".to_owned() }
     }
     let mut snapshot = Snapshot {
-        stuck: off(),
+        stuck: off().into(),
         rates: off(),
         offenders: off(),
         providers: off(),
@@ -243,7 +243,7 @@ const SCENES: &[Scene] = &[
     ("resume: a newer version while reading", |look| {
         let mut console = looked_up(look, "ar<Enter>");
         let mut snapshot = incident();
-        if let Answer::Known { value, .. } = &mut snapshot.stuck {
+        if let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut snapshot.stuck) {
             value[0].version = Version::new("e".repeat(64));
         }
         console.poll(snapshot);
@@ -324,7 +324,7 @@ const SCENES: &[Scene] = &[
     ("stuck, marked, one changed since", |look| {
         let mut console = at(look, "2 jj j ");
         let mut snapshot = incident();
-        if let Answer::Known { value, .. } = &mut snapshot.stuck {
+        if let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut snapshot.stuck) {
             value[2].version = Version::new("e".repeat(64));
         }
         console.poll(snapshot);
@@ -512,7 +512,7 @@ proptest! {
         odd.provider = Some(ProviderName::new(&key));
         let mut console = Console::showing(incident());
         console.records.insert(odd.id.clone(), record_facts(&odd, console.now.0));
-        snapshot.stuck = Answer::known(vec![odd], console.now.0);
+        snapshot.stuck = Answer::known(vec![odd], console.now.0).into();
         console.poll(snapshot);
         console.send(Msg::Resized(width, height));
         for keys in ["2", "<Enter>", "t", "ta", "l", "<Esc>", "<Del>"] {

@@ -39,9 +39,7 @@ impl Session {
         let (mut place, mut msg) = (0, Msg::Resized(columns, rows));
         let (mut next_frame, mut is_drawn) = (Instant::now(), false);
         loop {
-            // What other databases say is drawn with the next second, however many they are.
-            let is_news = matches!(msg, Msg::Polled(_)) && (self.fleet.on_view().is_none() || place != self.fleet.at);
-            is_drawn = matches!(msg, Msg::Drawn) || (is_drawn && is_news);
+            is_drawn = matches!(msg, Msg::Drawn) || (is_drawn && self.fleet.can_wait(place, &msg));
             if self.take(place, msg) == Leave::Now {
                 break;
             }

@@ -22,7 +22,7 @@ pub fn thirty() -> Console {
     let mut console = Console::blank("dark", Acting::On);
     console.records = stuck.iter().map(|r| (r.id.clone(), record_facts(r, noon()))).collect();
     console.send(console::Msg::Connected(Box::new(crate::support::scenario::facts())));
-    console.poll(Snapshot { stuck: Answer::known(stuck, noon()), ..incident() });
+    console.poll(Snapshot { stuck: Answer::known(stuck, noon()).into(), ..incident() });
     console
 }
 
@@ -55,10 +55,10 @@ fn marks_outlive_polls_sorting_filters_and_other_screens() {
 fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
     let mut console = three_marked("dark");
     change(&mut console, |world| {
-        let Answer::Known { value, .. } = &mut world.stuck else { panic!("known") };
+        let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut world.stuck) else { panic!("known") };
         value[0].version = Version::new("e".repeat(64));
         value.remove(1);
-        let Answer::Known { value, .. } = &mut world.unknown else { panic!("known") };
+        let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut world.unknown) else { panic!("known") };
         value.remove(1);
     });
     shows(&console, "Marked: 3, EUR 789.40   1 changed since (~)   1 left the lists");
@@ -73,8 +73,8 @@ fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
         Some(Version::new("e".repeat(64)))
     );
     change(&mut console, |world| {
-        world.stuck = Answer::not_known("the role may not read it");
-        world.unknown = Answer::known(vec![], noon());
+        world.stuck = Answer::not_known("the role may not read it").into();
+        world.unknown = Answer::known(vec![], noon()).into();
     });
     shows(&console, "NOT KNOWN: a list was not read");
     assert_eq!(console.model.world.marks.len(), 3, "nothing is dropped");

@@ -197,8 +197,8 @@ impl Console {
             self.poll(Snapshot {
                 db_now: self.now.0,
                 approvals,
-                stuck: open(&world.stuck),
-                unknown: open(&world.unknown),
+                stuck: open(&world.stuck).into(),
+                unknown: open(&world.unknown).into(),
                 ..world
             });
         }

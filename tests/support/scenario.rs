@@ -274,8 +274,8 @@ fn build_incident() -> Snapshot {
             ],
             at,
         ),
-        stuck: Answer::known(stuck, at),
-        unknown: Answer::known(unknown, at),
+        stuck: Answer::known(stuck, at).into(),
+        unknown: Answer::known(unknown, at).into(),
         rates: Answer::known(rates(22), at),
         providers: Answer::known(
             vec![
@@ -372,8 +372,8 @@ pub fn calm() -> Snapshot {
     let mut snapshot = incident();
     snapshot.pulse = Answer::known(Signal::ALL.into_iter().map(|s| pulse(s, 0, 0, 0)).collect(), at);
     snapshot.at_risk = Some(AtRisk::default());
-    snapshot.stuck = Answer::known(vec![], at);
-    snapshot.unknown = Answer::known(vec![], at);
+    snapshot.stuck = Answer::known(vec![], at).into();
+    snapshot.unknown = Answer::known(vec![], at).into();
     snapshot.handed_over = Answer::known(vec![], at);
     snapshot.reconciliation = Answer::known(matching(), at);
     snapshot.offenders = Answer::known(vec![], at);
@@ -401,8 +401,8 @@ pub fn nothing_known() -> Snapshot {
     let why = "get_pulse.sql: column amount is float8, the contract says int8";
     snapshot.pulse = Answer::not_known(why);
     snapshot.at_risk = None;
-    snapshot.stuck = Answer::not_known("this profile has no lease");
-    snapshot.unknown = Answer::not_known("the role may not read payments");
+    snapshot.stuck = Answer::not_known("this profile has no lease").into();
+    snapshot.unknown = Answer::not_known("the role may not read payments").into();
     snapshot.rates = Answer::not_known("this schema keeps no requests");
     snapshot.providers = Answer::not_known("this schema keeps no provider calls");
     snapshot.recoverer = Answer::not_known("this schema has no recoverer");
@@ -435,7 +435,7 @@ pub fn hostile() -> Snapshot {
     evil.recovery_point = Some(RecoveryPoint::Unrecognised("charged\u{2028}done".into()));
     let mut all = vec![evil];
     all.extend(stuck_records());
-    snapshot.stuck = Answer::known(all, noon());
+    snapshot.stuck = Answer::known(all, noon()).into();
     snapshot.reconciliation = Answer::known(hostile_breaks(), noon());
     snapshot
 }

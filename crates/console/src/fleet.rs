@@ -12,6 +12,7 @@ use crate::keys::keymap::{self, AppCommand, Command, RowCommand, Scope};
 use crate::list::moved;
 use crate::model::Model;
 use crate::msg::Msg;
+use crate::place::{Place, ScreenId};
 use crate::update::update;
 use payments::time::Now;
 
@@ -41,6 +42,17 @@ impl Fleet {
     /// The console that fills the terminal.
     pub fn on_view(&self) -> Option<&Model> {
         self.consoles.get(self.at).filter(|_| self.shown == Shown::One)
+    }
+
+    /// Whether a message can be drawn with the next second: a poll of a database that is not on view, or one that
+    /// brings the Overview no other payments.
+    pub fn can_wait(&self, place: usize, msg: &Msg) -> bool {
+        let Msg::Polled(polled) = msg else { return false };
+        let Some(console) = self.on_view().filter(|_| place == self.at) else { return true };
+        let polls = console.world.snapshot().zip(polled.result.as_ref().ok());
+        console.is_browsing()
+            && console.place == Place::Screen(ScreenId::OVERVIEW)
+            && polls.is_some_and(|(old, new)| old.at_risk == new.at_risk)
     }
 
     /// Takes a message for the console at this place; the effects are that console's. The terminal speaks to `at`.

@@ -164,6 +164,13 @@ impl World {
         seen.causes.get_or_init(|| cause::groups(&seen.snapshot, self.setup.context.policy.stuck_after))
     }
 
+    /// The listed records that the first sentence counts.
+    pub fn waiting(&self) -> Vec<&Record> {
+        let Some(seen) = self.picture.shown() else { return Vec::new() };
+        let find = || cause::waiting_places(&seen.snapshot, self.setup.context.policy.stuck_after);
+        cause::records_at(&seen.snapshot, seen.waiting.get_or_init(find))
+    }
+
     /// The records that wait for one reason.
     pub fn records_of(&self, why: &str) -> Vec<RecordId> {
         self.causes().iter().find(|group| group.why == why).map_or_else(Vec::new, |group| group.records.clone())

@@ -176,9 +176,9 @@ pub struct Snapshot {
     /// The money of everything stuck and unknown, each payment once. `None`: only the signals' own sums are known.
     #[serde(default)]
     pub at_risk: Option<AtRisk>,
-    pub stuck: Answer<Vec<Record>>,
+    pub stuck: Arc<Answer<Vec<Record>>>,
     /// The oldest unresolved payments.
-    pub unknown: Answer<Vec<Record>>,
+    pub unknown: Arc<Answer<Vec<Record>>>,
     /// The last hour of requests.
     pub rates: Answer<Rates>,
     pub providers: Answer<Vec<ProviderHealth>>,

@@ -8,7 +8,7 @@ mod doubt;
 pub(super) mod rates;
 pub(super) mod rules;
 
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -55,8 +55,8 @@ pub(super) struct PollState {
 struct Lists {
     due: Instant,
     signals: Vec<Pulse>,
-    stuck: Answer<Vec<Record>>,
-    unknown: Answer<Vec<Record>>,
+    stuck: Arc<Answer<Vec<Record>>>,
+    unknown: Arc<Answer<Vec<Record>>>,
 }
 
 /// What polls and the work beside them share.
@@ -129,7 +129,7 @@ async fn lists(asking: &mut Asking<'_>, last: Option<Lists>, pulse: &Answer<Vec<
     let unknown = asking.panel(Question::Unknown, &[Given::Int(with.page)]).await;
     let rest = clock().duration_since(began).saturating_mul(1_000).clamp(SAME_LISTS, SAME_LISTS * 3);
     let failed = stuck.unanswered().or(unknown.unanswered()).is_some();
-    Lists { due: if failed { began } else { began + rest }, signals, stuck, unknown }
+    Lists { due: if failed { began } else { began + rest }, signals, stuck: stuck.into(), unknown: unknown.into() }
 }
 
 /// The reports and what is open of them: known together or not at all.

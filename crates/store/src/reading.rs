@@ -149,6 +149,7 @@ impl Reading {
             let result = work(self).await;
             self.lost()?;
             let ended = step("end", "reading", self.session.connection.execute("COMMIT")).await;
+            self.session.connection.shrink_buffers();
             ended.map_err(|error| self.lose(&error, what)).and(result)
         };
         if let Ok(result) = tokio::time::timeout_at(patience, working).await {

@@ -18,7 +18,6 @@ use crate::place::Focus;
 use crate::place::ScreenId;
 use crate::signals::alarm::{self, Level};
 use crate::signals::axis::Axis;
-use crate::signals::cause;
 use crate::tab::{Name, Screen};
 use crate::ui::layout::{inset, left, top};
 use crate::ui::widgets::table;
@@ -92,12 +91,10 @@ impl Screen for State {
             (RowCommand::Enter, None) => {
                 Out::info("Nothing here needs to be opened. 2 to 8 are the other screens.", now)
             }
-            (RowCommand::LookUpAll, _) => {
-                match cause::waiting(world.snapshot()?, world.setup.context.policy.stuck_after) {
-                    waiting if waiting.is_empty() => Out::info("No payment waits for an answer.", now),
-                    waiting => Out::look_up(world.to_look_up(waiting.into_iter())),
-                }
-            }
+            (RowCommand::LookUpAll, _) => match world.snapshot().map(|_| world.waiting())? {
+                waiting if waiting.is_empty() => Out::info("No payment waits for an answer.", now),
+                waiting => Out::look_up(world.to_look_up(waiting.into_iter())),
+            },
             _ => return None,
         })
     }

@@ -86,7 +86,7 @@ fn is_off(change: &WhatChanged) -> bool {
 /// Groups what is stuck or has no final answer, the largest group first. `late` is how old an open payment has to be.
 pub fn groups(snapshot: &Snapshot, late: Seconds) -> Vec<Group> {
     let mut by_reason: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
-    let waiting = waiting(snapshot, late);
+    let waiting = records_at(snapshot, &waiting_places(snapshot, late));
     let endings: Vec<_> = endings(snapshot).collect();
     for record in &waiting {
         let ended = endings.iter().copied().find(|change| ended_its_worker(change, record));
@@ -110,15 +110,27 @@ pub fn groups(snapshot: &Snapshot, late: Seconds) -> Vec<Group> {
 
 /// Each record once, whichever list shows it: what the first sentence counts. Where no records are mapped, an open
 /// payment waits once it is late.
-pub fn waiting(snapshot: &Snapshot, late: Seconds) -> Vec<&Record> {
-    let alone = snapshot.signals_off.contains_key(&Signal::Stuck);
-    let open = |record: &&Record| {
+pub fn waiting_places(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
+    let (alone, stuck) =
+        (snapshot.signals_off.contains_key(&Signal::Stuck), snapshot.stuck.value().map_or(0, Vec::len));
+    let open = |record: &Record| {
         record.payment_status == Some(PaymentStatus::Unknown)
             || (alone && late.after(record.created_at) < snapshot.db_now)
     };
-    let unknown = snapshot.unknown.value().into_iter().flatten().filter(open);
     let mut seen = HashSet::with_capacity(400);
-    snapshot.stuck.value().into_iter().flatten().chain(unknown).filter(|record| seen.insert(&record.id)).collect()
+    let waiting =
+        listed(snapshot).filter(|(place, record)| (*place < stuck || open(record)) && seen.insert(&record.id));
+    waiting.map(|(place, _)| place).collect()
+}
+
+pub fn records_at<'s>(snapshot: &'s Snapshot, places: &[usize]) -> Vec<&'s Record> {
+    let mut places = places.iter().peekable();
+    listed(snapshot).filter_map(|(place, record)| places.next_if_eq(&&place).and(Some(record))).collect()
+}
+
+/// Both lists in a row, each record with its place.
+fn listed(snapshot: &Snapshot) -> impl Iterator<Item = (usize, &Record)> {
+    snapshot.stuck.value().into_iter().chain(snapshot.unknown.value()).flatten().enumerate()
 }
 
 /// The strongest reason that the evidence gives.

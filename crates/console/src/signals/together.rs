@@ -26,7 +26,11 @@ impl Part<'_> {
 pub fn sentence(parts: &[Part<'_>]) -> (Level, String) {
     let names = |has: &dyn Fn(&Part<'_>) -> bool| {
         let names: Vec<&str> = parts.iter().filter(|part| has(part)).map(|part| part.name).collect();
-        (!names.is_empty()).then(|| names.join(", "))
+        match names.len() {
+            0 => None,
+            all @ 5.. if all == parts.len() => Some(format!("all {all} databases")),
+            _ => Some(names.join(", ")),
+        }
     };
     let waits = |part: &Part<'_>| part.assessment.is_some_and(|assessment| assessment.waiting.is_some());
     let unknown = names(&|part| part.level() == Level::NotKnown);

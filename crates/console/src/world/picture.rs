@@ -48,7 +48,8 @@ impl Freshness {
 #[derive(Debug, Clone)]
 pub struct Seen {
     pub snapshot: Arc<Snapshot>,
-    /// Why its payments wait: found once, not for every frame.
+    /// Which of its payments wait, and why: found once, not for every frame.
+    pub waiting: OnceLock<Vec<usize>>,
     pub causes: OnceLock<Vec<Group>>,
     /// When it came, by the console's clock.
     pub at: Now,
@@ -105,7 +106,7 @@ impl LatestPoll {
         self.failures = 0;
         self.lost_since = None;
         self.next_try = None;
-        let seen = Seen { snapshot, causes: OnceLock::new(), at: now };
+        let seen = Seen { snapshot, waiting: OnceLock::new(), causes: OnceLock::new(), at: now };
         if self.paused.is_some() {
             self.newer = Some(seen);
             PollAccepted::Held

@@ -53,7 +53,7 @@ pub fn view(world: &World, snapshot: &Snapshot, (axis, refused): (Axis, Role), c
 
 /// When what waits now began. It is the same in every console, and full from the first second.
 fn waiting(world: &World, snapshot: &Snapshot, axis: Axis, width: usize, rows: usize) -> Vec<Line> {
-    let records = cause::waiting(snapshot, world.setup.context.policy.stuck_after);
+    let records = world.waiting();
     let counted =
         [Signal::Stuck, Signal::Unknown].map(|signal| snapshot.pulse_of(signal).map_or(0, |p| p.count.least()));
     let all = counted.into_iter().max().unwrap_or(0);

@@ -5,7 +5,6 @@ use ratatui::layout::Rect;
 use super::level_role;
 use crate::signals::alarm::{self, Level};
 use crate::signals::axis::Axis;
-use crate::signals::cause;
 use crate::ui::layout::{bottom, top};
 use crate::ui::widgets::spark::bars;
 use crate::ui::{Canvas, Line, Role};
@@ -108,11 +107,10 @@ fn pulse(world: &World, snapshot: &Snapshot, axis: Axis, signal: Signal, name: &
     } else if !main && pulse.count.least() == 0 {
         return None;
     }
-    let late = world.setup.context.policy.stuck_after;
     let records: Vec<_> = match signal {
         Signal::Stuck => snapshot.stuck.value().into_iter().flatten().collect(),
         Signal::Unknown => {
-            let unknown = cause::waiting(snapshot, late).into_iter();
+            let unknown = world.waiting().into_iter();
             unknown.filter(|record| record.payment_status == Some(payments::payment::PaymentStatus::Unknown)).collect()
         }
         Signal::Pending | Signal::Outbox | Signal::Webhooks | Signal::HandedOver | Signal::Xmin => Vec::new(),

@@ -264,7 +264,7 @@ impl Story {
 
     /// The next step for what waits: the provider knows what happened.
     fn ask(&mut self, world: &World, snapshot: &Snapshot, first: &Alarm) {
-        let waiting = cause::waiting(snapshot, world.setup.context.policy.stuck_after);
+        let waiting = world.waiting();
         if waiting.is_empty() || world.setup.context.terms.is_empty() {
             self.labelled("DO", Line::plain(first.next.clone()), None);
             return;
@@ -379,7 +379,7 @@ fn trend(world: &World, first: &Alarm, at: Instant) -> Option<String> {
         return Some(format!("down from {peak} at {}", clock(peak_at)));
     }
     let snapshot = world.snapshot()?;
-    let waiting = cause::waiting(snapshot, world.setup.context.policy.stuck_after);
+    let waiting = world.waiting();
     let counted = snapshot.pulse_of(signal)?.count.least();
     if u64::try_from(waiting.len()).is_ok_and(|listed| listed < counted) {
         return None;
