@@ -3,6 +3,8 @@
 //!
 //! The refusals that a charge calls for are in `tests/fixtures/refusals.json`.
 
+use std::collections::BTreeSet;
+
 use payments::environment::{Environment, EnvironmentKind};
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Executor, PgConnection, Row};
@@ -45,20 +47,25 @@ async fn an_operator_may_call_what_the_console_calls_and_a_reader_nothing() {
     let mut reader = ground.in_psql_as(&login).await;
     let mut operator = ground.in_psql().await;
     let before = ground.text(EVERYTHING).await;
-    let (mut inner, mut offered) = (0, 0);
+    let (mut inner, mut offered) = (0, BTreeSet::new());
     for (name, call) in pairs(&mut ground, CALLS, "call").await {
         if name == "log_text" {
             continue; // only writes a row of the log as text
         }
         refused(&mut reader, &format!("SELECT unstuck.{call}")).await;
         if name.starts_with("do_") {
-            offered += 1;
+            offered.insert(name);
         } else {
             refused(&mut operator, &format!("SELECT unstuck.{call}")).await;
             inner += 1;
         }
     }
-    assert!(offered >= 10 && inner >= 25, "{offered} {inner}");
+    assert!(inner >= 25, "{inner}");
+    let listed = store::calls::CALLS.iter().map(ToString::to_string).collect();
+    assert_eq!(offered, listed, "queries/install and the store's calls.rs name the same functions");
+    for needed in guard::action::Request::ALL.iter().filter_map(|request| request.function()) {
+        assert!(offered.contains(needed), "{needed} is not in queries/install");
+    }
     assert_eq!(ground.text(EVERYTHING).await, before);
     assert_eq!(ground.number("SELECT count(*) FROM unstuck.action_log").await, 1);
 }

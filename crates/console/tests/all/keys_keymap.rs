@@ -6,6 +6,14 @@ use console::keys::key::Chord;
 use console::keys::keymap::*;
 
 #[test]
+fn every_guarded_action_has_a_key_in_the_menu() {
+    for request in guard::action::Request::ALL {
+        let has_key = KEYMAP.iter().any(|row| row.scope == Scope::Menu && row.command == Command::Ask(*request));
+        assert!(has_key, "{request:?} needs a row in keys/keymap/table.rs");
+    }
+}
+
+#[test]
 fn no_two_bindings_clash() {
     let mut seen = HashSet::new();
     for binding in KEYMAP {
