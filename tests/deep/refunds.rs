@@ -78,10 +78,11 @@ async fn only_charges_that_are_surely_too_many_are_on_the_sheet() {
     assert_eq!(charges, (first..=TWICE).map(|order| format!("pi_{order}b")).collect(), "{sheet}");
     assert!(sheet.contains("\"refund-of-pi_20b\""), "{sheet}");
 
+    let asked = stripe.only_read_by_consoles();
     let again = place.run(&["triage", "ord_20", "--refunds", "refunds.csv"]);
     assert!(
         again.code == 3 && again.complained.contains("was not written"),
         "a sheet is never written over: {again:?}"
     );
-    assert!(stripe.only_read_by_consoles() > 0);
+    assert!(asked > 0 && stripe.only_read_by_consoles() == asked, "and that is said before anybody is asked");
 }

@@ -14,6 +14,12 @@ use triage::refunds::LeftOut;
 const NAMED: usize = 10;
 
 pub(super) async fn write(args: &TriageArgs, file: &Path, gathered: &Gathered, out: &mut Out<'_>) -> CommandResult {
+    // Asking takes minutes: a name that cannot be used is refused first.
+    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
+    if file.exists() || folder.is_some_and(|folder| !folder.is_dir()) {
+        let why = format!("{} was not written. Name a new file in a folder that exists.", file.display());
+        return Err(Failure::not_known(why));
+    }
     let Found { cause, since, others, .. } = others::find(args, gathered).await?;
     out.error(&format!("Asking the provider about {} purchases …", others.len()));
     let Gathered { store, providers, context, id, .. } = gathered;
