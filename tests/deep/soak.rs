@@ -171,6 +171,8 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
         assert!(until.elapsed() < Duration::from_mins(4), "{left} stays open:\n{}", console.screen());
         sleep(Duration::from_secs(1)).await;
     }
+    console.press(Key::Escape);
+    console.wait_for("no charge older than 30 s was missing from our books");
     let paid = "SELECT order_id || ' ' || count(*) FILTER (WHERE status = 'succeeded') FROM payments";
     let orders = ask(&world, &format!("{paid} WHERE {early} GROUP BY order_id")).await;
     for (order, booked) in orders.iter().map(|row| row.split_once(' ').unwrap()) {

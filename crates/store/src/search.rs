@@ -21,6 +21,9 @@ const PAID: i64 = 200;
 /// So many payments are read for one sweep. With more, nothing is concluded from it.
 const BOOKED: usize = 20_000;
 
+/// A busy hour has thousands: in one statement they would cost megabytes, and its time limit.
+const CHARGES_AT_ONCE: usize = 500;
+
 impl PgStore {
     /// Finds records by any id a person may have, or by an amount and a day.
     pub async fn find(&self, clue: &SearchTerm) -> Result<Vec<Candidate>, StoreError> {
@@ -59,7 +62,15 @@ impl PgStore {
     /// Returns the payments that carry an id of these charges or are of their orders, whether an order is paid once, and
     /// the database's time.
     pub async fn booked(&self, charges: &[Observed]) -> Result<(Vec<Booked>, bool, Instant), StoreError> {
-        let asked = charges.iter().enumerate().map(|(n, charge)| {
+        let (mut rows, at) = self.booked_from(0, charges).await?;
+        for first in (CHARGES_AT_ONCE..charges.len()).step_by(CHARGES_AT_ONCE) {
+            rows.extend(self.booked_from(first, charges).await?.0);
+        }
+        Ok((rows, self.bound().await?.profile.order_paid == OrderPaid::Once, at))
+    }
+
+    async fn booked_from(&self, first: usize, charges: &[Observed]) -> Result<(Vec<Booked>, Instant), StoreError> {
+        let asked = charges.iter().enumerate().skip(first).take(CHARGES_AT_ONCE).map(|(n, charge)| {
             let refs: Vec<_> = charge.aliases.iter().chain([&charge.provider_ref]).collect();
             json!({"n": n, "refs": refs, "payment": charge.reference, "order": charge.order})
         });
@@ -70,6 +81,6 @@ impl PgStore {
                 why: format!("more than {BOOKED} payments belong to these charges"),
             });
         }
-        Ok((rows, self.bound().await?.profile.order_paid == OrderPaid::Once, at))
+        Ok((rows, at))
     }
 }

@@ -9,7 +9,9 @@ use demo::traffic::TrafficRate;
 use demo::world::{World, WorldOptions};
 use futures_util::StreamExt as _;
 use payments::ids::ProviderName;
+use payments::query::Window;
 use payments::sweep::Found;
+use payments::time::Seconds;
 use provider::{HttpProvider, Limits};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -17,7 +19,7 @@ use unstuck::shell::sweep::Charges;
 
 use crate::support::cluster::shared;
 use crate::support::proof::LogGuard;
-use crate::support::scene::Scene;
+use crate::support::scene::{Scene, adapter_at};
 
 const SEEDS: u64 = 10;
 
@@ -77,4 +79,15 @@ async fn an_ordinary_day_has_nothing_to_find() {
         assert_eq!(found, Found::default(), "seed {seed}");
     };
     futures_util::stream::iter(0..SEEDS).for_each_concurrent(WORLDS, day).await;
+}
+
+#[tokio::test]
+async fn a_charge_in_the_first_second_of_a_list_is_of_its_time() {
+    let lab = demo::provider::LabProvider::start(1).await.unwrap();
+    lab.desk().charge_unasked("ord_1", 100, "EUR");
+    let (provider, now) = (adapter_at(&lab.url()), unstuck::shell::clock::now().0);
+    let around = Window { from: Seconds(60).before(now), to: Seconds(60).after(now) };
+    let made = provider.charges_made(around).await.unwrap()[0].created_at.unwrap();
+    let from = made + chrono::TimeDelta::nanoseconds(1);
+    assert_eq!(provider.charges_made(Window { from, ..around }).await.map(|listed| listed.len()), Ok(1));
 }
