@@ -4,6 +4,7 @@
 //! never cancelled. An error the server reports means the call's transaction is gone, and nothing changed.
 
 pub(super) mod call;
+pub(super) mod cut_off;
 
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -72,6 +73,7 @@ impl PgStore {
         let line = match ready(self).await {
             Ok(line) => line,
             Err(why) => {
+                self.note_cut_off(armed.order());
                 return Outcome::Refused { why: format!("{why}. The answer is kept for this session only.") };
             }
         };
@@ -132,6 +134,7 @@ async fn begin(store: &PgStore, line: &mut Session, order: &Command) -> Result<L
         Err(Failed::Conflict(why)) => Err(Outcome::Conflict { why: format!("{why} Nothing was changed.") }),
         Err(Failed::Nothing(why)) => Err(refused(format!("{why} Nothing was changed."))),
         Err(Failed::Lost(why)) => {
+            store.note_cut_off(order);
             Err(refused(format!("{why} It was lost before the change was sent: nothing was changed.")))
         }
     }
@@ -150,6 +153,7 @@ async fn finish(store: &PgStore, mut line: Session, function: &str, order: &Foll
         Err(Failed::Nothing(why)) => (Outcome::Refused { why: format!("{why} Nothing was changed.") }, true),
         // The line is of no more use, and what it carried must not be cancelled.
         Err(Failed::Lost(why)) => {
+            store.note_cut_off(order.order);
             let why = format!("{why} It may or may not have been done.");
             return Outcome::Unknown { why, intent: Some(order.intent) };
         }
@@ -164,10 +168,10 @@ async fn finish(store: &PgStore, mut line: Session, function: &str, order: &Foll
 /// Gives an intent its outcome "not done". When that fails it stays open, and is read back later.
 async fn close(store: &PgStore, line: &mut Session, order: &Follows<'_>) {
     let (intent, who) = (order.intent, &order.order.operator);
-    let order =
+    let closing =
         json!({ "intent": intent, "operator": who, "reason": "the server reported an error: nothing was changed" });
-    if let Err(why) = call(store, line, "do_close", order).await {
-        tracing::warn!(intent = intent.0, why = ?why, "an intent stays open");
+    if !matches!(call(store, line, "do_close", closing).await, Ok(Answered { word: Word::Done, .. })) {
+        store.note_cut_off(order.order);
     }
 }
 

@@ -50,6 +50,9 @@ impl PgStore {
             return Ok(Background::Idle);
         };
         let mut line = self.beside.lock().await;
+        if let Err(why) = self.close_cut_off(&bound.facts.role).await {
+            tracing::warn!(%why, "an intent stays open for now");
+        }
         let age = clock().duration_since(looked);
         let due = match bound.standing {
             Standing::Whole => false,

@@ -3,12 +3,14 @@
 //! Polls have a connection of their own, so has a person's reading (`desk`), so has the work beside the
 //! polls; a guarded call gets a fresh one each time. None waits for another while the server has connections.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
+use super::act::cut_off::CutOff;
 use super::connect::{self, Asking, Bound, Standing};
 use super::options::StoreOptions;
 use super::poll::{self, Books, PollState};
@@ -23,6 +25,7 @@ use guard::store_error::StoreError;
 pub struct PgStore {
     pub(super) options: StoreOptions,
     pub(super) books: std::sync::Mutex<Books>,
+    pub(super) cut_off: std::sync::Mutex<VecDeque<CutOff>>,
     pub(super) beside: Mutex<Option<Reading>>,
     bound: std::sync::Mutex<Option<Known>>,
     polling: Mutex<Option<(Reading, PollState)>>,
@@ -49,6 +52,7 @@ impl PgStore {
         Self {
             options,
             books: std::sync::Mutex::default(),
+            cut_off: std::sync::Mutex::default(),
             beside: Mutex::default(),
             bound: std::sync::Mutex::default(),
             polling: Mutex::default(),

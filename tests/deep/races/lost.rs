@@ -1,15 +1,22 @@
 //! The connection dies around the one message that counts: UNKNOWN first, then the truth, never a repeat.
 
+use std::time::Duration;
+
 use guard::action::Request;
 use guard::log::Outcome;
 
 use super::{every_intent_ended, is_done, paid_once};
+use crate::support::PATIENCE;
 use crate::support::cluster::shared;
-use crate::support::scene::{Console, Scene, Stuck, by_hand};
+use crate::support::scene::{Console, Scene, Stuck, by_hand, pause};
 use crate::support::wire::{Cut, Wire};
 
 /// A scene, a stuck record, and a console behind a wire.
 async fn behind_a_wire(purpose: &str) -> Option<(Scene, Stuck, Console, Wire)> {
+    waiting_for(PATIENCE, purpose).await
+}
+
+async fn waiting_for(act_within: Duration, purpose: &str) -> Option<(Scene, Stuck, Console, Wire)> {
     // Somebody's server has no loopback port of ours.
     let (port, _) = shared().await.loopback()?;
     let mut scene = Scene::open(purpose, by_hand()).await;
@@ -23,7 +30,9 @@ async fn behind_a_wire(purpose: &str) -> Option<(Scene, Stuck, Console, Wire)> {
         .password(&login.password)
         .database(scene.database.name())
         .ssl_mode(sqlx::postgres::PgSslMode::Disable);
-    let kim = scene.console_over("kim", server).await;
+    let mut options = Scene::store_options(server);
+    options.act_within = act_within;
+    let kim = Console::open("kim", options, scene.adapter()).await;
     Some((scene, stuck, kim, wire))
 }
 
@@ -78,5 +87,20 @@ async fn a_look_up_whose_storing_was_lost_concludes_nothing() {
     let refused = kim.plan(Request::Resume, &stuck).await.unwrap_err().to_string();
     assert!(refused.contains("No look-up has been made"), "{refused}");
     assert!(is_done(&kim.resume(&stuck).await));
+    scene.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lost_call_that_nobody_asks_about_is_closed_and_not_repeated() {
+    let Some((scene, stuck, mut kim, wire)) = Box::pin(waiting_for(Duration::from_secs(8), "nobody asks")).await else {
+        return;
+    };
+    let armed = kim.ready(&stuck).await;
+    wire.cut(Cut::BeforeArriving);
+    assert!(matches!(kim.act(armed).await.outcome, Outcome::Unknown { .. }));
+    pause(4 * 8).await;
+    kim.store.run_background().await.unwrap();
+    every_intent_ended(&scene).await;
+    assert_eq!(scene.payments(&stuck.order).await, "unknown -");
     scene.close().await;
 }

@@ -1,0 +1,45 @@
+//! Calls that lost their connection. Once the database is back, each gets its outcome in the log. None is repeated.
+
+use tokio::time::Instant;
+
+use crate::postgres::PgStore;
+use crate::question::Question;
+use crate::reading::Given;
+use crate::{clock, locked};
+use guard::log::LogEntry;
+use guard::plan::Command;
+use guard::store_error::StoreError;
+use payments::ids::PlanHash;
+use payments::time::Seconds;
+
+/// So many of the newest rows of the log are searched. What is older is left to `unstuck audit read-back`.
+const NEWEST: i64 = 1_000;
+
+/// Known by its plan: the answer that names its intent may be what was lost.
+#[derive(Clone)]
+pub(crate) struct CutOff {
+    plan: PlanHash,
+    due: Instant,
+}
+
+impl PgStore {
+    pub(super) fn note_cut_off(&self, order: &Command) {
+        let due = clock() + self.options.act_within * 4;
+        locked(&self.cut_off).push_back(CutOff { plan: order.plan_hash.clone(), due });
+    }
+
+    /// Reads the oldest one back, when it has had its time to arrive.
+    pub(crate) async fn close_cut_off(&self, login: &str) -> Result<(), StoreError> {
+        let Some(cut) = locked(&self.cut_off).front().filter(|cut| cut.due <= clock()).cloned() else { return Ok(()) };
+        let (log, now) = self.ask::<LogEntry>(Question::Log, &[Given::Int(NEWEST)]).await?;
+        // A younger intent of the same plan is another try, which may be running.
+        let old = Seconds(self.options.act_within.as_secs() * 2).before(now);
+        for row in log.iter().filter(|row| row.entry == "intent" && row.session_user == login && row.at < old) {
+            if row.plan_hash.as_deref() == Some(cut.plan.as_str()) && self.read_back(row.id).await?.is_none() {
+                return Ok(());
+            }
+        }
+        locked(&self.cut_off).pop_front();
+        Ok(())
+    }
+}
