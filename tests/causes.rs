@@ -67,11 +67,13 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
     let mut records: Vec<Record> = (0..5).map(|n| open(&n.to_string(), 600 + n, "stripe")).collect();
     records.extend([open("old", 200_000, "stripe"), open("other", 700, "adyen"), open("young", 35, "stripe")]);
     let mut snapshot = Snapshot { unknown: Answer::known(records, noon()).into(), ..picture(Vec::new(), &[]) };
-    snapshot.signals_off.insert(Signal::Stuck, "no table of keys is mapped".to_owned());
+    snapshot.signals_off.insert(Signal::Pending, "open payments are counted under Unknown".to_owned());
     let expected = [
         (5, "no answer of stripe is stored; no common cause found"),
         (1, "open for more than a day"),
         (1, "no common cause found"),
     ];
     assert_eq!(told(&groups(&snapshot, LATE)), expected);
+    snapshot.stuck = Answer::known(vec![open("a key of one of them", 600, "stripe")], noon()).into();
+    assert_eq!(told(&groups(&snapshot, LATE)), expected, "a table of keys hides none and doubles none");
 }

@@ -165,6 +165,9 @@ async fn a_table_of_keys_alone_shows_the_stuck_ones_and_can_be_good() {
     let facts = store.record_facts(&stuck[0].id).await.unwrap().unwrap();
     assert_eq!(facts.detail.record.version, stuck[0].version);
     assert!(snapshot.signals_off[&Signal::Unknown].contains("no table of payments is mapped"));
+    assert!(!assess(&snapshot).waiting.unwrap().means.contains("older"));
+    ground.run("UPDATE shop.requests SET taken = taken - interval '3 days' WHERE token = 'k-2'").await;
+    assert!(assess(&store.poll().await.unwrap()).waiting.unwrap().means.ends_with("Some are older than a day."));
     ground.run("UPDATE shop.requests SET answer = '{}'").await;
     let calm = store.poll().await.unwrap();
     assert_eq!(assess(&calm).level, Level::Ok, "{:?}", assess(&calm).alarms);

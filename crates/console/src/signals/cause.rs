@@ -108,19 +108,20 @@ pub fn groups(snapshot: &Snapshot, late: Seconds) -> Vec<Group> {
     groups
 }
 
-/// Each record once, whichever list shows it: what the first sentence counts. Where no records are mapped, an open
-/// payment waits once it is late.
+/// Each record once, whichever list shows it: what the first sentence counts.
+///
+/// On a team's own tables an open payment waits once it is late. Keys count only while no payment does: nothing tells
+/// which of them are these payments.
 pub fn waiting_places(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
-    let (alone, stuck) =
-        (snapshot.signals_off.contains_key(&Signal::Stuck), snapshot.stuck.value().map_or(0, Vec::len));
+    let is_mapped = snapshot.signals_off.contains_key(&Signal::Pending);
     let open = |record: &Record| {
         record.payment_status == Some(PaymentStatus::Unknown)
-            || (alone && late.after(record.created_at) < snapshot.db_now)
+            || (is_mapped && late.after(record.created_at) < snapshot.db_now)
     };
-    let mut seen = HashSet::with_capacity(400);
-    let waiting =
-        listed(snapshot).filter(|(place, record)| (*place < stuck || open(record)) && seen.insert(&record.id));
-    waiting.map(|(place, _)| place).collect()
+    let keys_count = !(is_mapped && snapshot.unknown.value().into_iter().flatten().any(open));
+    let (stuck, mut seen) = (snapshot.stuck.value().map_or(0, Vec::len), HashSet::with_capacity(400));
+    let waiting = listed(snapshot).filter(|(place, record)| if *place < stuck { keys_count } else { open(record) });
+    waiting.filter(|(_, record)| seen.insert(&record.id)).map(|(place, _)| place).collect()
 }
 
 pub fn records_at<'s>(snapshot: &'s Snapshot, places: &[usize]) -> Vec<&'s Record> {

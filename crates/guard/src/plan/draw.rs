@@ -118,7 +118,10 @@ pub(super) fn said(evidence: &Evidence) -> String {
 
 fn look_up(dossier: &RecordFacts) -> Drawn {
     let Some(provider) = &dossier.detail.record.provider else {
-        return Err(Refused::new("Which provider was asked is not known.", "Escalate it (a h)."));
+        return Err(Refused::new(
+            "Which provider was asked is not known.",
+            "Name it in unstuck.toml (docs/your-provider.md), or escalate it (a h).",
+        ));
     };
     let promises = vec![
         PlanLine::AskProvider { provider: provider.to_string() },

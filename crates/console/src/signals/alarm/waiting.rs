@@ -7,6 +7,7 @@ use payments::time::{Instant, Seconds};
 
 /// Refused retries are looked for in the same minutes as waves of them.
 const WINDOW: Seconds = Seconds(300);
+const DAY: Seconds = Seconds(86_400);
 
 /// The alarm, if stuck records or payments without an answer are one.
 pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> Option<Alarm> {
@@ -31,10 +32,13 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
     let s = if n == "1" { "" } else { "s" };
     let refused = snapshot.rates.value().is_some_and(|rates| rates.over(WINDOW, snapshot.db_now).conflict > 0);
     let retries = if refused && stuck.is_some() { " Retries get 409." } else { "" };
+    let oldest = [stuck, unknown].into_iter().flatten().filter_map(|alarm| alarm.since).min();
+    let (day, today) = (DAY.before(snapshot.db_now), began(snapshot));
+    let older = if today.is_some() && oldest.is_some_and(|at| at <= day) { " Some are older than a day." } else { "" };
     Some(Alarm {
-        means: format!("Customers may have been charged.{retries}"),
+        means: format!("Customers may have been charged.{retries}{older}"),
         money: at_risk.money.clone(),
-        since: began(snapshot).or([stuck, unknown].into_iter().flatten().filter_map(|alarm| alarm.since).min()),
+        since: today.or(oldest),
         signal: first.signal,
         ..Alarm::new(&first.key, Level::Critical, format!("{n} {noun}{s} {state}"), first.next.clone())
     })
@@ -42,7 +46,7 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
 
 /// When today's began: one that has been open for days says nothing about an incident.
 fn began(snapshot: &Snapshot) -> Option<Instant> {
-    let day = Seconds(86_400).before(snapshot.db_now);
+    let day = DAY.before(snapshot.db_now);
     let listed = snapshot.stuck.value().into_iter().chain(snapshot.unknown.value()).flatten();
     listed.map(|record| record.created_at).filter(|at| *at > day).min()
 }
