@@ -31,7 +31,7 @@ impl PgStore {
     /// Reads the oldest one back, when it has had its time to arrive.
     pub(crate) async fn close_cut_off(&self, login: &str) -> Result<(), StoreError> {
         let Some(cut) = locked(&self.cut_off).front().filter(|cut| cut.due <= clock()).cloned() else { return Ok(()) };
-        let (log, now) = self.ask::<LogEntry>(Question::Log, &[Given::Int(NEWEST)]).await?;
+        let (log, now): (Vec<LogEntry>, _) = self.ask(Question::Log, &[Given::Int(NEWEST)]).await?;
         // A younger intent of the same plan is another try, which may be running.
         let old = Seconds(self.options.act_within.as_secs() * 2).before(now);
         for row in log.iter().filter(|row| row.entry == "intent" && row.session_user == login && row.at < old) {
