@@ -184,7 +184,12 @@ impl<'a> Asking<'a> {
                 let charge = read::charge(self.adapter, item);
                 last = charge.refs.first().map(|id| id.as_str().to_owned());
                 let by_time = look_up.matched.is_none();
-                if by_time && !charge.created_at.zip(window).is_some_and(|(at, span)| span.from <= at && at <= span.to)
+                // Providers are asked by the second, and list all of the first one.
+                if by_time
+                    && !charge
+                        .created_at
+                        .zip(window)
+                        .is_some_and(|(at, span)| span.from.timestamp() <= at.timestamp() && at <= span.to)
                 {
                     return Err(Rest::Foreign);
                 }

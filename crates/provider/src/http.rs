@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use chrono::SubsecRound as _;
 use reqwest::header::{HeaderName, HeaderValue};
 use secrecy::{ExposeSecret as _, SecretString};
 
@@ -146,8 +145,6 @@ impl HttpProvider {
         let look_up = self.adapter.by_time().ok_or("it does not list charges by time")?;
         let wait = |too_soon: TooSoon| format!("it wants to be left alone for {} s", too_soon.wait_s);
         self.pace.turn().await.map_err(wait)?;
-        // Providers are asked by the second: what they then list must lie in it.
-        let window = Window { from: window.from.trunc_subsecs(0), ..window };
         Asking::about(&[], &self.adapter, &self.client, self.limits).all(look_up, window).await
     }
 

@@ -1,8 +1,6 @@
 //! The times that a few records ask about, in the provider's own time, those that overlap as one: a list by time is
 //! then read once for all of them.
 
-use chrono::SubsecRound as _;
-
 use payments::query::{Query, Window};
 use payments::time::Seconds;
 
@@ -47,6 +45,5 @@ impl Spans {
 
 fn around(query: &Query, settle: Seconds) -> Option<Window> {
     let Window { from, to } = query.window?;
-    // Providers are asked by the second: what they then list must lie in it.
-    Some(Window { from: SKEW.before(from).trunc_subsecs(0), to: SKEW.after(settle.after(to.max(from))) })
+    Some(Window { from: SKEW.before(from), to: SKEW.after(settle.after(to.max(from))) })
 }

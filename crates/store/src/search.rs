@@ -18,7 +18,7 @@ use triage::verdict::Cause;
 /// How many payments of one amount are read for one day.
 const PAID: i64 = 200;
 
-/// So many payments are read for one sweep. With more, nothing is concluded from it.
+/// So many payments are read for one statement of a sweep. With more, nothing is concluded from it.
 const BOOKED: usize = 20_000;
 
 /// A busy hour has thousands: in one statement they would cost megabytes, and its time limit.

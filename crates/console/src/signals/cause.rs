@@ -24,7 +24,7 @@ const BEFORE: Seconds = Seconds(600);
 /// So many records without an answer are more than chance.
 const MANY: usize = 3;
 
-const DAY: Seconds = Seconds(86_400);
+pub(super) const DAY: Seconds = Seconds(86_400);
 
 pub const NO_CAUSE: &str = "no common cause found";
 
@@ -118,9 +118,9 @@ pub fn waiting_places(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
         record.payment_status == Some(PaymentStatus::Unknown)
             || (is_mapped && late.after(record.created_at) < snapshot.db_now)
     };
-    let keys_count = !(is_mapped && snapshot.unknown.value().into_iter().flatten().any(open));
+    let takes_keys = !(is_mapped && snapshot.unknown.value().into_iter().flatten().any(open));
     let (stuck, mut seen) = (snapshot.stuck.value().map_or(0, Vec::len), HashSet::with_capacity(400));
-    let waiting = listed(snapshot).filter(|(place, record)| if *place < stuck { keys_count } else { open(record) });
+    let waiting = listed(snapshot).filter(|(place, record)| if *place < stuck { takes_keys } else { open(record) });
     waiting.filter(|(_, record)| seen.insert(&record.id)).map(|(place, _)| place).collect()
 }
 

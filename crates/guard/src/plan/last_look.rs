@@ -3,7 +3,7 @@
 use super::draw::said;
 use super::{Armed, Command};
 use crate::action::Change;
-use payments::evidence::{Evidence, LookupOutcome, Observed};
+use payments::evidence::{Absence, Evidence, LookupOutcome, Observed};
 use payments::policy::Context;
 
 impl Armed {
@@ -37,8 +37,8 @@ fn has_same_owner(then: &Observed, now: &Observed) -> bool {
         == (&now.provider_ref, &now.reference, &now.order, &now.provider_key, now.mode)
 }
 
-/// What may hide another charge beside those that were found.
-fn gaps(evidence: &Evidence) -> impl PartialEq + use<> {
+/// What may hide another charge beside those that were found: a question without an answer, a search that lags.
+fn gaps(evidence: &Evidence) -> Option<(bool, Absence)> {
     let LookupOutcome::Found { unanswered, others, .. } = &evidence.outcome else { return None };
     Some((unanswered.is_some(), *others))
 }

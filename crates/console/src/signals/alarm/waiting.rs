@@ -1,13 +1,13 @@
 //! Everything that is stuck or has no answer, told in one sentence with all the money, each payment once.
 
 use super::{Alarm, Level, doubt};
+use crate::signals::cause::DAY;
 use guard::snapshot::{Signal, Snapshot};
 use payments::money::{AtRisk, Count};
 use payments::time::{Instant, Seconds};
 
 /// Refused retries are looked for in the same minutes as waves of them.
 const WINDOW: Seconds = Seconds(300);
-const DAY: Seconds = Seconds(86_400);
 
 /// The alarm, if stuck records or payments without an answer are one.
 pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> Option<Alarm> {
