@@ -56,4 +56,6 @@ mod shell;
 #[expect(dead_code, reason = "the other tier uses the rest")]
 mod support;
 #[cfg(test)]
+mod sweep;
+#[cfg(test)]
 mod ticket;

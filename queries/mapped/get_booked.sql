@@ -14,9 +14,15 @@ hits AS (
   SELECT a.n, p.id FROM asked a JOIN payments p ON p.id = {a.payment_id as payments.id}
   UNION
   SELECT a.n, p.id FROM asked a JOIN payments p ON p.order_id = {a.order_id as payments.order_id}
+),
+twins AS (
+  SELECT q.order_id FROM payments q
+  WHERE q.order_id IN (SELECT p.order_id FROM hits h JOIN payments p ON p.id = h.id) AND q.state IN ('succeeded', 'refunded')
+  GROUP BY q.order_id HAVING count(*) > 1
 )
 SELECT h.n AS nth, 'payment' AS scope, p.id::text AS key, p.id::text AS payment_id, p.order_id::text AS order_id, p.provider_ref::text AS provider_ref,
-  p.state IN ('succeeded', 'refunded') AS is_paid
+  p.state IN ('succeeded', 'refunded') AS is_paid,
+  (p.order_id IN (SELECT t.order_id FROM twins t)) IS TRUE AS has_twin
 FROM hits h
 JOIN payments p ON p.id = h.id
 ORDER BY h.n, p.created_at_raw, p.id

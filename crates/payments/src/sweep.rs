@@ -2,7 +2,7 @@
 //!
 //! What is found reads like any other rule: rows that should not be.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::evidence::{Class, Observed};
 use super::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
@@ -23,12 +23,17 @@ pub struct Booked {
     pub provider_ref: Option<ProviderRef>,
     /// Whether our books say that the money was taken.
     pub is_paid: bool,
+    /// Whether more than one payment of its order is paid.
+    pub has_twin: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sweep {
     pub provider: ProviderName,
     pub at: Instant,
+    /// Where the list begins, while older charges are not read yet.
+    pub since: Option<Instant>,
+    pub requests: usize,
     /// What is wrong, or why nothing is known.
     pub found: Result<Found, String>,
 }
@@ -49,6 +54,15 @@ pub struct Books {
     /// Whether a second charge of an order is one too many.
     pub paid_once: bool,
     pub at: Instant,
+}
+
+/// The places of the charges that need not be kept: a paid payment stores each, so our books alone tell when another
+/// charge of its order is one too many.
+pub fn written_down(charges: &[Observed], all: &[Books]) -> BTreeSet<usize> {
+    let stores =
+        |row: &&Booked| charges.get(row.charge).zip(row.provider_ref.as_ref()).is_some_and(|(one, id)| one.is(id));
+    let alone = all.iter().flat_map(|books| books.rows.iter().filter(|row| !(row.has_twin && books.paid_once)));
+    alone.filter(|row| row.is_paid).filter(stores).map(|row| row.charge).collect()
 }
 
 /// Compares a provider's charges with the payments that carry one of their ids or orders. A charge is held against the
@@ -119,13 +133,14 @@ fn breach(provider: &ProviderName, charge: &Observed, row: Option<&&Booked>, det
 
 /// Returns what all sweeps found as two rules. Without a sweep there is nothing to report.
 pub fn reports(sweeps: &[Sweep]) -> Vec<RuleReport> {
+    let requests: usize = sweeps.iter().map(|sweep| sweep.requests).sum();
     let rule = |id: &str, sentence: &str, next: &str| Rule {
         id: id.to_owned(),
         sentence: sentence.to_owned(),
         severity: Severity::Critical,
         cadence: Seconds(60),
         next: next.to_owned(),
-        file: "the provider's newest charges".to_owned(),
+        file: format!("the provider's newest charges (requests last time: {requests})"),
     };
     let unbooked = rule(
         "P1",
@@ -153,8 +168,9 @@ fn state(sweeps: &[Sweep], rows: impl Fn(&Found) -> &Vec<Breach>) -> RuleState {
         return RuleState::Violated { checked_at, breaches, since };
     }
     let silent = sweeps.iter().find_map(|sweep| Some((&sweep.provider, sweep.found.as_ref().err()?)));
+    let reach = sweeps.iter().filter_map(|sweep| sweep.since).max().map_or(Reach::All(checked_at), Reach::Since);
     match silent {
         Some((provider, why)) => RuleState::NotKnown { why: format!("{provider} did not list its charges: {why}") },
-        None => RuleState::Holds { checked_at, reach: Reach::All(checked_at) },
+        None => RuleState::Holds { checked_at, reach },
     }
 }

@@ -15,6 +15,7 @@ use super::answer::understand;
 use super::clock;
 use super::get_only::{GetOnly, Limits};
 use super::json::{Json, Pointer};
+use super::pace::Pace;
 use super::read::{self, Charge};
 use super::template::{self, Id, NotAsked};
 use super::window::Spans;
@@ -54,6 +55,39 @@ struct Listed {
     rest: Rest,
     steps: Vec<LookupStep>,
     started_at: Instant,
+    /// The page that is read next; `None` for the first.
+    cursor: Option<String>,
+}
+
+impl Listed {
+    fn from_page(cursor: Option<String>) -> Self {
+        Self { charges: Vec::new(), rest: Rest::None, steps: Vec::new(), started_at: clock::now(), cursor }
+    }
+}
+
+/// So many pages of a [`ChargeList`] are in memory at once.
+const PAGES_AT_ONCE: usize = 3;
+
+/// The charges made in a time that are not read yet.
+#[derive(Debug)]
+pub struct ChargeList {
+    window: Window,
+    cursor: Option<String>,
+}
+
+impl From<Window> for ChargeList {
+    fn from(window: Window) -> Self {
+        Self { window, cursor: None }
+    }
+}
+
+/// A few pages of a [`ChargeList`].
+#[derive(Debug)]
+pub struct Pages {
+    pub charges: Vec<Observed>,
+    pub requests: usize,
+    /// `None` at the list's true end.
+    pub rest: Option<ChargeList>,
 }
 
 /// One adapter asking about some records.
@@ -117,8 +151,7 @@ impl<'a> Asking<'a> {
             Shape::List { items, paging } => (items, paging.as_ref()),
         };
         if !self.lists.contains_key(&target) {
-            let mut list =
-                Listed { charges: Vec::new(), rest: Rest::None, steps: Vec::new(), started_at: clock::now() };
+            let mut list = Listed::from_page(None);
             let pages = match (look_up.matched, span) {
                 (None, Some(span)) => self.limits.pages.saturating_mul(span.records),
                 (Some(_), _) | (_, None) => self.limits.pages,
@@ -171,8 +204,13 @@ impl<'a> Asking<'a> {
         list: &mut Listed,
     ) -> Result<Rest, Rest> {
         let mut seen_cursors: Vec<String> = Vec::new();
-        let mut page = target.to_owned();
         for _ in 0..pages {
+            let mut page = target.to_owned();
+            if let Some((paging, cursor)) = paging.zip(list.cursor.take()) {
+                page.extend([if target.contains('?') { "&" } else { "?" }, &paging.parameter, "="]);
+                page.extend(template::encoded(&cursor));
+                seen_cursors.push(cursor);
+            }
             let Some(json) = self.request(look_up, &page, &mut list.steps).await? else {
                 return Ok(Rest::None);
             };
@@ -208,12 +246,7 @@ impl<'a> Asking<'a> {
             if seen_cursors.contains(&cursor) {
                 return Err(silent("its pages go round in a circle"));
             }
-            target.clone_into(&mut page);
-            page.push(if target.contains('?') { '&' } else { '?' });
-            page.push_str(&paging.parameter);
-            page.push('=');
-            page.extend(template::encoded(&cursor));
-            seen_cursors.push(cursor);
+            list.cursor = Some(cursor);
         }
         Err(match look_up.matched {
             None => Rest::TooLong(pages),
@@ -221,22 +254,29 @@ impl<'a> Asking<'a> {
         })
     }
 
-    /// Every charge of a time, or why the list is not whole.
-    pub async fn all(&self, look_up: &LookUp, window: Window) -> Result<Vec<Observed>, String> {
+    /// The next pages of a list, or why it cannot be read whole.
+    pub async fn pages(
+        &self,
+        look_up: &LookUp,
+        ChargeList { window, cursor }: ChargeList,
+        pace: &Pace,
+    ) -> Result<Pages, String> {
         let Shape::List { items, paging } = &look_up.shape else { return Err("it answers with one charge".to_owned()) };
         let target = look_up.path.at(window).map_err(|_| "its list asks for an id".to_owned())?;
-        let mut list = Listed { charges: Vec::new(), rest: Rest::None, steps: Vec::new(), started_at: clock::now() };
-        let read =
-            self.read(look_up, &target, (items, paging.as_ref(), self.limits.pages), Some(window), &mut list).await;
-        match read {
-            Ok(Rest::None) => list.charges.into_iter().map(|charge| charge.whole).collect(),
-            Ok(rest) | Err(rest) => Err(match rest {
-                Rest::Silent { why, .. } => why,
-                Rest::TooLong(pages) => format!("its list goes on after {pages} pages"),
-                Rest::Foreign => "it listed charges of another time".to_owned(),
-                Rest::None | Rest::Unpaged | Rest::NotAsked(_) => "its list may not be whole".to_owned(),
-            }),
-        }
+        let (mut list, shape) = (Listed::from_page(cursor), (items, paging.as_ref(), PAGES_AT_ONCE));
+        let (Ok(rest) | Err(rest)) = self.read(look_up, &target, shape, Some(window), &mut list).await;
+        let rest = match rest {
+            Rest::None => None,
+            Rest::TooLong(_) => Some(ChargeList { window, cursor: list.cursor }),
+            Rest::Silent { why, retry_after_s } => {
+                pace.quiet(retry_after_s.unwrap_or(0));
+                return Err(why);
+            }
+            Rest::Foreign => return Err("it listed charges of another time".to_owned()),
+            Rest::Unpaged | Rest::NotAsked(_) => return Err("its list may not be whole".to_owned()),
+        };
+        let charges = list.charges.into_iter().map(|charge| charge.whole).collect::<Result<_, _>>()?;
+        Ok(Pages { charges, requests: list.steps.len(), rest })
     }
 
     /// One request. `None`: the provider truly says that there is no such object.

@@ -5,13 +5,13 @@ use std::fmt;
 use reqwest::header::{HeaderName, HeaderValue};
 use secrecy::{ExposeSecret as _, SecretString};
 
-use payments::evidence::{Evidence, LookupOutcome, LookupStep, Observed};
+use payments::evidence::{Evidence, LookupOutcome, LookupStep};
 use payments::ids::ProviderName;
 use payments::policy::ProviderTerms;
-use payments::query::{Query, Window};
+use payments::query::Query;
 
 use super::adapter::{Adapter, Auth, Consistency};
-use super::ask::{Asking, Rest, Trace};
+use super::ask::{Asking, ChargeList, Pages, Rest, Trace};
 use super::conclude::{conclude, is_complete};
 use super::get_only::{GetOnly, Limits};
 use super::pace::{Pace, TooSoon};
@@ -140,12 +140,12 @@ impl HttpProvider {
         self.adapter.by_time().is_some()
     }
 
-    /// Returns every charge made in a time, whosever it is, or why the list is not whole.
-    pub async fn charges_made(&self, window: Window) -> Result<Vec<Observed>, String> {
+    /// Returns the next few pages of the charges made in a time, whosever they are.
+    pub async fn charges_made(&self, list: ChargeList) -> Result<Pages, String> {
         let look_up = self.adapter.by_time().ok_or("it does not list charges by time")?;
         let wait = |too_soon: TooSoon| format!("it wants to be left alone for {} s", too_soon.wait_s);
         self.pace.turn().await.map_err(wait)?;
-        Asking::about(&[], &self.adapter, &self.client, self.limits).all(look_up, window).await
+        Asking::about(&[], &self.adapter, &self.client, self.limits).pages(look_up, list, &self.pace).await
     }
 
     /// Returns the provider's name, as the service writes it.

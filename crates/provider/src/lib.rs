@@ -30,6 +30,7 @@ mod window;
 
 pub use adapter::Adapter;
 pub use address::check as check_address;
+pub use ask::{ChargeList, Pages};
 pub use file::read as read_adapter;
 pub use get_only::Limits;
 pub use http::{HttpProvider, OpenError};

@@ -52,7 +52,7 @@ rows! {
     }
     Lease { until: "lease_until", holder: "lease_holder" }
     Candidate { id: "key", order: "order_id", payment: "payment_id", why, money: "amount", at, matched: "why" }
-    Booked { charge: "nth", id: "key", payment: "payment_id", order: "order_id", provider_ref, is_paid }
+    Booked { charge: "nth", id: "key", payment: "payment_id", order: "order_id", provider_ref, is_paid, has_twin }
     Environment { name, kind }
     Minute { requests, ok, conflict, mismatch, replayed, unavailable, failed }
     RatesLine { minute, counts, next_id }

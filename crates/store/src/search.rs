@@ -7,7 +7,7 @@ use super::question::Question;
 use super::reading::Given;
 use guard::store_error::StoreError;
 use payments::evidence::Observed;
-use payments::sweep::Booked;
+use payments::sweep::{Booked, Books};
 use payments::time::Instant;
 use triage::candidates::{Candidate, MOST_CANDIDATES};
 use triage::case::OrderPaid;
@@ -59,14 +59,13 @@ impl PgStore {
         Ok(self.ask(Question::Others(cause), &given).await?.0)
     }
 
-    /// Returns the payments that carry an id of these charges or are of their orders, whether an order is paid once, and
-    /// the database's time.
-    pub async fn booked(&self, charges: &[Observed]) -> Result<(Vec<Booked>, bool, Instant), StoreError> {
+    /// Returns the payments that carry an id of these charges or are of their orders.
+    pub async fn booked(&self, charges: &[Observed]) -> Result<Books, StoreError> {
         let (mut rows, at) = self.booked_from(0, charges).await?;
         for first in (CHARGES_AT_ONCE..charges.len()).step_by(CHARGES_AT_ONCE) {
             rows.extend(self.booked_from(first, charges).await?.0);
         }
-        Ok((rows, self.bound().await?.profile.order_paid == OrderPaid::Once, at))
+        Ok(Books { rows, paid_once: self.bound().await?.profile.order_paid == OrderPaid::Once, at })
     }
 
     async fn booked_from(&self, first: usize, charges: &[Observed]) -> Result<(Vec<Booked>, Instant), StoreError> {

@@ -87,7 +87,7 @@ async fn a_charge_in_the_first_second_of_a_list_is_of_its_time() {
     lab.desk().charge_unasked("ord_1", 100, "EUR");
     let (provider, now) = (adapter_at(&lab.url()), unstuck::shell::clock::now().0);
     let around = Window { from: Seconds(60).before(now), to: Seconds(60).after(now) };
-    let made = provider.charges_made(around).await.unwrap()[0].created_at.unwrap();
+    let made = provider.charges_made(around.into()).await.unwrap().charges[0].created_at.unwrap();
     let from = made + chrono::TimeDelta::nanoseconds(1);
-    assert_eq!(provider.charges_made(Window { from, ..around }).await.map(|listed| listed.len()), Ok(1));
+    assert_eq!(provider.charges_made(Window { from, ..around }.into()).await.map(|listed| listed.charges.len()), Ok(1));
 }

@@ -34,6 +34,7 @@ fn row(charge: usize, payment: &str, order: &str, stored: Option<&str>, is_paid:
         order: Some(OrderId::new(order)),
         provider_ref: stored.map(ProviderRef::new),
         is_paid,
+        has_twin: false,
     }
 }
 
@@ -77,7 +78,13 @@ fn what_is_young_refunded_or_failed_is_left_alone() {
 
 #[test]
 fn a_provider_that_does_not_answer_is_not_known() {
-    let silent = Sweep { provider: ProviderName::new("stripe"), at: at(0), found: Err("503".to_owned()) };
+    let silent = Sweep {
+        provider: ProviderName::new("stripe"),
+        at: at(0),
+        since: None,
+        requests: 1,
+        found: Err("503".to_owned()),
+    };
     let fine = Sweep { found: Ok(Found::default()), ..silent.clone() };
     assert!(reports(&[]).iter().all(|report| matches!(report.state, RuleState::Off { .. })));
     assert!(matches!(reports(&[fine.clone(), silent])[0].state, RuleState::NotKnown { .. }));

@@ -308,7 +308,9 @@ impl Story {
         let Some(first) = reports.peek() else { return };
         let read = match &first.state {
             RuleState::Holds { checked_at, .. } | RuleState::Violated { checked_at, .. } => {
-                format!("charges of the last hour, read {} ago", spoken(age(*checked_at, at)))
+                let since = provider_rules(snapshot).find_map(RuleReport::since);
+                let span = since.map_or("of the last hour".to_owned(), |since| format!("since {}", clock(since)));
+                format!("charges {span}, read {} ago", spoken(age(*checked_at, at)))
             }
             RuleState::NotKnown { .. } | RuleState::Off { .. } => String::new(),
         };

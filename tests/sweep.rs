@@ -1,0 +1,90 @@
+//! The sweep in a busy hour: a real database, and a provider whose list has more pages than are read at once.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+
+use axum::extract::{Query, State};
+use axum::{Json, Router, routing::get};
+use payments::rule::Breach;
+use payments::sweep::Sweep;
+use provider::{HttpProvider, Limits};
+use serde_json::{Value, json};
+use store::postgres::PgStore;
+use unstuck::shell::{clock, sweep::Charges};
+
+use crate::support::acting::described;
+use crate::support::store::{Ground, Tables};
+
+/// The provider's charges, the newest first.
+type Ledger = Arc<Mutex<Vec<Value>>>;
+
+/// Payment 2 is of the order that 600 paid, and 590 failed in our books.
+const TABLE: &str =
+    "CREATE TABLE pays AS SELECT g AS id, CASE g WHEN 2 THEN 600 ELSE g END AS cart, 'pi_' || g AS intent,
+    CASE g WHEN 590 THEN 'no' ELSE 'yes' END AS paid, now() AS made FROM generate_series(1, 600) g;
+    GRANT SELECT ON pays TO PUBLIC";
+
+const DESCRIBED: &str = r#"
+    [schemas.shop.tables.payments]
+    from = "public.pays"
+    id = "id"
+    order_id = "cart"
+    status = "paid"
+    succeeded = ["yes"]
+    failed = ["no"]
+    provider_ref = "intent"
+    created_at = "made"
+"#;
+
+fn charge(number: i64, seconds_ago: i64) -> Value {
+    json!({"id": format!("pi_{number}"), "status": "succeeded", "amount": 500, "amount_received": 500, "currency": "eur",
+        "created": clock::now().0.timestamp() - seconds_ago, "livemode": false})
+}
+
+/// Eight charges a page.
+async fn list(State(ledger): State<Ledger>, Query(asked): Query<BTreeMap<String, String>>) -> Json<Value> {
+    let mut all = ledger.lock().unwrap().clone();
+    let [from, to] = ["created[gte]", "created[lte]"].map(|name| asked[name].parse::<i64>().unwrap());
+    all.retain(|charge| (from..=to).contains(&charge["created"].as_i64().unwrap()));
+    let last = asked.get("starting_after").map(|last| all.iter().position(|charge| charge["id"] == **last).unwrap());
+    let rest = &all[last.map_or(0, |last| last + 1)..];
+    Json(json!({"data": rest[..rest.len().min(8)], "has_more": rest.len() > 8}))
+}
+
+/// The charges that no payment shows, and those too many.
+fn found(sweep: Sweep) -> [String; 2] {
+    let found = sweep.found.unwrap();
+    let ids = |rows: Vec<Breach>| rows.into_iter().filter_map(|row| row.reference).collect::<Vec<_>>().join(" ");
+    [found.unbooked, found.twice].map(ids)
+}
+
+#[tokio::test]
+async fn a_busy_hour_is_read_newest_first_and_an_old_finding_is_asked_about_again() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    ground.run(TABLE).await;
+    let mut options = ground.options();
+    options.mapping = Some(Arc::new(described(DESCRIBED)));
+    let ledger: Ledger = Arc::new(Mutex::new((0..=600).map(|nth| charge(nth, 60 + nth * 5)).collect()));
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let adapter = provider::built_in("stripe").unwrap().at(format!("http://{}", listener.local_addr().unwrap()));
+    let routes = Router::new().route("/v1/payment_intents", get(list)).with_state(Arc::clone(&ledger));
+    tokio::spawn(axum::serve(listener, routes).into_future());
+    let limits = Limits { per_second: 500, ..Limits::default() };
+    let provider = HttpProvider::open(adapter, &|_| Some("rk_test_1".to_owned()), limits).unwrap();
+    let mut charges = Charges::new(Arc::new(provider), vec![Arc::new(PgStore::new(options))]);
+
+    let first = charges.sweep().await;
+    assert!(first.since.is_some() && first.requests > 50, "{first:?}");
+    assert_eq!(found(first), ["pi_0", ""]);
+    let whole = charges.sweep().await;
+    assert_eq!(whole.since, None);
+    assert_eq!(found(whole), ["pi_590 pi_0", "pi_2"]);
+
+    // An old finding is cancelled, and an order whose first charge is long forgotten is charged again.
+    let mut again = charge(9_000, 40);
+    again["metadata"] = json!({"order_id": "300"});
+    ledger.lock().unwrap()[590]["status"] = json!("canceled");
+    ledger.lock().unwrap().insert(0, again);
+    charges.sweep().await;
+    assert_eq!(found(charges.sweep().await), ["pi_0", "pi_2 pi_9000"]);
+}
