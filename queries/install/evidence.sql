@@ -160,13 +160,13 @@ AS $body$
   SELECT EXISTS (SELECT 1 FROM unstuck.evidence_dispute d WHERE d.evidence_id = p_evidence)
 $body$;
 
--- Whether loaded settlement reports took the place of a look-up: the provider itself was not asked.
+-- Whether loaded settlement reports or events took the place of a look-up: the provider itself was not asked.
 CREATE OR REPLACE FUNCTION unstuck.is_from_reports(p_evidence bigint) RETURNS boolean
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
   SELECT EXISTS (
     SELECT 1 FROM unstuck.evidence e, pg_catalog.jsonb_array_elements(e.steps) AS s (step)
-    WHERE e.id = p_evidence AND pg_catalog.starts_with(s.step ->> 'asked', 'settlement report'))
+    WHERE e.id = p_evidence AND s.step ->> 'asked' ~ '^(settlement report|verified event)')
 $body$;
 
 -- The newest look-up of a record that is disputed: from then on a person decides about its payment, and nothing proves an absence.

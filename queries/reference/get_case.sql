@@ -144,7 +144,9 @@ seen AS (
    ORDER BY t.at DESC, t.id DESC LIMIT $3::bigint)
   UNION ALL
   (SELECT 'webhook', 1, min(w.received_at), w.event_id, jsonb_build_object('event', w.event_id, 'type', min(w.type), 'ref', w.provider_ref,
-      'at', min(w.received_at), 'applied_at', min(w.applied_at), 'times_applied', count(w.applied_at))
+      'at', min(w.received_at), 'applied_at', min(w.applied_at), 'times_applied', count(w.applied_at),
+      -- Columns that a service may add.
+      'amount', min(substring(to_jsonb(w) ->> 'captured_minor' FROM '^[0-9]{1,18}$')::bigint), 'currency', min(to_jsonb(w) ->> 'currency'))
    FROM webhook_events w JOIN refs ON refs.provider = w.provider AND refs.ref = w.provider_ref WHERE w.signature_ok
    GROUP BY w.event_id, w.provider, w.provider_ref ORDER BY min(w.received_at) DESC, w.event_id LIMIT $3::bigint)
   UNION ALL

@@ -16,6 +16,16 @@ use super::approving::{again, approve, world};
 use crate::support::people::{KEY, SCOPE, charge, with};
 use crate::support::store::{demo, policy};
 
+fn context() -> Context {
+    Context {
+        environment: demo(),
+        operator: Operator::new("kim"),
+        role: "kim".to_owned(),
+        policy: policy(),
+        terms: std::collections::BTreeMap::new(),
+    }
+}
+
 async fn load(store: &PgStore, name: char, rows: Vec<serde_json::Value>) {
     let mut settling = Settling::open(store, Operator::new("dana")).await.unwrap();
     let Begun::Loading(load) =
@@ -48,13 +58,7 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     let steps = json!(evidence.steps);
     let other = store.look_up_in_reports(&query, &ProviderName::new("other")).await.unwrap().unwrap();
     facts.evidence = vec![evidence];
-    let context = Context {
-        environment: demo(),
-        operator: Operator::new("kim"),
-        role: "kim".to_owned(),
-        policy: policy(),
-        terms: std::collections::BTreeMap::new(),
-    };
+    let context = context();
     assert!(
         matches!(step_of(&facts, &context).step, Step::Adopt { charge } if charge.provider_ref.as_str() == "ch_102")
     );
@@ -75,4 +79,40 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     load(&store, 'b', vec![line("refund", -4200)]).await;
     facts.evidence = vec![store.look_up_in_reports(&query, &lab).await.unwrap().unwrap()];
     assert!(matches!(step_of(&facts, &context).step, Step::Refuse(_)), "it was given back since");
+}
+
+#[tokio::test]
+async fn a_signed_capture_event_with_its_amount_takes_the_place_of_a_report() {
+    let (mut ground, mut asker, _) = world().await;
+    let store = ground.store();
+    ground.run("UPDATE payments SET provider_ref = 'ch_102' WHERE id = 'P-102'").await;
+    ground.run("UPDATE webhook_events SET provider_ref = NULL").await;
+    let event = |kind: &str| {
+        format!(
+            "INSERT INTO webhook_events (event_id, provider, type, provider_ref, signature_ok)
+             VALUES ('{kind}', 'lab', '{kind}', 'ch_102', true)"
+        )
+    };
+    let mut steps = json!(null);
+    for (change, is_adopted) in [
+        (event("CAPTURE").as_str(), false),
+        ("ALTER TABLE webhook_events ADD captured_minor bigint DEFAULT 4100, ADD currency text DEFAULT 'EUR'", false),
+        ("UPDATE webhook_events SET captured_minor = 4200, signature_ok = false", false),
+        ("UPDATE webhook_events SET signature_ok = true", true),
+        (&event("AUTHORISATION"), true),
+        (&event("CAPTURE_FAILED"), false),
+    ] {
+        ground.run(change).await;
+        let mut facts = store.record_facts(&RecordId::new(SCOPE, KEY)).await.unwrap().unwrap();
+        let query = Query::about(&facts.detail, Operator::new("kim"));
+        facts.evidence = Vec::from_iter(store.look_up_in_reports(&query, &ProviderName::new("lab")).await.unwrap());
+        let step = step_of(&facts, &context()).step;
+        assert_eq!(matches!(step, Step::Adopt { .. }), is_adopted, "{change}: {step:?}");
+        if is_adopted {
+            assert!(facts.evidence[0].is_from_reports());
+            steps = json!(facts.evidence[0].steps);
+        }
+    }
+    let own = asker.look_up_by("found", charge("succeeded"), &steps).await;
+    asker.go("adopt", "do_adopt", &ground.plan("kim", "adopt", own).await).await.is("refused", "needs approval");
 }

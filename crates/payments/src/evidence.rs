@@ -191,8 +191,9 @@ pub enum Absence {
     MayHaveMissed,
 }
 
-/// How a step begins that read a loaded settlement report instead of asking the provider. The database knows it too.
+/// How a step begins that read a report or an event instead of asking the provider. The database knows them too.
 pub const IN_REPORTS: &str = "settlement report";
+pub const IN_EVENTS: &str = "verified event";
 
 /// One look-up: who asked whom, when, what was said.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -218,9 +219,9 @@ impl Evidence {
         Some(format!("The look-up at {} is disputed by {why}.", time::clock(self.started_at)))
     }
 
-    /// Whether settlement reports took the place of a look-up: the provider itself was not asked.
+    /// Whether settlement reports or events took the place of a look-up: the provider itself was not asked.
     pub fn is_from_reports(&self) -> bool {
-        self.steps.iter().any(|step| step.asked.starts_with(IN_REPORTS))
+        self.steps.iter().any(|step| step.asked.starts_with(IN_REPORTS) || step.asked.starts_with(IN_EVENTS))
     }
 
     pub fn charges(&self) -> &[Observed] {

@@ -220,6 +220,11 @@ pub struct Webhook {
     /// When it was applied; absent when it was not, or nobody knows.
     pub applied_at: Option<Instant>,
     pub times_applied: Option<u32>,
+    /// What it says was captured, in minor units, where the service keeps that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub amount: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub currency: Option<String>,
 }
 
 /// A line of the provider's settlement report.

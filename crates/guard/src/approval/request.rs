@@ -34,7 +34,7 @@ pub fn approval_needed(change: &Change, facts: &RecordFacts, environment: &Envir
             always("A look-up of this payment is disputed")
         }
         SecondPerson::ByRisk if facts.newest_evidence().is_some_and(Evidence::is_from_reports) => {
-            always("The provider was not asked, settlement reports say it")
+            always("The provider was not asked, its reports or events say it")
         }
         SecondPerson::ByRisk if environment.kind != EnvironmentKind::Production => Need::No,
         SecondPerson::ByRisk => {

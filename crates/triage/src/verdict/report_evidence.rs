@@ -1,17 +1,18 @@
-//! Settlement reports in the place of a look-up, for a provider that cannot be asked.
+//! Settlement reports or verified events in the place of a look-up, for a provider that cannot be asked.
 
 use super::names::Names;
 use super::report::{Lines, settled};
-use crate::case::{Case, SettlementLine};
+use crate::case::{Case, Webhook};
+use payments::evidence::told::{Says, says};
 use payments::evidence::{
-    Absence, Class, Evidence, IN_REPORTS, LookupOutcome, LookupStep, Mode, Observed, ObservedMoney,
+    Absence, Class, Evidence, IN_EVENTS, IN_REPORTS, LookupOutcome, LookupStep, Mode, Observed, ObservedMoney,
 };
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::query::Query;
 use payments::time::{Instant, clock};
 
-/// Returns what loaded reports say about the charges of a payment. `None`: no line names one, or a line lacks its charge,
-/// amount or currency, so nothing may be concluded.
+/// Returns what loaded reports say about the charges of a payment; without a line, what events say. `None`: neither names
+/// a charge, or one lacks its amount or currency, so nothing may be concluded.
 ///
 /// The reports were loaded into this environment's own database, so their charges are in its `mode`.
 pub fn report_evidence(
@@ -22,17 +23,20 @@ pub fn report_evidence(
     now: Instant,
 ) -> Option<Evidence> {
     let settled = settled(case, &Names::new(case));
-    let read = settled.values().map(|lines| Some((lines.charge?, observed(lines, query, provider, mode)?)));
-    let charges: Vec<(&SettlementLine, Observed)> = read.collect::<Option<_>>()?;
-    let step = |(line, hit): &(&SettlementLine, Observed)| LookupStep {
-        asked: format!("{IN_REPORTS}, line of {}", hit.provider_ref),
-        answered: format!("{} at {}", hit.money(), line.at.map_or_else(|| "an unknown time".to_owned(), clock)),
+    let (source, observed) = if settled.is_empty() {
+        (IN_EVENTS.to_owned(), in_events(case.webhooks.as_deref().filter(|_| case.cut.is_empty())?, query, mode)?)
+    } else {
+        let charges = settled.values().map(|lines| observed(lines, query, provider, mode));
+        (format!("{IN_REPORTS}, line"), charges.collect::<Option<_>>()?)
+    };
+    let step = |hit: &Observed| LookupStep {
+        asked: format!("{source} of {}", hit.provider_ref),
+        answered: format!("{} at {}", hit.money(), hit.created_at.map_or_else(|| "an unknown time".to_owned(), clock)),
         body_sha256: None,
         retry_after_s: None,
         request_id: None,
     };
-    let steps: Vec<LookupStep> = charges.iter().map(step).collect();
-    let observed: Vec<Observed> = charges.into_iter().map(|(_, hit)| hit).collect();
+    let steps = observed.iter().map(step).collect();
     (!observed.is_empty()).then(|| Evidence {
         id: None,
         operator: query.operator.clone(),
@@ -42,6 +46,36 @@ pub fn report_evidence(
         steps,
         disputed: None,
     })
+}
+
+/// A charge for each event that says money was taken. It is final only while all other events of the charge lead up to
+/// it: a capture can fail after it was announced.
+fn in_events(events: &[Webhook], query: &Query, mode: Option<Mode>) -> Option<Vec<Observed>> {
+    let meaning = |event: &Webhook| event.kind.as_deref().and_then(says);
+    let charge = |taken: &Webhook| {
+        let mut others = events.iter().filter(|other| other.provider_ref == taken.provider_ref && *other != taken);
+        let is_final = others.all(|other| other.kind.as_deref().is_some_and(leads_to_capture));
+        let (amount, currency) = (taken.amount?, taken.currency.clone()?);
+        Some(Observed {
+            provider_ref: taken.provider_ref.clone()?,
+            aliases: Vec::new(),
+            order: query.order.clone(),
+            reference: None,
+            provider_key: None,
+            class: if is_final { Class::Succeeded } else { Class::Unrecognised },
+            raw: taken.kind.clone()?,
+            money: ObservedMoney { amount, captured: Some(amount), refunded: None, currency },
+            created_at: taken.at,
+            mode,
+        })
+    };
+    events.iter().filter(|event| meaning(event) == Some(Says::Taken)).map(charge).collect()
+}
+
+/// Events come in any order, so only its name makes one harmless.
+fn leads_to_capture(kind: &str) -> bool {
+    const ENDINGS: &[&str] = &["authorisation", "authorised", "authorized", "created", "pending", "processing"];
+    says(kind).is_none() && ENDINGS.iter().any(|ending| kind.to_ascii_lowercase().ends_with(ending))
 }
 
 fn observed(lines: &Lines<'_>, query: &Query, provider: &ProviderName, mode: Option<Mode>) -> Option<Observed> {

@@ -225,6 +225,7 @@ impl<'a> View<'a> {
                     at: Some(instant(arrived)),
                     applied_at: Some(instant(arrived)),
                     times_applied: Some(times),
+                    ..Webhook::default()
                 });
             }
         }
