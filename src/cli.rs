@@ -41,7 +41,7 @@ use store::address::Variable;
 #[command(
     name = "unstuck",
     // build.rs adds the commit.
-version = env!("UNSTUCK_VERSION"),
+    version = env!("UNSTUCK_VERSION"),
     about,
     after_help = "Without a command the console opens.\n\
         Exit codes of check: 0 ok, 1 warning, 2 critical, 3 not known. \
@@ -131,7 +131,9 @@ fn start(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
             "--record belongs to the console and to demo: unstuck --record FILE, unstuck demo --record FILE",
         ));
     }
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
+    // The console waits for others; the practice world works itself.
+    let threads = if matches!(cli.command, Some(Command::Demo(_) | Command::Lab { .. })) { 2 } else { 1 };
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(threads).enable_all().build();
     let runtime = runtime.map_err(|error| Failure::not_known(format!("no threads can be started: {error}")))?;
     runtime.block_on(Box::pin(command(cli, out)))
 }

@@ -25,7 +25,7 @@ pub fn listen() -> mpsc::Receiver<Input> {
     let (sender, receiver) = mpsc::channel(1);
     std::thread::spawn(move || {
         while !sender.is_closed() {
-            if event::poll(Duration::from_millis(250)).ok()? {
+            if event::poll(Duration::from_secs(2)).ok()? {
                 sender.blocking_send(translate(event::read().ok()?)).ok()?;
             }
         }

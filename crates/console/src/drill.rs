@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::signals::alarm::{self, Level};
+use crate::signals::alarm::Level;
 use crate::world::World;
 use payments::ids::RecordId;
 use payments::record::Record;
@@ -48,7 +48,6 @@ pub fn stuck(world: &World) -> Option<&[Record]> {
 }
 
 fn shows_trouble(world: &World) -> bool {
-    let mut alarms =
-        world.snapshot().into_iter().flat_map(|snapshot| alarm::assess(snapshot, &world.setup.normals).alarms);
+    let mut alarms = world.assessed().into_iter().flat_map(|(_, assessment)| &assessment.alarms);
     alarms.any(|alarm| matches!(alarm.level, Level::Critical | Level::Caution))
 }

@@ -28,7 +28,7 @@ use payments::time::{Now, clock, spoken, words};
 pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
     let (area, world) = (frame.area(), &model.world);
     let mut canvas = Canvas::new(frame.buffer_mut(), &model.world.setup.look);
-    canvas.clear(area, Role::Normal);
+    canvas.tint(area, Role::Normal);
     let mut page = Page::for_area(area);
     let coach = coach(model, &mut page, &canvas, now);
     let freshness = model.world.freshness(now);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use crate::keys::keymap::Command;
 use crate::msg::GuardMsg;
 use crate::place::TimeFormat;
-use crate::signals::alarm::Normals;
+use crate::signals::alarm::{self, Assessment, Normals};
 use crate::signals::cause::{self, Group};
 use crate::signals::trend::History;
 use crate::ui::Look;
@@ -156,6 +156,12 @@ impl World {
         let context = &self.setup.context;
         let at = self.db_now(now).max(facts.at);
         Some(step_for(facts, context, &context.holder(), at).step)
+    }
+
+    /// The picture, and how bad it is.
+    pub fn assessed(&self) -> Option<(&Snapshot, &Assessment)> {
+        let seen = self.picture.shown()?;
+        Some((&seen.snapshot, seen.assessment.get_or_init(|| alarm::assess(&seen.snapshot, &self.setup.normals))))
     }
 
     /// Why payments wait: groups with one cause each, the largest first.

@@ -258,7 +258,7 @@ pub struct ServerFacts {
     pub off: Vec<PanelOff>,
     /// The SQL behind each question, as it is sent: shown by `s`, so that every number can be followed.
     #[serde(skip)]
-    pub sql: Arc<BTreeMap<String, String>>,
+    pub sql: Arc<BTreeMap<String, Arc<str>>>,
     /// Why nothing can be changed here, when it cannot: no schema `unstuck`, a read-only profile, environments that disagree.
     pub read_only: Option<String>,
     /// What this login cannot do on these tables, and why.

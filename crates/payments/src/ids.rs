@@ -5,6 +5,7 @@
 
 use std::fmt;
 
+use compact_str::CompactString;
 use serde::{Deserialize, Serialize};
 
 macro_rules! text_id {
@@ -12,11 +13,11 @@ macro_rules! text_id {
         $(#[$doc])*
         #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(transparent)]
-        pub struct $name(String);
+        pub struct $name(CompactString);
 
         impl $name {
             pub fn new(text: impl Into<String>) -> Self {
-                Self(text.into())
+                Self(text.into().into())
             }
 
             /// The whole text, unabridged.
@@ -88,7 +89,7 @@ impl Key {
 impl Holder {
     /// How a person's hold is written in the lease, so that services and consoles can tell it from a pod.
     pub fn of_operator(operator: &Operator) -> Self {
-        Self(format!("operator:{operator}"))
+        Self::new(format!("operator:{operator}"))
     }
 
     /// Whether a person holds the lease.

@@ -190,7 +190,7 @@ impl Bound {
         for (question, statement) in &mut self.profile.questions {
             if let Ok(checked) = statement {
                 match reading.plan(checked).await {
-                    Ok(_) => drop(sql.insert(checked.file().to_owned(), checked.sql().to_owned())),
+                    Ok(_) => drop(sql.insert(checked.file().to_owned(), Arc::clone(&checked.sql))),
                     Err(why) => *statement = Err(why),
                 }
             }
@@ -198,7 +198,7 @@ impl Bound {
         }
         for file in &mut self.profile.rules {
             let name = format!("rules {}: {}", file.rule.id, file.rule.sentence);
-            sql.insert(name, file.checked.sql().to_owned());
+            sql.insert(name, Arc::clone(&file.checked.sql));
             file.unfit = reading.plan(&file.checked).await.err();
             troubles.extend(file.unfit.clone().map(|why| (file.rule.id.clone(), why)));
         }

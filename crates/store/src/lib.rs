@@ -3,6 +3,8 @@
 //! A text from a file reaches a server only as a [`statement::Checked`], and only through `vouched`
 //! and `scripted` below: the one place that tells sqlx to trust it. Everything else we send is a literal.
 
+use std::sync::Arc;
+
 use sqlx::{AssertSqlSafe, SqlSafeStr, SqlStr};
 use tokio::time::Instant;
 
@@ -35,16 +37,16 @@ pub mod statement;
 
 /// The text of a checked statement, for the server.
 fn vouched(checked: &statement::Checked) -> SqlStr {
-    trusted(checked.sql().to_owned())
+    trusted(Arc::clone(&checked.sql))
 }
 
 /// A checked install script, whole. Never on a console connection.
 fn scripted(script: &install::Script) -> SqlStr {
-    trusted(script.text().to_owned())
+    trusted(script.text().into())
 }
 
 /// The choke point: only the two functions above call it, and each takes what passed the gate.
-fn trusted(text: String) -> SqlStr {
+fn trusted(text: Arc<str>) -> SqlStr {
     AssertSqlSafe(text).into_sql_str()
 }
 

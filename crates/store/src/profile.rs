@@ -3,6 +3,7 @@
 mod header;
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use super::calls::CallsOff;
 use super::library;
@@ -77,8 +78,14 @@ pub struct Profile {
 }
 
 impl Profile {
-    /// The questions over the reference tables.
+    /// The questions over the reference tables. All databases share their texts.
     pub fn reference(installed: Installed) -> Self {
+        static WITH: LazyLock<Profile> = LazyLock::new(|| Profile::shipped(Installed::Yes));
+        static WITHOUT: LazyLock<Profile> = LazyLock::new(|| Profile::shipped(Installed::No));
+        if installed == Installed::Yes { WITH.clone() } else { WITHOUT.clone() }
+    }
+
+    fn shipped(installed: Installed) -> Self {
         let shipped = |file: &str| Ok(Checked::shipped(file, library::text(file).unwrap_or_default(), installed));
         let answer = |question: Question| shipped(&format!("reference/{}.sql", question.word()));
         let tables = RECOGNISED_BY.iter().map(|(table, _)| *table).chain(["payment_attempts", "service_events"]);

@@ -213,7 +213,10 @@ impl Reading {
         self.ready(what).await?;
         self.asked = self.asked.saturating_add(1);
         match step("ask", what, query.fetch_all(&mut self.session.connection)).await {
-            Ok(rows) => rows.iter().map(|row| Reader::new(what, row).nth(0)).collect(),
+            Ok(rows) => {
+                let mut read = Vec::with_capacity(rows.len());
+                rows.iter().try_for_each(|row| Reader::new(what, row).nth(0).map(|one| read.push(one))).and(Ok(read))
+            }
             Err(error) => Err(self.undo(&error, checked).await),
         }
     }

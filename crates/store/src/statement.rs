@@ -1,12 +1,14 @@
 //! A statement as it is sent. There is no other way to a server for a text that is not a literal in this crate.
 
+use std::sync::Arc;
+
 use super::profile::Installed;
 
 /// A statement that is built in, or written over a mapping whose own texts passed the gate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Checked {
     file: String,
-    sql: String,
+    pub(super) sql: Arc<str>,
     parameters: u16,
 }
 
@@ -21,12 +23,12 @@ impl Checked {
     /// One that was written around `own`, in which the parameters stand. A text of others may hold a `$1` that is none.
     pub(super) fn written(file: &str, sql: String, own: &str) -> Self {
         let parameters = (1..=9).rev().find(|number| own.contains(&format!("${number}"))).unwrap_or(0);
-        Self { file: file.to_owned(), sql, parameters }
+        Self { file: file.to_owned(), sql: sql.into(), parameters }
     }
 
     /// The same, only planned: nothing is read.
     pub(super) fn explained(&self) -> Self {
-        Self { sql: ["EXPLAIN ", &self.sql].concat(), ..self.clone() }
+        Self { sql: ["EXPLAIN ", &self.sql].concat().into(), ..self.clone() }
     }
 
     /// The file it came from, as messages name it.

@@ -128,7 +128,7 @@ pub fn sql(world: &World, screen: &str, questions: &[&str]) -> Reader {
     ];
     for question in questions {
         let known = world.facts.iter().flat_map(|facts| facts.sql.iter());
-        let texts: Vec<(&String, &String)> = known.filter(|(name, _)| name.contains(question)).collect();
+        let texts: Vec<_> = known.filter(|(name, _)| name.contains(question)).collect();
         if texts.is_empty() {
             lines.push(Line::new(Role::Unknown, format!(" ? {question}: this profile does not answer it")));
         }

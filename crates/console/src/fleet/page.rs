@@ -5,7 +5,7 @@ use ratatui::Frame;
 use crate::keys::keymap::{self, Scope};
 use crate::model::Model;
 use crate::screen::overview::level_role;
-use crate::signals::alarm::{self, Assessment, Level};
+use crate::signals::alarm::{Assessment, Level};
 use crate::signals::cause::Group;
 use crate::signals::together::{self, Part};
 use crate::ui::layout::Page;
@@ -27,15 +27,12 @@ const COLUMNS: &[Column] = &[
 /// What a database shows now. Of an old picture nothing is known.
 struct Seen<'w> {
     world: &'w World,
-    assessment: Option<Assessment>,
+    assessment: Option<&'w Assessment>,
     causes: &'w [Group],
 }
 
-fn assess(world: &World, now: Now) -> Option<Assessment> {
-    world
-        .snapshot()
-        .filter(|_| !world.freshness(now).is_old())
-        .map(|snapshot| alarm::assess(snapshot, &world.setup.normals))
+fn assess(world: &World, now: Now) -> Option<&Assessment> {
+    world.assessed().filter(|_| !world.freshness(now).is_old()).map(|(_, assessment)| assessment)
 }
 
 impl<'w> Seen<'w> {
@@ -43,17 +40,13 @@ impl<'w> Seen<'w> {
         let assessment = assess(world, now);
         Self {
             world,
-            causes: if assessment.as_ref().is_some_and(|all| all.waiting.is_some()) { world.causes() } else { &[] },
+            causes: if assessment.is_some_and(|all| all.waiting.is_some()) { world.causes() } else { &[] },
             assessment,
         }
     }
 
     fn part(&self) -> Part<'_> {
-        Part {
-            name: &self.world.setup.context.environment.name,
-            assessment: self.assessment.as_ref(),
-            causes: self.causes,
-        }
+        Part { name: &self.world.setup.context.environment.name, assessment: self.assessment, causes: self.causes }
     }
 
     fn cells(&self, now: Now) -> Vec<Span> {

@@ -16,7 +16,7 @@ use crate::list::{ListState, Reading};
 use crate::out::{Go, Out};
 use crate::place::Focus;
 use crate::place::ScreenId;
-use crate::signals::alarm::{self, Level};
+use crate::signals::alarm::Level;
 use crate::signals::axis::Axis;
 use crate::tab::{Name, Screen};
 use crate::ui::layout::{inset, left, top};
@@ -101,12 +101,12 @@ impl Screen for State {
 
     fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let rows = story::rows(world, usize::from(area.width), now);
-        let Some(snapshot) = world.snapshot().filter(|_| !matches!(world.freshness(now), Freshness::Lost(_))) else {
+        let is_lost = matches!(world.freshness(now), Freshness::Lost(_));
+        let Some((snapshot, assessment)) = world.assessed().filter(|_| !is_lost) else {
             let taken = self.story(rows, canvas, top(area, area.height.saturating_sub(6).max(area.height / 2)).0);
             return lost::connection(world, canvas, top(area, taken + 1).1, now);
         };
         let (rest, at) = (top(area, self.story(rows, canvas, area)).1, world.db_now(now));
-        let assessment = alarm::assess(snapshot, &world.setup.normals);
         let axis = Axis::for_incident(assessment.told().first().and_then(|alarm| alarm.since), at);
         let rest = inset(top(rest, u16::from(rest.height > 8)).1);
         if area.width >= WIDE && rest.height > 8 {

@@ -57,7 +57,9 @@ impl Axis {
 
     /// How many of these records had begun by the end of each part. `read_to`: those that began later were not listed.
     pub fn began(&self, records: &[&Record], read_to: Option<Instant>, parts: usize) -> Vec<Option<u64>> {
-        let begun = |end: Instant| records.iter().filter(|record| record.created_at <= end).count();
+        let mut times: Vec<Instant> = records.iter().map(|record| record.created_at).collect();
+        times.sort_unstable();
+        let begun = |end: Instant| times.partition_point(|at| *at <= end);
         let listed = |end: &Instant| read_to.is_none_or(|to| *end <= to);
         self.ends(parts).map(|end| Some(end).filter(listed).and_then(|end| u64::try_from(begun(end)).ok())).collect()
     }

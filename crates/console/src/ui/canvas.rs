@@ -134,7 +134,9 @@ impl<'a> Canvas<'a> {
     /// Gives an area a role without changing its words (a selected row, a band).
     pub fn tint(&mut self, area: Rect, role: Role) {
         let style = self.look.theme.style(role);
-        self.buffer.set_style(area.intersection(self.buffer.area), style);
+        if style != Style::new() {
+            self.buffer.set_style(area.intersection(self.buffer.area), style);
+        }
     }
 
     /// Empties an area, in a role.

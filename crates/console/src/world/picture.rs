@@ -3,10 +3,11 @@
 //! Owns freshness (fresh, ageing, STALE, LOST), pausing, and the estimate of the database's
 //! clock between polls. Must not know screens. A snapshot is replaced whole.
 
-use crate::signals::cause::Group;
 use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
 
+use crate::signals::alarm::Assessment;
+use crate::signals::cause::Group;
 use guard::snapshot::Snapshot;
 use guard::store_error::StoreError;
 use payments::ids::RecordId;
@@ -48,7 +49,8 @@ impl Freshness {
 #[derive(Debug, Clone)]
 pub struct Seen {
     pub snapshot: Arc<Snapshot>,
-    /// Which of its payments wait, and why: found once, not for every frame.
+    /// How bad it is, which of its payments wait, and why: found once, not for every frame.
+    pub assessment: OnceLock<Assessment>,
     pub waiting: OnceLock<Vec<usize>>,
     pub causes: OnceLock<Vec<Group>>,
     /// When it came, by the console's clock.
@@ -106,7 +108,8 @@ impl LatestPoll {
         self.failures = 0;
         self.lost_since = None;
         self.next_try = None;
-        let seen = Seen { snapshot, waiting: OnceLock::new(), causes: OnceLock::new(), at: now };
+        let seen =
+            Seen { snapshot, assessment: OnceLock::new(), waiting: OnceLock::new(), causes: OnceLock::new(), at: now };
         if self.paused.is_some() {
             self.newer = Some(seen);
             PollAccepted::Held

@@ -67,16 +67,15 @@ fn item_of(alarm: &Alarm) -> Option<Item> {
 
 /// Every row at a width.
 pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
-    let Some(snapshot) = world.snapshot() else { return nothing_yet(world) };
+    let Some((snapshot, assessment)) = world.assessed() else { return nothing_yet(world) };
     let at = world.db_now(now);
-    let assessment = alarm::assess(snapshot, &world.setup.normals);
     let old = instead(world, snapshot, now);
     let mut story = Story { rows: Vec::new(), width };
     match assessment.told().first() {
-        None => story.calm(world, &assessment, old),
+        None => story.calm(world, assessment, old),
         Some(first) => {
             story.headline(first);
-            story.facts(&assessment, first, at, trend(world, first, at).filter(|_| old.is_none()));
+            story.facts(assessment, first, at, trend(world, first, at).filter(|_| old.is_none()));
             if assessment.waiting.is_some() { story.why(world, snapshot, at) } else { story.before(first, snapshot) }
         }
     }
@@ -86,16 +85,16 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
         (None, Some(first)) => story.labelled("DO", Line::plain(first.next.clone()), item_of(first).as_ref()),
         (None, None) => {}
     }
-    story.runbooks(world, &assessment);
+    story.runbooks(world, assessment);
     // Good news from the provider does not keep, and pushes no alarm off a small screen.
     if provider_rules(snapshot).all(|report| report.breaches().is_empty()) {
-        story.others(&assessment, snapshot);
+        story.others(assessment, snapshot);
         if old.is_none() {
             story.provider(world, snapshot, at);
         }
     } else {
         story.provider(world, snapshot, at);
-        story.others(&assessment, snapshot);
+        story.others(assessment, snapshot);
     }
     for remark in &snapshot.remarks {
         story.wrapped(&Line::new(Role::Info, format!(" i {remark}")), 3, None);
