@@ -4,7 +4,7 @@ use console::fleet::Fleet;
 use console::keys::key::{Chord, Key};
 use console::msg::Polled;
 use console::{Acting, Effect, Msg};
-use guard::snapshot::Snapshot;
+use guard::snapshot::{Attention, Snapshot};
 use payments::money::{AtRisk, Count, Money};
 use payments::time::{Now, Seconds};
 use ratatui::Terminal;
@@ -93,4 +93,18 @@ fn a_payment_more_is_drawn_at_once_and_the_same_ones_with_the_next_second() {
 fn many_databases_with_the_same_trouble_are_counted_and_not_listed() {
     let five = Fleet::new((0..5).map(|_| Console::showing(stuck(2, 100)).model).collect());
     assert!(drawn(&five, 130, 36).contains("10 payments stuck or without an answer in all 5 databases"));
+}
+
+#[test]
+fn of_many_databases_only_the_one_on_the_screen_is_watched_closely() {
+    let some = |many| Fleet::new((0..many).map(|_| Console::with(calm(), "dark", Acting::On).model).collect());
+    let close = |fleet: &Fleet| -> Vec<usize> {
+        (0..fleet.consoles.len()).filter(|nth| fleet.consoles[*nth].world.attention == Attention::Close).collect()
+    };
+    assert_eq!(close(&some(4)), [0, 1, 2, 3]);
+    let mut fleet = some(5);
+    for (second, key, watched) in [(1, 'j', vec![]), (2, '1', vec![1]), (3, '0', vec![])] {
+        fleet.update(fleet.at, Msg::Key(Chord::char(key)), Now(Seconds(second).after(noon())));
+        assert_eq!(close(&fleet), watched, "after {key}");
+    }
 }

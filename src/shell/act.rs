@@ -17,6 +17,7 @@ use guard::approval::ApprovalAction;
 use guard::log::Outcome;
 use guard::plan::Armed;
 use guard::record_facts::RecordFacts;
+use guard::snapshot::Attention;
 use guard::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{LogId, RecordId};
@@ -105,6 +106,15 @@ impl EffectRunner {
             Effect::Ticket(wish) => self.answer(move |work| work.ticket(wish)),
             Effect::Export(files) => self.write(move |_| async move { Msg::Said(export::write(files).await) }),
             Effect::Quit | Effect::Redraw | Effect::Copy(_) => {}
+        }
+    }
+
+    /// Tells the polls how closely they are watched. Who comes closer sees a new one at once.
+    pub fn watch(&self, attention: Attention) {
+        if self.work.store().is_ok_and(|store| store.set_attention(attention) != attention)
+            && attention == Attention::Close
+        {
+            self.nudge.notify_one();
         }
     }
 

@@ -35,7 +35,7 @@ pub fn start(store: Arc<PgStore>, every: Seconds, outside: Outside, said: mpsc::
     let nudge = Arc::new(Notify::new());
     let poller = Poller {
         store,
-        every: Duration::from_secs(every.0.max(1)),
+        every: every.max(Seconds(1)),
         publish: Arc::new(publish),
         keep: Arc::new(keep),
         nudge: Arc::clone(&nudge),
@@ -81,7 +81,9 @@ async fn beside(mut store: StoreSlot, said: mpsc::Sender<Msg>) {
         }
         let pause = match piece {
             Ok(Ok(Background::Worked { rest })) => rest,
-            Ok(Ok(Background::Idle) | Err(_)) | Err(_) => Duration::from_secs(1),
+            Ok(Ok(Background::Idle) | Err(_)) | Err(_) => {
+                Duration::from_secs(known.attention().poll_every(Seconds(1)).0)
+            }
         };
         tokio::time::sleep(pause).await;
     }
@@ -90,7 +92,7 @@ async fn beside(mut store: StoreSlot, said: mpsc::Sender<Msg>) {
 #[derive(Clone)]
 struct Poller {
     store: Arc<PgStore>,
-    every: Duration,
+    every: Seconds,
     publish: Arc<watch::Sender<Option<Polled>>>,
     keep: Arc<watch::Sender<Option<Arc<PgStore>>>>,
     nudge: Arc<Notify>,
@@ -106,7 +108,7 @@ impl Poller {
             let result = self.once().await;
             let (pause, next_try) = if result.is_ok() {
                 failures = 0;
-                (self.every, None)
+                (Duration::from_secs(self.store.attention().poll_every(self.every).0), None)
             } else {
                 let pause = back_off(failures);
                 failures = failures.saturating_add(1);

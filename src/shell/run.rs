@@ -116,6 +116,9 @@ impl Session {
                 (effect, Some((runner, model))) => runner.start(effect, keeping(model)),
             }
         }
+        if let Some((runner, model)) = self.runners.get(place).zip(self.fleet.consoles.get(place)) {
+            runner.watch(model.world.attention);
+        }
         leave
     }
 }

@@ -14,9 +14,13 @@ use crate::model::Model;
 use crate::msg::Msg;
 use crate::place::{Place, ScreenId};
 use crate::update::update;
+use guard::snapshot::Attention;
 use payments::time::Now;
 
 mod page;
+
+/// Up to so many databases are all watched closely.
+const FEW: usize = 4;
 
 #[derive(Debug)]
 pub struct Fleet {
@@ -36,7 +40,18 @@ enum Shown {
 impl Fleet {
     pub fn new(consoles: Vec<Model>) -> Self {
         let shown = if consoles.len() > 1 { Shown::All } else { Shown::One };
-        Self { consoles, at: 0, shown, input: InputGuards::default() }
+        let mut fleet = Self { consoles, at: 0, shown, input: InputGuards::default() };
+        fleet.show(shown);
+        fleet
+    }
+
+    fn show(&mut self, shown: Shown) {
+        self.shown = shown;
+        let are_few = self.consoles.len() <= FEW;
+        for (place, console) in self.consoles.iter_mut().enumerate() {
+            let is_close = are_few || (shown == Shown::One && place == self.at);
+            console.world.attention = if is_close { Attention::Close } else { Attention::Distant };
+        }
     }
 
     /// The console that fills the terminal.
@@ -66,7 +81,7 @@ impl Fleet {
             (Msg::Key(chord), Shown::One)
                 if self.input.judge(*chord, now) == Verdict::Counts && may_leave && *chord == Chord::char('0') =>
             {
-                self.shown = Shown::All;
+                self.show(Shown::All);
             }
             (Msg::Paste(_), Shown::All) => {}
             _ => return self.consoles.get_mut(place).map(|console| update(console, msg, now)).unwrap_or_default(),
@@ -91,7 +106,7 @@ impl Fleet {
             Some(Command::Go | Command::App(AppCommand::Help | AppCommand::NoDelete)) => chord,
             Some(_) | None => return Vec::new(),
         };
-        self.shown = Shown::One;
+        self.show(Shown::One);
         self.update(self.at, Msg::Key(key), now)
     }
 

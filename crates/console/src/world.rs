@@ -14,7 +14,7 @@ use crate::ui::Look;
 use guard::action::Request;
 use guard::plan::step_for;
 use guard::record_facts::RecordFacts;
-use guard::snapshot::{ServerFacts, Signal, Snapshot};
+use guard::snapshot::{Attention, ServerFacts, Signal, Snapshot};
 use payments::evidence::Evidence;
 use payments::ids::{RecordId, Target};
 use payments::policy::Context;
@@ -81,6 +81,7 @@ pub struct World {
     pub facts: Option<ServerFacts>,
     /// The snapshot and its age.
     pub picture: LatestPoll,
+    pub attention: Attention,
     /// Samples of the signals since the start.
     pub histories: BTreeMap<Signal, History>,
     /// Records marked for an action on several.
@@ -106,6 +107,7 @@ impl World {
             setup,
             facts: None,
             picture: LatestPoll::default(),
+            attention: Attention::Close,
             histories: BTreeMap::new(),
             marks: Marks::default(),
             zone: TimeFormat::Ages,
@@ -123,7 +125,7 @@ impl World {
 
     /// How far the numbers can be trusted to be now.
     pub fn freshness(&self, now: Now) -> Freshness {
-        self.picture.freshness(self.setup.poll_every, now)
+        self.picture.freshness(self.attention.poll_every(self.setup.poll_every), now)
     }
 
     /// The moment ages are counted to, by the database's clock: now, or, when the picture is old, the

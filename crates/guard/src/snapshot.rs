@@ -155,6 +155,22 @@ pub struct Doubt {
     pub next: String,
 }
 
+/// How closely a database is watched.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Attention {
+    #[default]
+    Close,
+    /// One of many, and not on the screen.
+    Distant,
+}
+
+impl Attention {
+    /// The time between two polls.
+    pub fn poll_every(self, usual: Seconds) -> Seconds {
+        if self == Self::Distant { usual.max(Seconds(10)) } else { usual }
+    }
+}
+
 /// What one poll saw.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot {

@@ -18,7 +18,7 @@ use super::options::StoreOptions;
 use super::question::Question;
 use super::reading::{Given, only};
 use super::{clock, locked, rows};
-use guard::snapshot::{Cost, HandedOver, Pulse, Signal, Snapshot};
+use guard::snapshot::{Attention, Cost, HandedOver, Pulse, Signal, Snapshot};
 use guard::store_error::StoreError;
 use payments::answer::Answer;
 use payments::money::{Count, Totals};
@@ -33,6 +33,9 @@ const SLOW: Duration = Duration::from_secs(5);
 
 /// How often the lists of records are read while the signals stay the same; costly ones up to three times as seldom.
 const SAME_LISTS: Duration = Duration::from_secs(10);
+
+/// So much later both are read where nobody looks closely.
+const DISTANT: Duration = Duration::from_secs(30);
 
 /// How far back the providers' numbers, the offenders and the changes go.
 const PROVIDERS_BACK: Seconds = Seconds(600);
@@ -64,6 +67,7 @@ struct Lists {
 pub(super) struct Books {
     pub(super) rates: RatesBook,
     pub(super) rules: RuleBook,
+    pub(super) attention: Attention,
     server: doubt::Server,
 }
 
@@ -90,11 +94,12 @@ pub(super) async fn poll(
     let counted = asking.ask(Question::Pulse, &limits).await.map(|lines| rows::pulses(&lines));
     let at_risk = counted.as_ref().ok().and_then(|(_, at_risk)| at_risk.clone());
     let mut pulse = asking.answer(counted.map(|(pulse, _)| pulse));
-    let lists = lists(asking, state.lists.take(), &pulse, options).await;
+    let later = if locked(books).attention == Attention::Distant { DISTANT } else { Duration::ZERO };
+    let lists = lists(asking, state.lists.take().filter(|last| clock() < last.due + later), &pulse, options).await;
     let Lists { stuck, unknown, .. } = state.lists.insert(lists).clone();
     let rates = rates::tail(asking, books).await;
     let rates = asking.answer(rates);
-    let (due, slow) = match state.slow.take().filter(|(due, _)| clock() < *due) {
+    let (due, slow) = match state.slow.take().filter(|(due, _)| clock() < *due + later) {
         Some(known) => known,
         None => (clock() + SLOW, slow_panels(asking, options).await),
     };
@@ -116,12 +121,12 @@ fn escalated(listed: &[HandedOver], page: i64) -> Pulse {
     Pulse { signal: Signal::HandedOver, count, money: Totals::default(), oldest: listed.iter().map(|one| one.at).min() }
 }
 
-/// Reads the lists when a signal changed, when the signals are not known, and every few seconds.
+/// Reads the lists when a signal changed, when the signals are not known, and when there are no `last` ones.
 async fn lists(asking: &mut Asking<'_>, last: Option<Lists>, pulse: &Answer<Vec<Pulse>>, with: &StoreOptions) -> Lists {
     // The oldest transaction is another one all the time.
     let signals = pulse.value().into_iter().flatten().filter(|one| one.signal != Signal::Xmin);
     let signals: Vec<Pulse> = signals.cloned().collect();
-    if let Some(last) = last.filter(|last| clock() < last.due && !signals.is_empty() && last.signals == signals) {
+    if let Some(last) = last.filter(|last| !signals.is_empty() && last.signals == signals) {
         return last;
     }
     let began = clock();

@@ -18,7 +18,7 @@ use super::question::Question;
 use super::reading::{Fit, Given, Plans, Reading};
 use super::rows::Field;
 use super::{clock, locked};
-use guard::snapshot::{ServerFacts, Snapshot};
+use guard::snapshot::{Attention, ServerFacts, Snapshot};
 use guard::store_error::StoreError;
 
 /// PostgreSQL behind the query contract. Connects when it is first asked, and again when it lost the server.
@@ -72,6 +72,15 @@ impl PgStore {
     pub fn facts(&self) -> Option<ServerFacts> {
         let (_, bound) = self.known()?;
         (bound.standing != Standing::Glanced).then(|| bound.facts.clone())
+    }
+
+    pub fn attention(&self) -> Attention {
+        locked(&self.books).attention
+    }
+
+    /// Returns what it was before.
+    pub fn set_attention(&self, attention: Attention) -> Attention {
+        std::mem::replace(&mut locked(&self.books).attention, attention)
     }
 
     /// Looks around anew; what was known is replaced when it succeeds.

@@ -16,6 +16,7 @@ use crate::reading::{Given, Reading};
 use crate::{clock, locked};
 use entry::Entry;
 pub(crate) use entry::{Slice, Stretch};
+use guard::snapshot::Attention;
 use guard::store_error::StoreError;
 use payments::policy::RulePolicy;
 use payments::rule::{Breach, Rule, RuleReport, RuleState};
@@ -95,8 +96,9 @@ impl RuleBook {
         self.entries.values_mut().for_each(Entry::begin_again);
     }
 
-    fn due(&self, file: &RuleFile, now: Instant) -> bool {
+    fn due(&self, file: &RuleFile, attention: Attention, now: Instant) -> bool {
         let Some((tried, rest)) = self.entries.get(&file.rule.id).and_then(|entry| entry.tried) else { return true };
+        let rest = if attention == Attention::Distant { LONGEST_REST } else { rest };
         let eager = self.began.is_none_or(|began| now < EAGER_FOR.after(began));
         let cadence = if eager { file.rule.cadence.min(EAGER_CADENCE) } else { file.rule.cadence.max(rest) };
         cadence.after(tried) <= now
@@ -155,8 +157,8 @@ pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books:
     for file in &asking.bound.profile.rules {
         let id = &file.rule.id;
         let due = {
-            let book = &locked(books).rules;
-            (unanswerable(file, policy).is_none() && book.due(file, now)).then(|| book.window(id, until))
+            let Books { rules: book, attention, .. } = &*locked(books);
+            (unanswerable(file, policy).is_none() && book.due(file, *attention, now)).then(|| book.window(id, until))
         };
         let Some(stretch) = due else { continue };
         let began = clock();
@@ -178,6 +180,7 @@ pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books:
 mod tests {
     use super::*;
     use crate::profile::{Installed, Profile};
+    use Attention::Close;
     use chrono::DateTime;
     use sqlx::postgres::PgConnectOptions;
 
@@ -202,12 +205,12 @@ mod tests {
         let slow = rules.iter().find(|file| file.rule.cadence > EAGER_CADENCE).unwrap();
         let mut book = RuleBook { began: Some(at(0)), ..RuleBook::default() };
         book.entry(slow).tried = Some((at(5), Seconds(0)));
-        assert!(!book.due(slow, at(14)) && book.due(slow, at(15)));
+        assert!(!book.due(slow, Close, at(14)) && book.due(slow, Close, at(15)));
         book.entry(slow).tried = Some((at(95), Seconds(0)));
-        assert!(!book.due(slow, at(110)) && book.due(slow, slow.rule.cadence.after(at(95))));
+        assert!(!book.due(slow, Close, at(110)) && book.due(slow, Close, slow.rule.cadence.after(at(95))));
         // After a loss it may be another database, and somebody looks because of it.
         book.begin_again();
-        assert!(book.due(slow, at(110)));
+        assert!(book.due(slow, Close, at(110)));
     }
 
     #[test]
