@@ -435,7 +435,7 @@ fn two_currencies_are_typed_side_by_side() {
 fn what_cannot_be_adopted_is_left_out_by_name_and_enter_on_nothing_closes() {
     let mut console = three_marked("dark");
     console.keys("ar");
-    shows(&console, "None of the marked records can be done like this.");
+    shows(&console, "None of these records can be done like this.");
     shows(&console, "shop-eu/ord-88219-2MZ017  No look-up has been made");
     console.keys("<Enter>");
     assert!(console.model.dialog.is_none());

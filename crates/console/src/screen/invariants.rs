@@ -279,6 +279,8 @@ fn breaches(
 ) {
     let (_, area) = top(area, u16::from(area.height > 6));
     let full = Line::new(Role::Heading, format!(" {}  ", report.rule.id)).then(report.rule.sentence.clone());
+    let source = Some(&report.rule.file).filter(|_| report.rule.id.starts_with('P'));
+    let full = full.and(Role::Dim, source.map(|source| format!("  From {source}.")).unwrap_or_default());
     let full = wrapped(&[full], usize::from(area.width), canvas);
     let height = u16::try_from(full.len()).unwrap_or(1);
     let (head, area) = top(area, height);

@@ -53,13 +53,13 @@ fn sums(plan: &BulkPlan) -> String {
 fn plan_lines(world: &World, bulk: &Many, plan: &BulkPlan, width: usize, now: Now) -> Vec<Line> {
     let mut lines = Vec::new();
     if plan.plans().is_empty() {
-        let none = " ! None of the marked records can be done like this. ";
+        let none = " ! None of these records can be done like this. ";
         lines.push(Line::new(Role::Caution, none).then("Nothing was sent."));
     } else {
         let hash = format!("   plan {}", plan.hash().short());
         lines.push(Line::new(Role::Dim, "TOTAL  ").and(Role::Heading, sums(plan)).and(Role::Dim, hash));
         if !bulk.left_out.is_empty() {
-            let said = format!(" ! {} of the marked are LEFT OUT: see below the list.", bulk.left_out.len());
+            let said = format!(" ! {} of them are LEFT OUT: see below the list.", bulk.left_out.len());
             lines.push(Line::new(Role::Caution, said));
         }
         if bulk.request == BulkRequest::LookUp {
@@ -76,7 +76,7 @@ fn plan_lines(world: &World, bulk: &Many, plan: &BulkPlan, width: usize, now: No
         lines.extend(row(place.saturating_add(1), bulk.request, one, &entry.asked, width));
     }
     if !bulk.left_out.is_empty() {
-        lines.push(Line::new(Role::Caution, format!(" ! LEFT OUT, {} of the marked:", bulk.left_out.len())));
+        lines.push(Line::new(Role::Caution, format!(" ! LEFT OUT, {} of them:", bulk.left_out.len())));
         for LeftOut { id, why } in &bulk.left_out {
             lines.push(
                 Line::plain(format!("   {id}  ")).and(Role::Caution, why.why.clone()).then(format!(" {}", why.way_out)),

@@ -70,7 +70,11 @@ fn waiting(world: &World, snapshot: &Snapshot, axis: Axis, width: usize, rows: u
     }
     let chart =
         Chart { values: &values, top: all.max(listed).max(4), role: Role::Critical, scale: |count| count.to_string() };
-    let title = if snapshot.signals_off.contains_key(&Signal::Stuck) { "OPEN PAYMENTS" } else { "STUCK PAYMENTS" };
+    let title = if matches!(counted, [0, open] if open > 0) || snapshot.signals_off.contains_key(&Signal::Stuck) {
+        "OPEN PAYMENTS"
+    } else {
+        "STUCK PAYMENTS"
+    };
     let mut lines = vec![Line::new(Role::Heading, title).and(Role::Dim, "   by when they began")];
     lines.extend(chart.lines(rows));
     lines
