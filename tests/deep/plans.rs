@@ -44,7 +44,7 @@ async fn every_shape_uses_the_indexes_that_init_names() {
         let partial: Vec<String> = partial.fetch_all(&mut shop.admin).await.unwrap();
         assert_eq!(partial.len(), shape.lines().nth(1).unwrap().matches(" 5 ").count(), "{name}: one for each alarm");
         for (file, statement) in store.connect().await.unwrap().sql.as_ref().clone() {
-            let (given, least) = match file.rsplit(' ').next().unwrap() {
+            let (given, least) = match file.trim_start_matches("questions/").trim_end_matches(".sql") {
                 "get_pulse" => ("600, 60", partial.len()),
                 "get_stuck" => ("600, 200", 1),
                 "get_unknown" => ("200", 1),

@@ -1,4 +1,4 @@
-//! A team's own schema: which of its tables and columns are payments, idempotency keys and outbox.
+//! A team's own schema: which of its tables and columns are payments, idempotency keys, and what stands beside them.
 //!
 //! Owns what a mapping may say. How it becomes SQL is in `relation`, what can be asked through it in `profile`.
 
@@ -6,6 +6,7 @@ mod indexes;
 pub mod install;
 mod profile;
 mod relation;
+mod roles;
 mod template;
 mod vet;
 
@@ -17,6 +18,7 @@ use triage::case::OrderPaid;
 
 pub(crate) use indexes::missing_indexes;
 pub(crate) use profile::read;
+pub(crate) use template::Tables;
 
 /// A schema as `[schemas.NAME]` of the configuration describes it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -37,6 +39,9 @@ pub enum Relation {
     Payments,
     IdempotencyKeys,
     Outbox,
+    ApiRequests,
+    ProviderCalls,
+    WebhookEvents,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -94,67 +99,13 @@ impl Relation {
         self.into()
     }
 
-    pub fn words() -> Vec<&'static str> {
-        Self::VARIANTS.iter().map(|relation| relation.word()).collect()
+    /// Whether no guarded function reads it.
+    fn is_only_watched(self) -> bool {
+        !matches!(self, Self::Payments | Self::IdempotencyKeys)
     }
 
-    /// Every role a table of this relation may fill. Those with `true` must be filled.
-    pub fn roles(self) -> &'static [(&'static str, Kind, bool)] {
-        match self {
-            Self::Payments => &[
-                ("id", Kind::Id, true),
-                ("order_id", Kind::Id, false),
-                ("order_paid", Kind::Setting(&["once", "several"]), false),
-                ("amount", Kind::Amount, false),
-                ("amount_unit", Kind::Setting(&["minor", "major"]), false),
-                ("currency", Kind::Text, false),
-                ("status", Kind::Text, false),
-                ("created", Kind::State, false),
-                ("open", Kind::State, false),
-                ("unknown", Kind::State, false),
-                ("succeeded", Kind::State, false),
-                ("refunded", Kind::State, false),
-                ("failed", Kind::State, false),
-                ("not_named", Kind::Words, false),
-                ("provider", Kind::Text, false),
-                ("provider_ref", Kind::Id, false),
-                ("provider_key", Kind::Text, false),
-                ("customer_id", Kind::Id, false),
-                ("email", Kind::Text, false),
-                ("card_last4", Kind::Text, false),
-                ("created_at", Kind::Time, true),
-                ("updated_at", Kind::Time, false),
-                ("time_zone", Kind::Zone, false),
-            ],
-            Self::IdempotencyKeys => &[
-                ("scope", Kind::Scope, false),
-                ("key", Kind::Id, true),
-                ("status", Kind::Text, false),
-                ("in_progress", Kind::State, false),
-                ("done", Kind::State, false),
-                ("failed", Kind::State, false),
-                ("not_named", Kind::Words, false),
-                ("lease_until", Kind::Time, false),
-                ("locked_at", Kind::Time, false),
-                ("attempt", Kind::Number, false),
-                ("recovery_point", Kind::Text, false),
-                ("fingerprint", Kind::Text, false),
-                ("response_code", Kind::Number, false),
-                ("response_body", Kind::Text, false),
-                ("order_id", Kind::Id, false),
-                ("payment_id", Kind::Id, false),
-                ("created_at", Kind::Time, true),
-                ("updated_at", Kind::Time, false),
-                ("time_zone", Kind::Zone, false),
-            ],
-            Self::Outbox => &[
-                ("id", Kind::Id, true),
-                ("payment_id", Kind::Id, false),
-                ("created_at", Kind::Time, true),
-                ("unsent", Kind::State, true),
-                ("time_zone", Kind::Zone, false),
-            ],
-        }
+    pub fn words() -> Vec<&'static str> {
+        Self::VARIANTS.iter().map(|relation| relation.word()).collect()
     }
 }
 
@@ -221,7 +172,7 @@ impl Mapping {
 
     /// The line by which a console knows that schema `unstuck` is made from its own mapping: a hash over payments and keys.
     pub(crate) fn mark(&self) -> String {
-        let described = self.tables.iter().filter(|(relation, _)| **relation != Relation::Outbox).map(|(_, table)| {
+        let described = self.tables.iter().filter(|(relation, _)| !relation.is_only_watched()).map(|(_, table)| {
             let roles: Vec<_> = table.roles.iter().map(|(role, placed)| (role, &placed.source)).collect();
             format!("{} {roles:?}", table.from)
         });

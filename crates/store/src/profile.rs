@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 
 use super::calls::CallsOff;
 use super::library;
+use super::mapping::Tables;
 use super::question::Question;
 use super::statement::Checked;
 use guard::snapshot::Signal;
@@ -80,32 +81,18 @@ pub struct Profile {
 impl Profile {
     /// The questions over the reference tables. All databases share their texts.
     pub fn reference(installed: Installed) -> Self {
-        static WITH: LazyLock<Profile> = LazyLock::new(|| Profile::shipped(Installed::Yes));
-        static WITHOUT: LazyLock<Profile> = LazyLock::new(|| Profile::shipped(Installed::No));
+        static WITH: LazyLock<Profile> = LazyLock::new(|| Profile::new(Tables::Reference, Installed::Yes));
+        static WITHOUT: LazyLock<Profile> = LazyLock::new(|| Profile::new(Tables::Reference, Installed::No));
         if installed == Installed::Yes { WITH.clone() } else { WITHOUT.clone() }
     }
 
-    fn shipped(installed: Installed) -> Self {
-        let shipped = |file: &str| Ok(Checked::shipped(file, library::text(file).unwrap_or_default(), installed));
-        let answer = |question: Question| shipped(&format!("reference/{}.sql", question.word()));
-        let tables = RECOGNISED_BY.iter().map(|(table, _)| *table).chain(["payment_attempts", "service_events"]);
-        Self {
-            tables: tables.map(str::to_owned).collect(),
-            ..Self::new("reference", installed, answer, |file, _| shipped(file))
-        }
-    }
-
-    /// Writes down what answers every question and each rule of a folder, or why nothing does.
-    pub(super) fn new(
-        folder: &str,
-        installed: Installed,
-        answer: impl Fn(Question) -> Result<Checked, String>,
-        judge: impl Fn(&str, &str) -> Result<Checked, String>,
-    ) -> Self {
+    /// Writes down what answers every question and rule, or why nothing does.
+    pub(super) fn new(tables: Tables<'_>, installed: Installed) -> Self {
+        let answer = |question: Question| tables.fill(&format!("questions/{}.sql", question.word()), installed);
         let (mut rules, mut rules_off) = (Vec::new(), Vec::new());
-        for (file, text) in library::rules(folder) {
+        for (file, text) in library::rules() {
             let Some((rule, needs, proof)) = header::parse(file, text) else { continue };
-            match judge(file, text) {
+            match tables.fill(file, installed) {
                 Ok(checked) => rules.push(RuleFile { rule, needs, checked, proof, unfit: None }),
                 Err(why) => rules_off.push((rule, why)),
             }
@@ -117,8 +104,10 @@ impl Profile {
         };
         let questions = Question::all().map(|question| (question, statement(question))).collect();
         let signals_off = missing.map(|why| (Signal::HandedOver, why)).into_iter().collect();
-        let (name, order_paid) = (folder.to_owned(), OrderPaid::Once);
-        Self { name, tables: Vec::new(), rules, rules_off, order_paid, calls_off: None, signals_off, questions }
+        let (name, order_paid) = ("reference".to_owned(), OrderPaid::Once);
+        let tables = RECOGNISED_BY.iter().map(|(table, _)| *table).chain(["payment_attempts", "service_events"]);
+        let tables = tables.map(str::to_owned).collect();
+        Self { name, tables, rules, rules_off, order_paid, calls_off: None, signals_off, questions }
     }
 
     /// The query that answers, or the reason why there is none.

@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use super::profile::Installed;
-
 /// A statement that is built in, or written over a mapping whose own texts passed the gate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Checked {
@@ -13,13 +11,6 @@ pub struct Checked {
 }
 
 impl Checked {
-    /// One that is built in: a test reads it. Parts may be for databases with schema `unstuck`, or for those without.
-    pub(super) fn shipped(file: &str, text: &str, installed: Installed) -> Self {
-        let here = if installed == Installed::Yes { "installed" } else { "uninstalled" };
-        let sql = parts(text, |condition| condition == here);
-        Self::written(file, sql.trim_end().to_owned(), &sql)
-    }
-
     /// One that was written around `own`, in which the parameters stand. A text of others may hold a `$1` that is none.
     pub(super) fn written(file: &str, sql: String, own: &str) -> Self {
         let parameters = (1..=9).rev().find(|number| own.contains(&format!("${number}"))).unwrap_or(0);
@@ -44,19 +35,4 @@ impl Checked {
     pub fn parameters(&self) -> u16 {
         self.parameters
     }
-}
-
-/// The text without comments, and without the parts between `-- if CONDITION` and `-- end` whose condition does not hold.
-pub(super) fn parts(text: &str, holds: impl Fn(&str) -> bool) -> String {
-    let mut keeps = true;
-    let mut kept = String::with_capacity(text.len());
-    for line in text.lines() {
-        match line.trim().strip_prefix("--").map(str::trim) {
-            Some("end") => keeps = true,
-            Some(comment) => keeps = comment.strip_prefix("if ").map_or(keeps, &holds),
-            None if keeps => kept.extend([line, "\n"]),
-            None => {}
-        }
-    }
-    kept
 }

@@ -168,8 +168,9 @@ impl Town {
             "saga_limit_s": 3_600, "grace_s": 0,
         });
         let mut found = Vec::new();
-        for (id, rule) in RULES {
-            let mut query = sqlx::query(rule)
+        for file in Profile::reference(Installed::No).rules {
+            let (id, rule) = (file.rule.id, file.checked.sql());
+            let mut query = sqlx::query(AssertSqlSafe(rule))
                 .bind(chrono::DateTime::UNIX_EPOCH)
                 .bind(chrono::DateTime::from_timestamp(32_503_680_000, 0));
             if rule.contains("$3") {
@@ -181,27 +182,3 @@ impl Town {
         found
     }
 }
-
-macro_rules! rule {
-    ($id:literal, $file:literal) => {
-        ($id, include_str!(concat!("../../../queries/reference/rules/", $file, ".sql")))
-    };
-}
-
-const RULES: [(&str, &str); 15] = [
-    rule!("I1", "i01_one_success_per_order"),
-    rule!("I2", "i02_done_has_answer"),
-    rule!("I3", "i03_done_and_paid_together"),
-    rule!("I4", "i04_ref_belongs_to_one_payment"),
-    rule!("I5", "i05_no_record_lost"),
-    rule!("I6", "i06_no_skipped_state"),
-    rule!("I7", "i07_lease_outlasts_provider"),
-    rule!("I8", "i08_no_answer_of_another_scope"),
-    rule!("I9", "i09_one_key_per_order"),
-    rule!("I10", "i10_success_is_announced"),
-    rule!("I11", "i11_webhook_applied_once"),
-    rule!("I12", "i12_settlement_matches"),
-    rule!("I13", "i13_saga_goes_forward"),
-    rule!("I14", "i14_silence_is_not_failure"),
-    rule!("I15", "i15_retry_is_not_refused"),
-];

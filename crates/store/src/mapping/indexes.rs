@@ -18,6 +18,11 @@ const NEEDS: &[(Relation, &str, &[&str], &str)] = &[
     (Relation::IdempotencyKeys, "created_at", &[], "rule I16"),
     (Relation::Payments, "order_id", &[], "each look at an order"),
     (Relation::Payments, "provider_ref", &[], "each look for a charge"),
+    (Relation::ApiRequests, "at", &[], "each poll"),
+    (Relation::ProviderCalls, "at", &[], "each poll"),
+    (Relation::WebhookEvents, "applied_at", &[], "each poll"),
+    (Relation::WebhookEvents, "event_id", &[], "rule I11"),
+    (Relation::WebhookEvents, "provider_ref", &[], "each look at a payment"),
 ];
 
 const ANY_INDEX: &str = "SELECT pg_catalog.set_config('enable_seqscan', 'off', true)";

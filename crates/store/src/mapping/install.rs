@@ -6,16 +6,17 @@ use std::fmt::Write as _;
 
 use super::profile::relations;
 use super::relation::quoted;
-use super::template;
+use super::template::Tables;
 use super::vet::vetted;
-use super::{Mapping, Relation, SAME_ROW};
+use super::{Mapping, SAME_ROW};
 use crate::install::Script;
 use crate::library;
 use crate::options::StoreOptions;
+use crate::profile::Installed;
 use crate::reading::{Given, Plans, Reading};
 use guard::store_error::StoreError;
 
-/// The files of `queries/mapped/install`, with what their functions take and give.
+/// The files of `queries/install/mapped`, with what their functions take and give.
 const FUNCTIONS: &[(&str, &str, &str)] = &[
     ("service_version", "text, text", "text"),
     ("service_target", "text, text, text", "unstuck.target"),
@@ -64,7 +65,7 @@ async fn named_whole(mapping: &Mapping, reading: &mut Reading) -> Result<(Mappin
     let mut whole = mapping.clone();
     let mut grants = "-- The service's tables: read, and nothing else.\n\n".to_owned();
     for (relation, table) in &mut whole.tables {
-        if table.from == SAME_ROW || (*relation == Relation::Outbox && table.is_select()) {
+        if table.from == SAME_ROW || (relation.is_only_watched() && table.is_select()) {
             continue;
         }
         let wrong = |why: &str| StoreError::CannotAnswer {
@@ -76,7 +77,7 @@ async fn named_whole(mapping: &Mapping, reading: &mut Reading) -> Result<(Mappin
         let found: Option<(String, String)> = reading.own(WHOLE, &[Given::Text(table.from.clone())]).await?.pop();
         let (schema, name) = found.ok_or_else(|| wrong("is not there, or this login may not see it"))?;
         let (schema, name) = (quoted(&schema), format!("{}.{}", quoted(&schema), quoted(&name)));
-        let roles = if *relation == Relation::Outbox { "unstuck_reader" } else { "unstuck_books, unstuck_reader" };
+        let roles = if relation.is_only_watched() { "unstuck_reader" } else { "unstuck_books, unstuck_reader" };
         writeln!(grants, "GRANT USAGE ON SCHEMA {schema} TO {roles};\nGRANT SELECT ON {name} TO {roles};").ok();
         table.from = name;
     }
@@ -92,9 +93,11 @@ pub(crate) async fn bodies(mapping: &Mapping, reading: &mut Reading) -> Result<(
     let relations = relations(&whole, reading).await?;
     let mut all = Vec::new();
     for (name, _, gives) in FUNCTIONS {
-        let text = library::mapped(&format!("install/{name}")).unwrap_or_default();
-        let select = template::fill(name, &text.replace("{minor units}", MINOR_UNITS), &whole, &relations);
-        let body = select.map_or_else(|_| format!("SELECT NULL::{gives}"), |select| select.sql().to_owned());
+        let select = Tables::Mapped(&whole, &relations).fill(&format!("install/mapped/{name}.sql"), Installed::Yes);
+        let body = select.map_or_else(
+            |_| format!("SELECT NULL::{gives}"),
+            |select| select.sql().replace("{minor units}", MINOR_UNITS),
+        );
         if body.contains("$body$") {
             return Err(StoreError::CannotAnswer { why: format!("{}: $body$ may not stand in it", mapping.file) });
         }

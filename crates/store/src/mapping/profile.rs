@@ -1,14 +1,13 @@
 //! What can be asked through a mapping: its tables are looked at once, and every question is written for them.
 
 use super::relation::{Bound, Types, quoted, source};
-use super::template::{self, Relations};
+use super::template::{Relations, Tables};
 use super::vet::vetted;
 use super::{Kind, Mapping, Relation, SAME_ROW, Source, Table};
+use crate::calls;
 use crate::profile::{Installed, Profile, Proof};
-use crate::question::Question;
 use crate::reading::{Given, Reading};
 use crate::statement::Checked;
-use crate::{calls, library};
 use guard::snapshot::Signal;
 use guard::store_error::StoreError;
 
@@ -19,32 +18,6 @@ const SIGNALS: &[(Signal, &str)] = &[
     (Signal::Outbox, "outbox"),
     (Signal::Webhooks, "webhook_events"),
 ];
-
-/// Questions about the server and schema `unstuck` alone: every schema of a service has the same answer.
-const SHARED: &[Question] = &[
-    Question::Rights,
-    Question::Environment,
-    Question::Evidence,
-    Question::Log,
-    Question::Chain,
-    Question::Outcome,
-    Question::Approvals,
-];
-
-/// What questions without a file over mapped relations would need.
-const LACKS: &[(&[Question], &str)] = &[
-    (&[Question::Rates, Question::RatesStart, Question::Offenders], "no table of API requests is mapped"),
-    (&[Question::Providers], "no table of calls to providers is mapped"),
-    (&[Question::Recoverer, Question::Changes], "no table of deploys and runs of jobs is mapped"),
-    (&[Question::Reports, Question::Breaks], "settlement reports are compared with the reference tables only"),
-];
-
-fn lacks(question: Question) -> &'static str {
-    match LACKS.iter().find(|(questions, _)| questions.contains(&question)) {
-        Some((_, why)) => why,
-        None => "who else is affected needs tables of requests and provider calls",
-    }
-}
 
 /// The columns of a table, for the sentence about one that is not there.
 const COLUMNS: &str = "SELECT a.attname::text AS name FROM pg_catalog.pg_attribute a \
@@ -76,21 +49,9 @@ pub(super) async fn relations<'m>(mapping: &'m Mapping, reading: &mut Reading) -
 
 /// Writes questions and rules; one that cannot be asked here has a sentence that says why.
 fn write(mapping: &Mapping, relations: &Relations<'_>, installed: Installed) -> Profile {
-    let checked = |file: &str, text: &str| {
-        template::fill(&format!("[schemas.{}] {file}", mapping.name), text, mapping, relations)
-    };
-    let answer = |question: Question| {
-        let word = question.word();
-        let ours = SHARED.contains(&question).then(|| library::text(&format!("reference/{word}.sql"))).flatten();
-        match (ours, library::mapped(word)) {
-            (Some(text), _) => Ok(Checked::shipped(word, text, installed)),
-            (None, Some(text)) => checked(word, text),
-            (None, None) => Err(lacks(question).to_owned()),
-        }
-    };
-    let mut profile = Profile::new("mapped", installed, answer, checked);
-    let lacking = |role| template::all_mapped(role, mapping, relations).err();
-    profile.signals_off.extend(SIGNALS.iter().filter_map(|(signal, role)| Some((*signal, lacking(role)?))));
+    let mapped = Tables::Mapped(mapping, relations);
+    let mut profile = Profile::new(mapped, installed);
+    profile.signals_off.extend(SIGNALS.iter().filter_map(|(signal, role)| Some((*signal, mapped.has(role).err()?))));
     profile.signals_off.insert(Signal::Pending, "open payments are counted under Unknown".to_owned());
     for file in &mut profile.rules {
         file.proof = mapping.tables.get(&Relation::Payments).and_then(|table| proof(&file.rule.id, table));

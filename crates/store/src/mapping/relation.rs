@@ -4,6 +4,7 @@
 //! type: a cast would turn an index off. PostgreSQL inlines the entry.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use super::{Kind, Mapping, Relation, Source, Table};
 
@@ -12,9 +13,9 @@ pub(super) type Types = BTreeMap<String, String>;
 
 /// A mapped relation and what the server says of its columns.
 #[derive(Debug, Clone)]
-pub(super) struct Bound<'m> {
+pub(crate) struct Bound<'m> {
     pub(super) relation: Relation,
-    table: &'m Table,
+    pub(super) table: &'m Table,
     /// The payment row's own idempotency key.
     key: Option<&'m Source>,
     types: Types,
@@ -56,8 +57,15 @@ impl<'m> Bound<'m> {
         Self { relation, table, key: keys.and_then(|keys| keys.source("key")), types }
     }
 
-    /// The entry of the WITH list.
-    pub(super) fn entry(&self) -> String {
+    /// A relation that nobody mapped: it has every column and no row, so that a question needs no case for it.
+    pub(super) fn empty(relation: Relation) -> Self {
+        static NO_ROWS: LazyLock<Table> =
+            LazyLock::new(|| Table { from: "SELECT 1 WHERE false".to_owned(), ..Table::default() });
+        Self { relation, table: &NO_ROWS, key: None, types: Types::new() }
+    }
+
+    /// The table with the names that the questions use.
+    pub(super) fn select(&self) -> String {
         let mut columns: Vec<String> = Vec::new();
         for (role, kind, _) in self.relation.roles() {
             columns.extend(self.columns(role, *kind));
@@ -65,10 +73,12 @@ impl<'m> Bound<'m> {
         if self.relation == Relation::Payments {
             columns.push(format!("({}) AS is_unfinished", self.one_of(UNFINISHED)));
             columns.push(format!("{} AS idempotency_key, {} AS is_major", self.id(self.key), self.is_major()));
+            // No record is known for a payment: it stands for itself.
+            columns.push(format!("'payment'::text AS scope, {} AS key", self.id(self.table.source("id"))));
             let whens = STATES.iter().map(|(role, word)| format!("WHEN {} THEN '{word}'", self.state(role)));
             let whens = whens.collect::<Vec<_>>().join(" ");
             columns.push(format!(
-                "CASE {whens} ELSE coalesce({}, 'NULL') END AS state",
+                "CASE {whens} ELSE coalesce({}, 'NULL') END AS status",
                 text(self.table.source("status"))
             ));
             columns.push(format!("CASE {whens} END IS NULL AS is_unnamed"));
@@ -79,8 +89,7 @@ impl<'m> Bound<'m> {
         let (_, made) = self.time(self.table.source("created_at"));
         columns.push(format!("{raw} AS changed_at_raw, coalesce({utc}, {made}) AS changed_at"));
         columns.push("t::text AS row_text".to_owned());
-        let (name, from) = (self.relation.word(), source(self.table));
-        format!("{name} AS NOT MATERIALIZED (SELECT {} FROM {from})", columns.join(", "))
+        format!("SELECT {} FROM {}", columns.join(", "), source(self.table))
     }
 
     /// Several states as one list of words where that is possible: the form an index is most likely made with.
@@ -114,6 +123,9 @@ impl<'m> Bound<'m> {
         let source = self.table.source(role);
         match kind {
             Kind::Id => vec![format!("{} AS {role}", self.id(source))],
+            Kind::Text if (self.relation, role) == (Relation::Payments, "status") => {
+                vec![format!("{} AS status_word", text(source))]
+            }
             Kind::Text => vec![format!("{} AS {role}", text(source))],
             Kind::Scope => vec![format!("{} AS {role}", scope(source))],
             Kind::Amount => vec![format!("{} AS {role}", self.amount(source))],
@@ -193,10 +205,13 @@ impl<'m> Bound<'m> {
     pub(super) fn parameter(&self, number: &str, role: &str) -> String {
         let source = match role {
             "idempotency_key" => self.key,
+            "key" if self.relation == Relation::Payments => self.table.source("id"),
             "changed_at" => self.table.source("updated_at").or_else(|| self.table.source("created_at")),
             role => self.table.source(role),
         };
-        let Some(Source::One(column)) = source else { return format!("{number}::text") };
+        let Some(Source::One(column)) = source else {
+            return format!("{number}::{}", if role.ends_with("at") { "timestamptz" } else { "text" });
+        };
         let when =
             |fits: &str, kind: &str| format!("CASE WHEN {number}::text ~ '{fits}' THEN {number}::text::{kind} END");
         match self.kind_of(column) {
@@ -208,20 +223,6 @@ impl<'m> Bound<'m> {
             "date" => format!("({number}::timestamptz AT TIME ZONE {})::date", self.zone()),
             _ => format!("{number}::text"),
         }
-    }
-
-    /// Whether a row `p` was made or changed after `$1` and up to `$2`. Each column is compared alone, so that its index
-    /// is used.
-    pub(super) fn touched(&self) -> String {
-        let within = |role: &str| {
-            format!("p.{role}_raw > {} AND p.{role}_raw <= {}", self.parameter("$1", role), self.parameter("$2", role))
-        };
-        format!("({} OR {})", within("created_at"), within("changed_at"))
-    }
-
-    /// The time so many seconds ago, as a role's own type.
-    pub(super) fn seconds_before_now(&self, number: &str, role: &str) -> String {
-        self.parameter(&format!("(now() - interval '1 second' * {number}::bigint)"), role)
     }
 }
 

@@ -1,110 +1,137 @@
-//! Questions over mapped relations: SQL with a few places that depend on the mapping.
-//!
-//! `{$1 as payments.order_id}` is a parameter in the column's own type, `{$1 seconds before payments.created_at}` a time
-//! in it, `{$1 touched payments.changed_at}` whether a row was made or changed after then and up to `$2`, and
-//! `{payment_columns}` the text of that file. Lines between `-- if ROLE` and `-- end` are left out where the
-//! role is not mapped. `-- roles:` names those without which there is no answer.
+//! A question is written once, and filled in for the tables of each database. `queries/README.md` explains the places.
 
 use std::collections::BTreeMap;
 
-use super::super::library;
+use strum::VariantArray as _;
+
 use super::relation::{Bound, UNFINISHED};
 use super::{Mapping, Relation};
-use crate::statement::{Checked, parts};
+use crate::library;
+use crate::profile::Installed;
+use crate::statement::Checked;
 use triage::case::OrderPaid;
 
 pub(super) type Relations<'m> = BTreeMap<Relation, Bound<'m>>;
 
-/// Returns the statement for these relations, or which role of which table is missing.
-pub(super) fn fill(file: &str, text: &str, mapping: &Mapping, relations: &Relations<'_>) -> Result<Checked, String> {
-    for roles in text.lines().filter_map(|line| line.strip_prefix("-- roles: ")) {
-        all_mapped(roles, mapping, relations)?;
-    }
-    let kept = parts(&with_pieces(text)?, |roles| all_mapped(roles, mapping, relations).is_ok());
-    if kept.trim().is_empty() {
-        return Err("no table with a status is mapped".to_owned());
-    }
-    let mut filled = String::with_capacity(kept.len());
-    let mut rest = kept.as_str();
-    while let Some((before, after)) = rest.split_once('{') {
-        let (place, after) = after.split_once('}').ok_or("a place in a question is not closed")?;
-        filled.push_str(before);
-        filled.push_str(&expression(place, relations).ok_or_else(|| format!("{{{place}}} is not understood"))?);
-        rest = after;
-    }
-    filled.push_str(rest);
-    let entries: Vec<String> =
-        relations.values().filter(|bound| speaks_of(&filled, bound.relation.word())).map(Bound::entry).collect();
-    let entries = entries.join(",\n");
-    let whole = match filled.trim_start().strip_prefix("WITH ") {
-        _ if entries.is_empty() => filled.clone(),
-        Some(own) => format!("WITH {entries},\n{own}"),
-        None => format!("WITH {entries}\n{filled}"),
-    };
-    Ok(Checked::written(file, whole, &filled))
+/// The tables that a question is filled in for.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Tables<'m> {
+    Reference,
+    Mapped(&'m Mapping, &'m Relations<'m>),
 }
 
-/// A sentence when one of these roles, such as `payments.order_id`, has no column.
-pub(super) fn all_mapped(roles: &str, mapping: &Mapping, relations: &Relations<'_>) -> Result<(), String> {
-    roles.split(", ").try_for_each(|role| mapped(role.trim(), mapping, relations))
-}
+impl Tables<'_> {
+    /// Returns the statement of a file below `queries/`, or what these tables lack for it.
+    pub(crate) fn fill(self, file: &str, installed: Installed) -> Result<Checked, String> {
+        let text = library::with_parts(file).ok_or_else(|| format!("{file} is missing"))?;
+        let roles = text.lines().find_map(|line| line.strip_prefix("-- roles: "));
+        roles.iter().flat_map(|roles| roles.split(", ")).try_for_each(|role| self.has(role))?;
+        let holds = |role: &str| if role == "installed" { installed == Installed::Yes } else { self.has(role).is_ok() };
+        let kept = kept_lines(&text, holds);
+        let mut places = kept.split('{');
+        let mut own = places.next().unwrap_or_default().to_owned();
+        for after in places {
+            let known = after.split_once('}').and_then(|(place, rest)| Some(self.expression(place)? + rest));
+            own.push_str(&known.unwrap_or_else(|| format!("{{{after}")));
+        }
+        let entries = if roles == Some("reference") { String::new() } else { self.entries(&own).join(",\n") };
+        let whole = match own.strip_prefix("WITH") {
+            _ if entries.is_empty() => own.clone(),
+            Some(rest) => format!("WITH {entries},\n{}", rest.trim_start()),
+            None => format!("WITH {entries}\n{own}"),
+        };
+        Ok(Checked::written(file, whole.trim_end().to_owned(), &own))
+    }
 
-fn mapped(wanted: &str, mapping: &Mapping, relations: &Relations<'_>) -> Result<(), String> {
-    let (relation, role) = wanted.split_once('.').unwrap_or((wanted, ""));
-    let Some(known) = relations.keys().find(|known| known.word() == relation) else {
-        return Err(match relation {
-            "idempotency_keys" if mapping.key_is_on_payment() => {
-                "the payment carries its own idempotency key".to_owned()
+    /// A sentence when a relation, or a role such as `payments.order_id`, has no column.
+    pub(super) fn has(self, wanted: &str) -> Result<(), String> {
+        if let Some((one, other)) = wanted.split_once(" or ") {
+            return self.has(one).or_else(|_| self.has(other));
+        }
+        let (mapping, relations) = match (self, wanted) {
+            (Self::Reference, "mapped") => return Err("these are the reference tables".to_owned()),
+            (Self::Reference, _) | (_, "mapped") => return Ok(()),
+            (_, "reference") => return Err("it needs what only the reference tables have".to_owned()),
+            (Self::Mapped(mapping, relations), _) => (mapping, relations),
+        };
+        let (relation, role) = wanted.split_once('.').unwrap_or((wanted, ""));
+        let Some(Bound { table, .. }) = relation.parse().ok().and_then(|known| relations.get(&known)) else {
+            return Err(match relation {
+                "idempotency_keys" if mapping.key_is_on_payment() => {
+                    "the payment carries its own idempotency key".to_owned()
+                }
+                other => format!("no table of {} is mapped", other.replace('_', " ")),
+            });
+        };
+        if role == "once" {
+            let several = mapping.order_paid() == OrderPaid::Several;
+            return if several { Err("an order may be paid several times here".to_owned()) } else { Ok(()) };
+        }
+        let any_of = if role == "unfinished" { UNFINISHED } else { &[role] };
+        if role.is_empty() || any_of.iter().any(|role| table.source(role).is_some()) {
+            return Ok(());
+        }
+        let role = any_of.join(", ");
+        Err(format!("{} has nothing mapped for {role} in [schemas.{}.tables.{relation}]", table.from, mapping.name))
+    }
+
+    /// The entries of the WITH list for the relations that a question names.
+    fn entries(self, question: &str) -> Vec<String> {
+        let (mut filled, mut empty) = (Vec::new(), Vec::new());
+        let words: Vec<&str> = question.split([' ', '\n', ',', '(', ')']).collect();
+        // An entry hides the table of its name from those after it.
+        for (prefix, relation) in
+            ["linked_", ""].iter().flat_map(|prefix| Relation::VARIANTS.iter().map(move |one| (*prefix, one)))
+        {
+            let name = format!("{prefix}{}", relation.word());
+            if !words.windows(2).any(|pair| matches!(pair, ["FROM" | "JOIN", table] if *table == name)) {
+                continue;
             }
-            other => format!("no table of {} is mapped", other.replace('_', " ")),
-        });
-    };
-    let Some(table) = mapping.tables.get(known) else { return Ok(()) };
-    if role == "once" {
-        let several = mapping.order_paid() == OrderPaid::Several;
-        return if several { Err("an order may be paid several times here".to_owned()) } else { Ok(()) };
+            let select = match self {
+                Self::Reference => library::text(&format!("reference/relations/{}.sql", relation.word()))
+                    .map(|text| kept_lines(text, |_| true)),
+                Self::Mapped(_, relations) => relations.get(relation).filter(|_| prefix.is_empty()).map(Bound::select),
+            };
+            let list = if select.is_some() { &mut filled } else { &mut empty };
+            list.push(format!(
+                "{name} AS NOT MATERIALIZED ({})",
+                select.unwrap_or_else(|| Bound::empty(*relation).select())
+            ));
+        }
+        [filled, empty].concat()
     }
-    let any_of = if role == "unfinished" { UNFINISHED } else { &[role] };
-    if role.is_empty() || any_of.iter().any(|role| table.source(role).is_some()) {
-        return Ok(());
-    }
-    let role = any_of.join(", ");
-    Err(format!("{} has nothing mapped for {role} in [schemas.{}.tables.{relation}]", table.from, mapping.name))
-}
 
-/// Puts in the files that a question names, such as `{payment_columns}`.
-fn with_pieces(text: &str) -> Result<String, String> {
-    let mut whole = text.to_owned();
-    for piece in ["payment_columns", "key_columns"] {
-        let place = format!("{{{piece}}}");
-        if whole.contains(&place) {
-            let columns = library::mapped(piece).ok_or_else(|| format!("{piece}.sql is missing"))?;
-            whole = whole.replace(&place, columns.trim_end());
+    /// What stands for a place; `None` for braces that belong to the SQL.
+    fn expression(self, place: &str) -> Option<String> {
+        let (value, rest) = place.split_once(' ')?;
+        let (how, role) = rest.rsplit_once(' ')?;
+        let (relation, role) = role.split_once('.')?;
+        let plain = Bound::empty(relation.parse().ok()?);
+        let bound = if let Self::Mapped(_, relations) = self { relations.get(&plain.relation) } else { None };
+        let typed = |value: &str, role: &str| bound.unwrap_or(&plain).parameter(value, role);
+        // Each column is compared alone, so that its index is used.
+        let within = |role| format!("p.{role}_raw > {} AND p.{role}_raw <= {}", typed("$1", role), typed("$2", role));
+        match (how, self) {
+            ("as", _) => Some(typed(value, role)),
+            ("seconds before", _) => Some(typed(&format!("(now() - interval '1 second' * {value}::bigint)"), role)),
+            ("touched", Self::Reference) => Some(within(role)),
+            ("touched", Self::Mapped(..)) => Some(format!("({} OR {})", within("created_at"), within(role))),
+            _ => None,
         }
     }
-    Ok(whole)
 }
 
-fn expression(place: &str, relations: &Relations<'_>) -> Option<String> {
-    let (number, rest) = place.split_once(' ')?;
-    let (how, role) = rest.rsplit_once(' ')?;
-    let (relation, role) = role.split_once('.')?;
-    let bound = relations.values().find(|bound| bound.relation.word() == relation)?;
-    match how {
-        "as" => Some(bound.parameter(number, role)),
-        "touched" => Some(bound.touched()),
-        "seconds before" => Some(bound.seconds_before_now(number, role)),
-        _ => None,
+/// The text without comments, and with those sides of `-- if`, `-- else` and `-- end` that hold.
+fn kept_lines(text: &str, holds: impl Fn(&str) -> bool) -> String {
+    let (mut open, mut kept) = (Vec::<bool>::new(), String::with_capacity(text.len()));
+    for line in text.lines() {
+        match (line.trim().strip_prefix("--").map(str::trim), open.as_mut_slice()) {
+            (Some("end"), _) => drop(open.pop()),
+            (Some("else"), [.., last]) => *last = !*last,
+            (Some(comment), _) => open.extend(comment.strip_prefix("if ").map(|all| all.split(", ").all(&holds))),
+            (None, open) if open.contains(&false) => {}
+            (None, _) => kept.extend([line, "\n"]),
+        }
     }
-}
-
-/// Whether a relation is named as a table: after FROM or JOIN.
-fn speaks_of(text: &str, relation: &str) -> bool {
-    ["FROM ", "JOIN "].iter().any(|word| {
-        text.split(word).skip(1).any(|after| {
-            after
-                .strip_prefix(relation)
-                .is_some_and(|after| !after.starts_with(|c: char| c.is_alphanumeric() || c == '_'))
-        })
-    })
+    kept
 }

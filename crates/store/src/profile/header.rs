@@ -41,7 +41,7 @@ mod tests {
     #[test]
     fn the_header_of_every_shipped_rule_is_whole() {
         let policy = serde_json::to_value(RulePolicy::default()).unwrap();
-        for (file, text) in library::rules("reference").chain(library::rules("mapped")) {
+        for (file, text) in library::rules() {
             let (rule, needs, _) = parse(file, text).unwrap_or_else(|| panic!("the header of {file}"));
             assert!(needs.iter().all(|need| policy.get(need).is_some()), "{file}: {needs:?}");
             assert!(rule.cadence > Seconds(0), "{file}");

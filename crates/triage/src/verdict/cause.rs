@@ -77,7 +77,7 @@ impl Cause {
         }
     }
 
-    /// The question that finds others with it: a file of `queries/reference`.
+    /// The question that finds others with it: a file of `queries/questions`.
     pub fn question(self) -> &'static str {
         match self {
             Self::KeyExpired => "get_others_key_expired",

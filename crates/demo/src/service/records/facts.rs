@@ -1,11 +1,9 @@
-//! One record as the recovery table wants it: read with the very query the console reads it with.
-
-use std::sync::LazyLock;
+//! One record as the recovery table wants it.
 
 use serde::Deserialize;
+use sqlx::Row;
 use sqlx::postgres::{PgConnection, PgRow};
 use sqlx::types::Json;
-use sqlx::{AssertSqlSafe, Row};
 
 use super::{Held, Reached, Records, Sql};
 use payments::ids::{
@@ -15,13 +13,6 @@ use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint, Sibling};
 use payments::time::Instant;
-
-/// The question of a console that may read the service's tables and nothing of schema `unstuck`.
-static RECORD: LazyLock<String> = LazyLock::new(|| {
-    let mut parts = include_str!("../../../../../queries/reference/get_record.sql").split("-- if installed");
-    let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |kept, part| kept + part.split_once("-- end").map_or("", |(_, after)| after))
-});
 
 impl Records {
     pub(in crate::service) async fn facts(&self, id: &RecordId) -> Sql<Option<RecordDetail>> {
@@ -37,7 +28,7 @@ impl Records {
 
 /// The same inside a transaction.
 pub(super) async fn facts(connection: &mut PgConnection, id: &RecordId) -> Sql<Option<RecordDetail>> {
-    let row = sqlx::query(AssertSqlSafe(RECORD.as_str()))
+    let row = sqlx::query(include_str!("facts.sql"))
         .bind(id.scope.as_str())
         .bind(id.key.as_str())
         .fetch_optional(connection)

@@ -1,0 +1,53 @@
+-- Where settlement reports and our books still disagree, the oldest first.
+-- $1 bigint: how many at most. Since: 4.
+-- One that two reports show is one. A break that has mended itself since is left out: our payment came, a later report has it, or the
+-- charge was taken back before it was ours.
+-- roles: reference
+SELECT b.id, b.kind, b.provider, b.ref, b.scope, b.key, b.order_id, b.payment_id, b.ours_amount, b.ours_currency, b.theirs_amount, b.theirs_currency,
+  b.at, b.first_seen, n.owner, b.report, b.line
+FROM (
+  SELECT u.id, u.kind, u.provider, u.ref, u.scope, u.key, u.order_id, u.payment_id, u.ours_amount, u.ours_currency, u.theirs_amount, u.theirs_currency,
+    u.at, u.first_seen, u.report, u.line, u.load_id
+  FROM (
+    SELECT x.id, x.kind, r.provider, x.ref, x.scope, x.key, x.order_id, x.payment_id, x.ours_amount, x.ours_currency, x.theirs_amount, x.theirs_currency,
+      x.at, r.at AS first_seen, r.hash AS report, x.line, x.load_id,
+      row_number() OVER (PARTITION BY r.provider, x.kind, coalesce(x.ref, x.payment_id, x.id::text) ORDER BY x.id) AS nth
+    FROM unstuck.settlement_break x
+    JOIN unstuck.settlement_report r ON r.load_id = x.load_id
+  ) u
+  WHERE u.nth = 1
+  ORDER BY u.first_seen, u.id
+) b
+LEFT JOIN LATERAL (
+  SELECT left(w.owner, 500) AS owner FROM unstuck.note w WHERE w.scope = b.scope AND w.key = b.key AND w.owner IS NOT NULL ORDER BY w.id DESC LIMIT 1
+) n ON true
+-- What the charge comes to by now, each movement once.
+LEFT JOIN LATERAL (
+  SELECT sum(m.amount) AS amount, bool_or(m.part IS NOT NULL) AS partly
+  FROM (
+    SELECT DISTINCT ON (coalesce(x.movement, concat_ws(':', x.load_id, x.line))) x.amount, x.part
+    FROM unstuck.settlement_row x JOIN unstuck.settlement_report y ON y.load_id = x.load_id
+    WHERE x.ref = b.ref AND x.kind IN ('charge', 'refund', 'chargeback') AND y.provider = b.provider AND (x.kind = 'charge' OR x.part = 'undone')
+    ORDER BY coalesce(x.movement, concat_ws(':', x.load_id, x.line)), x.load_id
+  ) m
+) t ON true
+WHERE CASE
+  WHEN b.kind = 'missing' THEN t.amount IS NULL AND NOT EXISTS (
+    SELECT 1 FROM unstuck.settlement_alias a JOIN unstuck.settlement_report y ON y.load_id = a.load_id WHERE a.ref = b.ref AND y.provider = b.provider
+  ) AND NOT EXISTS (
+    -- Stripe calls a payment pi_ and its charge ch_: a report may have only the other one, and the order.
+    SELECT 1 FROM unstuck.settlement_row x JOIN unstuck.settlement_report y ON y.load_id = x.load_id
+    WHERE lower(btrim(x.order_id, '# ')) = lower(btrim(b.order_id, '# ')) AND x.kind = 'charge' AND x.amount = b.ours_amount AND y.provider = b.provider
+      AND (x.ref IS NULL OR b.ref IS NULL OR starts_with(x.ref, 'pi_') <> starts_with(b.ref, 'pi_'))
+  )
+  WHEN coalesce(t.amount, b.theirs_amount) <= 0 THEN EXISTS (SELECT 1 FROM payments p WHERE p.id = b.payment_id AND p.status = 'succeeded')
+  ELSE NOT EXISTS (
+    SELECT 1
+    FROM (SELECT b.ref AS id UNION ALL SELECT a.ref FROM unstuck.settlement_alias a WHERE a.load_id = b.load_id AND a.line = b.line) i
+    JOIN payments p ON p.provider_ref = i.id
+    WHERE p.provider = b.provider AND p.status = 'succeeded' AND upper(p.currency) = b.theirs_currency
+      AND (p.amount = coalesce(t.amount, b.theirs_amount) OR (t.partly AND p.amount > t.amount))
+  )
+END
+ORDER BY b.first_seen, b.id
+LIMIT $1::bigint

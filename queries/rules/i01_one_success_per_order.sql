@@ -1,0 +1,27 @@
+-- id: I1
+-- sentence: At most one succeeded payment per order.
+-- severity: critical
+-- cadence: 10s
+-- next: Open triage for the order: find out which charge is the double, then refund that one at the provider.
+-- proof: payments (order_id) WHERE status = 'succeeded'
+-- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
+-- The payment named is the latest of them: the one most likely not to be wanted.
+-- roles: payments.order_id, payments.succeeded, payments.once
+WITH touched AS (
+  SELECT DISTINCT p.order_id FROM payments p WHERE p.is_succeeded AND {$1 touched payments.changed_at}
+),
+twice AS (
+  SELECT p.order_id FROM touched t JOIN payments p ON p.order_id = t.order_id WHERE p.is_succeeded GROUP BY p.order_id HAVING count(*) > 1
+),
+paid AS (
+  SELECT count(*) AS n, string_agg(p.id::text, ', ' ORDER BY p.created_at, p.id) AS ids, (array_agg(p.id ORDER BY p.created_at DESC, p.id DESC))[1] AS last
+  FROM twice t
+  JOIN payments p ON p.order_id = t.order_id AND p.is_succeeded
+  GROUP BY p.order_id
+)
+SELECT p.scope, p.key::text AS key, p.order_id::text AS order_id, p.id::text AS payment_id, p.provider_ref::text AS ref, p.amount, p.currency,
+  p.changed_at AS at, w.n::text || ' succeeded payments: ' || w.ids AS detail
+FROM paid w
+JOIN payments p ON p.id = w.last
+ORDER BY p.changed_at DESC, p.order_id
+LIMIT 200

@@ -1,0 +1,27 @@
+-- id: I2
+-- sentence: A done record has a response code and a body.
+-- severity: critical
+-- cadence: 10s
+-- next: Do not replay it: a client would get an empty answer. Look the payment up at the provider and escalate it to the service's team.
+-- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
+-- Its partial index holds only the breaches, so all of the past costs as little as the last seconds.
+-- roles: reference
+SELECT
+  k.scope,
+  k.key,
+  k.order_id,
+  NULL::text AS payment_id,
+  k.provider_ref AS ref,
+  NULL::bigint AS amount,
+  NULL::text AS currency,
+  k.updated_at AS at,
+  CASE
+    WHEN k.response_code IS NULL AND k.response_body IS NULL THEN 'no response code and no body'
+    WHEN k.response_code IS NULL THEN 'no response code'
+    ELSE 'response code ' || k.response_code::text || ' without a body'
+  END AS detail
+FROM idempotency_keys k
+WHERE k.status = 'done' AND (k.response_code IS NULL OR k.response_body IS NULL OR k.response_body = 'null'::jsonb)
+  AND k.updated_at > $1::timestamptz AND k.updated_at <= $2::timestamptz
+ORDER BY k.updated_at DESC, k.scope, k.key
+LIMIT 200

@@ -1,0 +1,68 @@
+-- id: I3
+-- sentence: Within the key's retention, a successful done record has exactly one succeeded payment, and a succeeded payment has a done record.
+-- severity: critical
+-- cadence: 10s
+-- next: Open the record: what the client was told and what the books say differ. Look the payment up at the provider before anything else.
+-- needs: retention_s
+-- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
+-- A record becomes done by a worker that made it or took its lease: both leave a trace in time order (creation, attempt), so no
+-- index on the record's own updated_at is needed. A payment whose record is gone is I5's.
+-- Most keys have one successful record and one succeeded payment in the same stretch. Only the others are looked up; a second payment
+-- is one of those in its own stretch.
+-- roles: reference
+WITH odd AS MATERIALIZED (
+  SELECT t.scope, t.key
+  FROM (
+    SELECT k.scope, k.key, k.status = 'done' AS told, false AS paid
+    FROM idempotency_keys k
+    WHERE k.created_at > $1::timestamptz - interval '2 minutes' AND k.created_at <= $2::timestamptz
+      AND greatest(k.created_at, k.updated_at) > $1::timestamptz AND (k.status = 'processing' OR k.response_code BETWEEN 200 AND 299)
+    UNION ALL
+    SELECT a.scope, a.key, false, false
+    FROM payment_attempts a
+    WHERE a.attempt > 1 AND a.started_at > $1::timestamptz - interval '2 minutes' AND a.started_at <= $2::timestamptz
+    UNION ALL
+    SELECT p.scope, p.key, false, true
+    FROM payments p
+    WHERE p.status = 'succeeded' AND p.updated_at > $1::timestamptz AND p.updated_at <= $2::timestamptz
+  ) t
+  GROUP BY t.scope, t.key
+  HAVING (count(*) = 2 AND bool_or(t.told) AND bool_or(t.paid)) IS NOT TRUE
+),
+worked_on AS (
+  SELECT k.scope, k.key, k.order_id, k.status, k.recovery_point, k.provider_ref, k.response_code, k.created_at, k.updated_at
+  FROM odd o
+  JOIN idempotency_keys k ON k.scope = o.scope AND k.key = o.key
+),
+told AS (
+  SELECT k.scope, k.key, k.order_id, k.provider_ref, k.response_code, k.updated_at, paid.n, paid.id, paid.amount, paid.currency
+  FROM worked_on k
+  LEFT JOIN LATERAL (
+    SELECT count(*) AS n, min(p.id) AS id, min(p.amount) AS amount, min(p.currency) AS currency
+    FROM payments p
+    WHERE p.scope = k.scope AND p.key = k.key AND p.status = 'succeeded'
+  ) paid ON true
+  WHERE k.status = 'done' AND k.response_code BETWEEN 200 AND 299 AND paid.n <> 1
+    AND k.updated_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
+    AND k.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
+),
+paid AS (
+  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.updated_at, k.recovery_point
+  FROM worked_on k
+  JOIN payments p ON p.scope = k.scope AND p.key = k.key AND p.status = 'succeeded'
+  WHERE k.status = 'processing' AND p.updated_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
+    AND p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
+)
+SELECT
+  b.scope, b.key, b.order_id, b.payment_id, b.ref, b.amount, b.currency, b.at, b.detail
+FROM (
+  SELECT t.scope, t.key, t.order_id, t.id AS payment_id, t.provider_ref AS ref, t.amount, t.currency, t.updated_at AS at,
+    'the client was told ' || t.response_code::text || ', the books have ' || t.n::text || ' succeeded payments' AS detail
+  FROM told t
+  UNION ALL
+  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.updated_at,
+    'the payment succeeded, the record is still processing at ' || p.recovery_point
+  FROM paid p
+) b
+ORDER BY b.at DESC, b.scope, b.key, b.payment_id
+LIMIT 200

@@ -1,0 +1,60 @@
+-- id: I5
+-- sentence: No payment within the key's retention has lost its record: somebody removed a key.
+-- severity: critical
+-- cadence: 10s
+-- next: Stop whatever removes keys. Until then every retry of these clients may charge again; look each payment up at the provider.
+-- needs: retention_s
+-- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
+-- A removed record leaves no mark on its payment, so the 200 newest payments that are not final are asked about every time; that
+-- another payment lost its record later is found when its time is read again. A record that was made again, with a payment of its own,
+-- is not the one that was lost.
+-- Most payments meet their older record in the same stretch. Only the others are looked up.
+-- roles: reference
+WITH alone AS MATERIALIZED (
+  SELECT t.scope, t.key
+  FROM (
+    SELECT p.scope, p.key, p.created_at AS paid_at, NULL::timestamptz AS recorded_at
+    FROM payments p
+    WHERE p.updated_at > $1::timestamptz AND p.updated_at <= $2::timestamptz
+      AND p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
+    UNION ALL
+    SELECT k.scope, k.key, NULL, k.created_at
+    FROM idempotency_keys k
+    WHERE k.created_at > $1::timestamptz - interval '2 seconds' AND k.created_at <= $2::timestamptz
+  ) t
+  GROUP BY t.scope, t.key
+  HAVING min(t.paid_at) < coalesce(min(t.recorded_at), 'infinity')
+),
+asked AS (
+  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.status, p.created_at, p.updated_at
+  FROM alone a
+  JOIN payments p ON p.scope = a.scope AND p.key = a.key
+  WHERE p.updated_at > $1::timestamptz AND p.updated_at <= $2::timestamptz
+  UNION ALL
+  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.status, p.created_at, p.updated_at
+  FROM (SELECT o.scope, o.key, o.order_id, o.id, o.provider_ref, o.amount, o.currency, o.status, o.created_at, o.updated_at FROM payments o WHERE o.status IN ('created', 'pending', 'unknown') ORDER BY o.created_at DESC LIMIT 200) p
+  WHERE p.updated_at <= $1::timestamptz OR p.updated_at > $2::timestamptz
+)
+SELECT
+  p.scope,
+  p.key,
+  p.order_id,
+  p.id AS payment_id,
+  p.provider_ref AS ref,
+  p.amount,
+  p.currency,
+  p.updated_at AS at,
+  'payment is ' || p.status || CASE WHEN again.at IS NULL THEN ', its record is gone'
+    ELSE ', its record was removed; a retry made another payment ' || round(extract(epoch FROM again.at - p.created_at))::text || ' s later' END AS detail
+FROM asked p
+LEFT JOIN idempotency_keys k ON k.scope = p.scope AND k.key = p.key
+LEFT JOIN LATERAL (
+  SELECT min(n.created_at) AS at
+  FROM payments n
+  WHERE k.created_at > p.created_at AND n.scope = k.scope AND n.key = k.key AND n.id <> p.id AND n.created_at >= k.created_at
+) again ON true
+WHERE p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
+  AND p.created_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
+  AND (k.key IS NULL OR again.at IS NOT NULL)
+ORDER BY p.updated_at DESC, p.id
+LIMIT 200

@@ -1,0 +1,42 @@
+-- id: I11
+-- sentence: A webhook event is applied once.
+-- severity: critical
+-- cadence: 10s
+-- next: Check what the second application did to the payment, then escalate it: the inbox does not know its events.
+-- proof: webhook_events (provider, event_id) WHERE applied_at IS NOT NULL
+-- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
+-- roles: webhook_events
+WITH repeated AS (
+  SELECT DISTINCT w.provider, w.event_id
+  FROM webhook_events w
+  WHERE w.applied_at_raw > {$1 as webhook_events.applied_at} AND w.applied_at_raw <= {$2 as webhook_events.applied_at}
+    AND EXISTS (SELECT 1 FROM webhook_events o WHERE o.event_id = w.event_id AND o.provider IS NOT DISTINCT FROM w.provider
+      AND o.applied_at IS NOT NULL AND o.id <> w.id)
+),
+twice AS (
+  SELECT w.provider, w.event_id, count(*) AS n, max(w.applied_at) AS at, max(w.type) AS type, max(w.provider_ref) AS ref
+  FROM repeated t
+  JOIN webhook_events w ON w.event_id = t.event_id AND w.provider IS NOT DISTINCT FROM t.provider
+  WHERE w.applied_at IS NOT NULL
+  GROUP BY w.provider, w.event_id
+)
+SELECT
+  p.scope,
+  p.key,
+  p.order_id,
+  p.id AS payment_id,
+  t.ref,
+  p.amount,
+  p.currency,
+  t.at,
+  concat_ws(' ', 'event', t.event_id, 'of ' || t.provider, '(' || t.type || ')', 'was applied', t.n::text, 'times') AS detail
+FROM twice t
+LEFT JOIN LATERAL (
+  SELECT q.scope, q.key::text, q.order_id::text, q.id::text, q.amount, q.currency
+  FROM payments q
+  WHERE q.provider_ref = {t.ref as payments.provider_ref} AND (q.provider = t.provider) IS NOT FALSE
+  ORDER BY q.created_at, q.id
+  LIMIT 1
+) p ON true
+ORDER BY t.at DESC, t.provider, t.event_id
+LIMIT 200

@@ -1,0 +1,42 @@
+//! A team's logs and events beside its payments, described as the example configuration does it.
+
+use guard::snapshot::{Lack, Signal};
+use payments::evidence::told::{Says, Told};
+use payments::ids::RecordId;
+use payments::time::Seconds;
+
+use super::{TRANSFERS, TRANSFERS_DESCRIBED, audited, opened};
+
+const BESIDE: &str = "
+    CREATE TABLE access_log AS SELECT g AS id, localtimestamp - interval '40 s' AS answered_at, g = 1 AS from_cache, '/pay' AS path,
+      CASE WHEN g <= 5 THEN 409 ELSE 201 END::smallint AS code FROM generate_series(1, 20) g;
+    CREATE TABLE bank_calls AS SELECT now() AS sent_at, now() AS ended_at, unnest(ARRAY['TIMEOUT', 'TIMEOUT', 'OK']) AS result;
+    CREATE TABLE inbox AS SELECT gen_random_uuid() AS id, v.*, now() - interval '1 hour' AS received_at, 0 AS cents, 'EUR' AS ccy
+    FROM (VALUES (1, 'charge.succeeded', 'b7', true, now() - interval '1 hour'), (1, 'charge.succeeded', 'b7', true, now() - interval '1 hour'),
+      (2, 'charge.refunded', 'b2', true, NULL), (3, 'charge.succeeded', 'b2', false, now())) v (event, topic, object_id, signed, processed_at)";
+
+#[tokio::test]
+async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
+    let example = include_str!("../../unstuck.example.toml").split("\n\n").filter(|section| {
+        ["api_requests]", "provider_calls]", "webhook_events]"].iter().any(|name| section.contains(name))
+    });
+    let more = example.collect::<Vec<_>>().join("\n").replace(".shop.", ".bank.").replace("public.", "shop.");
+    let (_ground, store) = opened(&format!("{TRANSFERS}; {BESIDE}"), &format!("{TRANSFERS_DESCRIBED}{more}")).await;
+    let off = store.connect().await.unwrap().off;
+    assert!(off.iter().all(|panel| panel.lack == Lack::Off), "{off:#?}");
+    let snapshot = audited(&store).await;
+
+    let answers = snapshot.rates.value().unwrap().over(Seconds(300), snapshot.db_now);
+    assert_eq!((answers.requests, answers.conflict), (20, 4), "a replayed 409 is no conflict");
+    let (offender, provider) = (&snapshot.offenders.value().unwrap()[0], &snapshot.providers.value().unwrap()[0]);
+    assert_eq!((offender.route.as_str(), offender.conflicts, provider.calls, provider.timeouts), ("/pay", 4, 3, 2));
+    assert_eq!(snapshot.pulse_of(Signal::Webhooks).unwrap().count.least(), 1);
+    let twice = snapshot.rules.iter().find(|report| report.rule.id == "I11").unwrap();
+    assert_eq!(twice.money().to_string(), "EUR 10.50");
+
+    // The refund counts; the forged event does not, though the service applied it.
+    let id = RecordId::new("payment", "00000000-0000-0000-0000-000000000002");
+    let told = Told::in_timeline(store.record_facts(&id).await.unwrap().unwrap().timeline.value().unwrap());
+    assert_eq!(told.iter().map(|one| one.says).collect::<Vec<_>>(), [Says::Refunded]);
+    assert_eq!(store.case(&id).await.unwrap().unwrap().webhooks.unwrap().len(), 1);
+}
