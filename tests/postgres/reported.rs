@@ -101,6 +101,8 @@ async fn a_signed_capture_event_with_its_amount_takes_the_place_of_a_report() {
         ("UPDATE webhook_events SET signature_ok = true", true),
         (&event("AUTHORISATION"), true),
         (&event("CAPTURE_FAILED"), false),
+        ("UPDATE webhook_events SET event_id = 'CAPTURE' WHERE type = 'CAPTURE_FAILED'", false),
+        ("UPDATE webhook_events SET type = 'cancellation.pending' WHERE type = 'CAPTURE_FAILED'", false),
     ] {
         ground.run(change).await;
         let mut facts = store.record_facts(&RecordId::new(SCOPE, KEY)).await.unwrap().unwrap();

@@ -23,14 +23,20 @@ pub fn report_evidence(
     now: Instant,
 ) -> Option<Evidence> {
     let settled = settled(case, &Names::new(case));
-    let (source, observed) = if settled.is_empty() {
-        (IN_EVENTS.to_owned(), in_events(case.webhooks.as_deref().filter(|_| case.cut.is_empty())?, query, mode)?)
-    } else {
-        let charges = settled.values().map(|lines| observed(lines, query, provider, mode));
-        (format!("{IN_REPORTS}, line"), charges.collect::<Option<_>>()?)
-    };
+    let lines = settled.values().map(|lines| observed(lines, query, provider, mode));
+    let lines: Vec<Observed> = lines.collect::<Option<_>>()?;
+    let has_line = |id: &ProviderRef| lines.iter().any(|hit| hit.is(id));
+    let events = case.webhooks.iter().flatten().filter(|event| !event.provider_ref.as_ref().is_some_and(has_line));
+    let events: Vec<&Webhook> = events.collect();
+    let told = in_events(&events, query, mode)?;
+    // Events alone decide only when all were read, and no other charge of the order may still take money.
+    let is_told = |event: &&Webhook| told.iter().any(|hit| event.provider_ref.as_ref() == Some(&hit.provider_ref));
+    if lines.is_empty() && !(case.cut.is_empty() && events.iter().all(is_told)) {
+        return None;
+    }
+    let observed = [lines.as_slice(), &told].concat();
     let step = |hit: &Observed| LookupStep {
-        asked: format!("{source} of {}", hit.provider_ref),
+        asked: format!("{} of {}", if has_line(&hit.provider_ref) { IN_REPORTS } else { IN_EVENTS }, hit.provider_ref),
         answered: format!("{} at {}", hit.money(), hit.created_at.map_or_else(|| "an unknown time".to_owned(), clock)),
         body_sha256: None,
         retry_after_s: None,
@@ -50,11 +56,10 @@ pub fn report_evidence(
 
 /// A charge for each event that says money was taken. It is final only while all other events of the charge lead up to
 /// it: a capture can fail after it was announced.
-fn in_events(events: &[Webhook], query: &Query, mode: Option<Mode>) -> Option<Vec<Observed>> {
-    let meaning = |event: &Webhook| event.kind.as_deref().and_then(says);
-    let charge = |taken: &Webhook| {
-        let mut others = events.iter().filter(|other| other.provider_ref == taken.provider_ref && *other != taken);
-        let is_final = others.all(|other| other.kind.as_deref().is_some_and(leads_to_capture));
+fn in_events(events: &[&Webhook], query: &Query, mode: Option<Mode>) -> Option<Vec<Observed>> {
+    let charge = |taken: &&Webhook| {
+        let others = events.iter().filter(|other| other.provider_ref == taken.provider_ref && *other != taken);
+        let classes = others.filter_map(|other| besides(other.kind.as_deref().unwrap_or_default()));
         let (amount, currency) = (taken.amount?, taken.currency.clone()?);
         Some(Observed {
             provider_ref: taken.provider_ref.clone()?,
@@ -62,20 +67,28 @@ fn in_events(events: &[Webhook], query: &Query, mode: Option<Mode>) -> Option<Ve
             order: query.order.clone(),
             reference: None,
             provider_key: None,
-            class: if is_final { Class::Succeeded } else { Class::Unrecognised },
+            class: classes.max_by_key(|class| class.moved_money()).unwrap_or(Class::Succeeded),
             raw: taken.kind.clone()?,
             money: ObservedMoney { amount, captured: Some(amount), refunded: None, currency },
             created_at: taken.at,
             mode,
         })
     };
-    events.iter().filter(|event| meaning(event) == Some(Says::Taken)).map(charge).collect()
+    events.iter().filter(|event| event.kind.as_deref().and_then(says) == Some(Says::Taken)).map(charge).collect()
 }
 
-/// Events come in any order, so only its name makes one harmless.
-fn leads_to_capture(kind: &str) -> bool {
-    const ENDINGS: &[&str] = &["authorisation", "authorised", "authorized", "created", "pending", "processing"];
-    says(kind).is_none() && ENDINGS.iter().any(|ending| kind.to_ascii_lowercase().ends_with(ending))
+/// What another event makes of a captured charge. Events come in any order, so only its whole name makes one harmless.
+fn besides(kind: &str) -> Option<Class> {
+    const HARMLESS: &[&str] = &["authorisation", "authorised", "authorized", "created", "pending", "processing"];
+    let name = kind.to_ascii_lowercase();
+    let name =
+        ["charge.", "payment.", "payment_intent."].iter().find_map(|noun| name.strip_prefix(noun)).unwrap_or(&name);
+    match says(kind) {
+        None if HARMLESS.contains(&name) => None,
+        Some(Says::RefundStarted | Says::Refunded) => Some(Class::Refunding),
+        Some(Says::Disputed | Says::ChargedBack) => Some(Class::Disputed),
+        Some(Says::Taken | Says::RefundFailed | Says::DisputeWon) | None => Some(Class::Unrecognised),
+    }
 }
 
 fn observed(lines: &Lines<'_>, query: &Query, provider: &ProviderName, mode: Option<Mode>) -> Option<Observed> {
