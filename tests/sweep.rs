@@ -85,6 +85,13 @@ async fn a_busy_hour_is_read_newest_first_and_an_old_finding_is_asked_about_agai
     again["metadata"] = json!({"order_id": "300"});
     ledger.lock().unwrap()[590]["status"] = json!("canceled");
     ledger.lock().unwrap().insert(0, again);
-    charges.sweep().await;
     assert_eq!(found(charges.sweep().await), ["pi_0", "pi_2 pi_9000"]);
+
+    // Two more are paid again, and both are booked: one on a payment of its own, one over the id of the first charge.
+    ledger.lock().unwrap().splice(..0, [charge(9_001, 35), charge(9_002, 35)]);
+    ground.run("INSERT INTO pays VALUES (601, 400, 'pi_9001', 'yes', now())").await;
+    ground.run("UPDATE pays SET intent = 'pi_9002' WHERE id = 500").await;
+    let last = charges.sweep().await;
+    assert!(last.requests < 25, "the hour is not read again for it: {last:?}");
+    assert_eq!(found(last), ["pi_500 pi_0", "pi_2 pi_9000 pi_9001"]);
 }

@@ -11,7 +11,7 @@ use super::poll::StoreSlot;
 use super::sweep::Sweeper;
 use guard::snapshot::{Snapshot, WhatChanged};
 use payments::answer::Answer;
-use payments::rule::RuleReport;
+use payments::rule::{RuleReport, RuleState};
 
 /// How often the command of `[changes]` runs, how long it may take, and how much it may print.
 const CHANGES_EVERY: Duration = Duration::from_secs(30);
@@ -35,7 +35,12 @@ pub struct Seen {
 
 impl Outside {
     pub async fn read(&mut self) -> Seen {
-        let (rules, changes) = tokio::join!(self.sweeper.sweep(), changes(self.changes.as_deref()));
+        let (mut rules, changes) = tokio::join!(self.sweeper.sweep(), changes(self.changes.as_deref()));
+        // No second sweep reads on: an alarm must not end because its charge slid off the pages that were read.
+        for report in rules.iter_mut().filter(|report| report.since().is_some()) {
+            let why = "the last hour has more charges than one sweep reads; the console reads them all".to_owned();
+            report.state = RuleState::NotKnown { why };
+        }
         Seen { rules, changes }
     }
 

@@ -1,18 +1,16 @@
 //! The sweeper: lists each provider's newest charges again and again, and compares them with our books.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
 
 use super::clock;
-use payments::evidence::{Class, Observed};
-use payments::ids::ProviderRef;
+use payments::evidence::Observed;
 use payments::query::Window;
 use payments::rule::RuleReport;
 use payments::rule::RuleState;
-use payments::sweep::{self, Books, Sweep};
+use payments::sweep::{self, Books, Listed, Sweep};
 use payments::time::{Instant, Seconds};
 use provider::{ChargeList, HttpProvider, Pages};
 use store::postgres::PgStore;
@@ -23,9 +21,12 @@ const BACK: Seconds = Seconds(3_600);
 /// A charge may change, or appear late. Every sweep lists it for this long, and older ones are listed this often.
 const AGAIN: Seconds = Seconds(600);
 
-/// About so many pages are read in one sweep: of the newest charges, and of older ones, which go on with the next.
-const NEWEST_PAGES: usize = 300;
-const OLDER_PAGES: usize = 50;
+/// A list is read for so long, or for so many pages: the newest charges, and older ones, which go on with the next sweep.
+const NEWEST: (Seconds, usize) = (Seconds(60), 300);
+const OLDER: (Seconds, usize) = (Seconds(20), 50);
+
+/// So many older charges are listed again one by one. For more, all older ones are.
+const ONE_BY_ONE: usize = 10;
 
 /// With more charges than this in memory, nothing is concluded.
 const MOST_KEPT: usize = 50_000;
@@ -76,8 +77,7 @@ impl Sweeper {
 pub struct Charges {
     provider: Arc<HttpProvider>,
     books: Vec<Arc<PgStore>>,
-    /// Those that took money and are not [`sweep::written_down`].
-    kept: BTreeMap<ProviderRef, Observed>,
+    listed: Listed,
     newest: Option<Instant>,
     /// Up to when they were listed.
     listed_to: Option<Instant>,
@@ -90,8 +90,8 @@ pub struct Charges {
 
 impl Charges {
     pub fn new(provider: Arc<HttpProvider>, books: Vec<Arc<PgStore>>) -> Self {
-        let kept = BTreeMap::new();
-        Self { provider, books, kept, newest: None, listed_to: None, older: None, older_due: None, requests: 0 }
+        let listed = Listed::default();
+        Self { provider, books, listed, newest: None, listed_to: None, older: None, older_due: None, requests: 0 }
     }
 
     /// Lists what is new, and compares it with our books.
@@ -108,42 +108,49 @@ impl Charges {
     }
 
     async fn compared(&mut self, newest: Window) -> Result<sweep::Found, String> {
-        let (now, older) = (newest.to, Window { from: BACK.before(newest.to), to: newest.from });
-        self.kept.retain(|_, charge| charge.created_at >= Some(older.from));
-        if self.read(newest.into(), NEWEST_PAGES).await?.is_some() {
-            return Err(format!("its list goes on after {NEWEST_PAGES} pages"));
-        }
-        self.listed_to = Some(now);
-        let is_due = self.older_due.is_none_or(|due| due <= now && self.newest >= Some(older.from));
-        if let Some(list) = self.older.take().or(is_due.then(|| older.into())) {
-            self.older = self.read(list, OLDER_PAGES).await?;
-            self.older_due = self.older.is_none().then(|| AGAIN.after(now)).or(self.older_due);
-        }
-        let charges: Vec<Observed> = self.kept.values().cloned().collect();
+        let older = Window { from: BACK.before(newest.to), to: newest.from };
+        self.listed.forget_before(older.from);
+        let cut = if self.read(newest.into(), NEWEST).await?.is_some() {
+            Some(format!("its list goes on after {} pages", self.requests))
+        } else {
+            self.listed_to = Some(newest.to);
+            self.read_older(older, newest.to).await.err()
+        };
+        let charges: Vec<Observed> = self.listed.open.values().cloned().collect();
         let found = sweep::compare(self.provider.name(), &charges, &self.booked(&charges).await?);
-        // Somebody may be giving it back right now: what is on screen is listed with every sweep.
-        if found.unbooked.iter().chain(&found.twice).any(|breach| breach.at <= Some(AGAIN.before(now))) {
-            self.older_due = self.older_due.and(Some(now));
-        }
-        Ok(found)
+        // Somebody may be giving them back right now.
+        self.listed.doubted = found.unbooked.iter().chain(&found.twice).filter_map(|breach| breach.at).collect();
+        Ok(sweep::Found { cut, ..found })
     }
 
-    /// Reads about so many pages of a list, and returns what is left of it.
-    async fn read(&mut self, list: ChargeList, pages: usize) -> Result<Option<ChargeList>, String> {
-        let (mut left, most) = (Some(list), self.requests + pages);
-        while let Some(list) = left.take_if(|_| self.requests < most) {
+    async fn read_older(&mut self, older: Window, now: Instant) -> Result<(), String> {
+        let doubted: Vec<Instant> =
+            self.listed.doubted.iter().copied().filter(|at| (older.from..older.to).contains(at)).collect();
+        let is_due = self.older_due.is_none_or(|due| due <= now && self.newest >= Some(older.from));
+        // What an error cuts short is due with the next sweep.
+        let due = self.older_due.take();
+        for made in doubted.iter().filter(|_| doubted.len() <= ONE_BY_ONE) {
+            self.read(Window { from: *made, to: Seconds(1).after(*made) }.into(), OLDER).await?;
+        }
+        let list = self.older.take().or((is_due || doubted.len() > ONE_BY_ONE).then(|| older.into()));
+        let is_begun = list.is_some();
+        if let Some(list) = list {
+            self.older = self.read(list, OLDER).await?;
+        }
+        self.older_due = if is_begun && self.older.is_none() { Some(AGAIN.after(now)) } else { due };
+        Ok(())
+    }
+
+    /// Reads a list up to a limit, and returns what is left of it.
+    async fn read(&mut self, list: ChargeList, (time, pages): (Seconds, usize)) -> Result<Option<ChargeList>, String> {
+        let (mut left, most, until) = (Some(list), self.requests + pages, time.after(clock::now().0));
+        while let Some(list) = left.take_if(|_| self.requests < most && clock::now().0 < until) {
             let Pages { charges, requests, rest } = self.provider.charges_made(list).await?;
             (left, self.requests) = (rest, self.requests + requests);
-            let written_down = sweep::written_down(&charges, &self.booked(&charges).await?);
-            for (place, charge) in charges.into_iter().enumerate() {
-                self.newest = self.newest.max(charge.created_at);
-                if charge.class == Class::Succeeded && !written_down.contains(&place) {
-                    self.kept.insert(charge.provider_ref.clone(), charge);
-                } else {
-                    self.kept.remove(&charge.provider_ref);
-                }
-            }
-            if self.kept.len() > MOST_KEPT {
+            self.newest = charges.iter().map(|charge| charge.created_at).fold(self.newest, Option::max);
+            let books = self.booked(&charges).await?;
+            self.listed.add(charges, &books);
+            if self.listed.open.len() > MOST_KEPT {
                 return Err(format!("the ids of more than {MOST_KEPT} of them are on no paid payment"));
             }
         }

@@ -3,6 +3,7 @@
 //! What is found reads like any other rule: rows that should not be.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use super::evidence::{Class, Observed};
 use super::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
@@ -45,6 +46,8 @@ pub struct Found {
     pub unbooked: Vec<Breach>,
     /// Charges too many of an order that is paid.
     pub twice: Vec<Breach>,
+    /// Why there may be more.
+    pub cut: Option<String>,
 }
 
 /// What one database has for the charges.
@@ -56,13 +59,43 @@ pub struct Books {
     pub at: Instant,
 }
 
-/// The places of the charges that need not be kept: a paid payment stores each, so our books alone tell when another
-/// charge of its order is one too many.
-pub fn written_down(charges: &[Observed], all: &[Books]) -> BTreeSet<usize> {
-    let stores =
-        |row: &&Booked| charges.get(row.charge).zip(row.provider_ref.as_ref()).is_some_and(|(one, id)| one.is(id));
-    let alone = all.iter().flat_map(|books| books.rows.iter().filter(|row| !(row.has_twin && books.paid_once)));
-    alone.filter(|row| row.is_paid).filter(stores).map(|row| row.charge).collect()
+/// What is remembered of the charges that were listed. Most are stored on a paid payment, and take a few bytes here.
+#[derive(Debug, Default)]
+pub struct Listed {
+    /// Those that took money, and that our books do not plainly show.
+    pub open: BTreeMap<ProviderRef, Observed>,
+    /// When each purchase was charged last, by its hash.
+    charged: BTreeMap<u64, Instant>,
+    /// When charges were made that have to be listed again.
+    pub doubted: BTreeSet<Instant>,
+}
+
+impl Listed {
+    pub fn add(&mut self, charges: Vec<Observed>, all: &[Books]) {
+        let mut plain = BTreeSet::new();
+        for (books, row) in all.iter().flat_map(|books| books.rows.iter().map(move |row| (books, row))) {
+            let is_stored =
+                |charge: &&Observed| row.is_paid && row.provider_ref.as_ref().is_some_and(|id| charge.is(id));
+            let Some(made) = charges.get(row.charge).filter(is_stored).and_then(|one| one.created_at) else { continue };
+            plain.extend((!(row.has_twin && books.paid_once)).then_some(row.charge));
+            let purchase = row.order.as_ref().filter(|_| books.paid_once).ok_or(&row.payment);
+            let last =
+                self.charged.entry(BuildHasherDefault::<DefaultHasher>::new().hash_one(purchase)).or_insert(made);
+            // Paid again: the earlier charge has a twin now, or its id was overwritten.
+            self.doubted.extend((*last < made).then(|| std::mem::replace(last, made)));
+        }
+        for (place, charge) in charges.into_iter().enumerate() {
+            self.open.remove(&charge.provider_ref);
+            if charge.class == Class::Succeeded && !plain.contains(&place) {
+                self.open.insert(charge.provider_ref.clone(), charge);
+            }
+        }
+    }
+
+    pub fn forget_before(&mut self, oldest: Instant) {
+        self.open.retain(|_, charge| charge.created_at >= Some(oldest));
+        self.charged.retain(|_, made| *made >= oldest);
+    }
 }
 
 /// Compares a provider's charges with the payments that carry one of their ids or orders. A charge is held against the
@@ -167,7 +200,9 @@ fn state(sweeps: &[Sweep], rows: impl Fn(&Found) -> &Vec<Breach>) -> RuleState {
     if let Some(since) = breaches.iter().filter_map(|breach| breach.at).min() {
         return RuleState::Violated { checked_at, breaches, since };
     }
-    let silent = sweeps.iter().find_map(|sweep| Some((&sweep.provider, sweep.found.as_ref().err()?)));
+    let silent = sweeps
+        .iter()
+        .find_map(|sweep| Some((&sweep.provider, sweep.found.as_ref().map_or_else(Some, |found| found.cut.as_ref())?)));
     let reach = sweeps.iter().filter_map(|sweep| sweep.since).max().map_or(Reach::All(checked_at), Reach::Since);
     match silent {
         Some((provider, why)) => RuleState::NotKnown { why: format!("{provider} did not list its charges: {why}") },

@@ -222,12 +222,11 @@ impl<'a> Asking<'a> {
                 let charge = read::charge(self.adapter, item);
                 last = charge.refs.first().map(|id| id.as_str().to_owned());
                 let by_time = look_up.matched.is_none();
-                // Providers are asked by the second, and list all of the first one.
+                // Providers are asked by the second, and list all of the first and the last one.
                 if by_time
-                    && !charge
-                        .created_at
-                        .zip(window)
-                        .is_some_and(|(at, span)| span.from.timestamp() <= at.timestamp() && at <= span.to)
+                    && !charge.created_at.zip(window).is_some_and(|(at, span)| {
+                        (span.from.timestamp()..=span.to.timestamp()).contains(&at.timestamp())
+                    })
                 {
                     return Err(Rest::Foreign);
                 }

@@ -14,7 +14,7 @@ use guard::approval::waiting_sentence;
 use guard::snapshot::{Signal, Snapshot, WhatChanged};
 use guard::store_error::StoreError;
 use payments::money::Count;
-use payments::rule::{RuleReport, RuleState};
+use payments::rule::{Reach, RuleReport, RuleState};
 use payments::text::glyphs::Charset;
 use payments::time::{self, Instant, Now, Seconds, age, clock, spoken};
 
@@ -307,9 +307,10 @@ impl Story {
         let Some(first) = reports.peek() else { return };
         let read = match &first.state {
             RuleState::Holds { checked_at, .. } | RuleState::Violated { checked_at, .. } => {
-                let since = provider_rules(snapshot).find_map(RuleReport::since);
-                let span = since.map_or("of the last hour".to_owned(), |since| format!("since {}", clock(since)));
-                format!("charges {span}, read {} ago", spoken(age(*checked_at, at)))
+                let is_whole = |one: &RuleReport| matches!(one.state, RuleState::Holds { reach: Reach::All(_), .. });
+                let span =
+                    if provider_rules(snapshot).any(is_whole) { "charges of the last hour" } else { "newest charges" };
+                format!("{span}, read {} ago", spoken(age(*checked_at, at)))
             }
             RuleState::NotKnown { .. } | RuleState::Off { .. } => String::new(),
         };
