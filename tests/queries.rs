@@ -15,7 +15,8 @@ use crate::support::store::{Ground, Tables, demo, policy};
 
 #[tokio::test]
 async fn the_reference_profile_is_recognised_whole_and_an_operator_has_no_right_too_many() {
-    let ground = Ground::new(Tables::Installed).await;
+    let mut ground = Ground::new(Tables::Installed).await;
+    ground.run("ALTER TABLE payments ADD idempotency_key text, ADD changed_at date").await;
     let facts = ground.store().connect().await.unwrap();
     assert_eq!(facts.profile, "reference");
     assert_eq!(facts.off, Vec::new());

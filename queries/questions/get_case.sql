@@ -125,12 +125,13 @@ seen AS (
       'created_at', p.created_at, 'updated_at', p.changed_at)
    FROM pays p ORDER BY p.created_at DESC, p.id LIMIT $3::bigint)
   UNION ALL
-  (SELECT 'webhook', 1, min(w.received_at), w.event_id::text, jsonb_build_object('event', w.event_id::text, 'type', w.type, 'ref', w.provider_ref,
+  (SELECT 'webhook', 1, min(w.received_at), w.event_id::text, jsonb_build_object('event', w.event_id::text, 'type', w.type, 'ref', w.provider_ref::text,
       'at', min(w.received_at), 'applied_at', min(w.applied_at), 'times_applied', count(w.applied_at),
       'amount', w.captured_minor, 'currency', w.currency)
    FROM webhook_events w
-   WHERE w.is_verified AND EXISTS (SELECT 1 FROM refs WHERE refs.ref = w.provider_ref AND (refs.provider = w.provider) IS NOT FALSE)
-   GROUP BY w.event_id, w.provider, w.provider_ref, w.type, w.captured_minor, w.currency ORDER BY min(w.received_at) DESC, w.event_id LIMIT $3::bigint)
+   WHERE w.is_verified AND EXISTS (SELECT 1 FROM refs WHERE w.provider_ref = {refs.ref as webhook_events.provider_ref} AND (lower(refs.provider) = lower(w.provider)) IS NOT FALSE)
+   GROUP BY w.event_id, w.provider, w.provider_ref, w.type, w.captured_minor, w.currency, CASE WHEN w.event_id IS NULL THEN w.id END
+   ORDER BY min(w.received_at) DESC, w.event_id LIMIT $3::bigint)
 -- if reference
   UNION ALL
   (SELECT 'request', 1, r.at, r.id::text, jsonb_build_object('at', r.at, 'scope', r.scope, 'key', r.key, 'method', r.method, 'path', r.route,

@@ -47,10 +47,10 @@ waiting AS MATERIALIZED (
 unapplied AS MATERIALIZED (
   SELECT w.received_at AS at
   FROM webhook_events w
-  WHERE w.applied_at_raw IS NULL AND w.is_verified AND w.received_at_raw < {$1 seconds before webhook_events.received_at}
+  WHERE w.applied_at_raw IS NULL AND w.is_verified AND (w.received_at_raw < {$1 seconds before webhook_events.received_at}) IS NOT FALSE
     AND NOT EXISTS (
-      SELECT 1 FROM webhook_events d WHERE d.event_id = w.event_id AND d.provider IS NOT DISTINCT FROM w.provider AND d.id <> w.id AND d.is_verified
-        AND (d.applied_at IS NOT NULL OR d.id < w.id)
+      SELECT 1 FROM webhook_events d WHERE d.event_id = w.event_id AND (d.provider, d.type) IS NOT DISTINCT FROM (w.provider, w.type)
+        AND d.is_verified AND (d.applied_at IS NOT NULL OR d.id < w.id)
     )
   ORDER BY w.received_at_raw
   LIMIT 20001

@@ -37,14 +37,11 @@ seen AS (
   SELECT p.created_at AS at, 'record' AS lane, 'payment created' AS what, NULL AS detail, p.id AS ref, p.amount, p.currency, 3 AS nth, 0 AS id
   FROM of_order p
   UNION ALL
-  SELECT w.received_at, 'webhook', w.type || ' received', concat_ws(', ', w.provider, 'event ' || w.event_id,
-    CASE WHEN w.is_verified IS NOT TRUE THEN 'signature not valid' END), w.provider_ref, NULL, NULL, 9, row_number() OVER (ORDER BY w.id)
-  FROM webhook_events w JOIN refs ON (refs.provider = w.provider) IS NOT FALSE AND refs.ref = w.provider_ref
-  UNION ALL
-  SELECT w.applied_at, 'webhook', w.type || ' applied', concat_ws(', ', w.provider, 'event ' || w.event_id,
-    CASE WHEN w.is_verified IS NOT TRUE THEN 'signature not valid' END), w.provider_ref, NULL, NULL, 9, row_number() OVER (ORDER BY w.id)
-  FROM webhook_events w JOIN refs ON (refs.provider = w.provider) IS NOT FALSE AND refs.ref = w.provider_ref
-  WHERE w.applied_at IS NOT NULL
+  SELECT e.at, 'webhook', coalesce(w.type, 'event') || e.what, concat_ws(', ', w.provider, 'event ' || w.event_id,
+    CASE WHEN w.is_verified IS NOT TRUE THEN 'signature not valid' END), w.provider_ref::text, NULL, NULL, 9, row_number() OVER (ORDER BY w.id, e.what DESC)
+  FROM webhook_events w
+  JOIN refs ON w.provider_ref = {refs.ref as webhook_events.provider_ref} AND (lower(refs.provider) = lower(w.provider)) IS NOT FALSE
+  CROSS JOIN LATERAL (VALUES (w.received_at, ' received'), (w.applied_at, ' applied')) AS e (at, what)
   UNION ALL
 -- if reference
   SELECT r.at - interval '1 millisecond' * coalesce(r.duration_ms, 0) AS at, 'client' AS lane, concat_ws(' ', 'sent', r.method, r.route) AS what,

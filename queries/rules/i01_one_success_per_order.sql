@@ -14,14 +14,15 @@ twice AS (
   SELECT p.order_id FROM touched t JOIN payments p ON p.order_id = t.order_id WHERE p.is_succeeded GROUP BY p.order_id HAVING count(*) > 1
 ),
 paid AS (
-  SELECT count(*) AS n, string_agg(p.id::text, ', ' ORDER BY p.created_at, p.id) AS ids, (array_agg(p.id ORDER BY p.created_at DESC, p.id DESC))[1] AS last
+  SELECT p.*, count(*) OVER (PARTITION BY p.order_id) AS n, row_number() OVER w AS nth,
+    string_agg(coalesce(p.id::text, 'NULL'), ', ') OVER (w ROWS BETWEEN 20 PRECEDING AND 20 FOLLOWING) AS ids
   FROM twice t
   JOIN payments p ON p.order_id = t.order_id AND p.is_succeeded
-  GROUP BY p.order_id
+  WINDOW w AS (PARTITION BY p.order_id ORDER BY p.created_at, p.id)
 )
 SELECT p.scope, p.key::text AS key, p.order_id::text AS order_id, p.id::text AS payment_id, p.provider_ref::text AS ref, p.amount, p.currency,
-  p.changed_at AS at, w.n::text || ' succeeded payments: ' || w.ids AS detail
-FROM paid w
-JOIN payments p ON p.id = w.last
+  p.changed_at AS at, p.n::text || ' succeeded payments: ' || p.ids AS detail
+FROM paid p
+WHERE p.nth = p.n
 ORDER BY p.changed_at DESC, p.order_id
 LIMIT 200

@@ -12,19 +12,22 @@ WITH touched AS (
 shared AS (
   SELECT p.provider_ref FROM touched t JOIN payments p ON p.provider_ref = t.provider_ref GROUP BY p.provider_ref HAVING count(*) > 1
 ),
+-- A payment that names no provider may be of the other's.
+carriers AS (
+  SELECT p.*, coalesce(p.provider, min(p.provider) OVER (PARTITION BY p.provider_ref)) AS whose
+  FROM shared s
+  JOIN payments p ON p.provider_ref = s.provider_ref
+),
 claims AS (
-  SELECT count(*) AS n, string_agg(p.id::text, ', ' ORDER BY p.created_at, p.id) AS ids, (array_agg(p.id ORDER BY p.id DESC))[1] AS any_id
-  -- A payment that names no provider may be of the other's.
-  FROM (
-    SELECT p.id, p.created_at, p.provider_ref, coalesce(p.provider, min(p.provider) OVER (PARTITION BY p.provider_ref)) AS provider
-    FROM shared s JOIN payments p ON p.provider_ref = s.provider_ref
-  ) p
-  GROUP BY p.provider, p.provider_ref
-  HAVING count(*) > 1
+  SELECT p.*, count(*) OVER (PARTITION BY p.whose, p.provider_ref) AS n,
+    string_agg(coalesce(p.id::text, 'NULL'), ', ') OVER (w ROWS BETWEEN 20 PRECEDING AND 20 FOLLOWING) AS ids,
+    row_number() OVER (PARTITION BY p.whose, p.provider_ref ORDER BY p.id DESC NULLS LAST) AS nth
+  FROM carriers p
+  WINDOW w AS (PARTITION BY p.whose, p.provider_ref ORDER BY p.created_at, p.id)
 )
 SELECT p.scope, p.key::text AS key, p.order_id::text AS order_id, p.id::text AS payment_id, p.provider_ref::text AS ref, p.amount, p.currency,
-  p.changed_at AS at, c.n::text || ' payments carry it: ' || c.ids AS detail
-FROM claims c
-JOIN payments p ON p.id = c.any_id
+  p.changed_at AS at, p.n::text || ' payments carry it: ' || p.ids AS detail
+FROM claims p
+WHERE p.n > 1 AND p.nth = 1
 ORDER BY p.changed_at DESC, p.provider, p.provider_ref
 LIMIT 200

@@ -6,19 +6,18 @@
 -- proof: webhook_events (provider, event_id) WHERE applied_at IS NOT NULL
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
 -- roles: webhook_events
-WITH repeated AS (
+WITH applied AS (
   SELECT DISTINCT w.provider, w.event_id
   FROM webhook_events w
   WHERE w.applied_at_raw > {$1 as webhook_events.applied_at} AND w.applied_at_raw <= {$2 as webhook_events.applied_at}
-    AND EXISTS (SELECT 1 FROM webhook_events o WHERE o.event_id = w.event_id AND o.provider IS NOT DISTINCT FROM w.provider
-      AND o.applied_at IS NOT NULL AND o.id <> w.id)
 ),
 twice AS (
-  SELECT w.provider, w.event_id, count(*) AS n, max(w.applied_at) AS at, max(w.type) AS type, max(w.provider_ref) AS ref
-  FROM repeated t
+  SELECT w.provider, w.event_id, count(*) AS n, max(w.applied_at) AS at, w.type, max(w.provider_ref::text) AS ref
+  FROM applied t
   JOIN webhook_events w ON w.event_id = t.event_id AND w.provider IS NOT DISTINCT FROM t.provider
   WHERE w.applied_at IS NOT NULL
-  GROUP BY w.provider, w.event_id
+  GROUP BY w.provider, w.event_id, w.type
+  HAVING count(*) > 1
 )
 SELECT
   p.scope,
@@ -34,7 +33,7 @@ FROM twice t
 LEFT JOIN LATERAL (
   SELECT q.scope, q.key::text, q.order_id::text, q.id::text, q.amount, q.currency
   FROM payments q
-  WHERE q.provider_ref = {t.ref as payments.provider_ref} AND (q.provider = t.provider) IS NOT FALSE
+  WHERE q.provider_ref = {t.ref as payments.provider_ref} AND (lower(q.provider) = lower(t.provider)) IS NOT FALSE
   ORDER BY q.created_at, q.id
   LIMIT 1
 ) p ON true

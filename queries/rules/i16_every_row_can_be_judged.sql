@@ -17,6 +17,12 @@ WITH odd AS (
     'payments.created_at is ' || CASE WHEN p.created_at IS NULL THEN 'NULL' ELSE 'in the future' END
   FROM payments p
   WHERE p.is_unfinished AND (p.created_at_raw IS NULL OR p.created_at_raw > {(-120) seconds before payments.created_at})
+-- if mapped
+  UNION ALL
+  SELECT p.scope, p.key::text, p.order_id::text, p.id::text, p.amount, p.currency, p.changed_at, 'payments.created_at is NULL or in the future'
+  FROM payments p
+  WHERE {$1 touched payments.changed_at} AND NOT (p.is_unfinished OR p.is_unnamed) AND (p.created_at <= now() + interval '2 minutes') IS NOT TRUE
+-- end
 -- if idempotency_keys.status, idempotency_keys.done
   UNION ALL
   SELECT k.scope, k.key::text, k.order_id::text, NULL, NULL, NULL, k.created_at, 'idempotency_keys.status is ' || coalesce(k.status, 'NULL')

@@ -40,3 +40,27 @@ async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
     assert_eq!(told.iter().map(|one| one.says).collect::<Vec<_>>(), [Says::Refunded]);
     assert_eq!(store.case(&id).await.unwrap().unwrap().webhooks.unwrap().len(), 1);
 }
+
+#[tokio::test]
+async fn a_select_sees_the_real_tables_and_ids_need_not_be_unique() {
+    let tables = "
+        CREATE TABLE pays AS SELECT v.*, 'ok' AS word, now() - interval '1 hour' + cents * interval '1 s' AS made
+        FROM (VALUES (1, 'a', 100, 7), (2, 'a', 200, 8), (2, 'b', 900, 9), (NULL, 'c', 400, 9)) v (id, cart, cents, charge);
+        CREATE TABLE inbox AS SELECT 7 AS charge, topic, now() - interval '1 hour' AS came, now() - done * interval '1 hour' AS done
+        FROM (VALUES ('CAPTURE', 1), ('CAPTURE', 1), ('REFUND', NULL)) v (topic, done)";
+    let described = r#"
+        [schemas.shop.tables]
+        payments = { from = "shop.pays", id = "id", order_id = "cart", amount = "cents", currency = { value = "EUR" },
+            status = "word", open = ["new"], succeeded = ["ok"], provider_ref = "charge", created_at = "made" }
+        webhook_events = { from = "SELECT * FROM shop.inbox WHERE EXISTS (SELECT failure_reason FROM payments)",
+            id = "charge", event_id = "charge", provider_ref = "charge", type = "topic", verified = { where = "true" },
+            received_at = "came", applied_at = "done" }
+    "#;
+    let (_ground, store) = opened(tables, described).await;
+    let snapshot = audited(&store).await;
+    let broken = snapshot.rules.iter().filter(|report| !report.breaches().is_empty());
+    let broken: Vec<String> = broken.map(|report| format!("{} {}", report.rule.id, report.money())).collect();
+    assert_eq!(broken, ["I1 EUR 2.00", "I4 EUR 9.00", "I11 EUR 1.00"]);
+    assert_eq!(snapshot.pulse_of(Signal::Webhooks).unwrap().count.least(), 1, "the refund waits");
+    assert_eq!(store.case(&RecordId::new("payment", "1")).await.unwrap().unwrap().webhooks.unwrap().len(), 2);
+}

@@ -101,7 +101,7 @@ const WEBHOOK_EVENTS: Roles = &[
     ("event_id", Id, true),
     ("provider", Text, false),
     ("type", Text, true),
-    ("provider_ref", Text, true),
+    ("provider_ref", Id, true),
     ("status", Text, false),
     ("verified", State, true),
     ("received_at", Time, true),

@@ -34,7 +34,7 @@ impl Tables<'_> {
             let known = after.split_once('}').and_then(|(place, rest)| Some(self.expression(place)? + rest));
             own.push_str(&known.unwrap_or_else(|| format!("{{{after}")));
         }
-        let entries = if roles == Some("reference") { String::new() } else { self.entries(&own).join(",\n") };
+        let entries = if roles == Some("reference") { String::new() } else { self.entries(&mut own).join(",\n") };
         let whole = match own.strip_prefix("WITH") {
             _ if entries.is_empty() => own.clone(),
             Some(rest) => format!("WITH {entries},\n{}", rest.trim_start()),
@@ -75,30 +75,25 @@ impl Tables<'_> {
         Err(format!("{} has nothing mapped for {role} in [schemas.{}.tables.{relation}]", table.from, mapping.name))
     }
 
-    /// The entries of the WITH list for the relations that a question names.
-    fn entries(self, question: &str) -> Vec<String> {
-        let (mut filled, mut empty) = (Vec::new(), Vec::new());
-        let words: Vec<&str> = question.split([' ', '\n', ',', '(', ')']).collect();
-        // An entry hides the table of its name from those after it.
-        for (prefix, relation) in
-            ["linked_", ""].iter().flat_map(|prefix| Relation::VARIANTS.iter().map(move |one| (*prefix, one)))
-        {
-            let name = format!("{prefix}{}", relation.word());
-            if !words.windows(2).any(|pair| matches!(pair, ["FROM" | "JOIN", table] if *table == name)) {
-                continue;
+    /// The entries of the WITH list for the relations that a question names. Each gets a name that no table has: it would
+    /// hide that table from a mapping's own SQL.
+    fn entries(self, question: &mut String) -> Vec<String> {
+        let mut entries = Vec::new();
+        for (prefix, relation) in Relation::VARIANTS.iter().flat_map(|one| [("", one), ("linked_", one)]) {
+            let (name, length) = (format!("{prefix}{}", relation.word()), question.len());
+            for word in ["FROM", "JOIN"] {
+                *question = question.replace(&format!("{word} {name} "), &format!("{word} unstuck_{name} "));
             }
             let select = match self {
+                _ if question.len() == length => continue,
                 Self::Reference => library::text(&format!("reference/relations/{}.sql", relation.word()))
                     .map(|text| kept_lines(text, |_| true)),
                 Self::Mapped(_, relations) => relations.get(relation).filter(|_| prefix.is_empty()).map(Bound::select),
             };
-            let list = if select.is_some() { &mut filled } else { &mut empty };
-            list.push(format!(
-                "{name} AS NOT MATERIALIZED ({})",
-                select.unwrap_or_else(|| Bound::empty(*relation).select())
-            ));
+            let select = select.unwrap_or_else(|| Bound::empty(*relation).select());
+            entries.push(format!("unstuck_{name} AS NOT MATERIALIZED ({select})"));
         }
-        [filled, empty].concat()
+        entries
     }
 
     /// What stands for a place; `None` for braces that belong to the SQL.
