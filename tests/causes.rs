@@ -1,6 +1,6 @@
 //! Why payments wait: only what the evidence proves is called a cause.
 
-use console::signals::cause::{Group, changed_before, groups};
+use console::signals::cause::{self, Group, changed_before};
 use guard::snapshot::{Signal, Snapshot, WhatChanged};
 use payments::answer::Answer;
 use payments::ids::{Holder, ProviderName};
@@ -34,6 +34,10 @@ fn held_by(pod: &str, key: &str, old: u64) -> Record {
     Record { lease, ..record("shop-eu", key, key, 1_000, old, RecoveryPoint::ProviderCalled) }
 }
 
+fn groups(snapshot: &Snapshot) -> Vec<Group> {
+    cause::groups(snapshot, &cause::records_at(snapshot, &cause::waiting_places(snapshot, LATE)))
+}
+
 fn told(groups: &[Group]) -> Vec<(usize, &str)> {
     groups.iter().map(|group| (group.records.len(), group.why.as_str())).collect()
 }
@@ -43,7 +47,7 @@ fn a_worker_that_died_with_the_lease_is_the_cause_of_all_it_held() {
     let records = vec![held_by("pod-b", "a", 100), held_by("pod-b", "b", 95), held_by("pod-a", "c", 95)];
     let changes = [(80, "deploy", "pod-b was killed: out of memory"), (120, "deploy", "payments 2.14.0")];
     let snapshot = picture(records, &changes);
-    let groups = groups(&snapshot, LATE);
+    let groups = groups(&snapshot);
     let why = "pod-b was killed: out of memory, after calling acme-psp";
     assert_eq!(told(&groups), [(2, why), (1, "no answer of acme-psp is stored; no common cause found")]);
     let before: Vec<_> = changed_before(groups[0].since, &snapshot).iter().map(|change| &change.what).collect();
@@ -54,7 +58,7 @@ fn a_worker_that_died_with_the_lease_is_the_cause_of_all_it_held() {
 fn without_the_events_no_cause_is_invented() {
     let records = vec![held_by("pod-b", "a", 100), held_by("pod-b", "b", 95)];
     let snapshot = picture(records, &[(300, "deploy", "pod-b was killed: out of memory")]);
-    assert_eq!(told(&groups(&snapshot, LATE)), [(2, "no common cause found")], "it was killed before");
+    assert_eq!(told(&groups(&snapshot)), [(2, "no common cause found")], "it was killed before");
 }
 
 #[test]
@@ -73,7 +77,7 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
         (1, "open for more than a day"),
         (1, "no common cause found"),
     ];
-    assert_eq!(told(&groups(&snapshot, LATE)), expected);
+    assert_eq!(told(&groups(&snapshot)), expected);
     snapshot.stuck = Answer::known(vec![open("a key of one of them", 600, "stripe")], noon()).into();
-    assert_eq!(told(&groups(&snapshot, LATE)), expected, "a table of keys hides none and doubles none");
+    assert_eq!(told(&groups(&snapshot)), expected, "a table of keys hides none and doubles none");
 }

@@ -108,3 +108,12 @@ fn of_many_databases_only_the_one_on_the_screen_is_watched_closely() {
         assert_eq!(close(&fleet), watched, "after {key}");
     }
 }
+
+#[test]
+fn a_console_that_nobody_touches_draws_every_other_second() {
+    let mut one = Fleet::new(vec![Console::with(calm(), "dark", Acting::On).model]);
+    one.update(0, Msg::Resized(80, 24), Now(noon()));
+    let frames = std::iter::successors(Some(noon()), |last| Some(one.next_wake(Now(*last))));
+    let gaps: Vec<i64> = frames.clone().zip(frames.skip(1)).map(|(a, b)| (b - a).num_seconds()).take(40).collect();
+    assert_eq!((&gaps[..30], &gaps[33..]), (&[1; 30][..], &[2; 7][..]));
+}

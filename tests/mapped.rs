@@ -6,7 +6,7 @@ mod decided;
 use std::sync::Arc;
 
 use console::signals::alarm::Level;
-use guard::snapshot::{Signal, Snapshot};
+use guard::snapshot::{Attention, Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::money::Money;
 use payments::rule::{Reach, RuleState};
@@ -273,4 +273,14 @@ async fn an_e_mail_address_or_card_digits_give_candidates_and_never_an_answer() 
     assert!(told("card 4242, EUR 99.00").contains("Nothing was found"), "another amount is somebody else's");
     let named = told("order 4242, from ada@example.org");
     assert!(named.contains("4242") && !named.contains("candidate") && !named.contains("Nothing was found"), "{named}");
+}
+
+#[tokio::test]
+async fn a_distant_database_has_short_lists_and_whole_counts_until_somebody_opens_it() {
+    let (_ground, store) = opened(&TRANSFERS.replace("g <= 3", "true"), TRANSFERS_DESCRIBED).await;
+    for (attention, listed) in [(Attention::Distant, 50), (Attention::Close, 100)] {
+        store.set_attention(attention);
+        let snapshot = store.poll().await.unwrap();
+        assert_eq!((unknown(&snapshot).0, snapshot.unknown.value().unwrap().len()), (99, listed));
+    }
 }

@@ -108,11 +108,12 @@ impl Verdict {
                 );
             }
         };
+        let waiting = cause::waiting_places(&snapshot, setup.context.policy.stuck_after);
         let assessment = alarm::assess(&snapshot, &setup.normals);
         let causes: Vec<Group> = assessment
             .waiting
             .iter()
-            .flat_map(|_| cause::groups(&snapshot, setup.context.policy.stuck_after))
+            .flat_map(|_| cause::groups(&snapshot, &cause::records_at(&snapshot, &waiting)))
             .collect();
         let why = causes.first().map(|first| format!("{} of them: {}", first.count(), first.why));
         let more = why.into_iter().chain(waiting_sentence(&snapshot, snapshot.db_now));

@@ -49,7 +49,7 @@ impl Session {
                 continue;
             }
             let (at, Now(now)) = (self.fleet.at, clock::now());
-            let wake = self.fleet.consoles.get(at).map_or(now, |console| console.next_wake(Now(now)));
+            let wake = self.fleet.next_wake(Now(now));
             // Answers come before input, so that a key never acts on a state that is known to be old.
             (place, msg) = tokio::select! {
                 biased;

@@ -15,12 +15,15 @@ use crate::msg::Msg;
 use crate::place::{Place, ScreenId};
 use crate::update::update;
 use guard::snapshot::Attention;
-use payments::time::Now;
+use payments::time::{Instant, Now, Seconds};
 
 mod page;
 
 /// Up to so many databases are all watched closely.
 const FEW: usize = 4;
+
+/// So long after the last key, the clock on the screen moves every other second.
+const IDLE_AFTER: Seconds = Seconds(30);
 
 #[derive(Debug)]
 pub struct Fleet {
@@ -29,6 +32,7 @@ pub struct Fleet {
     pub at: usize,
     shown: Shown,
     input: InputGuards,
+    touched: Instant,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,7 +44,7 @@ enum Shown {
 impl Fleet {
     pub fn new(consoles: Vec<Model>) -> Self {
         let shown = if consoles.len() > 1 { Shown::All } else { Shown::One };
-        let mut fleet = Self { consoles, at: 0, shown, input: InputGuards::default() };
+        let mut fleet = Self { consoles, at: 0, shown, input: InputGuards::default(), touched: Instant::default() };
         fleet.show(shown);
         fleet
     }
@@ -70,8 +74,18 @@ impl Fleet {
             && polls.is_some_and(|(old, new)| old.at_risk == new.at_risk)
     }
 
+    /// When the next frame is due, if nothing happens.
+    pub fn next_wake(&self, now: Now) -> Instant {
+        let Some(console) = self.consoles.get(self.at) else { return now.0 };
+        let is_idle = IDLE_AFTER.after(self.touched) < now.0 && console.is_browsing();
+        Seconds((is_idle && now.0.timestamp() % 2 == 0).into()).after(console.next_wake(now))
+    }
+
     /// Takes a message for the console at this place; the effects are that console's. The terminal speaks to `at`.
     pub fn update(&mut self, place: usize, msg: Msg, now: Now) -> Vec<Effect> {
+        if matches!(msg, Msg::Key(_) | Msg::Resized(..)) {
+            self.touched = now.0;
+        }
         let may_leave = self.consoles.len() > 1 && self.on_view().is_some_and(Model::is_browsing);
         match (&msg, self.shown) {
             (Msg::Resized(width, height), _) => {

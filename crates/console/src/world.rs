@@ -169,7 +169,7 @@ impl World {
     /// Why payments wait: groups with one cause each, the largest first.
     pub fn causes(&self) -> &[Group] {
         let Some(seen) = self.picture.shown() else { return &[] };
-        seen.causes.get_or_init(|| cause::groups(&seen.snapshot, self.setup.context.policy.stuck_after))
+        seen.causes.get_or_init(|| cause::groups(&seen.snapshot, &self.waiting()))
     }
 
     /// The listed records that the first sentence counts.

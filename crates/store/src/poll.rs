@@ -57,6 +57,7 @@ pub(super) struct PollState {
 #[derive(Clone)]
 struct Lists {
     due: Instant,
+    page: i64,
     signals: Vec<Pulse>,
     stuck: Arc<Answer<Vec<Record>>>,
     unknown: Arc<Answer<Vec<Record>>>,
@@ -94,8 +95,12 @@ pub(super) async fn poll(
     let counted = asking.ask(Question::Pulse, &limits).await.map(|lines| rows::pulses(&lines));
     let at_risk = counted.as_ref().ok().and_then(|(_, at_risk)| at_risk.clone());
     let mut pulse = asking.answer(counted.map(|(pulse, _)| pulse));
-    let later = if locked(books).attention == Attention::Distant { DISTANT } else { Duration::ZERO };
-    let lists = lists(asking, state.lists.take().filter(|last| clock() < last.due + later), &pulse, options).await;
+    let (later, page) = match locked(books).attention {
+        Attention::Close => (Duration::ZERO, options.page),
+        Attention::Distant => (DISTANT, SHORT),
+    };
+    let last = state.lists.take().filter(|last| clock() < last.due + later && last.page == page);
+    let lists = lists(asking, last, &pulse, options.policy.stuck_after, page).await;
     let Lists { stuck, unknown, .. } = state.lists.insert(lists).clone();
     let rates = rates::tail(asking, books).await;
     let rates = asking.answer(rates);
@@ -122,7 +127,13 @@ fn escalated(listed: &[HandedOver], page: i64) -> Pulse {
 }
 
 /// Reads the lists when a signal changed, when the signals are not known, and when there are no `last` ones.
-async fn lists(asking: &mut Asking<'_>, last: Option<Lists>, pulse: &Answer<Vec<Pulse>>, with: &StoreOptions) -> Lists {
+async fn lists(
+    asking: &mut Asking<'_>,
+    last: Option<Lists>,
+    pulse: &Answer<Vec<Pulse>>,
+    late: Seconds,
+    page: i64,
+) -> Lists {
     // The oldest transaction is another one all the time.
     let signals = pulse.value().into_iter().flatten().filter(|one| one.signal != Signal::Xmin);
     let signals: Vec<Pulse> = signals.cloned().collect();
@@ -130,11 +141,17 @@ async fn lists(asking: &mut Asking<'_>, last: Option<Lists>, pulse: &Answer<Vec<
         return last;
     }
     let began = clock();
-    let stuck = asking.panel(Question::Stuck, &[Given::int(with.policy.stuck_after.0), Given::Int(with.page)]).await;
-    let unknown = asking.panel(Question::Unknown, &[Given::Int(with.page)]).await;
+    let stuck = asking.panel(Question::Stuck, &[Given::int(late.0), Given::Int(page)]).await;
+    let unknown = asking.panel(Question::Unknown, &[Given::Int(page)]).await;
     let rest = clock().duration_since(began).saturating_mul(1_000).clamp(SAME_LISTS, SAME_LISTS * 3);
     let failed = stuck.unanswered().or(unknown.unanswered()).is_some();
-    Lists { due: if failed { began } else { began + rest }, signals, stuck: stuck.into(), unknown: unknown.into() }
+    Lists {
+        due: if failed { began } else { began + rest },
+        page,
+        signals,
+        stuck: stuck.into(),
+        unknown: unknown.into(),
+    }
 }
 
 /// The reports and what is open of them: known together or not at all.

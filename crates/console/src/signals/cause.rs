@@ -83,14 +83,13 @@ fn is_off(change: &WhatChanged) -> bool {
     OFF.iter().any(|word| what.starts_with(word))
 }
 
-/// Groups what is stuck or has no final answer, the largest group first. `late` is how old an open payment has to be.
-pub fn groups(snapshot: &Snapshot, late: Seconds) -> Vec<Group> {
+/// Groups the records that wait, the largest group first.
+pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
     let mut by_reason: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
-    let waiting = records_at(snapshot, &waiting_places(snapshot, late));
     let endings: Vec<_> = endings(snapshot).collect();
-    for record in &waiting {
+    for record in waiting {
         let ended = endings.iter().copied().find(|change| ended_its_worker(change, record));
-        by_reason.entry(reason(record, ended, &waiting, snapshot)).or_default().push(record);
+        by_reason.entry(reason(record, ended, waiting, snapshot)).or_default().push(record);
     }
     let counted = snapshot.at_risk.as_ref().and_then(|all| all.count).map_or(0, Count::least);
     let unlisted = counted.saturating_sub(u64::try_from(waiting.len()).unwrap_or(u64::MAX));

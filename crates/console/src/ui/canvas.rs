@@ -78,6 +78,13 @@ impl<'a> Canvas<'a> {
         let style = self.style(role);
         let safe = safe_text_in(text, self.charset());
         let mut x = area.x;
+        if safe.is_ascii() {
+            for (letter, column) in safe.chars().zip(area.x..area.right()) {
+                self.buffer.cell_mut((column, area.y)).map(|cell| cell.set_char(letter).set_style(style));
+                x = column + 1;
+            }
+            return x;
+        }
         for grapheme in safe.graphemes(true) {
             let width = u16::try_from(grapheme.width()).unwrap_or(u16::MAX);
             if width == 0 {

@@ -116,7 +116,7 @@ fn unanswerable(file: &RuleFile, policy: &RulePolicy) -> Option<String> {
     if let Some(off) = &file.unfit {
         return Some(off.to_string());
     }
-    let values = serde_json::json!(policy);
+    let values = file.needs.first().map(|_| serde_json::json!(policy))?;
     // Named as they are written in the configuration.
     let missing: Vec<&str> = file
         .needs
