@@ -4,10 +4,14 @@ use console::signals::cause::{self, Group, changed_before};
 use guard::snapshot::{Signal, Snapshot, WhatChanged};
 use payments::answer::Answer;
 use payments::ids::{Holder, ProviderName};
+use payments::money::Count;
 use payments::payment::PaymentStatus;
 use payments::record::{Lease, Record, RecoveryPoint};
+use payments::sweep::{self, Found, Sweep};
 use payments::time::Seconds;
 
+use crate::support::console::Console;
+use crate::support::picture::{draw, words};
 use crate::support::scenario::{ago, calm, noon, record};
 
 const LATE: Seconds = Seconds(60);
@@ -80,4 +84,28 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
     assert_eq!(told(&groups(&snapshot)), expected);
     snapshot.stuck = Answer::known(vec![open("a key of one of them", 600, "stripe")], noon()).into();
     assert_eq!(told(&groups(&snapshot)), expected, "a table of keys hides none and doubles none");
+}
+
+#[test]
+fn open_payments_of_a_team_have_their_bars_and_a_sweep_that_is_not_through_claims_no_hour() {
+    let open = |nth: u64| Record {
+        payment_status: Some(PaymentStatus::Pending),
+        ..record("payment", &nth.to_string(), "o", 500, 600 * nth, RecoveryPoint::ProviderCalled)
+    };
+    let mut pulse = calm().pulse.value().unwrap().clone();
+    pulse.iter_mut().find(|one| one.signal == Signal::Unknown).unwrap().count = Count::Exactly(4);
+    let (provider, found) = (ProviderName::new("labpay"), Ok(Found::default()));
+    let snapshot = Snapshot {
+        pulse: Answer::known(pulse, noon()),
+        unknown: Answer::known((1..=4).map(open).collect(), noon()).into(),
+        rules: sweep::reports(&[Sweep { provider, at: noon(), since: Some(ago(600)), requests: 75, found }]),
+        signals_off: [(Signal::Pending, String::new())].into(),
+        ..calm()
+    };
+    let pictures = [("ascii", 80, 24), ("dark", 130, 36)].map(|(look, width, height)| {
+        let console = Console::with(snapshot.clone(), look, console::Acting::Off);
+        words(&draw(&console.model, width, height, console.now))
+    });
+    insta::assert_snapshot!("payments_only", pictures.join("\n"));
+    Console::showing(snapshot).keys("5").shows("time: 75");
 }

@@ -109,6 +109,10 @@ fn pulse(world: &World, snapshot: &Snapshot, axis: Axis, signal: Signal, name: &
     }
     let records: Vec<_> = match signal {
         Signal::Stuck => snapshot.stuck.value().into_iter().flatten().collect(),
+        // On a team's own tables, every open payment that is late.
+        Signal::Unknown if snapshot.signals_off.contains_key(&Signal::Pending) => {
+            world.waiting().into_iter().filter(|record| record.payment_status.is_some()).collect()
+        }
         Signal::Unknown => {
             let unknown = world.waiting().into_iter();
             unknown.filter(|record| record.payment_status == Some(payments::payment::PaymentStatus::Unknown)).collect()
