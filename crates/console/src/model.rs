@@ -76,7 +76,7 @@ pub struct Model {
 impl Model {
     /// A console that knows nothing yet.
     pub fn new(setup: Setup) -> Self {
-        Self {
+        let mut model = Self {
             place: Place::Screen(if setup.team.seat == Seat::Support { ScreenId::TICKET } else { ScreenId::OVERVIEW }),
             drill: setup.practice.lesson.as_ref().map(|_| Drill::default()),
             world: World::new(setup),
@@ -93,7 +93,12 @@ impl Model {
             last_ticket: String::new(),
             reading: None,
             last_outcome: None,
+        };
+        // From the first key on: an id that lost its first letters may be somebody else's.
+        if model.world.setup.team.seat == Seat::Support {
+            model.open_find_box();
         }
+        model
     }
 
     /// The plan dialog, if it is open.

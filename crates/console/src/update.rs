@@ -5,11 +5,9 @@ use crate::dialog::{Dialog, reader};
 use crate::effect::{Effect, Run};
 use crate::model::{Leave, Model};
 use crate::msg::{GuardMsg, Msg, Read, TicketMsg};
-use crate::out::Open;
 use crate::out::Out;
 use crate::place::{Place, ScreenId};
 use crate::world::Acting;
-use crate::world::team::Seat;
 use guard::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::time::Now;
@@ -46,10 +44,6 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
         Msg::Wake => return model.in_plan(|plan, world| plan.on_wake(world, now)),
         Msg::Connected(facts) => {
             model.world.setup.context.role.clone_from(&facts.role);
-            if model.world.facts.is_none() && model.world.setup.team.seat == Seat::Support && model.line.is_none() {
-                model.world.facts = Some(*facts);
-                return Open::FindBox.into();
-            }
             let said = model.world.facts.take().and_then(|before| before.read_only);
             if let Some(why) = &model.world.facts.insert(*facts).read_only
                 && said.as_ref() != Some(why)

@@ -163,7 +163,7 @@ impl Model {
             }
             Open::NoDelete => self.show_no_delete(),
             Open::FindBox => {
-                self.set_line(Some(LineInput { typing: Typing::Find, field: Field::new(LONGEST_QUESTION) }));
+                self.open_find_box();
                 return Out::to(Place::Screen(ScreenId::TICKET));
             }
         }
@@ -195,5 +195,9 @@ impl Model {
                 line.as_ref().filter(|line| matches!(line.typing, Typing::Find)).map(|line| line.field.shown());
         }
         self.line = line;
+    }
+
+    pub(crate) fn open_find_box(&mut self) {
+        self.set_line(Some(LineInput { typing: Typing::Find, field: Field::new(LONGEST_QUESTION) }));
     }
 }
