@@ -284,3 +284,15 @@ async fn a_distant_database_has_short_lists_and_whole_counts_until_somebody_open
         assert_eq!((unknown(&snapshot).0, snapshot.unknown.value().unwrap().len()), (99, listed));
     }
 }
+
+#[tokio::test]
+async fn a_ticket_has_the_right_amount_where_no_payment_is_ever_open_and_a_key_alone_is_not_known() {
+    let keys = "from = \"shop.transfers\"\ncreated_at = \"made\"";
+    let described = TRANSFERS_DESCRIBED.replace(r#"open = ["SENT"]"#, "").replace(r#"from = "@payments""#, keys);
+    let (ground, store) = opened(TRANSFERS, &described).await;
+    let case = store.case(&RecordId::new("payment", "00000000-0000-0000-0000-000000000007")).await.unwrap().unwrap();
+    assert_eq!(case.payments.unwrap()[0].amount, Some(1_050));
+    let place = Place::new().with("UNSTUCK_DATABASE_URL", &ground.url()).file("unstuck.toml", &described);
+    let ran = place.run(&["triage", "k7"]);
+    assert!(ran.complained.contains("nothing tells its payment"), "{ran:?}");
+}

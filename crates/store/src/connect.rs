@@ -142,8 +142,8 @@ pub(super) async fn glance(options: &StoreOptions, reading: &mut Reading) -> Res
 /// Compares every question with the tables, and finds out whether anything may be changed.
 pub(super) async fn look_around(options: &StoreOptions, reading: &mut Reading) -> Result<Bound, StoreError> {
     let mut bound = glance(options, reading).await?;
-    if let Ok(unknown) = bound.profile.question(Question::Unknown)
-        && reading.describe(unknown).await.unwrap_or_default().get("amount").is_some_and(|kind| kind == "numeric")
+    if let Ok(priced) = bound.profile.question(Question::Unknown).or(bound.profile.question(Question::Record))
+        && reading.describe(priced).await.unwrap_or_default().get("amount").is_some_and(|kind| kind == "numeric")
     {
         bound.unit = Unit::Whole;
         if options.mapping.is_none() {

@@ -58,7 +58,9 @@ pub(super) async fn gather(
     let ids = find(store.as_ref(), what, args.scope.as_deref()).await?;
     let read = Inquiry::read(store.as_ref(), &ids).await.map_err(|error| not_known(error.to_string()))?;
     let (Some(mut inquiry), Some(id)) = (read, ids.first().cloned()) else {
-        return Err(Refused::Nothing(what.to_owned()));
+        return Err(not_known(format!(
+            "{what:?} is there, but nothing tells its payment. Ask by the order or payment."
+        )));
     };
     inquiry.case.asked = Some(what.to_owned());
     let asks = args.lookup || args.refunds.is_some();
