@@ -117,7 +117,9 @@ async fn work_on(options: &StoreOptions) -> RecordId {
     let snapshot = store.poll().await.unwrap();
     assert_eq!(snapshot.unanswered(), []);
     assert_eq!(snapshot.pulse_of(Signal::Unknown).unwrap().money.to_string(), "EUR 42.00");
-    let broken = snapshot.rules.iter().filter(|report| !matches!(report.state, RuleState::Holds { .. }));
+    let asked = snapshot.rules.iter().filter(|report| !matches!(report.state, RuleState::Off { .. }));
+    assert_eq!(asked.clone().count(), if options.mapping.is_some() { 3 } else { 16 });
+    let broken = asked.filter(|report| !matches!(report.state, RuleState::Holds { .. }));
     let broken: Vec<_> = broken.map(|report| (report.rule.id.as_str(), report.breaches().len())).collect();
     assert_eq!(broken, [("I1", 1)]);
     let id = store.find(&SearchTerm::Id("P-102".to_owned())).await.unwrap().remove(0).id;

@@ -235,8 +235,10 @@ fn timeless(screen: &str) -> String {
         (r"\bconsole_\w+", "L"),
         // The provider's list and calls are read in their own turn.
         (r"\bread \d+ s ago|\blabpay +\d+ +\d+|\banswers a minute +\S+", "N"),
-        // Seconds in front of a drawing of what happened.
+        // Seconds in front of a drawing whose head is covered.
         (r"(?m)^ +\d+\.\d  ", ""),
+        // The drawing of what happened: the client's retries race with the kill, and equal neighbours are one line.
+        (r"(?s)\bs +client +pod-.*", ""),
         // What the traffic beside the story came to so far.
         (
             r"\d+(\.\d+)?%|\bof \d+\b|\b\d+ (ms|queries)\b|\btransaction \w+|(409 key|422 other|503 outcome|Answers /min).*",
