@@ -19,7 +19,7 @@ use super::team::{Team, ask, setting};
 use crate::support::cluster::shared;
 use crate::support::keys::Key;
 use crate::support::pty::Pty;
-use crate::support::scene::{Console, Scene, Stuck, adapter_at};
+use crate::support::scene::{Console, Scene, adapter_at};
 
 /// A way to the server that goes mute while the switch is on; what was open then is cut afterwards.
 async fn network(server: u16) -> (u16, watch::Sender<bool>) {
@@ -89,9 +89,8 @@ async fn second_operator(world: &World, console: &mut Console, until: Instant) {
     while Instant::now() < until {
         for found in ask(world, EXPIRED).await {
             let (scope, key) = found.split_once(' ').unwrap();
-            let stuck = Stuck { id: RecordId::new(scope, key), order: String::new(), amount: 0 };
             for request in [Request::LookUp, Request::Resume] {
-                if let Ok(armed) = console.armed(request, &stuck).await {
+                if let Some(armed) = console.armed_if_read(request, &RecordId::new(scope, key)).await {
                     console.act(armed).await;
                 }
             }

@@ -410,6 +410,13 @@ impl Console {
         self.arm(plan, stuck).await
     }
 
+    /// The same where the database may not answer: the person tries again later.
+    pub async fn armed_if_read(&self, request: Request, id: &RecordId) -> Option<Armed> {
+        let plan = draw(request, &self.store.record_facts(id).await.ok()??, &self.context, clock::now()).ok()?;
+        let words = words(&plan);
+        plan.arm(&self.store.record_facts(id).await.ok()??, &words, &self.context, clock::now()).ok()
+    }
+
     /// Arms a plan on a fresh reading.
     pub async fn arm(&self, plan: Plan, stuck: &Stuck) -> Result<Armed, Refused> {
         let words = words(&plan);
