@@ -200,6 +200,9 @@ fn a_paste_is_one_notice(pty: &mut Pty) {
     }
     pty.press(Key::Char('2'));
     pty.wait_for(r"\[2 Stuck");
+    // All of it is read at once: no rest waits for the next key.
+    pty.raw(format!("{}\x1b[200~the end\x1b[201~", "%".repeat(3_000)).as_bytes());
+    pty.wait_for("Ignored pasted text of 7 characters");
 }
 
 /// Small, large, too small, and back.
