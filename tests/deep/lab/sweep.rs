@@ -33,9 +33,7 @@ const LIMIT: Duration = Duration::from_mins(3);
 async fn swept(name: &str, seed: u64, limit: Duration, done: impl Fn(&Found) -> bool) -> Found {
     let traffic = TrafficRate::PerSecond(2);
     let options = WorldOptions { seed, traffic, ..WorldOptions::quiet(Some(incident::find(name).unwrap())) };
-    let cluster = shared().await;
-    let _log = LogGuard::over(cluster);
-    let world = World::start_in(cluster, options).await.unwrap();
+    let world = World::start_in(shared().await, options).await.unwrap();
     world.story().await.unwrap();
     let store = PgStore::new(Scene::patient(StoreOptions::new(world.console_options())));
     let adapter = provider::built_in("lab").unwrap().named(ProviderName::new("labpay")).at(world.provider_url());
@@ -54,6 +52,8 @@ async fn swept(name: &str, seed: u64, limit: Duration, done: impl Fn(&Found) -> 
 }
 
 async fn on_all_seeds(name: &'static str, done: fn(&Found) -> bool) {
+    // One guard for all: reading the log blocks the task, and other worlds' transactions would time out.
+    let _log = LogGuard::over(shared().await);
     let worlds = (0..SEEDS).map(|seed| async move { (seed, Box::pin(swept(name, seed, LIMIT, done)).await) });
     let all: Vec<(u64, Found)> = futures_util::stream::iter(worlds).buffer_unordered(WORLDS).collect().await;
     for (seed, found) in all {
@@ -74,6 +74,7 @@ async fn an_order_charged_twice_is_found() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_ordinary_day_has_nothing_to_find() {
+    let _log = LogGuard::over(shared().await);
     let day = |seed| async move {
         let found = Box::pin(swept("calm", seed, Duration::from_mins(1), |found| *found != Found::default())).await;
         assert_eq!(found, Found::default(), "seed {seed}");
