@@ -31,8 +31,13 @@ hits AS (
   SELECT p.scope, p.key::text AS key, p.order_id::text AS order_id, p.id::text AS payment_id, p.why, p.nth, p.created_at, p.amount, p.currency FROM paid p
   UNION ALL
 -- if mapped
-  SELECT k.scope, k.key::text, k.order_id::text, k.payment_id::text, 'key', 7, k.created_at, NULL, NULL
-  FROM idempotency_keys k WHERE k.key = {$1 as idempotency_keys.key}
+  -- A key leads to the payment it names, unless order or day say that the id is another table's.
+  SELECT coalesce(p.scope, k.scope), coalesce(p.key::text, k.key::text), coalesce(p.order_id::text, k.order_id::text), k.payment_id::text,
+    'key', 7, k.created_at, p.amount, p.currency
+  FROM idempotency_keys k
+  LEFT JOIN payments p ON p.id = {k.payment_id as payments.id} AND (p.order_id::text = k.order_id::text) IS NOT FALSE
+    AND p.created_at BETWEEN k.created_at - interval '1 day' AND k.created_at + interval '1 day'
+  WHERE k.key = {$1 as idempotency_keys.key}
 -- else
   SELECT k.scope, k.key, k.order_id, NULL, 'key', 3, k.created_at, NULL, NULL
   FROM idempotency_keys k WHERE k.key = $1::text AND NOT EXISTS (SELECT 1 FROM payments p WHERE p.scope = k.scope AND p.key = k.key)

@@ -4,6 +4,7 @@ use guard::snapshot::{Lack, Signal};
 use payments::evidence::told::{Says, Told};
 use payments::ids::RecordId;
 use payments::time::Seconds;
+use triage::search_term::SearchTerm;
 
 use super::{TRANSFERS, TRANSFERS_DESCRIBED, audited, opened};
 
@@ -63,4 +64,21 @@ async fn a_select_sees_the_real_tables_and_ids_need_not_be_unique() {
     assert_eq!(broken, ["I1 EUR 2.00", "I4 EUR 9.00", "I11 EUR 1.00"]);
     assert_eq!(snapshot.pulse_of(Signal::Webhooks).unwrap().count.least(), 1, "the refund waits");
     assert_eq!(store.case(&RecordId::new("payment", "1")).await.unwrap().unwrap().webhooks.unwrap().len(), 2);
+}
+
+#[tokio::test]
+async fn a_key_leads_to_the_payment_it_names_unless_order_or_day_disagree() {
+    const PAYMENT: &str = "00000000-0000-0000-0000-000000000007";
+    let tables = format!(
+        "{TRANSFERS}; CREATE TABLE keys (idem text, transfer text, invoice int, at timestamptz);
+        INSERT INTO keys VALUES ('its', '{PAYMENT}', 7, now()), ('other order', '{PAYMENT}', 8, now()),
+          ('other day', '{PAYMENT}', NULL, now() - interval '3 days'), ('no id', 'x', 7, now())"
+    );
+    let keys = "from = 'shop.keys'\ncreated_at = 'at'\npayment_id = 'transfer'\norder_id = 'invoice'";
+    let (_ground, store) = opened(&tables, &TRANSFERS_DESCRIBED.replace(r#"from = "@payments""#, keys)).await;
+    for key in ["its", "other order", "other day", "no id"] {
+        let found = store.find(&SearchTerm::Id(key.to_owned())).await.unwrap();
+        let expected = if key == "its" { RecordId::new("payment", PAYMENT) } else { RecordId::new("key", key) };
+        assert_eq!(found.into_iter().map(|one| one.id).collect::<Vec<_>>(), [expected]);
+    }
 }
