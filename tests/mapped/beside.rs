@@ -82,3 +82,19 @@ async fn a_key_leads_to_the_payment_it_names_unless_order_or_day_disagree() {
         assert_eq!(found.into_iter().map(|one| one.id).collect::<Vec<_>>(), [expected]);
     }
 }
+
+#[tokio::test]
+async fn a_column_of_the_wrong_type_is_named_with_its_line() {
+    let log = "[schemas.bank.tables.api_requests]\nfrom = 'shop.transfers'\nid = 'id'\nat = 'made'\nstatus = 'invoice'";
+    for (described, expected) in [
+        (
+            TRANSFERS_DESCRIBED.replace("made", "invoice"),
+            ":13: created_at needs a time, and invoice of shop.transfers is int8",
+        ),
+        (format!("{log}{TRANSFERS_DESCRIBED}"), ":3: id needs a number, and id of shop.transfers is uuid"),
+    ] {
+        let (_ground, store) = opened(TRANSFERS, &described).await;
+        let said = store.connect().await.unwrap_err().to_string();
+        assert!(said.contains(expected), "{said}");
+    }
+}

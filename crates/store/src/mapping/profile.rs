@@ -94,12 +94,13 @@ async fn types(
         )
     };
     let all: Vec<&str> = named.iter().map(|(_, _, expression)| expression.as_str()).collect();
-    let why = match reading.describe(&probe(table.line, &all.join(", "))).await {
-        Err(why @ StoreError::Database { .. }) => why,
-        described => return described,
-    };
     let wrong = |line: usize, what: String| StoreError::CannotAnswer {
         why: format!("{}:{line}: {what}. Put it right, or run: unstuck init", mapping.file),
+    };
+    let why = match reading.describe(&probe(table.line, &all.join(", "))).await {
+        Ok(types) if let Some((line, what)) = wrong_type(relation, table, &types) => return Err(wrong(line, what)),
+        Err(why @ StoreError::Database { .. }) => why,
+        described => return described,
     };
     let from = &table.from;
     if reading.describe(&probe(table.line, "true")).await.is_err() {
@@ -114,6 +115,22 @@ async fn types(
         }
     }
     Err(why)
+}
+
+/// The first column whose type its role cannot use: its line, and what to write.
+fn wrong_type(relation: Relation, table: &Table, types: &Types) -> Option<(usize, String)> {
+    relation.roles().iter().find_map(|(role, kind, _)| {
+        let (needed, fitting, conversion): (_, &[&str], _) = match (relation, kind) {
+            (_, Kind::Time) => ("a time", &["timestamptz", "timestamp", "date"], "to_timestamp(…)"),
+            (Relation::ApiRequests, Kind::Id) => ("a number", &["int2", "int4", "int8", "numeric"], "…::bigint"),
+            _ => return None,
+        };
+        let placed = table.roles.get(*role)?;
+        let column = placed.source.words().first()?;
+        let found = types.get(column).filter(|found| !fitting.contains(&found.as_str()))?;
+        let what = format!("{role} needs {needed}, and {column} of {} is {found}", table.from);
+        Some((placed.line, format!("{what}. Name another column, or a view that has {conversion}")))
+    })
 }
 
 /// Every expression over the table's columns that a mapping has: its line, its role, and the SQL.
