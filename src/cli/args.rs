@@ -124,9 +124,9 @@ pub enum CheckFormat {
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ShowArgs {
-    /// The namespace of the key: tenant, user or client
+    /// The namespace of the key: tenant, user or client. On your own tables also the word payment, or key
     pub scope: String,
-    /// The idempotency key
+    /// The idempotency key, or the id of the payment
     pub key: String,
     /// As one JSON object; what is not known is null
     #[arg(long)]

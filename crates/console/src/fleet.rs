@@ -78,7 +78,8 @@ impl Fleet {
     pub fn next_wake(&self, now: Now) -> Instant {
         let Some(console) = self.consoles.get(self.at) else { return now.0 };
         let is_idle = IDLE_AFTER.after(self.touched) < now.0 && console.is_browsing();
-        Seconds((is_idle && now.0.timestamp() % 2 == 0).into()).after(console.next_wake(now))
+        let (due, is_even_second) = (console.next_wake(now), now.0.timestamp() % 2 == 0);
+        if is_idle && is_even_second { Seconds(1).after(due) } else { due }
     }
 
     /// Takes a message for the console at this place; the effects are that console's. The terminal speaks to `at`.

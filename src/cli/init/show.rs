@@ -55,7 +55,8 @@ pub fn lines(found: &Discovery) -> Vec<String> {
 fn payment_role(found: &Discovery, payments: &Relation, role: &str, called: &str) -> Option<String> {
     let called = format!("  {called}");
     let Some(entry) = payments.get(role) else {
-        return (role == "currency").then(|| row(&called, "not in the table", "", ""));
+        return (role == "currency")
+            .then(|| row(&called, "not in the table", r#"write it: currency = { value = "EUR" }"#, ""));
     };
     let more = match role {
         "amount" => amount(found, payments),
