@@ -5,11 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use guard::action::Request;
+use guard::approval::Need;
 use guard::log::Outcome;
 use guard::plan::draw;
 use guard::plan_line::ReadBack;
 use guard::record_facts::RecordFacts;
-use payments::ids::RecordId;
+use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
+use payments::query::Query;
 use payments::time::Now;
 use serde_json::{Value, json};
 use sqlx::{Connection, Executor, PgConnection};
@@ -28,9 +30,12 @@ const STATE: &str = "SELECT state || ' ' || bank_ref FROM shop.transfers WHERE i
 
 /// The bank's tables with schema `unstuck` beside them, and a console that acts.
 async fn installed() -> (Ground, StoreOptions, Mapping) {
-    let text = TRANSFERS_DESCRIBED
-        .replace("provider_ref =", "provider_key = \"idem\"\n    provider = { value = \"lab\" }\n    provider_ref =");
-    let (mut ground, store) = opened(TRANSFERS, &text).await;
+    installed_on(TRANSFERS, TRANSFERS_DESCRIBED).await
+}
+
+async fn installed_on(tables: &str, text: &str) -> (Ground, StoreOptions, Mapping) {
+    let text = text.replace("order_id =", "provider_key = 'idem'\nprovider = { value = 'lab' }\norder_id =");
+    let (mut ground, store) = opened(tables, &text).await;
     let role = store.connect().await.unwrap().role;
     let mapping = described(&text);
     let owner = StoreOptions::new(ground.database.admin_options());
@@ -235,4 +240,43 @@ async fn notes_are_kept_and_another_description_only_reads() {
     options.mapping = Some(Arc::new(other));
     let why = PgStore::new(options).connect().await.unwrap().read_only.expect("read only");
     assert!(why.contains("another description"), "{why}");
+}
+
+#[tokio::test]
+async fn a_capture_event_in_a_teams_own_table_needs_signature_amount_and_a_second_person() {
+    let inbox = "CREATE TABLE inbox AS SELECT 1 AS id, 'CAPTURE' AS topic, 'b2' AS charge, true AS signed, now() AS at,
+        NULL::timestamptz AS applied, 1050 AS cents, 'EUR' AS ccy";
+    let events = "[schemas.bank.tables.webhook_events]
+        from = 'shop.inbox'
+        id = 'id'
+        event_id = 'id'
+        type = 'topic'
+        provider_ref = 'charge'
+        verified = { where = 'signed' }
+        received_at = 'at'
+        applied_at = 'applied'
+        captured_minor = 'cents'
+        currency = 'ccy'";
+    let (mut ground, options, _) =
+        installed_on(&format!("{TRANSFERS}; {inbox}"), &format!("{events}{TRANSFERS_DESCRIBED}")).await;
+    let store = PgStore::new(options);
+    for (change, is_planned) in [
+        ("UPDATE shop.inbox SET cents = 105", false),
+        ("UPDATE shop.inbox SET cents = 1050, ccy = 'USD'", false),
+        ("UPDATE shop.inbox SET ccy = 'EUR', signed = NULL", false),
+        ("UPDATE shop.inbox SET signed = true, charge = 'b3'", false),
+        ("UPDATE shop.inbox SET charge = 'b2'", true),
+        ("INSERT INTO shop.inbox VALUES (2, 'REFUND', 'b2', true, now())", false),
+    ] {
+        ground.run(change).await;
+        let mut facts = facts(&store).await;
+        let query = Query::about(&facts.detail, Operator::new("kim"));
+        if let Some(mut evidence) = store.look_up_in_reports(&query, &ProviderName::new("lab")).await.unwrap() {
+            evidence.id = Some(EvidenceId(1));
+            facts.evidence.push(evidence);
+        }
+        let plan = draw(Request::Resume, &facts, &context(), Now(facts.at));
+        assert_eq!(plan.is_ok(), is_planned, "{change}: {plan:?}");
+        assert!(plan.iter().all(|plan| matches!(plan.need(), Need::Yes(_))), "{plan:?}");
+    }
 }
