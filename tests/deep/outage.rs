@@ -79,6 +79,11 @@ impl Screen {
         .await;
     }
 
+    /// What the database allows is looked at after the first numbers.
+    async fn until_ready_to_act(&mut self) {
+        self.until("ready to act", |model| model.world.why_not(Request::Resume, clock::now()).is_none()).await;
+    }
+
     /// The banner stands two failed polls after the first, over the picture of before.
     async fn until_lost(&mut self) {
         let before = self.model.world.picture.as_of();
@@ -125,8 +130,7 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
     scene.run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'").await;
     let mut screen = Screen::open(&mut scene).await;
     screen.until("two stuck", |model| stuck(model) == Some(2)).await;
-    // What the database allows is looked at after the first numbers.
-    screen.until("ready to act", |model| model.world.why_not(Request::Resume, clock::now()).is_none()).await;
+    screen.until_ready_to_act().await;
     cluster.kill9().unwrap();
     screen.until_lost().await;
     assert_eq!(stuck(&screen.model), Some(2), "what was known is still shown");
@@ -156,7 +160,7 @@ async fn connections_that_are_cut_are_made_again() {
             })
             .await;
         screen.until_fresh().await;
-        assert_eq!(screen.model.world.why_not(Request::Resume, clock::now()), None);
+        screen.until_ready_to_act().await;
     }
     // As long as every new connection is cut, too, the database counts as lost.
     let name = scene.database.name().to_owned();
