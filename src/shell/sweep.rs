@@ -25,7 +25,7 @@ const AGAIN: Seconds = Seconds(600);
 const NEWEST: (Seconds, usize) = (Seconds(60), 300);
 const OLDER: (Seconds, usize) = (Seconds(20), 50);
 
-/// So many older charges are listed again one by one. For more, all older ones are.
+/// So many older charges are listed again one by one. For more, all of the hour are; findings before it take turns.
 const ONE_BY_ONE: usize = 10;
 
 /// With more charges than this in memory, nothing is concluded.
@@ -119,17 +119,17 @@ impl Charges {
         let charges: Vec<Observed> = self.listed.open.values().cloned().collect();
         let found = sweep::compare(self.provider.name(), &charges, &self.booked(&charges).await?);
         // Somebody may be giving them back right now.
-        self.listed.doubted = found.unbooked.iter().chain(&found.twice).filter_map(|breach| breach.at).collect();
+        self.listed.doubted.clone_from(&found.made);
         Ok(sweep::Found { cut, ..found })
     }
 
     async fn read_older(&mut self, older: Window, now: Instant) -> Result<(), String> {
-        let doubted: Vec<Instant> =
-            self.listed.doubted.iter().copied().filter(|at| (older.from..older.to).contains(at)).collect();
+        let doubted: Vec<Instant> = self.listed.doubted.range(older.from..older.to).copied().collect();
+        let oldest = fastrand::choose_multiple(self.listed.doubted.range(..older.from).copied(), ONE_BY_ONE);
         let is_due = self.older_due.is_none_or(|due| due <= now && self.newest >= Some(older.from));
         // What an error cuts short is due with the next sweep.
         let due = self.older_due.take();
-        for made in doubted.iter().filter(|_| doubted.len() <= ONE_BY_ONE) {
+        for made in doubted.iter().filter(|_| doubted.len() <= ONE_BY_ONE).chain(&oldest) {
             self.read(Window { from: *made, to: Seconds(1).after(*made) }.into(), OLDER).await?;
         }
         let list = self.older.take().or((is_due || doubted.len() > ONE_BY_ONE).then(|| older.into()));

@@ -13,6 +13,9 @@ use super::time::{Instant, Seconds};
 /// A charge this young may not be written down yet.
 const GRACE: Seconds = Seconds(30);
 
+/// So many charges of each kind of finding, the newest, are followed beyond their hour.
+const FOLLOWED: usize = 500;
+
 /// A payment of ours that carries an id of a charge, or is of its order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Booked {
@@ -46,6 +49,8 @@ pub struct Found {
     pub unbooked: Vec<Breach>,
     /// Charges too many of an order that is paid.
     pub twice: Vec<Breach>,
+    /// When the newest of these were made, and the first charges of their orders.
+    pub made: BTreeSet<Instant>,
     /// Why there may be more.
     pub cut: Option<String>,
 }
@@ -92,8 +97,9 @@ impl Listed {
         }
     }
 
+    /// Forgets older charges. Those of a finding stay: it ends when it is mended, not when it is old.
     pub fn forget_before(&mut self, oldest: Instant) {
-        self.open.retain(|_, charge| charge.created_at >= Some(oldest));
+        self.open.retain(|_, charge| charge.created_at.is_some_and(|at| at >= oldest || self.doubted.contains(&at)));
         self.charged.retain(|_, made| *made >= oldest);
     }
 }
@@ -101,7 +107,7 @@ impl Listed {
 /// Compares a provider's charges with the payments that carry one of their ids or orders. A charge is held against the
 /// books that it fits best: the same order id in another database is another order.
 pub fn compare(provider: &ProviderName, charges: &[Observed], all: &[Books]) -> Found {
-    let mut found = Found::default();
+    let (mut found, mut firsts) = (Found::default(), Vec::new());
     let mut hits: BTreeMap<usize, Vec<(usize, &Booked)>> = BTreeMap::new();
     for (home, row) in all.iter().enumerate().flat_map(|(nth, books)| books.rows.iter().map(move |row| (nth, row))) {
         hits.entry(row.charge).or_default().push((home, row));
@@ -144,7 +150,11 @@ pub fn compare(provider: &ProviderName, charges: &[Observed], all: &[Books]) -> 
             (&mut found.unbooked, ours.first(), detail)
         };
         rows.push(breach(provider, charge, row, &detail));
+        firsts.extend(first.and_then(|first| first.created_at));
     }
+    let times = |rows: &[Breach]| rows.iter().filter_map(|row| row.at).collect::<Vec<_>>();
+    let kinds = [times(&found.unbooked), times(&found.twice), firsts];
+    found.made = kinds.into_iter().flat_map(|made| made.into_iter().rev().take(FOLLOWED)).collect();
     found
 }
 
@@ -183,7 +193,7 @@ pub fn reports(sweeps: &[Sweep]) -> Vec<RuleReport> {
     let twice = rule(
         "P2",
         "No order has two charges at the provider.",
-        "Open triage for the order: which charge to give back, and what the customer was told.",
+        "Open triage for the order: whether a charge is still to be given back, and what the customer was told.",
     );
     vec![
         RuleReport { state: state(sweeps, |found| &found.unbooked), rule: unbooked },

@@ -103,3 +103,31 @@ fn the_same_order_id_in_two_databases_is_two_orders() {
         assert_eq!(compare(&ProviderName::new("stripe"), &charges, &stored.map(books)), Found::default());
     }
 }
+
+#[test]
+fn a_finding_outlasts_the_hour_until_it_is_mended() {
+    let twin = |nth, payment, stored| Booked { has_twin: true, ..row(nth, payment, "o1", Some(stored), true) };
+    let rows = vec![twin(0, "p1", "ch_1"), twin(1, "p2", "ch_2"), row(3, "p4", "o4", None, true)];
+    let (books, stripe) = ([Books { rows, paid_once: true, at: at(600) }], ProviderName::new("stripe"));
+    let charges = [("ch_1", "o1", 0), ("ch_2", "o1", 60), ("ch_3", "o3", 70), ("ch_4", "o4", 80)];
+    let charges = charges.map(|(id, order, made)| charge(id, order, made));
+    let (mut listed, first) = (Listed::default(), compare(&stripe, &charges, &books));
+    listed.add(charges.to_vec(), &books);
+    listed.doubted.clone_from(&first.made);
+
+    listed.forget_before(at(7_200));
+    let kept: Vec<Observed> = listed.open.values().cloned().collect();
+    assert_eq!(kept, charges[..3]);
+    assert_eq!((first.twice.len(), first.unbooked.len()), (1, 1));
+    assert_eq!(compare(&stripe, &kept, &books), first);
+
+    listed.add(vec![Observed { class: Class::Reversed, ..charge("ch_3", "o3", 70) }], &[]);
+    assert_eq!(listed.open.len(), 2);
+}
+
+#[test]
+fn of_findings_that_nobody_mends_only_the_newest_are_followed() {
+    let charges: Vec<Observed> = (-600..0).map(|made| charge(&format!("ch{made}"), "theirs", made)).collect();
+    let found = compare(&ProviderName::new("stripe"), &charges, &[]);
+    assert_eq!((found.unbooked.len(), found.made.len(), found.made.first()), (600, 500, Some(&at(-500))));
+}
