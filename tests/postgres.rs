@@ -7,7 +7,7 @@ mod connecting;
 mod disputed;
 mod forged;
 mod hostile;
-mod installed;
+pub mod installed;
 mod polling;
 mod reported;
 mod search;

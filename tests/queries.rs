@@ -119,7 +119,7 @@ async fn columns(ground: &mut Ground, sql: &str) -> String {
 async fn every_question_answers_with_the_same_columns_whatever_is_installed() {
     let mut ground = Ground::new(Tables::Installed).await;
     let mut answers = BTreeMap::new();
-    for installed in [Installed::Yes, Installed::No] {
+    for installed in [Installed::Yes, Installed::Notes, Installed::No] {
         let reference = Profile::reference(installed);
         for question in Question::all() {
             let Ok(checked) = reference.question(question) else { continue };

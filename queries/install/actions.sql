@@ -2,6 +2,12 @@
 --
 -- Who writes the payment is not decided here: `finish` and `give_back` do, in the part that is the schema's own.
 
+-- What the administrator's functions of part 2 may set.
+GRANT UPDATE (name, kind, set_at, set_by) ON unstuck.environment TO unstuck_definer;
+GRANT UPDATE (amount, set_at, set_by) ON unstuck.approval_limit TO unstuck_definer;
+GRANT UPDATE (approval_wait_s, act_window_s, break_glass_after_s, resume_life_s, resume_answer_s, key_margin_s, max_key_retention_s, absence_gap_s,
+  absence_gap_max_s, settle_s, last_send_after_s) ON unstuck.limits TO unstuck_definer;
+
 CREATE TABLE IF NOT EXISTS unstuck.approval_request (
   id           bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
   at           timestamptz NOT NULL,

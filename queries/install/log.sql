@@ -70,11 +70,8 @@ ALTER TABLE unstuck.limits ADD COLUMN IF NOT EXISTS last_send_after_s bigint CHE
 
 REVOKE ALL ON unstuck.environment, unstuck.action_log, unstuck.limits, unstuck.approval_limit FROM PUBLIC;
 GRANT SELECT ON unstuck.environment, unstuck.action_log, unstuck.limits, unstuck.approval_limit TO unstuck_reader;
-GRANT SELECT, INSERT ON unstuck.action_log TO unstuck_definer;
-GRANT SELECT, INSERT, UPDATE (name, kind, set_at, set_by) ON unstuck.environment TO unstuck_definer;
-GRANT SELECT, INSERT, UPDATE (amount, set_at, set_by) ON unstuck.approval_limit TO unstuck_definer;
-GRANT SELECT, UPDATE (approval_wait_s, act_window_s, break_glass_after_s, resume_life_s, resume_answer_s, key_margin_s, max_key_retention_s, absence_gap_s,
-  absence_gap_max_s, settle_s, last_send_after_s) ON unstuck.limits TO unstuck_definer;
+GRANT SELECT, INSERT ON unstuck.action_log, unstuck.environment, unstuck.approval_limit TO unstuck_definer;
+GRANT SELECT ON unstuck.limits TO unstuck_definer;
 
 CREATE OR REPLACE FUNCTION unstuck.refuse_change() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp

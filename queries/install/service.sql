@@ -1,12 +1,9 @@
 -- Schema `unstuck`, part 5, for the reference tables: the only functions that name the service's tables, what they may write, and the
 -- contract with the service's own recoverer. Payments are written here, fenced by lease and attempt.
 
--- Who may do what. Readers read, and so does the definer; unstuck_books may write these columns and no others.
+-- Who may do what. The definer reads; unstuck_books may write these columns and no others.
 
-GRANT USAGE ON SCHEMA public TO unstuck_definer, unstuck_books, unstuck_reader;
-GRANT SELECT ON public.idempotency_keys, public.payments, public.payment_attempts, public.api_requests, public.provider_calls,
-  public.payment_transitions, public.webhook_events, public.outbox, public.saga_steps, public.settlement_lines, public.service_events
-  TO unstuck_reader;
+GRANT USAGE ON SCHEMA public TO unstuck_definer, unstuck_books;
 GRANT SELECT ON public.idempotency_keys, public.payments TO unstuck_definer;
 -- An earlier version wrote as the definer.
 REVOKE INSERT, UPDATE ON public.idempotency_keys, public.payments, public.payment_attempts, public.payment_transitions, public.outbox FROM unstuck_definer;

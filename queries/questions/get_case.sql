@@ -42,7 +42,7 @@ refs AS (
   -- A charge that our books know nothing of: its provider stands for the scope, its own id for the key.
   SELECT $1::text, $2::text
   WHERE NOT EXISTS (SELECT 1 FROM pays) AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.scope = $1::text AND k.key = $2::text)
--- if installed
+-- if reports
 ),
 -- What reports that were loaded here say of these charges, under whichever of their ids, and of the order: a charge that no row of ours
 -- carries counts as this order's, unless another scope has an order of that name, or the charge is somebody else's.
@@ -161,7 +161,7 @@ seen AS (
       'amount', s.amount, 'currency', s.currency, 'at', s.at)
    FROM settlement_lines s JOIN refs ON refs.provider = s.provider AND refs.ref = s.provider_ref
    ORDER BY s.at DESC, s.id DESC LIMIT $3::bigint)
-  -- if installed
+  -- if reports
   UNION ALL
   (SELECT 'settlement', 2, m.at, m.load_id::text || ':' || m.line::text, jsonb_build_object('provider', m.provider, 'ref', m.ref, 'type', m.kind,
       'amount', m.amount, 'currency', m.currency, 'at', m.at, 'order', m.order_id, 'movement', m.movement, 'aliases', (

@@ -25,6 +25,12 @@ WITH paid AS (
   UNION ALL
   (SELECT scope, key, order_id, id, created_at, amount, currency, 'last four digits' AS why, 8 AS nth FROM payments p
   WHERE strpos($3::text, '@') = 0 AND p.card_last4 IN ($3::text, ltrim($3::text, '0')) ORDER BY p.created_at_raw DESC, p.id LIMIT $2::bigint)
+),
+keys AS MATERIALIZED (
+  SELECT k.* FROM idempotency_keys k WHERE k.key = {$1 as idempotency_keys.key}
+),
+named AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.id IN (SELECT {k.payment_id as payments.id} FROM keys k)
 -- end
 ),
 hits AS (
@@ -34,10 +40,9 @@ hits AS (
   -- A key leads to the payment it names, unless order or day say that the id is another table's.
   SELECT coalesce(p.scope, k.scope), coalesce(p.key::text, k.key::text), coalesce(p.order_id::text, k.order_id::text), k.payment_id::text,
     'key', 7, k.created_at, p.amount, p.currency
-  FROM idempotency_keys k
-  LEFT JOIN payments p ON p.id = {k.payment_id as payments.id} AND (p.order_id::text = k.order_id::text) IS NOT FALSE
+  FROM keys k
+  LEFT JOIN named p ON p.id = {k.payment_id as payments.id} AND (p.order_id::text = k.order_id::text) IS NOT FALSE
     AND p.created_at BETWEEN k.created_at - interval '1 day' AND k.created_at + interval '1 day'
-  WHERE k.key = {$1 as idempotency_keys.key}
 -- else
   SELECT k.scope, k.key, k.order_id, NULL, 'key', 3, k.created_at, NULL, NULL
   FROM idempotency_keys k WHERE k.key = $1::text AND NOT EXISTS (SELECT 1 FROM payments p WHERE p.scope = k.scope AND p.key = k.key)
@@ -53,7 +58,7 @@ hits AS (
   SELECT k.scope, k.key, k.order_id, NULL, 'order', 7, k.created_at, NULL, NULL
   FROM idempotency_keys k
   WHERE k.order_id = $1::text AND NOT EXISTS (SELECT 1 FROM payments p WHERE p.scope = k.scope AND p.key = k.key)
-  -- if installed
+  -- if reports
 ),
 -- One line a charge; the order as the provider wrote it may have a # that ours has not, or other letters.
 told AS (
@@ -117,7 +122,7 @@ found AS (
 -- end
 )
 SELECT f.scope, f.key, f.order_id, f.payment_id, f.why, f.amount, f.currency, f.created_at AS at
--- if reference, installed
+-- if reference, reports
 FROM found f
 -- else
 FROM hits f

@@ -9,16 +9,23 @@ WITH waiting AS MATERIALIZED (
     WHERE m.kind IN ('hand over', 'claim')
   ) n
   WHERE n.nth = 1 AND n.kind = 'hand over'
+),
+ended AS MATERIALIZED (
+  SELECT w.scope, w.key
+  FROM waiting w
+-- if reference
+  JOIN idempotency_keys k ON k.scope = w.scope AND k.key = w.key AND k.is_done
+-- else
+  JOIN payments p ON w.scope = 'payment' AND p.id = {w.key as payments.id}
+  -- if payments.unfinished
+  WHERE NOT p.is_unfinished
+  -- else
+  WHERE false
+  -- end
+-- end
 )
 SELECT w.scope, w.key, left(w.owner, 500) AS owner, left(w.operator, 500) AS by, w.at, left(w.note, 4000) AS note
 FROM waiting w
--- if reference
-WHERE NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.scope = w.scope AND k.key = w.key AND k.is_done)
--- end
--- if mapped, payments.unfinished
-WHERE NOT EXISTS (
-  SELECT 1 FROM payments p WHERE w.scope = 'payment' AND p.id = {w.key as payments.id} AND NOT p.is_unfinished
-)
--- end
+WHERE NOT EXISTS (SELECT 1 FROM ended e WHERE e.scope = w.scope AND e.key = w.key)
 ORDER BY w.at, w.scope, w.key
 LIMIT $1::bigint

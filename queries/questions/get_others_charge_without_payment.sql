@@ -16,7 +16,7 @@ WITH orphans AS (
         WHERE z.provider_ref = s.provider_ref AND z.provider = s.provider AND z.type IN ('refund', 'chargeback') AND abs(z.amount) >= abs(s.amount)
       )
   ) o
-  -- if installed
+  -- if reports
   UNION ALL
   -- One that two reports show is one.
   SELECT DISTINCT ON (r.provider, b.ref) NULL, NULL, b.order_id, b.ref, coalesce(b.at, r.at), b.theirs_amount, b.theirs_currency,

@@ -18,7 +18,7 @@ refs AS (
   UNION
   SELECT c.provider, c.provider_ref FROM provider_calls c JOIN keys ON keys.scope = c.scope AND keys.key = c.key
   WHERE c.provider_ref IS NOT NULL
--- if installed
+-- if reports
 ),
 -- What reports that were loaded here say of these charges, under any of their ids. One movement in two reports is one.
 loaded AS (
@@ -106,18 +106,13 @@ seen AS (
   UNION ALL
   SELECT s.at, 'settlement', s.type || ' settled', concat_ws(', ', s.provider, 'report ' || s.report), s.provider_ref, s.amount, s.currency, 10, s.id
   FROM settlement_lines s JOIN refs ON refs.provider = s.provider AND refs.ref = s.provider_ref
-  -- if installed
+  -- if reports
   UNION ALL
   SELECT m.at, 'settlement', m.kind || ' settled', concat_ws(', ', m.provider, 'report ' || min(m.name)), m.ref, m.amount, m.currency, 10, min(m.line)
   FROM loaded m
   WHERE NOT EXISTS (SELECT 1 FROM settlement_lines s
     WHERE s.provider = m.provider AND s.provider_ref = m.ref AND s.type = m.kind AND abs(s.amount) = abs(m.amount) AND s.currency = m.currency)
   GROUP BY m.at, m.kind, m.provider, m.ref, m.amount, m.currency, m.movement
-  UNION ALL
-  SELECT l.at, 'operator', concat_ws(' ', l.action, l.entry, l.result), 
-    concat_ws(', ', 'by ' || nullif(left(l.operator, 500), ''), nullif(left(l.reason, 4000), ''), nullif(left(l.ticket, 500), ''),
-      nullif(left(l.detail, 4000), '')), l.key, NULL, NULL, 11, l.id
-  FROM unstuck.action_log l JOIN keys ON keys.scope = l.scope AND keys.key = l.key
   -- end
 -- else
   SELECT p.changed_at, 'record', 'payment ' || p.status, 'status ' || p.status_word, p.id, p.amount, p.currency, 5, 0
@@ -130,6 +125,13 @@ seen AS (
     VALUES (k.created_at, 'key recorded', 1), (k.locked_at, 'key locked', 2), (CASE WHEN k.changed_at > k.created_at THEN k.changed_at END, 'key changed', 3)
   ) AS e (at, what, nth)
   WHERE k.key = {$2 as idempotency_keys.key} AND k.scope = $1::text
+-- end
+-- if installed
+  UNION ALL
+  SELECT l.at, 'operator', concat_ws(' ', l.action, l.entry, l.result),
+    concat_ws(', ', 'by ' || nullif(left(l.operator, 500), ''), nullif(left(l.reason, 4000), ''), nullif(left(l.ticket, 500), ''),
+      nullif(left(l.detail, 4000), '')), l.key, NULL, NULL, 11, l.id
+  FROM unstuck.action_log l JOIN keys ON keys.scope = l.scope AND keys.key = l.key
 -- end
 ),
 latest AS (

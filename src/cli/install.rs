@@ -72,12 +72,13 @@ fn owner(variable: Variable<'_>) -> Result<StoreOptions, InstallError> {
     Ok(StoreOptions::at(Address::read(Some(&address), variable)?))
 }
 
-/// The script for the reference tables, or one made from a mapping. No other is ever applied.
+/// The script for the reference tables, that for Citus, or one made from a mapping. No other is ever applied.
 async fn script(mapping: Option<&Mapping>, variable: Variable<'_>) -> Result<Script, InstallError> {
-    match mapping {
-        Some(mapping) => Ok(install_mapping::script(mapping, &owner(variable)?).await?),
-        None => Ok(install::script()),
-    }
+    Ok(match (mapping, owner(variable)) {
+        (_, Ok(owner)) if install::is_citus(&owner).await? => store::citus::script(mapping, &owner).await?,
+        (Some(mapping), owner) => install_mapping::script(mapping, &owner?).await?,
+        (None, _) => install::script(),
+    })
 }
 
 async fn print(

@@ -7,7 +7,7 @@ use demo::cluster::Cluster;
 use demo::sql;
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::snapshot::Signal;
+use guard::snapshot::{Lack, Signal};
 use payments::ids::RecordId;
 use payments::rule::RuleState;
 use serde_json::json;
@@ -18,7 +18,7 @@ use store::postgres::PgStore;
 use store::profile::{Installed, Profile};
 use store::question::Question;
 use store::statement::Checked;
-use store::{install, mapping};
+use store::{citus, install, mapping};
 use triage::search_term::SearchTerm;
 
 use crate::support::acting::{act, described, found_paid};
@@ -201,4 +201,90 @@ async fn over_a_mapping_people_decide_as_on_one_server() {
     let said = doctor(&ground, DESCRIBED);
     assert!(said.contains("rows of public.payments are on other servers") && said.contains("off: do_hold"), "{said}");
     assert!(said.contains("is as this version installs it") && !said.contains("contract:"), "{said}");
+}
+
+/// Installs as an administrator does, on a PostgreSQL that poses as Citus.
+async fn as_on_citus(configuration: &str) -> Ground {
+    let mut ground = Ground::new(Tables::Plain).await;
+    ground.run(include_str!("../fixtures/violations/i01.sql")).await;
+    ground.run(&format!("REVOKE SELECT ON ALL TABLES IN SCHEMA public FROM {}", ground.login.name)).await;
+    ground.pose_as_citus().await;
+    let owner = ground.database.admin_options().to_url_lossy().to_string();
+    let place = Place::new().with("UNSTUCK_INSTALL_DATABASE_URL", &owner).file("unstuck.toml", configuration);
+    let ran = place.run(&["install", "--apply", "--environment", "demo", "--kind", "demo"]);
+    assert_eq!(ran.code, 0, "{ran:?}");
+    let role = ran.said.split_whitespace().find(|word| word.starts_with("unstuck_operator")).unwrap();
+    ground.run(&format!("GRANT {role} TO {}", ground.login.name)).await;
+    let columns = "SELECT count(*) FROM pg_attribute WHERE attacl IS NOT NULL AND attrelid >= 16384";
+    let reach = "SELECT count(*) FROM pg_proc f, pg_class c WHERE f.pronamespace = 'unstuck'::regnamespace \
+        AND c.relnamespace = 'public'::regnamespace AND has_table_privilege(f.proowner, c.oid, 'SELECT, INSERT, UPDATE')";
+    assert_eq!([ground.number(columns).await, ground.number(reach).await], [0, 0]);
+    ground
+}
+
+/// Nothing is decided, and the doctor says why.
+async fn nothing_is_decided(ground: &Ground, options: StoreOptions, configuration: &str) {
+    let id = work_on(&options).await;
+    let store = PgStore::new(options);
+    assert!(store.connect().await.unwrap().closed[&Request::Resume].contains("On Citus nothing is decided"));
+    let outcome = act(&store, &id, Request::Resume).await;
+    assert!(matches!(&outcome, Outcome::Refused { why } if why.contains("On Citus")), "{outcome:?}");
+    let said = doctor(ground, configuration);
+    assert!(said.contains("get_approvals, get_requests, do_adopt, "), "{said}");
+    assert!(said.contains("is as this version installs it") && !said.contains("contract:"), "{said}");
+}
+
+#[tokio::test]
+async fn as_on_citus_a_mapping_is_read_and_noted() {
+    let mut ground = as_on_citus(DESCRIBED).await;
+    ground.run("UPDATE payments SET status = 'failed' WHERE status IN ('created', 'pending')").await;
+    let mut options = ground.options();
+    options.mapping = Some(Arc::new(described(DESCRIBED)));
+    nothing_is_decided(&ground, options, DESCRIBED).await;
+}
+
+/// Lets every reading of a table fail with one of the errors of Citus. What is IMMUTABLE fails when it is planned.
+async fn failing(ground: &mut Ground, table: &str, when: &str, raise: &str) {
+    ground
+        .run(&format!(
+            "CREATE FUNCTION {table}_fails() RETURNS boolean {when} LANGUAGE plpgsql AS $$ BEGIN {raise}; RETURN true; END $$;
+             ALTER TABLE {table} RENAME TO {table}_rows;
+             CREATE VIEW {table} AS SELECT * FROM {table}_rows WHERE {table}_fails(); GRANT SELECT ON {table} TO PUBLIC"
+        ))
+        .await;
+}
+
+#[tokio::test]
+async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() {
+    let mut ground = as_on_citus("").await;
+    let with_values = "ASSERT current_setting('plan_cache_mode') = 'force_custom_plan'";
+    failing(&mut ground, "api_requests", "STABLE", with_values).await;
+    nothing_is_decided(&ground, ground.options(), "").await;
+
+    failing(&mut ground, "saga_steps", "IMMUTABLE", "RAISE feature_not_supported USING MESSAGE = 'complex joins'")
+        .await;
+    let too_much = "RAISE internal_error USING MESSAGE = 'the intermediate result size exceeds citus.max_intermediate_result_size'";
+    failing(&mut ground, "payment_attempts", "STABLE", too_much).await;
+    let store = ground.store();
+    store.connect().await.unwrap();
+    let snapshot = store.poll().await.unwrap();
+    let sagas = &snapshot.rules.iter().find(|report| report.rule.id == "I13").unwrap().state;
+    assert!(matches!(sagas, RuleState::Off { why } if why.contains("cannot run it: complex joins")), "{sagas:?}");
+    assert!(snapshot.stuck.unanswered().unwrap().contains("Citus would copy more than 16 MB"));
+    assert_eq!(snapshot.pulse_of(Signal::Stuck).unwrap().count.least(), 2);
+    assert!(doctor(&ground, "").contains("--  off: I13: "));
+
+    failing(&mut ground, "payment_transitions", "IMMUTABLE", "RAISE feature_not_supported").await;
+    let facts = ground.store().connect().await.unwrap();
+    assert!(facts.off.iter().any(|off| off.question == "I6" && off.lack == Lack::Failed), "it is critical: {facts:?}");
+}
+
+#[tokio::test]
+async fn an_installation_for_one_server_is_not_cut_down_to_that_for_citus() {
+    let mut ground = Ground::new(Tables::Installed).await;
+    ground.pose_as_citus().await;
+    let owner = StoreOptions::new(ground.database.admin_options());
+    let refused = install::apply(&owner, &citus::script(None, &owner).await.unwrap(), &demo()).await;
+    assert!(refused.unwrap_err().to_string().contains("Take it out first"));
+    assert_eq!(ground.store().differences().await.unwrap(), [""; 0]);
 }

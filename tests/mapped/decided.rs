@@ -1,7 +1,6 @@
 //! On a schema of a team's own, people decide and the service's own code writes: from the stuck payment to the finished one,
 //! and every way in which somebody else is first.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use guard::action::Request;
@@ -90,13 +89,7 @@ async fn close(service: &mut PgConnection, id: i64, how: &str) -> (String, Strin
 async fn the_list_is_what_an_installation_for_a_mapping_makes() {
     let (mut ground, options, _) = installed().await;
     let store = PgStore::new(options);
-    let found = store.installed().await.unwrap();
-    let found = found.iter().map(|(what, hash)| [what, " ", hash, "\n"].concat()).collect::<String>();
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/store/src/installed_mapped.txt");
-    if std::env::var_os("UNSTUCK_BLESS").is_some() {
-        std::fs::write(&file, &found).unwrap();
-    }
-    assert_eq!(std::fs::read_to_string(&file).unwrap(), found, "UNSTUCK_BLESS=1 cargo test the_list_is_what writes it");
+    crate::postgres::installed::is_listed(&store, "installed_mapped.txt").await;
     assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
     // Whoever makes the look for another payment of the order blind, and leaves the mapping's mark in it.
     let made = ground.text("SELECT pg_get_functiondef('unstuck.service_order_paid_by'::regproc)").await;

@@ -3,15 +3,17 @@
 use std::path::Path;
 
 use sqlx::Executor;
+use store::options::StoreOptions;
+use store::postgres::PgStore;
+use store::{citus, install};
 
-use crate::support::store::{Ground, Tables};
+use crate::support::store::{Ground, Tables, demo};
 
-#[tokio::test]
-async fn the_list_is_what_an_installation_makes() {
-    let ground = Ground::new(Tables::Installed).await;
-    let found = ground.store().installed().await.unwrap();
+/// Holds a list in `crates/store/src` against what is installed.
+pub async fn is_listed(store: &PgStore, list: &str) {
+    let found = store.installed().await.unwrap();
     let found = found.iter().map(|(what, hash)| [what, " ", hash, "\n"].concat()).collect::<String>();
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/store/src/installed.txt");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/store/src").join(list);
     if std::env::var_os("UNSTUCK_BLESS").is_some() {
         std::fs::write(&file, &found).unwrap();
     }
@@ -19,8 +21,22 @@ async fn the_list_is_what_an_installation_makes() {
     let new: Vec<&str> = found.lines().filter(|line| !listed.lines().any(|other| other == *line)).collect();
     assert!(
         listed == found,
-        "install.sql changed: UNSTUCK_BLESS=1 cargo test the_list_is_what writes the list. {new:#?}"
+        "queries/install changed: UNSTUCK_BLESS=1 cargo test the_list_is_what writes {list}. {new:#?}"
     );
+}
+
+#[tokio::test]
+async fn the_list_is_what_an_installation_makes() {
+    is_listed(&Ground::new(Tables::Installed).await.store(), "installed.txt").await;
+}
+
+#[tokio::test]
+async fn the_list_is_what_an_installation_on_citus_makes() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    let owner = StoreOptions::new(ground.database.admin_options());
+    install::apply(&owner, &citus::script(None, &owner).await.unwrap(), &demo()).await.unwrap();
+    ground.run(&format!("GRANT unstuck_operator TO {}", ground.login.name)).await;
+    is_listed(&ground.store(), "installed_citus.txt").await;
 }
 
 #[tokio::test]

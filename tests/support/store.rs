@@ -98,6 +98,13 @@ impl Ground {
         sql::run(&mut self.admin, script).await.unwrap_or_else(|error| panic!("{script}: {error}"));
     }
 
+    /// Shows new connections the extension and the setting that Citus is known by. No table is distributed by it.
+    pub async fn pose_as_citus(&mut self) {
+        let name = sql::ident(self.database.name());
+        self.run("INSERT INTO pg_extension VALUES (4000000000, 'citus', 10, 11, false, '12.1-1')").await;
+        self.run(&format!("ALTER DATABASE {name} SET citus.version = '12.1.6'")).await;
+    }
+
     /// One text as the superuser sees it.
     pub async fn text(&mut self, query: &'static str) -> String {
         sqlx::query_scalar(query).fetch_one(&mut self.admin).await.expect("one text")

@@ -39,6 +39,7 @@ const INSTALL: &str = concat!(
     include_str!("../../../queries/install/log.sql"),
     include_str!("../../../queries/install/evidence.sql"),
     include_str!("../../../queries/install/actions.sql"),
+    include_str!("../../../queries/install/readers.sql"),
     include_str!("../../../queries/install/service.sql"),
     include_str!("../../../queries/install/settlement.sql"),
     include_str!("../../../queries/install/rights.sql"),

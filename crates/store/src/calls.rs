@@ -35,6 +35,23 @@ pub(super) const REMOTE: CallsOff = (
     "The tables are on other servers, where a change and its row in the log are not one commit.",
 );
 
+pub(super) const CITUS: CallsOff = (
+    &[
+        "do_adopt",
+        "do_fail",
+        "do_reverse",
+        "do_not_charged",
+        "do_hand_back",
+        "do_ask",
+        "do_decide",
+        "do_withdraw",
+        "do_hold",
+        "do_release",
+        "do_settle",
+    ],
+    "On Citus nothing is decided and no report is loaded: our functions cannot check the rows of other servers. Escalate it.",
+);
+
 /// The statement that calls a function, or why it is not called.
 pub(super) fn call(name: &str, off: Option<CallsOff>) -> Result<Checked, String> {
     let answer = "SELECT d.outcome, d.why, d.log_id, d.version, d.read_back";

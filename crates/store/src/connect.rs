@@ -14,7 +14,7 @@ use super::profile::{Installed, NOT_INSTALLED, Profile};
 use super::question::Question;
 use super::reading::{Given, Reading, only};
 use super::rows::{Field, rows};
-use super::{calls, mapping};
+use super::{calls, citus, mapping};
 use guard::action::Request;
 use guard::snapshot::{Lack, PanelOff, ServerFacts};
 use guard::store_error::StoreError;
@@ -47,6 +47,7 @@ pub(super) struct Bound {
     pub(super) facts: ServerFacts,
     pub(super) unit: Unit,
     pub(super) standing: Standing,
+    pub(super) installed: Installed,
     server: Server,
 }
 
@@ -88,7 +89,12 @@ impl Asking<'_> {
 const SERVER: &str = "SELECT pg_catalog.current_setting('server_version') AS version, \
     pg_catalog.current_database()::text AS database, session_user::text AS role, \
     pg_catalog.pg_is_in_recovery() AS standby, \
-    EXISTS (SELECT 1 FROM pg_catalog.pg_namespace n WHERE n.nspname = 'unstuck') AS installed";
+    EXISTS (SELECT 1 FROM pg_catalog.pg_namespace n WHERE n.nspname = 'unstuck') AS installed, \
+    EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus') AS citus";
+
+/// Whether more than notes is installed: a database may have become Citus later.
+const DECIDES: &str = "SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_class c \
+    WHERE c.relnamespace = pg_catalog.to_regnamespace('unstuck') AND c.relname = 'approval_request')";
 
 /// The function that says which mapping schema `unstuck` was installed for.
 const MAPPING: &str = "SELECT f.prosrc AS text FROM pg_catalog.pg_proc f \
@@ -111,18 +117,29 @@ struct Server {
     role: String,
     standby: bool,
     installed: bool,
+    citus: bool,
 }
 
-rows! { Server { version, database, role, standby, installed } }
+rows! { Server { version, database, role, standby, installed, citus } }
 
 /// Learns what the first poll needs, and nothing else.
 pub(super) async fn glance(options: &StoreOptions, reading: &mut Reading) -> Result<Bound, StoreError> {
     let server: Server = only(reading.own(SERVER, &[]).await?)?;
-    let installed = if server.installed { Installed::Yes } else { Installed::No };
-    let profile = match &options.mapping {
+    let installed = match server {
+        Server { installed: false, .. } => Installed::No,
+        Server { citus: true, .. } if !only::<bool>(reading.own(DECIDES, &[]).await?)? => Installed::Notes,
+        Server { .. } => Installed::Yes,
+    };
+    let mut profile = match &options.mapping {
         Some(mapping) => mapping::read(mapping, installed, reading).await?,
         None => recognise::recognise(installed, reading).await?,
     };
+    if server.citus {
+        profile.calls_off = Some(calls::CITUS);
+        if options.mapping.is_none() {
+            citus::copy_when_needed(&mut profile);
+        }
+    }
     let not_yet = "The tables were not looked at yet.";
     let facts = ServerFacts {
         profile: profile.name.clone(),
@@ -136,7 +153,7 @@ pub(super) async fn glance(options: &StoreOptions, reading: &mut Reading) -> Res
         read_only: Some(not_yet.to_owned()),
         closed: BTreeMap::new(),
     };
-    Ok(Bound { profile, facts, unit: Unit::Minor, standing: Standing::Glanced, server })
+    Ok(Bound { profile, facts, unit: Unit::Minor, standing: Standing::Glanced, installed, server })
 }
 
 /// Compares every question with the tables, and finds out whether anything may be changed.
@@ -186,22 +203,25 @@ impl Bound {
     /// Lets the server plan every question and rule. A file's own fault takes only its panel away.
     async fn plan(&mut self, reading: &mut Reading) {
         let sql = Arc::make_mut(&mut self.facts.sql);
-        let mut troubles: Vec<(String, StoreError)> = Vec::new();
-        for (question, statement) in &mut self.profile.questions {
+        for statement in self.profile.questions.values_mut() {
             if let Ok(checked) = statement {
                 match reading.plan(checked).await {
                     Ok(_) => drop(sql.insert(checked.file().to_owned(), Arc::clone(&checked.sql))),
                     Err(why) => *statement = Err(why),
                 }
             }
-            troubles.extend(statement.as_ref().err().map(|why| (question.word().to_owned(), why.clone())));
         }
         for file in &mut self.profile.rules {
             let name = format!("rules {}: {}", file.rule.id, file.rule.sentence);
             sql.insert(name, Arc::clone(&file.checked.sql));
             file.unfit = reading.plan(&file.checked).await.err();
-            troubles.extend(file.unfit.clone().map(|why| (file.rule.id.clone(), why)));
         }
+        if self.server.citus {
+            citus::turn_off_refused(&mut self.profile);
+        }
+        let questions = self.profile.questions.iter().map(|(question, asked)| (question.word(), asked.as_ref().err()));
+        let rules = self.profile.rules.iter().map(|file| (file.rule.id.as_str(), file.unfit.as_ref()));
+        let troubles = questions.chain(rules).filter_map(|(name, why)| Some((name.to_owned(), why?)));
         self.standing = Standing::Whole;
         for (question, why) in troubles {
             self.standing = self.standing.max(match why {
@@ -235,13 +255,13 @@ impl Bound {
             let [theirs, ours] = [&theirs, ours].map(|place| format!("{} ({})", place.name, place.kind.band()));
             return Err(format!("The database says it is {theirs}, the configuration says {ours}."));
         }
-        if let Some(mapping) = &options.mapping {
+        if let Some(mapping) = options.mapping.as_ref().filter(|_| !self.server.citus) {
             let made: Vec<String> = reading.own(MAPPING, &[]).await.map_err(|why| why.to_string())?;
             if !made.iter().any(|text| text.contains(&mapping.mark())) {
                 let why = "Schema unstuck was installed for another description of these tables";
                 return Err(format!("{why}. See: unstuck install --print"));
             }
-        } else if self.unit == Unit::Whole {
+        } else if self.unit == Unit::Whole && !self.server.citus {
             // The functions compare a plan's minor units with the payment's own column.
             let why = "Amounts of payments are whole units (numeric): they are shown, and nothing is changed here.";
             return Err(why.to_owned());

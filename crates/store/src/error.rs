@@ -37,9 +37,14 @@ fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
         "57P02" => unreachable("the server crashed or was stopped"),
         "57P03" => unreachable("the server is starting up"),
         other if other.starts_with("08") => unreachable("the connection was lost"),
+        "XX000" if said.message().contains("citus.max_intermediate_result_size") => StoreError::Database {
+            sqlstate: code.to_string(),
+            meaning: format!("{what}: Citus would copy more than 16 MB to one server for it. See docs/your-schema.md"),
+        },
         other => {
             // These classes name objects and settings; the words of others may repeat a customer's data.
-            let words = ["25", "42", "53", "54"].iter().any(|class| other.starts_with(class)).then(|| said.message());
+            let words =
+                ["0A", "25", "42", "53", "54"].iter().any(|class| other.starts_with(class)).then(|| said.message());
             let words = words.map(|words| format!(": {words}")).unwrap_or_default();
             StoreError::Database { sqlstate: other.to_owned(), meaning: format!("{what}: {}{words}", class(other)) }
         }
@@ -66,6 +71,7 @@ fn quoted(name: &str) -> String {
 
 fn class(code: &str) -> &'static str {
     match code.get(..2).unwrap_or("") {
+        "0A" => "this server cannot run it",
         "22" => "a value could not be converted",
         "23" => "a constraint does not allow it",
         "25" => "the transaction does not allow it",

@@ -2,7 +2,7 @@
 //!
 //! The console never comes here; `unstuck install --apply` and the lab do.
 
-use sqlx::Executor;
+use sqlx::{Decode, Executor, Postgres, Type};
 
 use super::error::{meaning, sqlstate};
 use super::library;
@@ -25,6 +25,8 @@ const ROLES: &str = "SELECT coalesce( \
       WHERE d.datname = current_database() AND EXISTS (SELECT 1 FROM pg_catalog.pg_shdepend s \
         WHERE s.refclassid = 'pg_catalog.pg_authid'::regclass AND s.refobjid = to_regrole('unstuck_definer')::oid AND s.dbid NOT IN (0, d.oid))), \
     '')";
+
+const CITUS: &str = "SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus')";
 
 /// The roles of a script. No other word begins with one of them.
 const OWN_ROLES: &[&str] = &["definer", "books", "reader", "operator", "approver", "recoverer"];
@@ -51,7 +53,9 @@ impl Script {
 
 /// The install script for the reference tables.
 pub fn script() -> Script {
-    Script { text: library::install(&["roles", "log", "evidence", "actions", "service", "settlement", "rights"]) }
+    Script {
+        text: library::install(&["roles", "log", "evidence", "actions", "readers", "service", "settlement", "rights"]),
+    }
 }
 
 /// What the names of this database's roles end in; mostly nothing.
@@ -59,11 +63,25 @@ pub fn script() -> Script {
 /// # Errors
 /// No connection.
 pub async fn roles(options: &StoreOptions) -> Result<String, StoreError> {
-    const WHAT: &str = "the roles";
+    ask(options, ROLES).await
+}
+
+/// Whether the database needs the script of [`crate::citus::script`].
+///
+/// # Errors
+/// No connection.
+pub async fn is_citus(options: &StoreOptions) -> Result<bool, StoreError> {
+    ask(options, CITUS).await
+}
+
+async fn ask<T>(options: &StoreOptions, question: &'static str) -> Result<T, StoreError>
+where
+    T: for<'r> Decode<'r, Postgres> + Type<Postgres> + Send + Unpin,
+{
     let mut session = options.open(INSTALLER).await?;
-    let asked = sqlx::query_scalar(ROLES).fetch_one(&mut session.connection).await;
+    let asked = sqlx::query_scalar(question).fetch_one(&mut session.connection).await;
     session.close().await;
-    asked.map_err(|error| meaning(&error, WHAT))
+    asked.map_err(|error| meaning(&error, "install"))
 }
 
 /// Runs the script and names the environment, in one transaction. Doing it again changes nothing.

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use super::mapping::install::bodies;
 use super::postgres::PgStore;
+use super::profile::Installed;
 use super::reading::{Given, Reading};
 use guard::store_error::StoreError;
 
@@ -15,6 +16,9 @@ const LISTED: &str = include_str!("installed.txt");
 
 /// The same for a mapped schema.
 const LISTED_MAPPED: &str = include_str!("installed_mapped.txt");
+
+/// The same on Citus.
+const LISTED_NOTES: &str = include_str!("installed_citus.txt");
 
 /// Functions that an earlier version made and this one does not use. Nobody may call them, and an upgrade removes nothing.
 const BEFORE: &str = include_str!("installed_before.txt");
@@ -33,7 +37,12 @@ impl PgStore {
     pub async fn differences(&self) -> Result<Vec<String>, StoreError> {
         let mut found = self.installed().await?;
         found.retain(|what, hash| !BEFORE.lines().any(|left| left == format!("{what} {hash}")));
-        Ok(compare(&listed(if self.options.mapping.is_some() { LISTED_MAPPED } else { LISTED }), &found))
+        let list = match (self.bound().await?.installed, &self.options.mapping) {
+            (Installed::Notes, _) => LISTED_NOTES,
+            (_, Some(_)) => LISTED_MAPPED,
+            (_, None) => LISTED,
+        };
+        Ok(compare(&listed(list), &found))
     }
 
     /// Every object of schema `unstuck` with its hash.

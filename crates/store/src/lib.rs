@@ -14,6 +14,7 @@ pub mod background;
 pub mod calls;
 mod case;
 pub mod chain;
+pub mod citus;
 mod connect;
 pub mod discover;
 mod error;

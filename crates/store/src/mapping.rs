@@ -18,7 +18,7 @@ use triage::case::OrderPaid;
 
 pub(crate) use indexes::missing_indexes;
 pub(crate) use profile::read;
-pub(crate) use template::Tables;
+pub(crate) use template::{Tables, with_entries};
 
 /// A schema as `[schemas.NAME]` of the configuration describes it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -5,7 +5,7 @@ mod header;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use super::calls::CallsOff;
+use super::calls::{self, CallsOff};
 use super::library;
 use super::mapping::Tables;
 use super::question::Question;
@@ -40,12 +40,14 @@ pub struct Proof {
     pub only: String,
 }
 
-/// Whether schema `unstuck` is in the database.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// How much of schema `unstuck` is in the database.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Installed {
-    Yes,
     /// The schema is missing: the console only reads.
     No,
+    /// The log, look-ups and notes alone, as on Citus.
+    Notes,
+    Yes,
 }
 
 /// The tables and columns that the reference schema is recognised by.
@@ -83,7 +85,11 @@ impl Profile {
     pub fn reference(installed: Installed) -> Self {
         static WITH: LazyLock<Profile> = LazyLock::new(|| Profile::new(Tables::Reference, Installed::Yes));
         static WITHOUT: LazyLock<Profile> = LazyLock::new(|| Profile::new(Tables::Reference, Installed::No));
-        if installed == Installed::Yes { WITH.clone() } else { WITHOUT.clone() }
+        match installed {
+            Installed::Yes => WITH.clone(),
+            Installed::Notes => Self::new(Tables::Reference, installed),
+            Installed::No => WITHOUT.clone(),
+        }
     }
 
     /// Writes down what answers every question and rule, or why nothing does.
@@ -97,13 +103,14 @@ impl Profile {
                 Err(why) => rules_off.push((rule, why)),
             }
         }
-        let missing = (installed == Installed::No).then(|| NOT_INSTALLED.to_owned());
-        let statement = |question: Question| match (answer(question), missing.clone()) {
-            (Ok(_), Some(why)) if question.needs_schema() => Err(StoreError::CannotAnswer { why }),
-            (answer, _) => answer.map_err(|why| StoreError::CannotAnswer { why }),
+        let lack = if installed == Installed::Notes { calls::CITUS.1 } else { NOT_INSTALLED };
+        let statement = |question: Question| match answer(question) {
+            Ok(_) if installed < question.needs() => Err(StoreError::CannotAnswer { why: lack.to_owned() }),
+            answer => answer.map_err(|why| StoreError::CannotAnswer { why }),
         };
         let questions = Question::all().map(|question| (question, statement(question))).collect();
-        let signals_off = missing.map(|why| (Signal::HandedOver, why)).into_iter().collect();
+        let signals_off =
+            (installed == Installed::No).then(|| (Signal::HandedOver, lack.to_owned())).into_iter().collect();
         let (name, order_paid) = ("reference".to_owned(), OrderPaid::Once);
         let tables = RECOGNISED_BY.iter().map(|(table, _)| *table).chain(["payment_attempts", "service_events"]);
         let tables = tables.map(str::to_owned).collect();

@@ -1,6 +1,8 @@
 //! The fixed set of questions that the console asks a database.
 
 use strum::IntoEnumIterator as _;
+
+use super::profile::Installed;
 use triage::verdict::Cause;
 
 /// A question the console knows. `<word>.sql` asks it.
@@ -64,20 +66,17 @@ impl Question {
         if let Self::Others(cause) = self { cause.question() } else { self.into() }
     }
 
-    /// Whether only schema `unstuck` can answer it.
-    pub(super) fn needs_schema(self) -> bool {
-        matches!(
+    /// How much of schema `unstuck` it reads.
+    pub(super) fn needs(self) -> Installed {
+        if matches!(self, Self::Reports | Self::Breaks | Self::Approvals | Self::Requests) {
+            Installed::Yes
+        } else if matches!(
             self,
-            Self::Evidence
-                | Self::Log
-                | Self::Chain
-                | Self::Outcome
-                | Self::Environment
-                | Self::HandedOver
-                | Self::Reports
-                | Self::Breaks
-                | Self::Approvals
-                | Self::Requests
-        )
+            Self::Evidence | Self::Log | Self::Chain | Self::Outcome | Self::Environment | Self::HandedOver
+        ) {
+            Installed::Notes
+        } else {
+            Installed::No
+        }
     }
 }

@@ -25,7 +25,8 @@ const BEGIN: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 
 /// Always the first statement. The settings last as long as the transaction. A server that can (14 on Linux) stops a
 /// statement whose console has gone. A record's version is a hash over its
-/// row as text, so how text is written is set here as it is in `unstuck.service_version`.
+/// row as text, so how text is written is set here as it is in `unstuck.service_version`. Citus has no plan without values for a
+/// question to several shards; what it copies from them to one server is kept small.
 const FIRST: &str = "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now() AS now, \
     pg_catalog.set_config('statement_timeout', $1, true), \
     pg_catalog.set_config('idle_in_transaction_session_timeout', '10s', true), \
@@ -34,7 +35,10 @@ const FIRST: &str = "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now()
     pg_catalog.set_config('intervalstyle', 'postgres', true), pg_catalog.set_config('extra_float_digits', '1', true), \
     pg_catalog.set_config('bytea_output', 'hex', true), \
     pg_catalog.set_config('jit', 'off', true), pg_catalog.set_config('max_parallel_workers_per_gather', '0', true), \
-    pg_catalog.set_config('plan_cache_mode', $2, true), pg_catalog.set_config('random_page_cost', '1.1', true), \
+    pg_catalog.set_config('random_page_cost', '1.1', true), \
+    CASE WHEN pg_catalog.current_setting('citus.version', true) IS NULL THEN pg_catalog.set_config('plan_cache_mode', $2, true) \
+        ELSE pg_catalog.set_config('plan_cache_mode', 'force_custom_plan', true) \
+            || pg_catalog.set_config('citus.max_intermediate_result_size', '16MB', true) END, \
     CASE WHEN pg_catalog.version() LIKE '%linux%' AND pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL \
         THEN pg_catalog.set_config('client_connection_check_interval', '200ms', true) END";
 

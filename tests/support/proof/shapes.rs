@@ -27,13 +27,13 @@ pub enum Control {
 
 /// What the console says of its own accord, besides its files. Word for word.
 const OWN_READS: &[&str] = &[
-    "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now() AS now, pg_catalog.set_config('statement_timeout', $1, true), pg_catalog.set_config('idle_in_transaction_session_timeout', '10s', true), pg_catalog.set_config('lock_timeout', '100ms', true), pg_catalog.set_config('timezone', 'UTC', true), pg_catalog.set_config('datestyle', 'ISO, MDY', true), pg_catalog.set_config('intervalstyle', 'postgres', true), pg_catalog.set_config('extra_float_digits', '1', true), pg_catalog.set_config('bytea_output', 'hex', true), pg_catalog.set_config('jit', 'off', true), pg_catalog.set_config('max_parallel_workers_per_gather', '0', true), pg_catalog.set_config('plan_cache_mode', $2, true), pg_catalog.set_config('random_page_cost', '1.1', true), CASE WHEN pg_catalog.version() LIKE '%linux%' AND pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL THEN pg_catalog.set_config('client_connection_check_interval', '200ms', true) END",
+    "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now() AS now, pg_catalog.set_config('statement_timeout', $1, true), pg_catalog.set_config('idle_in_transaction_session_timeout', '10s', true), pg_catalog.set_config('lock_timeout', '100ms', true), pg_catalog.set_config('timezone', 'UTC', true), pg_catalog.set_config('datestyle', 'ISO, MDY', true), pg_catalog.set_config('intervalstyle', 'postgres', true), pg_catalog.set_config('extra_float_digits', '1', true), pg_catalog.set_config('bytea_output', 'hex', true), pg_catalog.set_config('jit', 'off', true), pg_catalog.set_config('max_parallel_workers_per_gather', '0', true), pg_catalog.set_config('random_page_cost', '1.1', true), CASE WHEN pg_catalog.current_setting('citus.version', true) IS NULL THEN pg_catalog.set_config('plan_cache_mode', $2, true) ELSE pg_catalog.set_config('plan_cache_mode', 'force_custom_plan', true) || pg_catalog.set_config('citus.max_intermediate_result_size', '16MB', true) END, CASE WHEN pg_catalog.version() LIKE '%linux%' AND pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL THEN pg_catalog.set_config('client_connection_check_interval', '200ms', true) END",
     "SELECT pg_catalog.set_config('enable_seqscan', 'off', true)",
     "SELECT (pg_catalog.count(*) + 1) / 2 AS consoles FROM pg_catalog.pg_stat_activity WHERE application_name = 'unstuck' AND datname = pg_catalog.current_database()",
     "SELECT pg_catalog.set_config('search_path', 'pg_catalog', true)",
     "SELECT pg_catalog.set_config('statement_timeout', $1, true)",
     "SELECT c.relname::text AS relation, a.attname::text AS name FROM pg_catalog.pg_class c JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped WHERE c.relkind IN ('r', 'p', 'v', 'm', 'f') AND pg_catalog.pg_table_is_visible(c.oid) AND c.relname = ANY ($1)",
-    "SELECT pg_catalog.current_setting('server_version') AS version, pg_catalog.current_database()::text AS database, session_user::text AS role, pg_catalog.pg_is_in_recovery() AS standby, EXISTS (SELECT 1 FROM pg_catalog.pg_namespace n WHERE n.nspname = 'unstuck') AS installed",
+    "SELECT pg_catalog.current_setting('server_version') AS version, pg_catalog.current_database()::text AS database, session_user::text AS role, pg_catalog.pg_is_in_recovery() AS standby, EXISTS (SELECT 1 FROM pg_catalog.pg_namespace n WHERE n.nspname = 'unstuck') AS installed, EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus') AS citus",
     "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, (SELECT pg_catalog.string_agg(n.name, ', ' ORDER BY n.name) FROM pg_catalog.unnest($1) AS n (name) JOIN pg_catalog.pg_class c ON c.oid = pg_catalog.to_regclass(n.name) WHERE c.relkind IN ('r', 'p') AND pg_catalog.row_security_active(c.oid)) AS hidden",
     "SELECT c.relname::text AS name FROM pg_catalog.pg_class c WHERE c.relkind IN ('i', 'I') AND c.relname = ANY ($1)",
 ];
@@ -164,6 +164,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "to_char",
     "to_jsonb",
     "to_regclass",
+    "to_regnamespace",
     "trim",
     "union",
     "unnest",

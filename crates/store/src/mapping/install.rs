@@ -54,14 +54,26 @@ pub async fn script(mapping: &Mapping, options: &StoreOptions) -> Result<Script,
         let before = library::install(&["roles", "log", "evidence", "actions"]);
         Ok(Script { text: [before, grants, functions, library::install(&["decisions", "rights"])].join("\n") })
     };
-    let mut line = Reading::open(options, Plans::AsNeeded).await?;
-    let script = line.read(options, options.read_within, "install", work).await;
-    line.close().await;
-    script
+    look(options, work).await
 }
 
-/// The mapping with its tables' whole names: the functions have a search path of their own. With the grants to read them.
-async fn named_whole(mapping: &Mapping, reading: &mut Reading) -> Result<(Mapping, String), StoreError> {
+/// The rights of a script whose functions read none of the mapped tables.
+pub(crate) async fn grants_to_readers(mapping: &Mapping, options: &StoreOptions) -> Result<String, StoreError> {
+    look(options, async |reading| Ok(named_whole(mapping, "unstuck_reader", reading).await?.1)).await
+}
+
+async fn look<T>(
+    options: &StoreOptions,
+    work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
+) -> Result<T, StoreError> {
+    let mut line = Reading::open(options, Plans::AsNeeded).await?;
+    let seen = line.read(options, options.read_within, "install", work).await;
+    line.close().await;
+    seen
+}
+
+/// The mapping with its tables' whole names: the functions have a search path of their own. With the grants for `readers`.
+async fn named_whole(mapping: &Mapping, readers: &str, reading: &mut Reading) -> Result<(Mapping, String), StoreError> {
     let mut whole = mapping.clone();
     let mut grants = "-- The service's tables: read, and nothing else.\n\n".to_owned();
     for (relation, table) in &mut whole.tables {
@@ -77,7 +89,7 @@ async fn named_whole(mapping: &Mapping, reading: &mut Reading) -> Result<(Mappin
         let found: Option<(String, String)> = reading.own(WHOLE, &[Given::Text(table.from.clone())]).await?.pop();
         let (schema, name) = found.ok_or_else(|| wrong("is not there, or this login may not see it"))?;
         let (schema, name) = (quoted(&schema), format!("{}.{}", quoted(&schema), quoted(&name)));
-        let roles = if relation.is_only_watched() { "unstuck_reader" } else { "unstuck_books, unstuck_reader" };
+        let roles = if relation.is_only_watched() { "unstuck_reader" } else { readers };
         writeln!(grants, "GRANT USAGE ON SCHEMA {schema} TO {roles};\nGRANT SELECT ON {name} TO {roles};").ok();
         table.from = name;
     }
@@ -89,7 +101,8 @@ type Bodies = Vec<(&'static str, String)>;
 
 /// The grants and the functions. What the mapping has no column for gives NULL.
 pub(crate) async fn bodies(mapping: &Mapping, reading: &mut Reading) -> Result<(String, Bodies), StoreError> {
-    let (whole, grants) = named_whole(&vetted(mapping, reading).await?, reading).await?;
+    let (whole, grants) =
+        named_whole(&vetted(mapping, reading).await?, "unstuck_books, unstuck_reader", reading).await?;
     let relations = relations(&whole, reading).await?;
     let mut all = Vec::new();
     for (name, _, gives) in FUNCTIONS {

@@ -26,7 +26,11 @@ impl Tables<'_> {
         let text = library::with_parts(file).ok_or_else(|| format!("{file} is missing"))?;
         let roles = text.lines().find_map(|line| line.strip_prefix("-- roles: "));
         roles.iter().flat_map(|roles| roles.split(", ")).try_for_each(|role| self.has(role))?;
-        let holds = |role: &str| if role == "installed" { installed == Installed::Yes } else { self.has(role).is_ok() };
+        let holds = |role: &str| match role {
+            "installed" => installed != Installed::No,
+            "reports" => installed == Installed::Yes,
+            _ => self.has(role).is_ok(),
+        };
         let kept = kept_lines(&text, holds);
         let mut places = kept.split('{');
         let mut own = places.next().unwrap_or_default().to_owned();
@@ -34,13 +38,8 @@ impl Tables<'_> {
             let known = after.split_once('}').and_then(|(place, rest)| Some(self.expression(place)? + rest));
             own.push_str(&known.unwrap_or_else(|| format!("{{{after}")));
         }
-        let entries = if roles == Some("reference") { String::new() } else { self.entries(&mut own).join(",\n") };
-        let whole = match own.strip_prefix("WITH") {
-            _ if entries.is_empty() => own.clone(),
-            Some(rest) => format!("WITH {entries},\n{}", rest.trim_start()),
-            None => format!("WITH {entries}\n{own}"),
-        };
-        Ok(Checked::written(file, whole.trim_end().to_owned(), &own))
+        let entries = if roles == Some("reference") { Vec::new() } else { self.entries(&mut own) };
+        Ok(Checked::written(file, with_entries(&entries, own.trim_end()), &own))
     }
 
     /// A sentence when a relation, or a role such as `payments.order_id`, has no column.
@@ -113,6 +112,15 @@ impl Tables<'_> {
             ("touched", Self::Mapped(..)) => Some(format!("({} OR {})", within("created_at"), within(role))),
             _ => None,
         }
+    }
+}
+
+/// The statement with more entries at the head of its WITH list.
+pub(crate) fn with_entries(entries: &[String], sql: &str) -> String {
+    match (entries.join(",\n"), sql.strip_prefix("WITH")) {
+        (none, _) if none.is_empty() => sql.to_owned(),
+        (entries, Some(rest)) => format!("WITH {entries},\n{}", rest.trim_start()),
+        (entries, None) => format!("WITH {entries}\n{sql}"),
     }
 }
 
