@@ -109,3 +109,12 @@ fn open_payments_of_a_team_have_their_bars_and_a_sweep_that_is_not_through_claim
     insta::assert_snapshot!("payments_only", pictures.join("\n"));
     Console::showing(snapshot).keys("5").shows("time: 75");
 }
+
+#[test]
+fn the_same_lists_are_judged_anew_when_a_change_is_learned() {
+    let before = picture(vec![held_by("pod-b", "a", 100)], &[]);
+    let mut console = Console::showing(before.clone());
+    assert_eq!(console.model.world.causes()[0].why, cause::NO_CAUSE);
+    console.poll(Snapshot { changes: picture(Vec::new(), &[(90, "pod", "pod-b was killed")]).changes, ..before });
+    assert!(console.model.world.causes()[0].why.starts_with("pod-b was killed"));
+}

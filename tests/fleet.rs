@@ -83,10 +83,12 @@ fn keys_reach_one_database_and_no_key_leaves_its_dialog_for_another() {
 
 #[test]
 fn a_payment_more_is_drawn_at_once_and_the_same_ones_with_the_next_second() {
-    let one = Fleet::new(vec![Console::showing(stuck(41, 100)).model]);
+    let mut one = Fleet::new(vec![Console::showing(stuck(41, 100)).model]);
+    one.update(0, Msg::Resized(80, 24), Now(noon()));
     let polled = |count| Msg::Polled(Polled { generation: 9, result: Ok(stuck(count, 100).into()), next_try: None });
-    assert!(one.can_wait(0, &polled(41)));
-    assert!(!one.can_wait(0, &polled(42)));
+    assert!(one.can_wait(0, &polled(41), Now(noon())));
+    assert!(!one.can_wait(0, &polled(42), Now(noon())));
+    assert!(!one.can_wait(0, &polled(41), Now(Seconds(31).after(noon()))), "nobody touches it: polls set the pace");
 }
 
 #[test]
@@ -110,10 +112,18 @@ fn of_many_databases_only_the_one_on_the_screen_is_watched_closely() {
 }
 
 #[test]
-fn a_console_that_nobody_touches_draws_every_other_second() {
+fn a_console_that_nobody_touches_waits_three_seconds_for_a_poll() {
     let mut one = Fleet::new(vec![Console::with(calm(), "dark", Acting::On).model]);
     one.update(0, Msg::Resized(80, 24), Now(noon()));
-    let frames = std::iter::successors(Some(noon()), |last| Some(one.next_wake(Now(*last))));
-    let gaps: Vec<i64> = frames.clone().zip(frames.skip(1)).map(|(a, b)| (b - a).num_seconds()).take(40).collect();
-    assert_eq!((&gaps[..30], &gaps[33..]), (&[1; 30][..], &[2; 7][..]));
+    let mut now = noon();
+    let gaps = [(); 40].map(|()| {
+        one.update(0, Msg::Drawn, Now(now));
+        let last = now;
+        now = one.next_wake(Now(last));
+        (now - last).num_seconds()
+    });
+    assert_eq!((&gaps[..30], &gaps[33..]), (&[1; 30][..], &[3; 7][..]));
+    assert_eq!(one.consoles[0].world.attention, Attention::Unattended);
+    one.update(0, Msg::Key(Chord::char('j')), Now(now));
+    assert_eq!(one.consoles[0].world.attention, Attention::Close);
 }

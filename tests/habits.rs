@@ -8,16 +8,16 @@ use console::world::team::{Seat, Team};
 use console::{Acting, Model, Msg, Setup, World};
 use guard::snapshot::Snapshot;
 use payments::answer::Answer;
-use payments::evidence::{LookupOutcome, Mode};
-use payments::ids::Version;
+use payments::evidence::{Evidence, LookupOutcome, Mode};
+use payments::ids::{RecordId, Version};
 use payments::record::RecoveryPoint;
-use payments::time::Now;
+use payments::time::{Now, Seconds};
 use ratatui::layout::Rect;
 use unstuck::cli::config::{self, Config, ConfigInputs};
 
 use crate::support::console::Console;
 use crate::support::desk::Desk;
-use crate::support::scenario::{facts, incident, look, noon, record, record_facts, setup};
+use crate::support::scenario::{calm, facts, incident, look, noon, record, record_facts, setup};
 
 /// Reads a configuration with these files beside it.
 fn configured(text: &str, beside: &[(&str, &str)]) -> Result<Config, String> {
@@ -284,4 +284,34 @@ fn a_limit_that_is_none_is_said() {
     for term in ["amount>1,000", "age>5", "@nobody"] {
         with("").keys("2/").write(term).keys("<Enter>").shows(&format!("{term} is not understood"));
     }
+}
+
+#[test]
+fn a_console_that_stays_open_forgets_what_ended_and_keeps_what_waits() {
+    let mut console = Console::at("2<Enter><Esc>j<Enter>");
+    console.settle_reads();
+    let on_view = console.model.place.record().unwrap().clone();
+    assert_eq!(console.model.world.records.len(), 2);
+    let later = |console: &mut Console, snapshot: Snapshot| {
+        console.wait(120);
+        console.poll(Snapshot { db_now: console.now.0, ..snapshot });
+        console.model.world.records.len()
+    };
+    assert_eq!(later(&mut console, calm()), 2, "{on_view} is on view");
+    console.keys("<Esc>");
+    assert_eq!(later(&mut console, incident()), 2, "they wait");
+    assert_eq!(later(&mut console, calm()), 0);
+}
+
+#[test]
+fn look_ups_that_are_not_stored_are_kept_up_to_a_limit() {
+    let mut console = Console::with(incident(), "dark", Acting::Off);
+    console.keys("2<enter>l").settle();
+    let world = &mut console.model.world;
+    let (id, first) = world.session_evidence.pop_first().map(|(id, mut own)| (id, own.remove(0))).unwrap();
+    let at = |second| Evidence { started_at: Seconds(second).after(noon()), ..first.clone() };
+    (0..60).for_each(|second| world.keep_for_session(id.clone(), at(second)));
+    assert_eq!(world.session_evidence[&id], (10..60).map(at).collect::<Vec<_>>());
+    (100..1_100).for_each(|second| world.keep_for_session(RecordId::new("shop", second.to_string()), at(second)));
+    assert!(world.session_evidence.len() == 1_000 && !world.session_evidence.contains_key(&id));
 }

@@ -33,12 +33,14 @@ pub fn start(store: Arc<PgStore>, every: Seconds, outside: Outside, said: mpsc::
     let (publish, latest) = watch::channel(None);
     let (keep, answers) = watch::channel(None);
     let nudge = Arc::new(Notify::new());
+    let polled = Arc::new(Notify::new());
     let poller = Poller {
         store,
         every: every.max(Seconds(1)),
         publish: Arc::new(publish),
         keep: Arc::new(keep),
         nudge: Arc::clone(&nudge),
+        polled: Arc::clone(&polled),
         outside: outside.start(answers.clone()),
         said: said.clone(),
     };
@@ -60,13 +62,13 @@ pub fn start(store: Arc<PgStore>, every: Seconds, outside: Outside, said: mpsc::
             }
         }
     });
-    tokio::spawn(beside(answers.clone(), said));
+    tokio::spawn(beside(answers.clone(), polled, said));
     Polling { latest, store: answers, nudge }
 }
 
 /// Does the work beside the polls for as long as there is a console, one piece after another. What it finds
 /// comes with the next poll; what it cannot finish is NOT KNOWN there. What it learns about the server is told.
-async fn beside(mut store: StoreSlot, said: mpsc::Sender<Msg>) {
+async fn beside(mut store: StoreSlot, polled: Arc<Notify>, said: mpsc::Sender<Msg>) {
     let mut told = None;
     loop {
         let Ok(known) = store.wait_for(Option::is_some).await.map(|known| known.clone()) else { return };
@@ -79,13 +81,10 @@ async fn beside(mut store: StoreSlot, said: mpsc::Sender<Msg>) {
             // Nobody listens any more when the console ends.
             let _ = said.send(Msg::Connected(Box::new(facts))).await;
         }
-        let pause = match piece {
-            Ok(Ok(Background::Worked { rest })) => rest,
-            Ok(Ok(Background::Idle) | Err(_)) | Err(_) => {
-                Duration::from_secs(known.attention().poll_every(Seconds(1)).0)
-            }
-        };
-        tokio::time::sleep(pause).await;
+        match piece {
+            Ok(Ok(Background::Worked { rest })) => tokio::time::sleep(rest).await,
+            Ok(Ok(Background::Idle) | Err(_)) | Err(_) => polled.notified().await,
+        }
     }
 }
 
@@ -96,6 +95,8 @@ struct Poller {
     publish: Arc<watch::Sender<Option<Polled>>>,
     keep: Arc<watch::Sender<Option<Arc<PgStore>>>>,
     nudge: Arc<Notify>,
+    /// Tells the work beside the polls to look whether something is due.
+    polled: Arc<Notify>,
     outside: watch::Receiver<Seen>,
     said: mpsc::Sender<Msg>,
 }
@@ -117,6 +118,7 @@ impl Poller {
                 (pause, next)
             };
             self.publish.send_replace(Some(Polled { generation, result, next_try }));
+            self.polled.notify_one();
             tokio::select! {
                 () = tokio::time::sleep(pause) => {}
                 () = self.nudge.notified() => {}

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guard::snapshot::{Signal, Snapshot};
+use guard::snapshot::{Attention, Signal, Snapshot};
 use guard::store_error::StoreError;
 use payments::rule::{Reach, RuleState};
 use sqlx::Executor;
@@ -293,4 +293,20 @@ async fn more_stuck_records_than_are_counted_never_look_like_fewer() {
     ground.run(many).await;
     let snapshot = ground.store().poll().await.unwrap();
     assert_eq!(snapshot.pulse_of(Signal::Stuck).unwrap().count.to_string(), "more than 20,000");
+}
+
+#[tokio::test]
+async fn a_distant_database_reads_its_past_on_the_connection_of_its_polls() {
+    let mut ground = Ground::new(Tables::Installed).await;
+    ground.run(include_str!("../fixtures/violations/i01.sql")).await;
+    let store = ground.store();
+    store.set_attention(Attention::Distant);
+    store.poll().await.unwrap();
+    while store.run_background().await.unwrap() != Background::Idle {}
+    assert_eq!(store.poll().await.unwrap().rules[0].breaches().len(), 1);
+    let open =
+        "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
+    // The server lists the closed connection of the look around for a moment.
+    let one = async { while ground.number(open).await != 1 {} };
+    tokio::time::timeout(Duration::from_mins(1), one).await.expect("one connection");
 }

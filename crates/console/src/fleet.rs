@@ -22,8 +22,9 @@ mod page;
 /// Up to so many databases are all watched closely.
 const FEW: usize = 4;
 
-/// So long after the last key, the clock on the screen moves every other second.
+/// So long after the last key, the screen is drawn with each poll, and else after this rest.
 const IDLE_AFTER: Seconds = Seconds(30);
+const IDLE_REST: Seconds = Seconds(3);
 
 #[derive(Debug)]
 pub struct Fleet {
@@ -33,6 +34,9 @@ pub struct Fleet {
     shown: Shown,
     input: InputGuards,
     touched: Instant,
+    drawn: Instant,
+    /// The attention of the consoles that are not distant.
+    near: Attention,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,7 +48,8 @@ enum Shown {
 impl Fleet {
     pub fn new(consoles: Vec<Model>) -> Self {
         let shown = if consoles.len() > 1 { Shown::All } else { Shown::One };
-        let mut fleet = Self { consoles, at: 0, shown, input: InputGuards::default(), touched: Instant::default() };
+        let (input, touched, drawn, near) = Default::default();
+        let mut fleet = Self { consoles, at: 0, shown, input, touched, drawn, near };
         fleet.show(shown);
         fleet
     }
@@ -54,7 +59,7 @@ impl Fleet {
         let are_few = self.consoles.len() <= FEW;
         for (place, console) in self.consoles.iter_mut().enumerate() {
             let is_close = are_few || (shown == Shown::One && place == self.at);
-            console.world.attention = if is_close { Attention::Close } else { Attention::Distant };
+            console.world.attention = if is_close { self.near } else { Attention::Distant };
         }
     }
 
@@ -63,29 +68,39 @@ impl Fleet {
         self.consoles.get(self.at).filter(|_| self.shown == Shown::One)
     }
 
-    /// Whether a message can be drawn with the next second: a poll of a database that is not on view, or one that
-    /// brings the Overview no other payments.
-    pub fn can_wait(&self, place: usize, msg: &Msg) -> bool {
+    /// Whether a message can wait for the next frame: a poll of a database that is not on view, or one that brings
+    /// the Overview no other payments while its clock moves every second.
+    pub fn can_wait(&self, place: usize, msg: &Msg, now: Now) -> bool {
         let Msg::Polled(polled) = msg else { return false };
         let Some(console) = self.on_view().filter(|_| place == self.at) else { return true };
         let polls = console.world.snapshot().zip(polled.result.as_ref().ok());
         console.is_browsing()
+            && !self.is_idle(now)
             && console.place == Place::Screen(ScreenId::OVERVIEW)
             && polls.is_some_and(|(old, new)| old.at_risk == new.at_risk)
     }
 
+    fn is_idle(&self, now: Now) -> bool {
+        IDLE_AFTER.after(self.touched) < now.0 && self.consoles.get(self.at).is_some_and(Model::is_browsing)
+    }
+
     /// When the next frame is due, if nothing happens.
     pub fn next_wake(&self, now: Now) -> Instant {
-        let Some(console) = self.consoles.get(self.at) else { return now.0 };
-        let is_idle = IDLE_AFTER.after(self.touched) < now.0 && console.is_browsing();
-        let (due, is_even_second) = (console.next_wake(now), now.0.timestamp() % 2 == 0);
-        if is_idle && is_even_second { Seconds(1).after(due) } else { due }
+        let due = self.consoles.get(self.at).map_or(now.0, |console| console.next_wake(now));
+        if self.is_idle(now) { due.max(IDLE_REST.after(self.drawn.min(now.0))) } else { due }
     }
 
     /// Takes a message for the console at this place; the effects are that console's. The terminal speaks to `at`.
     pub fn update(&mut self, place: usize, msg: Msg, now: Now) -> Vec<Effect> {
         if matches!(msg, Msg::Key(_) | Msg::Resized(..)) {
             self.touched = now.0;
+        }
+        if matches!(msg, Msg::Drawn) {
+            self.drawn = now.0;
+        }
+        let near = if self.is_idle(now) { Attention::Unattended } else { Attention::Close };
+        if std::mem::replace(&mut self.near, near) != near {
+            self.show(self.shown);
         }
         let may_leave = self.consoles.len() > 1 && self.on_view().is_some_and(Model::is_browsing);
         match (&msg, self.shown) {

@@ -123,7 +123,7 @@ fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
         model.world.hand_backs.expect(id.clone(), made.after);
     }
     if let Some(unstored) = acted.evidence.clone().filter(|evidence| evidence.id.is_none()) {
-        model.world.session_evidence.entry(id.clone()).or_default().push(unstored);
+        model.world.keep_for_session(id.clone(), unstored);
     }
     if let Some(ticket) = Some(plan.steps.form.words().ticket.trim()).filter(|ticket| !ticket.is_empty()) {
         ticket.clone_into(&mut model.last_ticket);

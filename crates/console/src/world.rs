@@ -37,6 +37,13 @@ use team::Team;
 /// Records that are kept after they were read whole; the oldest readings go.
 const KEPT: usize = 500;
 
+/// The reading of a record that waits no more is kept for this long, unless somebody looks at one.
+const ENDED_KEPT: Seconds = Seconds(60);
+
+/// Look-ups that are not stored are kept for so many records, and so many of each: as many as are read of stored ones.
+const LOOKED_UP: usize = 1_000;
+const LOOK_UPS: usize = 50;
+
 /// Whether the console was started to act.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Acting {
@@ -169,7 +176,7 @@ impl World {
     /// Why payments wait: groups with one cause each, the largest first.
     pub fn causes(&self) -> &[Group] {
         let Some(seen) = self.picture.shown() else { return &[] };
-        seen.causes.get_or_init(|| cause::groups(&seen.snapshot, &self.waiting()))
+        seen.causes.get_or_init(|| cause::groups(&seen.snapshot, &self.waiting()).into())
     }
 
     /// The listed records that the first sentence counts.
@@ -248,12 +255,29 @@ impl World {
         if !newer_is_kept {
             self.records.insert(id, facts.clone());
         }
-        while self.records.len() > KEPT {
-            let oldest = self.records.iter().min_by_key(|(_, d)| d.at).map(|(id, _)| id.clone());
-            match oldest {
-                Some(oldest) => self.records.remove(&oldest),
-                None => break,
-            };
-        }
+        drop_oldest(&mut self.records, KEPT, |facts| facts.at);
+    }
+
+    /// Keeps a look-up that the database did not store.
+    pub fn keep_for_session(&mut self, id: RecordId, evidence: Evidence) {
+        let own = self.session_evidence.entry(id).or_default();
+        own.push(evidence);
+        own.drain(..own.len().saturating_sub(LOOK_UPS));
+        drop_oldest(&mut self.session_evidence, LOOKED_UP, |own| own.last().map(|last| last.started_at));
+    }
+
+    /// Forgets old readings of records that are on no list. Whoever opens one reads it anew.
+    pub fn forget_ended(&mut self, now: Now) {
+        let (oldest, picture) = (ENDED_KEPT.before(self.db_now(now)), &self.picture);
+        self.records.retain(|id, facts| facts.at > oldest || picture.record(id).is_some());
+    }
+}
+
+/// Takes the oldest out when there is one too many.
+fn drop_oldest<T, At: Ord>(all: &mut BTreeMap<RecordId, T>, most: usize, at: impl Fn(&T) -> At) {
+    if all.len() > most
+        && let Some(oldest) = all.iter().min_by_key(|(_, one)| at(one)).map(|(id, _)| id.clone())
+    {
+        all.remove(&oldest);
     }
 }

@@ -160,6 +160,8 @@ pub struct Doubt {
 pub enum Attention {
     #[default]
     Close,
+    /// On the screen, and nobody has pressed a key for a while.
+    Unattended,
     /// One of many, and not on the screen.
     Distant,
 }

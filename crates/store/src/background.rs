@@ -1,6 +1,6 @@
 //! Work beside the polls, one piece at a time: the hour of requests before the start, and the past of the rules.
 //!
-//! On a connection of its own, so that no poll waits for it. All consoles of a database together read the past for one
+//! On a connection of its own, so that no poll on the screen waits for it. All consoles of a database together read the past for one
 //! hundredth of the time; each rule says how far back it has passed.
 
 use std::time::Duration;
@@ -11,6 +11,7 @@ use super::poll::rules;
 use super::postgres::PgStore;
 use super::reading::{Plans, Reading, only};
 use super::{clock, locked};
+use guard::snapshot::Attention;
 use guard::store_error::StoreError;
 
 /// How long the past is read in one go, and how long one statement of it may take at most.
@@ -25,7 +26,7 @@ const AT_ONCE: Duration = Duration::from_secs(1);
 
 const SHORT_REST: Duration = Duration::from_millis(50);
 
-/// A console has a session for its polls and one for this. Whoever opens many can slow the others down, not stop them.
+/// A console has a session for its polls and one for this; a distant one counts half. Whoever opens many can slow the others down, not stop them.
 const CONSOLES: &str = "SELECT (pg_catalog.count(*) + 1) / 2 AS consoles FROM pg_catalog.pg_stat_activity \
     WHERE application_name = 'unstuck' AND datname = pg_catalog.current_database()";
 const MOST_CONSOLES: u32 = 20;
@@ -35,7 +36,7 @@ const MOST_CONSOLES: u32 = 20;
 pub enum Background {
     /// A piece was done. The next one may follow after this rest, so that the server has time for others.
     Worked { rest: Duration },
-    /// Nothing is due: come back in a second.
+    /// Nothing is due: come back after the next poll.
     Idle,
 }
 
@@ -70,9 +71,24 @@ impl PgStore {
         self.some_slices(&mut line, &bound).await
     }
 
+    /// A distant database is polled so seldom that one connection serves both.
+    async fn read_beside<T>(
+        &self,
+        kept: &mut Option<Reading>,
+        time: Duration,
+        what: &str,
+        work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
+        if self.attention() != Attention::Distant || kept.is_some() {
+            return self.read(kept, Plans::Kept, time, what, work).await;
+        }
+        let lost = || Err(StoreError::Unreachable { why: "the connection was lost".to_owned() });
+        self.between_polls(time, what, work).await.unwrap_or_else(lost)
+    }
+
     async fn one_slice(&self, kept: &mut Option<Reading>, bound: &Bound) -> Result<Background, StoreError> {
         let work = async |reading: &mut Reading| back_fill(&mut Asking { bound, reading }, &self.books).await;
-        match self.read(kept, Plans::Kept, self.options.read_within, "the last hour", work).await {
+        match self.read_beside(kept, self.options.read_within, "the last hour", work).await {
             Ok(()) => Ok(Background::Worked { rest: SHORT_REST }),
             Err(error @ (StoreError::TimedOut { .. } | StoreError::Unreachable { .. })) => Err(error),
             Err(error) => {
@@ -102,7 +118,7 @@ impl PgStore {
             }
             Ok((u32::try_from(consoles).unwrap_or(u32::MAX), clock().duration_since(began)))
         };
-        let (consoles, took) = self.read(kept, Plans::Kept, time, "the past", work).await?;
+        let (consoles, took) = self.read_beside(kept, time, "the past", work).await?;
         let shares = consoles.clamp(1, MOST_CONSOLES).saturating_mul(BUDGET);
         let rest =
             if locked(&self.books).rules.spend(took) < AT_ONCE { SHORT_REST } else { took.saturating_mul(shares) };

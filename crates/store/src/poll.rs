@@ -34,8 +34,9 @@ const SLOW: Duration = Duration::from_secs(5);
 /// How often the lists of records are read while the signals stay the same; costly ones up to three times as seldom.
 const SAME_LISTS: Duration = Duration::from_secs(10);
 
-/// So much later both are read where nobody looks closely.
-const DISTANT: Duration = Duration::from_secs(30);
+/// So much later both are read where nobody presses keys, and where nobody looks.
+const UNATTENDED: Duration = Duration::from_secs(5);
+const DISTANT: Duration = Duration::from_secs(50);
 
 /// How far back the providers' numbers, the offenders and the changes go.
 const PROVIDERS_BACK: Seconds = Seconds(600);
@@ -97,6 +98,7 @@ pub(super) async fn poll(
     let mut pulse = asking.answer(counted.map(|(pulse, _)| pulse));
     let (later, page) = match locked(books).attention {
         Attention::Close => (Duration::ZERO, options.page),
+        Attention::Unattended => (UNATTENDED, options.page),
         Attention::Distant => (DISTANT, SHORT),
     };
     let last = state.lists.take().filter(|last| clock() < last.due + later && last.page == page);

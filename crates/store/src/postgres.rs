@@ -178,15 +178,23 @@ impl PgStore {
                 *kept = self.kept(line);
                 read
             }
-            Err(why @ StoreError::Unreachable { .. }) => {
-                let mut polling = self.polling.lock().await;
-                let (mut line, state) = polling.take().ok_or(why)?;
-                let read = line.read(&self.options, time, what, work).await;
-                *polling = self.kept(line).map(|line| (line, state));
-                read
-            }
+            Err(why @ StoreError::Unreachable { .. }) => self.between_polls(time, what, work).await.unwrap_or(Err(why)),
             Err(why) => Err(why),
         }
+    }
+
+    /// Reads on the connection of the polls; `None` while they have none.
+    pub(super) async fn between_polls<T>(
+        &self,
+        time: Duration,
+        what: &str,
+        work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
+    ) -> Option<Result<T, StoreError>> {
+        let mut polling = self.polling.lock().await;
+        let (mut line, state) = polling.take()?;
+        let read = line.read(&self.options, time, what, work).await;
+        *polling = self.kept(line).map(|line| (line, state));
+        Some(read)
     }
 
     /// Reads for a person. A connection that died while nobody looked is replaced first.

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 
 use guard::snapshot::{Signal, Snapshot, WhatChanged};
 use payments::ids::RecordId;
@@ -9,7 +10,7 @@ use payments::money::Count;
 use payments::money::Totals;
 use payments::payment::PaymentStatus;
 use payments::record::{Record, RecoveryPoint};
-use payments::rule::RuleReport;
+use payments::rule::{Breach, RuleReport};
 use payments::time::{Instant, Seconds};
 
 /// Words by which a change tells that a worker ended.
@@ -83,6 +84,19 @@ fn is_off(change: &WhatChanged) -> bool {
     OFF.iter().any(|word| what.starts_with(word))
 }
 
+/// Whether two polls have the same groups. They share one reading of the lists, so they are close in time.
+pub fn has_same_grounds(old: &Snapshot, new: &Snapshot) -> bool {
+    Arc::ptr_eq(&old.stuck, &new.stuck)
+        && Arc::ptr_eq(&old.unknown, &new.unknown)
+        && (&old.at_risk, old.changes.value(), old.providers.value())
+            == (&new.at_risk, new.changes.value(), new.providers.value())
+        && short_leases(old).eq(short_leases(new))
+}
+
+fn short_leases(snapshot: &Snapshot) -> impl Iterator<Item = &Breach> {
+    snapshot.rules.iter().filter(|report| report.rule.id == "I7").flat_map(RuleReport::breaches)
+}
+
 /// Groups the records that wait, the largest group first.
 pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
     let mut by_reason: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
@@ -143,8 +157,7 @@ fn reason(record: &Record, ended: Option<&WhatChanged>, all: &[&Record], snapsho
             && all.any(|health| &health.provider == provider && health.timeouts > 0)
     };
     let alike = all.iter().filter(|other| other.provider == record.provider && !is_old(other));
-    let mut short_leases = snapshot.rules.iter().filter(|report| report.rule.id == "I7").flat_map(RuleReport::breaches);
-    let has_short_lease = short_leases
+    let has_short_lease = short_leases(snapshot)
         .any(|breach| breach.scope.as_ref().zip(breach.key.as_ref()) == Some((&record.id.scope, &record.id.key)));
     match (ended, &record.provider) {
         (Some(change), Some(provider)) if was_called => format!("{}, after calling {provider}", change.what),

@@ -39,6 +39,9 @@ pub fn take(model: &mut Model, Polled { generation, result, next_try }: Polled, 
     if let Some(drill) = &mut model.drill {
         drill.on_poll(world, now);
     }
+    if model.dialog.is_none() && model.place.record().is_none() {
+        model.world.forget_ended(now);
+    }
     let said = model.sync(Reading::Yes).or(is_back.then_some("The database answers again. Numbers are now."));
     let said = answered.map(|news| Notice::caution(news, now)).or(said.map(|said| Notice::info(said, now)));
     let (plan, news) = (model.in_plan(|plan, world| plan.on_poll(world, now)), hand_back_news(model, now));

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
 
 use crate::signals::alarm::Assessment;
-use crate::signals::cause::Group;
+use crate::signals::cause::{self, Group};
 use guard::snapshot::Snapshot;
 use guard::store_error::StoreError;
 use payments::ids::RecordId;
@@ -52,7 +52,7 @@ pub struct Seen {
     /// How bad it is, which of its payments wait, and why: found once, not for every frame.
     pub assessment: OnceLock<Assessment>,
     pub waiting: OnceLock<Vec<usize>>,
-    pub causes: OnceLock<Vec<Group>>,
+    pub causes: OnceLock<Arc<[Group]>>,
     /// When it came, by the console's clock.
     pub at: Now,
 }
@@ -108,8 +108,9 @@ impl LatestPoll {
         self.failures = 0;
         self.lost_since = None;
         self.next_try = None;
-        let seen =
-            Seen { snapshot, assessment: OnceLock::new(), waiting: OnceLock::new(), causes: OnceLock::new(), at: now };
+        let last = self.shown.as_ref().filter(|last| cause::has_same_grounds(&last.snapshot, &snapshot));
+        let (waiting, causes) = last.map(|last| (last.waiting.clone(), last.causes.clone())).unwrap_or_default();
+        let seen = Seen { snapshot, assessment: OnceLock::new(), waiting, causes, at: now };
         if self.paused.is_some() {
             self.newer = Some(seen);
             PollAccepted::Held
