@@ -240,7 +240,7 @@ async fn as_on_citus_a_mapping_is_read_and_noted() {
     ground.run("UPDATE payments SET status = 'failed' WHERE status IN ('created', 'pending')").await;
     let mut options = ground.options();
     options.mapping = Some(Arc::new(described(DESCRIBED)));
-    nothing_is_decided(&ground, options, DESCRIBED).await;
+    Box::pin(nothing_is_decided(&ground, options, DESCRIBED)).await;
 }
 
 /// Lets every reading of a table fail with one of the errors of Citus. What is IMMUTABLE fails when it is planned.
@@ -259,7 +259,7 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
     let mut ground = as_on_citus("").await;
     let with_values = "ASSERT current_setting('plan_cache_mode') = 'force_custom_plan'";
     failing(&mut ground, "api_requests", "STABLE", with_values).await;
-    nothing_is_decided(&ground, ground.options(), "").await;
+    Box::pin(nothing_is_decided(&ground, ground.options(), "")).await;
 
     failing(&mut ground, "saga_steps", "IMMUTABLE", "RAISE feature_not_supported USING MESSAGE = 'complex joins'")
         .await;
