@@ -1,7 +1,7 @@
 //! Work beside the polls, one piece at a time: the hour of requests before the start, and the past of the rules.
 //!
-//! On a connection of its own, so that no poll on the screen waits for it. All consoles of a database together read the past for one
-//! hundredth of the time; each rule says how far back it has passed.
+//! On a connection of its own, so that no poll on the screen waits for it. All consoles of a database together read
+//! the past for one hundredth of the time; each rule says how far back it has passed.
 
 use std::time::Duration;
 
@@ -26,7 +26,8 @@ const AT_ONCE: Duration = Duration::from_secs(1);
 
 const SHORT_REST: Duration = Duration::from_millis(50);
 
-/// A console has a session for its polls and one for this; a distant one counts half. Whoever opens many can slow the others down, not stop them.
+/// A console has a session for its polls and one for this; a distant one counts half.
+/// Whoever opens many can slow the others down, not stop them.
 const CONSOLES: &str = "SELECT (pg_catalog.count(*) + 1) / 2 AS consoles FROM pg_catalog.pg_stat_activity \
     WHERE application_name = 'unstuck' AND datname = pg_catalog.current_database()";
 const MOST_CONSOLES: u32 = 20;

@@ -39,7 +39,8 @@ pub(super) fn copy_when_needed(profile: &mut Profile) {
     }
 }
 
-/// Turns off what Citus refuses to plan. Signals, critical rules and what people wrote stay NOT KNOWN: without them nothing is OK.
+/// Turns off what Citus refuses to plan.
+/// Signals, critical rules and what people wrote stay NOT KNOWN: without them nothing is OK.
 pub(super) fn turn_off_refused(profile: &mut Profile) {
     let may_be_off = |question: Question| question != Question::Pulse && question.needs() == Installed::No;
     for (_, statement) in profile.questions.iter_mut().filter(|(question, _)| may_be_off(**question)) {
