@@ -94,7 +94,7 @@ fn open_payments_of_a_team_have_their_bars_and_a_sweep_that_is_not_through_claim
     };
     let mut pulse = calm().pulse.value().unwrap().clone();
     pulse.iter_mut().find(|one| one.signal == Signal::Unknown).unwrap().count = Count::Exactly(4);
-    let (provider, found) = (ProviderName::new("labpay"), Ok(Found::default()));
+    let (provider, found) = (ProviderName::new("labpay"), Found::default());
     let snapshot = Snapshot {
         pulse: Answer::known(pulse, noon()),
         unknown: Answer::known((1..=4).map(open).collect(), noon()).into(),

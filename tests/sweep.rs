@@ -7,6 +7,7 @@ use axum::extract::{Query, State};
 use axum::{Json, Router, routing::get};
 use payments::rule::Breach;
 use payments::sweep::Sweep;
+use payments::time::Seconds;
 use provider::{HttpProvider, Limits};
 use serde_json::{Value, json};
 use store::postgres::PgStore;
@@ -53,7 +54,8 @@ async fn list(State(ledger): State<Ledger>, Query(asked): Query<BTreeMap<String,
 
 /// The charges that no payment shows, and those too many.
 fn found(sweep: Sweep) -> [String; 2] {
-    let found = sweep.found.unwrap();
+    let found = sweep.found;
+    assert_eq!(found.cut, None);
     let ids = |rows: Vec<Breach>| rows.into_iter().filter_map(|row| row.reference).collect::<Vec<_>>().join(" ");
     [found.unbooked, found.twice].map(ids)
 }
@@ -73,10 +75,10 @@ async fn a_busy_hour_is_read_newest_first_and_an_old_finding_is_asked_about_agai
     let provider = HttpProvider::open(adapter, &|_| Some("rk_test_1".to_owned()), limits).unwrap();
     let mut charges = Charges::new(Arc::new(provider), vec![Arc::new(PgStore::new(options))]);
 
-    let first = charges.sweep().await;
+    let first = charges.sweep(clock::now().0).await;
     assert!(first.since.is_some() && first.requests > 50, "{first:?}");
     assert_eq!(found(first), ["pi_0", ""]);
-    let whole = charges.sweep().await;
+    let whole = charges.sweep(clock::now().0).await;
     assert_eq!(whole.since, None);
     assert_eq!(found(whole), ["pi_590 pi_0", "pi_2"]);
 
@@ -85,13 +87,24 @@ async fn a_busy_hour_is_read_newest_first_and_an_old_finding_is_asked_about_agai
     again["metadata"] = json!({"order_id": "300"});
     ledger.lock().unwrap()[590]["status"] = json!("canceled");
     ledger.lock().unwrap().insert(0, again);
-    assert_eq!(found(charges.sweep().await), ["pi_0", "pi_2 pi_9000"]);
+    assert_eq!(found(charges.sweep(clock::now().0).await), ["pi_0", "pi_2 pi_9000"]);
 
     // Two more are paid again, and both are booked: one on a payment of its own, one over the id of the first charge.
     ledger.lock().unwrap().splice(..0, [charge(9_001, 35), charge(9_002, 35)]);
     ground.run("INSERT INTO pays VALUES (601, 400, 'pi_9001', 'yes', now())").await;
     ground.run("UPDATE pays SET intent = 'pi_9002' WHERE id = 500").await;
-    let last = charges.sweep().await;
+    let last = charges.sweep(clock::now().0).await;
     assert!(last.requests < 25, "the hour is not read again for it: {last:?}");
     assert_eq!(found(last), ["pi_500 pi_0", "pi_2 pi_9000 pi_9001"]);
+
+    // Two hours later all of it is still wrong, but for the charge that was cancelled meanwhile.
+    let later = Seconds(7_200).after(clock::now().0);
+    assert_eq!(found(charges.sweep(later).await), ["pi_500 pi_0", "pi_2 pi_9000 pi_9001"]);
+    ledger.lock().unwrap().iter_mut().find(|one| one["id"] == "pi_500").unwrap()["status"] = json!("canceled");
+    assert_eq!(found(charges.sweep(later).await), ["pi_0", "pi_2 pi_9000 pi_9001"]);
+
+    // A sweep that fails takes no finding off the screen, and makes none look fresh.
+    ground.run("ALTER TABLE pays RENAME TO gone").await;
+    let failed = charges.sweep(Seconds(60).after(later)).await;
+    assert_eq!((failed.at, failed.found.twice.len(), failed.found.cut.is_some()), (later, 3, true));
 }

@@ -52,7 +52,7 @@ impl Sweeper {
     }
 
     pub async fn sweep(&mut self) -> Vec<RuleReport> {
-        let sweeps = join_all(self.providers.iter_mut().map(Charges::sweep)).await;
+        let sweeps = join_all(self.providers.iter_mut().map(|charges| charges.sweep(clock::now().0))).await;
         let state = |state| match (state, &self.off) {
             // What holds for one provider says nothing about one that was left out.
             (RuleState::Holds { .. } | RuleState::Off { .. }, Some(why)) => Some(RuleState::Off { why: why.clone() }),
@@ -78,6 +78,7 @@ pub struct Charges {
     provider: Arc<HttpProvider>,
     books: Vec<Arc<PgStore>>,
     listed: Listed,
+    compared_at: Option<Instant>,
     newest: Option<Instant>,
     /// Up to when they were listed.
     listed_to: Option<Instant>,
@@ -90,24 +91,24 @@ pub struct Charges {
 
 impl Charges {
     pub fn new(provider: Arc<HttpProvider>, books: Vec<Arc<PgStore>>) -> Self {
-        let listed = Listed::default();
-        Self { provider, books, listed, newest: None, listed_to: None, older: None, older_due: None, requests: 0 }
+        let (listed, compared_at, newest, listed_to, older, older_due, requests) = Default::default();
+        Self { provider, books, listed, compared_at, newest, listed_to, older, older_due, requests }
     }
 
     /// Lists what is new, and compares it with our books.
-    pub async fn sweep(&mut self) -> Sweep {
-        let at = clock::now().0;
+    pub async fn sweep(&mut self, at: Instant) -> Sweep {
         // After a long silence the newest come first again.
         if self.listed_to.take_if(|to| AGAIN.after(*to) < at).is_some() {
             (self.older, self.older_due) = (None, None);
         }
         let newest = Window { from: AGAIN.before(self.listed_to.unwrap_or(at)), to: at };
-        let found = self.compared(newest).await;
+        let failed = self.compare(newest).await.err();
+        let (at, found) = (self.compared_at.unwrap_or(at), self.listed.found(failed));
         let (since, requests) = (self.older_due.is_none().then_some(newest.from), std::mem::take(&mut self.requests));
         Sweep { provider: self.provider.name().clone(), at, since, requests, found }
     }
 
-    async fn compared(&mut self, newest: Window) -> Result<sweep::Found, String> {
+    async fn compare(&mut self, newest: Window) -> Result<(), String> {
         let older = Window { from: BACK.before(newest.to), to: newest.from };
         self.listed.forget_before(older.from);
         let cut = if self.read(newest.into(), NEWEST).await?.is_some() {
@@ -118,9 +119,9 @@ impl Charges {
         };
         let charges: Vec<Observed> = self.listed.open.values().cloned().collect();
         let found = sweep::compare(self.provider.name(), &charges, &self.booked(&charges).await?);
-        // Somebody may be giving them back right now.
-        self.listed.doubted.clone_from(&found.made);
-        Ok(sweep::Found { cut, ..found })
+        self.listed.follow(sweep::Found { cut, ..found });
+        self.compared_at = Some(newest.to);
+        Ok(())
     }
 
     async fn read_older(&mut self, older: Window, now: Instant) -> Result<(), String> {

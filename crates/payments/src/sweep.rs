@@ -8,7 +8,7 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use super::evidence::{Class, Observed};
 use super::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
 use super::rule::{Breach, Reach, Rule, RuleReport, RuleState, Severity};
-use super::time::{Instant, Seconds};
+use super::time::{Instant, Seconds, stamp};
 
 /// A charge this young may not be written down yet.
 const GRACE: Seconds = Seconds(30);
@@ -34,12 +34,12 @@ pub struct Booked {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sweep {
     pub provider: ProviderName,
+    /// When its charges were compared last.
     pub at: Instant,
     /// Where the list begins, while older charges are not read yet.
     pub since: Option<Instant>,
     pub requests: usize,
-    /// What is wrong, or why nothing is known.
-    pub found: Result<Found, String>,
+    pub found: Found,
 }
 
 /// Charges that took money and do not fit our books.
@@ -73,6 +73,12 @@ pub struct Listed {
     charged: BTreeMap<u64, Instant>,
     /// When charges were made that have to be listed again.
     pub doubted: BTreeSet<Instant>,
+    /// What the last comparison found.
+    found: Found,
+    /// The times of the one before. A finding may only seem mended: its order is paid, by a charge too young to count.
+    before: BTreeSet<Instant>,
+    /// The newest finding that was forgotten without being mended.
+    forgotten: Option<Instant>,
 }
 
 impl Listed {
@@ -99,8 +105,25 @@ impl Listed {
 
     /// Forgets older charges. Those of a finding stay: it ends when it is mended, not when it is old.
     pub fn forget_before(&mut self, oldest: Instant) {
-        self.open.retain(|_, charge| charge.created_at.is_some_and(|at| at >= oldest || self.doubted.contains(&at)));
+        let stays = |at: &Instant| *at >= oldest || self.doubted.contains(at) || self.before.contains(at);
+        self.open.retain(|_, charge| charge.created_at.as_ref().is_some_and(stays));
         self.charged.retain(|_, made| *made >= oldest);
+        let findings = self.found.unbooked.iter().chain(&self.found.twice).filter_map(|row| row.at);
+        self.forgotten = self.forgotten.max(findings.filter(|at| !stays(at)).max());
+    }
+
+    /// Takes a new comparison. Its charges are listed again: somebody may be giving them back right now.
+    pub fn follow(&mut self, found: Found) {
+        self.doubted.clone_from(&found.made);
+        self.before = std::mem::replace(&mut self.found, found).made;
+    }
+
+    /// Returns the last comparison, also when the next one `failed`: what was wrong is wrong until it is seen mended.
+    pub fn found(&self, failed: Option<String>) -> Found {
+        let forgotten = self.forgotten.map(|at| {
+            format!("up to {}, too many did not fit. Check those by a report, then start the console again", stamp(at))
+        });
+        Found { cut: failed.or_else(|| self.found.cut.clone()).or(forgotten), ..self.found.clone() }
     }
 }
 
@@ -183,7 +206,7 @@ pub fn reports(sweeps: &[Sweep]) -> Vec<RuleReport> {
         severity: Severity::Critical,
         cadence: Seconds(60),
         next: next.to_owned(),
-        file: format!("the provider's newest charges (requests last time: {requests})"),
+        file: format!("the provider, up to an hour back (requests last time: {requests})"),
     };
     let unbooked = rule(
         "P1",
@@ -202,20 +225,19 @@ pub fn reports(sweeps: &[Sweep]) -> Vec<RuleReport> {
 }
 
 fn state(sweeps: &[Sweep], rows: impl Fn(&Found) -> &Vec<Breach>) -> RuleState {
-    let breaches: Vec<Breach> =
-        sweeps.iter().filter_map(|sweep| sweep.found.as_ref().ok()).flat_map(&rows).cloned().collect();
+    let breaches: Vec<Breach> = sweeps.iter().flat_map(|sweep| rows(&sweep.found)).cloned().collect();
     let Some(checked_at) = sweeps.iter().map(|sweep| sweep.at).min() else {
         return RuleState::Off { why: "no provider was asked".to_owned() };
     };
     if let Some(since) = breaches.iter().filter_map(|breach| breach.at).min() {
         return RuleState::Violated { checked_at, breaches, since };
     }
-    let silent = sweeps
-        .iter()
-        .find_map(|sweep| Some((&sweep.provider, sweep.found.as_ref().map_or_else(Some, |found| found.cut.as_ref())?)));
+    let cut = sweeps.iter().find_map(|sweep| Some((&sweep.provider, sweep.found.cut.as_ref()?)));
     let reach = sweeps.iter().filter_map(|sweep| sweep.since).max().map_or(Reach::All(checked_at), Reach::Since);
-    match silent {
-        Some((provider, why)) => RuleState::NotKnown { why: format!("{provider} did not list its charges: {why}") },
+    match cut {
+        Some((provider, why)) => {
+            RuleState::NotKnown { why: format!("not all charges of {provider} are compared: {why}") }
+        }
         None => RuleState::Holds { checked_at, reach },
     }
 }

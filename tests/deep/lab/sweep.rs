@@ -15,7 +15,7 @@ use payments::time::Seconds;
 use provider::{HttpProvider, Limits};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
-use unstuck::shell::sweep::Charges;
+use unstuck::shell::{clock, sweep::Charges};
 
 use crate::support::cluster::shared;
 use crate::support::proof::LogGuard;
@@ -41,7 +41,8 @@ async fn swept(name: &str, seed: u64, limit: Duration, done: impl Fn(&Found) -> 
     let mut charges = Charges::new(Arc::new(provider), vec![Arc::new(store)]);
     let began = tokio::time::Instant::now();
     let found = loop {
-        let found = charges.sweep().await.found.expect("the provider lists its charges");
+        let found = charges.sweep(clock::now().0).await.found;
+        assert_eq!(found.cut, None);
         if done(&found) || began.elapsed() > limit {
             break found;
         }
@@ -86,7 +87,7 @@ async fn an_ordinary_day_has_nothing_to_find() {
 async fn a_charge_in_the_first_second_of_a_list_is_of_its_time() {
     let lab = demo::provider::LabProvider::start(1).await.unwrap();
     lab.desk().charge_unasked("ord_1", 100, "EUR");
-    let (provider, now) = (adapter_at(&lab.url()), unstuck::shell::clock::now().0);
+    let (provider, now) = (adapter_at(&lab.url()), clock::now().0);
     let around = Window { from: Seconds(60).before(now), to: Seconds(60).after(now) };
     let made = provider.charges_made(around.into()).await.unwrap().charges[0].created_at.unwrap();
     let from = made + chrono::TimeDelta::nanoseconds(1);

@@ -83,9 +83,9 @@ fn a_provider_that_does_not_answer_is_not_known() {
         at: at(0),
         since: None,
         requests: 1,
-        found: Err("503".to_owned()),
+        found: Listed::default().found(Some("503".to_owned())),
     };
-    let fine = Sweep { found: Ok(Found::default()), ..silent.clone() };
+    let fine = Sweep { found: Found::default(), ..silent.clone() };
     assert!(reports(&[]).iter().all(|report| matches!(report.state, RuleState::Off { .. })));
     assert!(matches!(reports(&[fine.clone(), silent])[0].state, RuleState::NotKnown { .. }));
     assert!(matches!(reports(&[fine])[0].state, RuleState::Holds { .. }));
@@ -113,7 +113,7 @@ fn a_finding_outlasts_the_hour_until_it_is_mended() {
     let charges = charges.map(|(id, order, made)| charge(id, order, made));
     let (mut listed, first) = (Listed::default(), compare(&stripe, &charges, &books));
     listed.add(charges.to_vec(), &books);
-    listed.doubted.clone_from(&first.made);
+    listed.follow(first.clone());
 
     listed.forget_before(at(7_200));
     let kept: Vec<Observed> = listed.open.values().cloned().collect();
@@ -126,8 +126,32 @@ fn a_finding_outlasts_the_hour_until_it_is_mended() {
 }
 
 #[test]
-fn of_findings_that_nobody_mends_only_the_newest_are_followed() {
+fn an_old_finding_is_not_mended_by_a_second_charge_that_is_too_young_to_count() {
+    let (stripe, mut listed) = (ProviderName::new("stripe"), Listed::default());
+    let mut sweep = |now: i64, new: Vec<Observed>, is_paid| {
+        listed.forget_before(at(now - 3_600));
+        listed.add(new, &[]);
+        let open: Vec<Observed> = listed.open.values().cloned().collect();
+        let rows = (0..open.len()).map(|nth| row(nth, "p1", "o1", None, is_paid)).collect();
+        listed.follow(compare(&stripe, &open, &[Books { rows, paid_once: true, at: at(now) }]));
+        (listed.found(None).unbooked.len(), listed.found(None).twice.len())
+    };
+    assert_eq!(sweep(60, vec![charge("ch_1", "o1", 0)], false), (1, 0));
+    assert_eq!(sweep(7_200, vec![charge("ch_2", "o1", 7_190)], true), (0, 0));
+    assert_eq!(sweep(7_260, Vec::new(), true), (0, 1));
+}
+
+#[test]
+fn of_findings_that_nobody_mends_the_newest_are_followed_and_the_rest_is_not_known() {
     let charges: Vec<Observed> = (-600..0).map(|made| charge(&format!("ch{made}"), "theirs", made)).collect();
     let found = compare(&ProviderName::new("stripe"), &charges, &[]);
     assert_eq!((found.unbooked.len(), found.made.len(), found.made.first()), (600, 500, Some(&at(-500))));
+
+    let mut listed = Listed::default();
+    listed.follow(found);
+    listed.forget_before(at(-600));
+    assert_eq!(listed.found(None).cut, None);
+    listed.forget_before(at(0));
+    listed.follow(Found::default());
+    assert!(listed.found(None).cut.is_some_and(|why| why.contains(&payments::time::stamp(at(-501)))));
 }
