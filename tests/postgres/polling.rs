@@ -300,13 +300,15 @@ async fn a_distant_database_reads_its_past_on_the_connection_of_its_polls() {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.run(include_str!("../fixtures/violations/i01.sql")).await;
     let store = ground.store();
-    store.set_attention(Attention::Distant);
     store.poll().await.unwrap();
+    // It was open on the screen for the look around and a first piece, which took a second connection.
+    store.run_background().await.and(store.run_background().await).unwrap();
+    store.set_attention(Attention::Distant);
     while store.run_background().await.unwrap() != Background::Idle {}
     assert_eq!(store.poll().await.unwrap().rules[0].breaches().len(), 1);
     let open =
         "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
-    // The server lists the closed connection of the look around for a moment.
+    // The server lists a closed connection for a moment.
     let one = async { while ground.number(open).await != 1 {} };
     tokio::time::timeout(Duration::from_mins(1), one).await.expect("one connection");
 }

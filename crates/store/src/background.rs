@@ -52,6 +52,9 @@ impl PgStore {
             return Ok(Background::Idle);
         };
         let mut line = self.beside.lock().await;
+        if let Some(spare) = line.take_if(|_| self.attention() == Attention::Distant) {
+            spare.close().await;
+        }
         if let Err(why) = self.close_cut_off(&bound.facts.role).await {
             tracing::warn!(%why, "an intent stays open for now");
         }
@@ -80,7 +83,7 @@ impl PgStore {
         what: &str,
         work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        if self.attention() != Attention::Distant || kept.is_some() {
+        if self.attention() != Attention::Distant {
             return self.read(kept, Plans::Kept, time, what, work).await;
         }
         let lost = || Err(StoreError::Unreachable { why: "the connection was lost".to_owned() });

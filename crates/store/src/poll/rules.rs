@@ -98,9 +98,13 @@ impl RuleBook {
 
     fn due(&self, file: &RuleFile, attention: Attention, now: Instant) -> bool {
         let Some((tried, rest)) = self.entries.get(&file.rule.id).and_then(|entry| entry.tried) else { return true };
-        let rest = if attention == Attention::Distant { LONGEST_REST } else { rest };
-        let eager = self.began.is_none_or(|began| now < EAGER_FOR.after(began));
-        let cadence = if eager { file.rule.cadence.min(EAGER_CADENCE) } else { file.rule.cadence.max(rest) };
+        let cadence = match attention {
+            Attention::Distant => LONGEST_REST.max(file.rule.cadence),
+            Attention::Close | Attention::Unattended => {
+                let eager = self.began.is_none_or(|began| now < EAGER_FOR.after(began));
+                if eager { file.rule.cadence.min(EAGER_CADENCE) } else { file.rule.cadence.max(rest) }
+            }
+        };
         cadence.after(tried) <= now
     }
 
@@ -180,7 +184,7 @@ pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books:
 mod tests {
     use super::*;
     use crate::profile::{Installed, Profile};
-    use Attention::Close;
+    use Attention::{Close, Distant};
     use chrono::DateTime;
     use sqlx::postgres::PgConnectOptions;
 
@@ -206,6 +210,7 @@ mod tests {
         let mut book = RuleBook { began: Some(at(0)), ..RuleBook::default() };
         book.entry(slow).tried = Some((at(5), Seconds(0)));
         assert!(!book.due(slow, Close, at(14)) && book.due(slow, Close, at(15)));
+        assert!(!book.due(slow, Distant, at(44)), "but not of a database that nobody looks at");
         book.entry(slow).tried = Some((at(95), Seconds(0)));
         assert!(!book.due(slow, Close, at(110)) && book.due(slow, Close, slow.rule.cadence.after(at(95))));
         // After a loss it may be another database, and somebody looks because of it.
