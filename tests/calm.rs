@@ -113,6 +113,13 @@ fn what_this_schema_cannot_answer_does_not_keep_it_from_being_good() {
 }
 
 #[test]
+fn approvals_that_are_off_are_not_called_not_known() {
+    let audit = |approvals| Console::with(Snapshot { approvals, ..calm() }, "dark", Acting::On).keys("8").words();
+    assert!(audit(slow()).contains("what waits for a second person"));
+    assert!(!audit(Answer::off("nothing is decided on Citus")).contains("NOT KNOWN"));
+}
+
+#[test]
 fn what_a_list_shows_is_an_alarm_though_nobody_could_count() {
     let snapshot = Snapshot { pulse: slow(), at_risk: None, ..incident() };
     let listed = snapshot.stuck.value().unwrap().len();

@@ -114,7 +114,7 @@ impl Screen for State {
             handed_over(world, snapshot, now),
         ];
         lines.extend(handed::list_lines(world, now));
-        if let Some(why) = snapshot.approvals.why_not() {
+        if let Some(why) = snapshot.approvals.unanswered() {
             lines.push(not_known("what waits for a second person", why));
         }
         lines.extend(rows::arrived(state.arrived(), "new lines: press R to take them in."));
