@@ -183,6 +183,6 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
     let least = |part: &[(usize, usize)]| part.iter().copied().reduce(|a, b| (a.0.min(b.0), a.1.min(b.1))).unwrap();
     let sixths: Vec<_> = sizes.chunks_exact(sizes.len() / 6).map(least).collect();
     println!("{} orders; KiB and descriptors {sixths:?}; {:#?}", orders.len(), ask(&world, done).await);
-    // Memory still rises by about 10 KiB a minute (docs/cost.md). This allowance catches what is worse.
+    // This shop has no past, so the hour of charges that the console remembers is still filling (docs/cost.md).
     assert!(sixths[5].0 < sixths[3].0 + 1_024 && sixths[5].1 <= sixths[3].1 + 4, "{sixths:?}");
 }
