@@ -91,8 +91,17 @@ pub struct Charges {
 
 impl Charges {
     pub fn new(provider: Arc<HttpProvider>, books: Vec<Arc<PgStore>>) -> Self {
-        let (listed, compared_at, newest, listed_to, older, older_due, requests) = Default::default();
-        Self { provider, books, listed, compared_at, newest, listed_to, older, older_due, requests }
+        Self {
+            provider,
+            books,
+            listed: Listed::default(),
+            compared_at: None,
+            newest: None,
+            listed_to: None,
+            older: None,
+            older_due: None,
+            requests: 0,
+        }
     }
 
     /// Lists what is new, and compares it with our books.

@@ -3,7 +3,7 @@
 //! What is found reads like any other rule: rows that should not be.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 
 use super::evidence::{Class, Observed};
 use super::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
@@ -64,19 +64,40 @@ pub struct Books {
     pub at: Instant,
 }
 
+/// When each purchase was charged last: its hash and the second, sorted. One block, because the nodes of a tree that
+/// grows all hour keep the allocator from using the space between them again.
+#[derive(Debug, Default)]
+struct LastCharged(Vec<([u8; 8], u32)>);
+
+impl LastCharged {
+    /// Notes a charge, and returns the second of an earlier one of the same purchase.
+    fn note(&mut self, purchase: impl Hash, made: Instant) -> Option<Instant> {
+        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(purchase).to_le_bytes();
+        let made = u32::try_from(made.timestamp()).ok()?;
+        let place = self.0.partition_point(|(other, _)| *other < hash);
+        let Some((_, last)) = self.0.get_mut(place).filter(|(other, _)| *other == hash) else {
+            self.0.insert(place, (hash, made));
+            return None;
+        };
+        let earlier = (*last < made).then(|| std::mem::replace(last, made))?;
+        Instant::from_timestamp(earlier.into(), 0)
+    }
+
+    fn forget_before(&mut self, oldest: Instant) {
+        self.0.retain(|(_, made)| i64::from(*made) >= oldest.timestamp());
+    }
+}
+
 /// What is remembered of the charges that were listed. Most are stored on a paid payment, and take a few bytes here.
 #[derive(Debug, Default)]
 pub struct Listed {
     /// Those that took money, and that our books do not plainly show.
     pub open: BTreeMap<ProviderRef, Observed>,
-    /// When each purchase was charged last, by its hash.
-    charged: BTreeMap<u64, Instant>,
+    charged: LastCharged,
     /// When charges were made that have to be listed again.
     pub doubted: BTreeSet<Instant>,
     /// What the last comparison found.
     found: Found,
-    /// The times of the one before. A finding may only seem mended: its order is paid, by a charge too young to count.
-    before: BTreeSet<Instant>,
     /// The newest finding that was forgotten without being mended.
     forgotten: Option<Instant>,
 }
@@ -90,10 +111,8 @@ impl Listed {
             let Some(made) = charges.get(row.charge).filter(is_stored).and_then(|one| one.created_at) else { continue };
             plain.extend((!(row.has_twin && books.paid_once)).then_some(row.charge));
             let purchase = row.order.as_ref().filter(|_| books.paid_once).ok_or(&row.payment);
-            let last =
-                self.charged.entry(BuildHasherDefault::<DefaultHasher>::new().hash_one(purchase)).or_insert(made);
             // Paid again: the earlier charge has a twin now, or its id was overwritten.
-            self.doubted.extend((*last < made).then(|| std::mem::replace(last, made)));
+            self.doubted.extend(self.charged.note(purchase, made));
         }
         for (place, charge) in charges.into_iter().enumerate() {
             self.open.remove(&charge.provider_ref);
@@ -105,23 +124,32 @@ impl Listed {
 
     /// Forgets older charges. Those of a finding stay: it ends when it is mended, not when it is old.
     pub fn forget_before(&mut self, oldest: Instant) {
-        let stays = |at: &Instant| *at >= oldest || self.doubted.contains(at) || self.before.contains(at);
+        let stays = |at: &Instant| *at >= oldest || self.doubted.contains(at);
         self.open.retain(|_, charge| charge.created_at.as_ref().is_some_and(stays));
-        self.charged.retain(|_, made| *made >= oldest);
+        self.charged.forget_before(oldest);
         let findings = self.found.unbooked.iter().chain(&self.found.twice).filter_map(|row| row.at);
         self.forgotten = self.forgotten.max(findings.filter(|at| !stays(at)).max());
     }
 
     /// Takes a new comparison. Its charges are listed again: somebody may be giving them back right now.
-    pub fn follow(&mut self, found: Found) {
+    pub fn follow(&mut self, mut found: Found) {
+        let still: BTreeSet<_> = found.unbooked.iter().chain(&found.twice).map(|row| &row.reference).collect();
+        let gone = self.found.unbooked.iter().filter(|row| !still.contains(&row.reference));
+        // No payment stores its id, so it may only seem mended: what paid its order may be too young to count.
+        for charge in gone.filter_map(|row| self.open.get(&ProviderRef::new(row.reference.as_ref()?))) {
+            let id = &charge.provider_ref;
+            found.cut.get_or_insert_with(|| format!("a second charge may have paid the order of {id} just now"));
+            found.made.extend(charge.created_at);
+        }
         self.doubted.clone_from(&found.made);
-        self.before = std::mem::replace(&mut self.found, found).made;
+        self.found = found;
     }
 
     /// Returns the last comparison, also when the next one `failed`: what was wrong is wrong until it is seen mended.
     pub fn found(&self, failed: Option<String>) -> Found {
         let forgotten = self.forgotten.map(|at| {
-            format!("up to {}, too many did not fit. Check those by a report, then start the console again", stamp(at))
+            let what = format!("over {FOLLOWED} did not fit our books, and those up to {} are forgotten", stamp(at));
+            format!("{what}. Check them by a settlement report, then start the console again")
         });
         Found { cut: failed.or_else(|| self.found.cut.clone()).or(forgotten), ..self.found.clone() }
     }

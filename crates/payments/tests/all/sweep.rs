@@ -127,18 +127,48 @@ fn a_finding_outlasts_the_hour_until_it_is_mended() {
 
 #[test]
 fn an_old_finding_is_not_mended_by_a_second_charge_that_is_too_young_to_count() {
-    let (stripe, mut listed) = (ProviderName::new("stripe"), Listed::default());
-    let mut sweep = |now: i64, new: Vec<Observed>, is_paid| {
+    let stripe = ProviderName::new("stripe");
+    let sweep = |listed: &mut Listed, now: i64, new: Vec<Observed>, is_paid| {
         listed.forget_before(at(now - 3_600));
         listed.add(new, &[]);
         let open: Vec<Observed> = listed.open.values().cloned().collect();
         let rows = (0..open.len()).map(|nth| row(nth, "p1", "o1", None, is_paid)).collect();
         listed.follow(compare(&stripe, &open, &[Books { rows, paid_once: true, at: at(now) }]));
-        (listed.found(None).unbooked.len(), listed.found(None).twice.len())
+        let found = listed.found(None);
+        (found.unbooked.len(), found.twice.len(), found.cut)
     };
-    assert_eq!(sweep(60, vec![charge("ch_1", "o1", 0)], false), (1, 0));
-    assert_eq!(sweep(7_200, vec![charge("ch_2", "o1", 7_190)], true), (0, 0));
-    assert_eq!(sweep(7_260, Vec::new(), true), (0, 1));
+    let not_known = Some("a second charge may have paid the order of ch_1 just now".to_owned());
+    for (second, twice) in [(vec![charge("ch_2", "o1", 7_190)], 1), (Vec::new(), 0)] {
+        let listed = &mut Listed::default();
+        assert_eq!(sweep(listed, 60, vec![charge("ch_1", "o1", 0)], false), (1, 0, None));
+        assert_eq!(sweep(listed, 7_200, second, true), (0, 0, not_known.clone()));
+        assert_eq!(sweep(listed, 7_260, Vec::new(), true), (0, twice, None));
+    }
+}
+
+#[test]
+fn a_finding_whose_id_a_paid_payment_stores_is_mended_at_once() {
+    let (charges, mut listed) = (vec![charge("ch_1", "o1", 0)], Listed::default());
+    listed.add(charges.clone(), &[]);
+    listed.follow(compare(&ProviderName::new("stripe"), &charges, &[]));
+    listed.add(charges, &[Books { rows: vec![row(0, "p1", "o1", Some("ch_1"), true)], paid_once: true, at: at(600) }]);
+    listed.follow(Found::default());
+    assert_eq!(listed.found(None), Found::default());
+}
+
+#[test]
+fn the_first_charge_of_an_order_that_is_paid_again_is_listed_again_within_the_hour() {
+    let mut listed = Listed::default();
+    let mut pay = |order: i64, made: i64| {
+        let (order, id) = (format!("o{order}"), format!("ch_{made}"));
+        let books = Books { rows: vec![row(0, "p", &order, Some(&id), true)], paid_once: true, at: at(made) };
+        listed.forget_before(at(made - 3_600));
+        listed.add(vec![charge(&id, &order, made)], &[books]);
+        listed.doubted.pop_first()
+    };
+    assert!((0..1_000).chain(0..1_000).all(|nth| pay(nth, nth).is_none()), "the same charge is listed many times");
+    assert!((0..500).all(|nth| pay(nth, 1_000 + nth) == Some(at(nth))));
+    assert_eq!([pay(999, 4_500), pay(500, 4_501)], [Some(at(999)), None]);
 }
 
 #[test]
