@@ -21,8 +21,10 @@ const SLICES_WITHIN: Duration = Duration::from_secs(5);
 /// After each sitting the past rests this many times as long: one per cent of one processor.
 const BUDGET: u32 = 100;
 
-/// So much is read without a rest after connecting: whoever opens a console wants to know what broke just now.
+/// So much is read without a rest after connecting, in longer sittings: whoever opens a console wants to know what
+/// broke just now.
 const AT_ONCE: Duration = Duration::from_secs(1);
+const FIRST_SITTINGS: Duration = Duration::from_millis(250);
 
 const SHORT_REST: Duration = Duration::from_millis(50);
 
@@ -109,23 +111,23 @@ impl PgStore {
             return Ok(Background::Idle);
         }
         let time = self.options.audit_within.min(SLICES_WITHIN);
+        let at_once = AT_ONCE.saturating_sub(locked(&self.books).rules.spent);
         let work = async |reading: &mut Reading| {
             let began = clock();
             let consoles: i64 = only(reading.own(CONSOLES, &[]).await?)?;
-            while clock().duration_since(began) < SITTING {
+            while clock().duration_since(began) < at_once.clamp(SITTING, FIRST_SITTINGS) {
                 let Some((file, slice)) = next() else { break };
                 let (asked, now) = (clock(), reading.now);
-                let found = rules::ask(&file, slice.stretch(), &self.options.policy.rules, reading).await;
+                let found = rules::ask(file, slice.stretch(), &self.options.policy.rules, reading).await;
                 reading.lost()?;
                 let found = found.map_err(|why| format!("the past of {} could not be read: {why}", file.rule.id));
-                locked(&self.books).rules.entry(&file).sliced(slice, found, now, clock().duration_since(asked));
+                locked(&self.books).rules.entry(file).sliced(slice, found, now, clock().duration_since(asked));
             }
             Ok((u32::try_from(consoles).unwrap_or(u32::MAX), clock().duration_since(began)))
         };
         let (consoles, took) = self.read_beside(kept, time, "the past", work).await?;
+        locked(&self.books).rules.spent += took;
         let shares = consoles.clamp(1, MOST_CONSOLES).saturating_mul(BUDGET);
-        let rest =
-            if locked(&self.books).rules.spend(took) < AT_ONCE { SHORT_REST } else { took.saturating_mul(shares) };
-        Ok(Background::Worked { rest })
+        Ok(Background::Worked { rest: took.saturating_sub(at_once).saturating_mul(shares).max(SHORT_REST) })
     }
 }

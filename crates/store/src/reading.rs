@@ -89,6 +89,13 @@ pub(super) enum Plans {
     AsNeeded,
 }
 
+/// Whether a statement stays prepared, at some kilobytes on both sides.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Asked {
+    Often,
+    Once,
+}
+
 /// Opens a connection of the console.
 pub(super) async fn open(options: &StoreOptions) -> Result<Session, StoreError> {
     let mut session = step("connect", "", options.open(APPLICATION)).await?;
@@ -202,8 +209,12 @@ impl Reading {
     ///
     /// One row that cannot be read fails all of them: a list with a hole looks like a list without.
     pub(super) async fn ask<T: Field>(&mut self, checked: &Checked, given: &[Given]) -> Result<Vec<T>, StoreError> {
+        self.fetch(checked, given, Asked::Often).await
+    }
+
+    async fn fetch<T: Field>(&mut self, checked: &Checked, given: &[Given], how: Asked) -> Result<Vec<T>, StoreError> {
         let what = checked.file();
-        let mut query = sqlx::query(vouched(checked)).persistent(self.keeps_statements());
+        let mut query = sqlx::query(vouched(checked)).persistent(how == Asked::Often && self.keeps_statements());
         for nth in 0..usize::from(checked.parameters()) {
             query = match given.get(nth) {
                 Some(Given::Int(number)) => query.bind(number),
@@ -232,7 +243,7 @@ impl Reading {
 
     /// Lets the server plan a question: then it looks up every name in it, and our right to read each table.
     pub(super) async fn plan(&mut self, checked: &Checked) -> Result<Vec<String>, StoreError> {
-        self.ask(&checked.explained(), &[]).await
+        self.fetch(&checked.explained(), &[], Asked::Once).await
     }
 
     /// What the server says about a question when it prepares it.

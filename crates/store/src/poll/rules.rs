@@ -42,11 +42,11 @@ const PROOF: &str = include_str!("rules/proof.sql");
 #[derive(Default)]
 pub(crate) struct RuleBook {
     entries: BTreeMap<String, Entry>,
-    /// The first window of this connection, and the last, by the database's clock.
+    /// The first window of this connection, and the time that slices go by: both by the database's clock.
     began: Option<Instant>,
     now: Instant,
     /// How long the past was read on this connection.
-    spent: Duration,
+    pub(crate) spent: Duration,
 }
 
 impl RuleBook {
@@ -68,32 +68,40 @@ impl RuleBook {
     }
 
     /// The next stretch of the past to ask about: rules take turns, so that a slow one does not hold up the others.
-    pub(crate) fn next_slice(&self, rules: &[RuleFile], options: &StoreOptions) -> Option<(RuleFile, Slice)> {
+    /// A rule that lacks a policy value had no window, and so gets no slice.
+    pub(crate) fn next_slice<'a>(
+        &self,
+        rules: &'a [RuleFile],
+        options: &StoreOptions,
+    ) -> Option<(&'a RuleFile, Slice)> {
         rules
             .iter()
-            .filter(|file| unanswerable(file, &options.policy.rules).is_none())
+            .filter(|file| file.unfit.is_none())
             .filter_map(|file| {
                 let entry = self.entries.get(&file.rule.id)?;
                 Some((entry.place(), file, entry.next_slice(options.audit_every, self.now)?))
             })
             .min_by_key(|(turns, _, _)| *turns)
-            .map(|(_, file, slice)| (file.clone(), slice))
+            .map(|(_, file, slice)| (file, slice))
     }
 
     pub(crate) fn entry(&mut self, file: &RuleFile) -> &mut Entry {
         self.entries.entry(file.rule.id.clone()).or_default()
     }
 
-    /// Adds to the time spent on the past, and returns all of it.
-    pub(crate) fn spend(&mut self, took: Duration) -> Duration {
-        self.spent = self.spent.saturating_add(took);
-        self.spent
-    }
-
     /// After a loss the database may be another one: everything is read again. What was broken stays so until then.
     pub(super) fn begin_again(&mut self) {
         (self.began, self.spent) = (None, Duration::ZERO);
         self.entries.values_mut().for_each(Entry::begin_again);
+    }
+
+    /// Moves the time that slices go by. That of a distant database moves in steps, so that one sitting takes all that
+    /// is due.
+    fn tick(&mut self, attention: Attention, now: Instant) {
+        if self.began.is_none() || attention != Attention::Distant || LONGEST_REST.after(self.now) <= now {
+            self.now = now;
+        }
+        self.began.get_or_insert(now);
     }
 
     fn due(&self, file: &RuleFile, attention: Attention, now: Instant) -> bool {
@@ -154,9 +162,8 @@ pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books:
     let now = asking.reading.now;
     let until = Seconds(policy.grace_s.unwrap_or(0)).before(now);
     {
-        let book = &mut locked(books).rules;
-        book.began.get_or_insert(now);
-        book.now = now;
+        let Books { rules: book, attention, .. } = &mut *locked(books);
+        book.tick(*attention, now);
     }
     for file in &asking.bound.profile.rules {
         let id = &file.rule.id;
@@ -219,6 +226,19 @@ mod tests {
     }
 
     #[test]
+    fn the_past_of_a_distant_database_comes_due_in_steps() {
+        let mut book = RuleBook::default();
+        let ticks = [(Distant, 0), (Distant, 39), (Distant, 40), (Distant, 50), (Close, 52)].map(|(attention, now)| {
+            book.tick(attention, at(now));
+            book.now
+        });
+        assert_eq!(ticks, [0, 0, 40, 40, 52].map(at));
+        book.begin_again();
+        book.tick(Distant, at(-900));
+        assert_eq!(book.now, at(-900), "after a jump of the clock");
+    }
+
+    #[test]
     fn rules_take_turns_until_each_has_passed_everything() {
         let rules: Vec<_> = reference().into_iter().take(2).collect();
         let options = StoreOptions::new(PgConnectOptions::new_without_pgpass());
@@ -230,8 +250,8 @@ mod tests {
         }
         let mut asked = Vec::new();
         while let Some((file, slice)) = book.next_slice(&rules, &options) {
-            book.entry(&file).sliced(slice, Ok(Vec::new()), at(0), Duration::from_millis(1));
-            asked.push(file.rule.id);
+            book.entry(file).sliced(slice, Ok(Vec::new()), at(0), Duration::from_millis(1));
+            asked.push(&file.rule.id);
         }
         assert!(asked.len() < 60 && asked.iter().zip(asked.iter().skip(1)).all(|(one, next)| one != next), "{asked:?}");
         book.now = at(599);
