@@ -60,21 +60,25 @@ fn found(sweep: Sweep) -> [String; 2] {
     [found.unbooked, found.twice].map(ids)
 }
 
-#[tokio::test]
-async fn a_busy_hour_is_read_newest_first_and_an_old_finding_is_asked_about_again() {
+/// Our books, and the sweep of a provider that has these charges.
+async fn shop(ledger: &Ledger) -> (Ground, Charges) {
     let mut ground = Ground::new(Tables::Plain).await;
     ground.run(TABLE).await;
     let mut options = ground.options();
     options.mapping = Some(Arc::new(described(DESCRIBED)));
-    let ledger: Ledger = Arc::new(Mutex::new((0..=600).map(|nth| charge(nth, 60 + nth * 5)).collect()));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let adapter = provider::built_in("stripe").unwrap().at(format!("http://{}", listener.local_addr().unwrap()));
-    let routes = Router::new().route("/v1/payment_intents", get(list)).with_state(Arc::clone(&ledger));
+    let routes = Router::new().route("/v1/payment_intents", get(list)).with_state(Arc::clone(ledger));
     tokio::spawn(axum::serve(listener, routes).into_future());
     let limits = Limits { per_second: 500, ..Limits::default() };
     let provider = HttpProvider::open(adapter, &|_| Some("rk_test_1".to_owned()), limits).unwrap();
-    let mut charges = Charges::new(Arc::new(provider), vec![Arc::new(PgStore::new(options))]);
+    (ground, Charges::new(Arc::new(provider), vec![Arc::new(PgStore::new(options))]))
+}
 
+#[tokio::test]
+async fn a_busy_hour_is_read_newest_first_and_an_old_finding_is_asked_about_again() {
+    let ledger: Ledger = Arc::new(Mutex::new((0..=600).map(|nth| charge(nth, 60 + nth * 5)).collect()));
+    let (mut ground, mut charges) = shop(&ledger).await;
     let first = charges.sweep(clock::now().0).await;
     assert!(first.since.is_some() && first.requests > 50, "{first:?}");
     assert_eq!(found(first), ["pi_0", ""]);
@@ -107,4 +111,14 @@ async fn a_busy_hour_is_read_newest_first_and_an_old_finding_is_asked_about_agai
     ground.run("ALTER TABLE pays RENAME TO gone").await;
     let failed = charges.sweep(Seconds(60).after(later)).await;
     assert_eq!((failed.at, failed.found.twice.len(), failed.found.cut.is_some()), (later, 3, true));
+}
+
+#[tokio::test]
+async fn a_charge_too_many_is_not_mended_by_writing_its_id_over_the_first() {
+    let mut second = charge(9_000, 900);
+    second["metadata"] = json!({"order_id": "300"});
+    let (mut ground, mut charges) = shop(&Arc::new(Mutex::new(vec![second, charge(300, 1_800)]))).await;
+    assert_eq!(found(charges.sweep(clock::now().0).await), ["", "pi_9000"]);
+    ground.run("UPDATE pays SET intent = 'pi_9000' WHERE id = 300").await;
+    assert_eq!(found(charges.sweep(clock::now().0).await), ["pi_300", ""]);
 }

@@ -1,5 +1,6 @@
 //! The sweeper: lists each provider's newest charges again and again, and compares them with our books.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -134,15 +135,23 @@ impl Charges {
     }
 
     async fn read_older(&mut self, older: Window, now: Instant) -> Result<(), String> {
-        let doubted: Vec<Instant> = self.listed.doubted.range(older.from..older.to).copied().collect();
+        let are_few = |listed: &Listed| listed.doubted.range(older.from..older.to).count() <= ONE_BY_ONE;
+        let second = |made: Instant| ChargeList::from(Window { from: made, to: Seconds(1).after(made) });
         let oldest = fastrand::choose_multiple(self.listed.doubted.range(..older.from).copied(), ONE_BY_ONE);
         let is_due = self.older_due.is_none_or(|due| due <= now && self.newest >= Some(older.from));
         // What an error cuts short is due with the next sweep.
         let due = self.older_due.take();
-        for made in doubted.iter().filter(|_| doubted.len() <= ONE_BY_ONE).chain(&oldest) {
-            self.read(Window { from: *made, to: Seconds(1).after(*made) }.into(), OLDER).await?;
+        // A charge that is listed again may have taken the place of an earlier one, which is then in doubt too.
+        let mut asked = BTreeSet::new();
+        while are_few(&self.listed)
+            && let Some(made) = self.listed.doubted.range(older.from..older.to).copied().find(|at| asked.insert(*at))
+        {
+            self.read(second(made), OLDER).await?;
         }
-        let list = self.older.take().or((is_due || doubted.len() > ONE_BY_ONE).then(|| older.into()));
+        for made in oldest {
+            self.read(second(made), OLDER).await?;
+        }
+        let list = self.older.take().or((is_due || !are_few(&self.listed)).then(|| older.into()));
         let is_begun = list.is_some();
         if let Some(list) = list {
             self.older = self.read(list, OLDER).await?;

@@ -131,17 +131,16 @@ impl Listed {
         self.forgotten = self.forgotten.max(findings.filter(|at| !stays(at)).max());
     }
 
-    /// Takes a new comparison. Its charges are listed again: somebody may be giving them back right now.
+    /// Takes a new comparison. Its charges are listed again: somebody may be giving them back right now. So are those
+    /// of the one before: a finding may only seem mended, while another charge of its order is too young to count.
     pub fn follow(&mut self, mut found: Found) {
         let still: BTreeSet<_> = found.unbooked.iter().chain(&found.twice).map(|row| &row.reference).collect();
         let gone = self.found.unbooked.iter().filter(|row| !still.contains(&row.reference));
-        // No payment stores its id, so it may only seem mended: what paid its order may be too young to count.
-        for charge in gone.filter_map(|row| self.open.get(&ProviderRef::new(row.reference.as_ref()?))) {
-            let id = &charge.provider_ref;
-            found.cut.get_or_insert_with(|| format!("a second charge may have paid the order of {id} just now"));
-            found.made.extend(charge.created_at);
-        }
-        self.doubted.clone_from(&found.made);
+        // Its order is paid now, and the books do not plainly say by which charge.
+        let unsure =
+            gone.filter_map(|row| row.reference.as_ref()).find(|id| self.open.contains_key(&ProviderRef::new(*id)));
+        found.cut = found.cut.or(unsure.map(|id| format!("a second charge may have paid the order of {id} just now")));
+        self.doubted = &found.made | &self.found.made;
         self.found = found;
     }
 

@@ -144,6 +144,13 @@ fn an_old_finding_is_not_mended_by_a_second_charge_that_is_too_young_to_count() 
         assert_eq!(sweep(listed, 7_200, second, true), (0, 0, not_known.clone()));
         assert_eq!(sweep(listed, 7_260, Vec::new(), true), (0, twice, None));
     }
+
+    // One of two is given back while a third is made.
+    let (listed, two) = (&mut Listed::default(), vec![charge("ch_1", "o1", 0), charge("ch_2", "o1", 9)]);
+    let refunded = Observed { class: Class::Reversed, ..two[1].clone() };
+    assert_eq!(sweep(listed, 60, two, true), (0, 1, None));
+    sweep(listed, 7_200, vec![refunded, charge("ch_3", "o1", 7_190)], true);
+    assert_eq!(sweep(listed, 7_260, Vec::new(), true), (0, 1, None));
 }
 
 #[test]
