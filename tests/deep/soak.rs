@@ -4,7 +4,7 @@
 use std::fs;
 use std::time::Duration;
 
-use demo::provider::{Reach, ResponseMode};
+use demo::provider::{Charge, ChargeStatus, Reach, ResponseMode};
 use demo::traffic::TrafficRate;
 use demo::world::{World, WorldOptions};
 use guard::action::Request;
@@ -20,6 +20,38 @@ use crate::support::cluster::shared;
 use crate::support::keys::Key;
 use crate::support::pty::Pty;
 use crate::support::scene::{Console, Scene, adapter_at};
+
+/// The hour before the console starts, at 4 orders a second: the sweep looks that far back.
+async fn sold_for_an_hour(world: &World) {
+    const SOLD: &str = "WITH sold AS (
+          SELECT 'past_' || n AS id, now() - interval '1 hour' + n * interval '250 ms' AS at FROM generate_series(1, 14400) n
+        ), paid AS (
+          INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency, provider_ref, created_at, updated_at)
+          SELECT id, id, 'shop', id, 'labpay', 'succeeded', 500, 'EUR', id, at, at FROM sold
+        ), told AS (
+          INSERT INTO idempotency_keys (scope, key, fingerprint, status, recovery_point, locked_until, response_code, response_body, created_at, updated_at)
+          SELECT 'shop', id, id, 'done', 'done', at, 201, '{}', at, at FROM sold
+        ), announced AS (
+          INSERT INTO outbox (payment_id, type, payload, created_at, published_at)
+          SELECT id, 'payment.succeeded', '{}', at, at FROM sold
+        ) SELECT id || ' ' || extract(epoch FROM at)::bigint FROM sold ORDER BY at";
+    let sold = ask(world, SOLD).await;
+    ask(world, "ANALYZE").await;
+    world.provider().remember(sold.iter().map(|row| row.split_once(' ').unwrap()).map(|(id, created)| Charge {
+        id: id.to_owned(),
+        reference: Some(id.to_owned()),
+        idempotency_key: None,
+        order_id: id.to_owned(),
+        status: ChargeStatus::Succeeded,
+        amount: 500,
+        captured: 500,
+        refunded: 0,
+        currency: "EUR".to_owned(),
+        created: created.parse().unwrap(),
+        livemode: false,
+        failure_code: None,
+    }));
+}
 
 /// A way to the server that goes mute while the switch is on; what was open then is cut afterwards.
 async fn network(server: u16) -> (u16, watch::Sender<bool>) {
@@ -143,6 +175,7 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
     let Some((server, _)) = cluster.loopback().filter(|_| cfg!(target_os = "linux")) else { return };
     let options = WorldOptions { seed, traffic: TrafficRate::PerSecond(4), ..WorldOptions::quiet(None) };
     let world = Box::pin(World::start_in(cluster, options)).await.unwrap();
+    sold_for_an_hour(&world).await;
     let (port, mute) = network(server).await;
     let address = world.console_url().replace(&format!(":{server}/"), &format!(":{port}/"));
     let team = Team::new(&world.provider_url(), &[("demo", address)]).await;
@@ -160,7 +193,7 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
         database_faults(&world, &mute, dice.fork(), until),
     );
 
-    let early = format!("created_at < '{}'", ask(&world, "SELECT now()").await[0]);
+    let early = format!("id NOT LIKE 'past%' AND created_at < '{}'", ask(&world, "SELECT now()").await[0]);
     let open = format!(
         "SELECT key FROM payments WHERE {early} AND status NOT IN ('succeeded', 'failed') UNION ALL
          SELECT 'intent ' || i.action FROM unstuck.action_log i
@@ -183,6 +216,6 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
     let least = |part: &[(usize, usize)]| part.iter().copied().reduce(|a, b| (a.0.min(b.0), a.1.min(b.1))).unwrap();
     let sixths: Vec<_> = sizes.chunks_exact(sizes.len() / 6).map(least).collect();
     println!("{} orders; KiB and descriptors {sixths:?}; {:#?}", orders.len(), ask(&world, done).await);
-    // This shop has no past, so the hour of charges that the console remembers is still filling (docs/cost.md).
+    // What is resident follows the largest incident so far, by some hundred KiB (docs/cost.md).
     assert!(sixths[5].0 < sixths[3].0 + 1_024 && sixths[5].1 <= sixths[3].1 + 4, "{sixths:?}");
 }

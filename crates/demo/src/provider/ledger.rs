@@ -150,6 +150,11 @@ impl ProviderControl {
         charge
     }
 
+    /// Charges from before the provider was started, oldest first.
+    pub fn remember(&self, past: impl IntoIterator<Item = Charge>) {
+        self.0.ledger.with(|ledger| drop(ledger.charges.splice(..0, past)));
+    }
+
     /// Gives back everything that a charge took. A second time changes nothing; `None`: there is no such charge.
     pub fn refund(&self, id: &str) -> Option<Charge> {
         let (charge, moved) = self.0.ledger.with(|ledger| {
