@@ -45,7 +45,8 @@ impl InputGuards {
     }
 
     pub fn judge(&mut self, chord: Chord, now: Now) -> Verdict {
-        let since = |then: Now| now.0.signed_duration_since(then.0);
+        // After the clock was set back, what seems to lie ahead is long ago too.
+        let since = |then: Now| now.0.signed_duration_since(then.0).abs();
         while self.recent.front().is_some_and(|(then, _)| since(*then) > BURST_WINDOW) {
             self.recent.pop_front();
         }

@@ -21,6 +21,15 @@ fn a_burst_is_swallowed_until_the_keys_stop() {
 }
 
 #[test]
+fn keys_count_after_the_clock_was_set_back() {
+    let mut guards = InputGuards::default();
+    guards.focus(at(7_199_000));
+    for millis in [7_200_000].into_iter().chain((0..20).map(|nth| nth * 200)) {
+        assert_eq!(guards.judge(Chord::char('a'), at(millis)), Verdict::Counts);
+    }
+}
+
+#[test]
 fn holding_a_movement_key_is_no_burst() {
     let mut guards = InputGuards::default();
     for i in 0..40 {
