@@ -4,7 +4,7 @@ use console::fleet::Fleet;
 use console::keys::key::{Chord, Key};
 use console::msg::Polled;
 use console::{Acting, Effect, Msg};
-use guard::snapshot::{Attention, Snapshot};
+use guard::snapshot::{Attention, Doubt, Snapshot};
 use payments::money::{AtRisk, Count, Money};
 use payments::time::{Now, Seconds};
 use ratatui::Terminal;
@@ -51,6 +51,14 @@ fn one_sentence_adds_them_up_and_a_lost_one_makes_it_a_lower_limit() {
     for (width, height) in [(1, 1), (20, 5), (60, 20)] {
         assert!(drawn(&part("mono"), width, height).lines().count() <= usize::from(height));
     }
+}
+
+#[test]
+fn an_alarm_does_not_make_a_doubtful_count_exact() {
+    let doubts = vec![Doubt { what: "Row security hides rows.".to_owned(), next: String::new() }];
+    let pictures = [Some(stuck(41, 10_000)), Some(Snapshot { doubts, ..stuck(31, 550) }), Some(calm())];
+    let page = drawn(&fleet("dark", pictures), 160, 36);
+    assert!(page.contains("At least 72 payments") && page.contains("Not known: us."), "{page}");
 }
 
 #[test]

@@ -94,6 +94,11 @@ impl Alarm {
         ["409", "422"].contains(&self.key.as_str())
     }
 
+    /// Whether it says that the picture is old or not whole.
+    pub fn is_doubt(&self) -> bool {
+        ["data_in_doubt", "not_answered"].contains(&self.key.as_str())
+    }
+
     /// The same words for everywhere that has no badge.
     pub fn sentence(&self) -> String {
         let mut said = self.what.clone();

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::alarm::{Assessment, Level};
+use super::alarm::{Alarm, Assessment, Level};
 use super::cause::Group;
 use payments::money::{Count, Sum, Totals};
 
@@ -20,6 +20,11 @@ impl Part<'_> {
     pub fn level(&self) -> Level {
         self.assessment.map_or(Level::NotKnown, |assessment| assessment.level)
     }
+
+    /// Its numbers may not be all, also where something worse is known.
+    fn is_in_doubt(&self) -> bool {
+        self.level() == Level::NotKnown || self.assessment.is_some_and(|all| all.alarms.iter().any(Alarm::is_doubt))
+    }
 }
 
 /// The worst level, and the sentence.
@@ -33,7 +38,7 @@ pub fn sentence(parts: &[Part<'_>]) -> (Level, String) {
         }
     };
     let waits = |part: &Part<'_>| part.assessment.is_some_and(|assessment| assessment.waiting.is_some());
-    let unknown = names(&|part| part.level() == Level::NotKnown);
+    let unknown = names(&|part| part.is_in_doubt());
     let waiting = names(&waits).map(|names| {
         let risks = || parts.iter().filter(|part| waits(part)).filter_map(|part| Some(&part.assessment?.at_risk));
         let count = risks().map(|risk| risk.count.map_or(1, Count::least)).fold(0, u64::saturating_add);
