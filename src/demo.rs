@@ -15,6 +15,7 @@ use crate::shell::clock;
 use crate::shell::film::FilmFile;
 use crate::shell::open::Console;
 use crate::shell::outside::Outside;
+use crate::shell::sweep::Charges;
 use crate::shell::{open, terminal};
 use console::signals::alarm;
 use console::ui::Look;
@@ -186,7 +187,10 @@ impl Seat {
             team: Team::default(),
         };
         let (provider, store, mut outside) = (Arc::new(provider), Arc::new(PgStore::new(store)), Outside::default());
-        outside.sweeper.add(&provider, vec![Arc::clone(&store)]);
+        if provider.can_sweep() {
+            let books = vec![(world::ENVIRONMENT.to_owned(), Arc::clone(&store))];
+            outside.sweeper.add(Charges::new(Arc::clone(&provider), books).shared(), 0);
+        }
         Ok(Console { setup, providers: vec![provider], store, outside })
     }
 }

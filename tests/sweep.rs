@@ -5,13 +5,14 @@ use std::sync::{Arc, Mutex};
 
 use axum::extract::{Query, State};
 use axum::{Json, Router, routing::get};
-use payments::rule::Breach;
+use payments::rule::{Breach, RuleReport, RuleState};
 use payments::sweep::Sweep;
 use payments::time::Seconds;
 use provider::{HttpProvider, Limits};
 use serde_json::{Value, json};
 use store::postgres::PgStore;
-use unstuck::shell::{clock, sweep::Charges};
+use unstuck::shell::clock;
+use unstuck::shell::sweep::{Charges, Sweeper};
 
 use crate::support::acting::described;
 use crate::support::store::{Ground, Tables};
@@ -62,17 +63,25 @@ fn found(sweep: Sweep) -> [String; 2] {
 
 /// Our books, and the sweep of a provider that has these charges.
 async fn shop(ledger: &Ledger) -> (Ground, Charges) {
+    let (ground, books) = books("shop").await;
+    (ground, Charges::new(stripe(ledger).await, vec![books]))
+}
+
+async fn books(name: &str) -> (Ground, (String, Arc<PgStore>)) {
     let mut ground = Ground::new(Tables::Plain).await;
     ground.run(TABLE).await;
     let mut options = ground.options();
     options.mapping = Some(Arc::new(described(DESCRIBED)));
+    (ground, (name.to_owned(), Arc::new(PgStore::new(options))))
+}
+
+async fn stripe(ledger: &Ledger) -> Arc<HttpProvider> {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let adapter = provider::built_in("stripe").unwrap().at(format!("http://{}", listener.local_addr().unwrap()));
     let routes = Router::new().route("/v1/payment_intents", get(list)).with_state(Arc::clone(ledger));
     tokio::spawn(axum::serve(listener, routes).into_future());
     let limits = Limits { per_second: 500, ..Limits::default() };
-    let provider = HttpProvider::open(adapter, &|_| Some("rk_test_1".to_owned()), limits).unwrap();
-    (ground, Charges::new(Arc::new(provider), vec![Arc::new(PgStore::new(options))]))
+    Arc::new(HttpProvider::open(adapter, &|_| Some("rk_test_1".to_owned()), limits).unwrap())
 }
 
 #[tokio::test]
@@ -121,4 +130,47 @@ async fn a_charge_too_many_is_not_mended_by_writing_its_id_over_the_first() {
     assert_eq!(found(charges.sweep(clock::now().0).await), ["", "pi_9000"]);
     ground.run("UPDATE pays SET intent = 'pi_9000' WHERE id = 300").await;
     assert_eq!(found(charges.sweep(clock::now().0).await), ["pi_300", ""]);
+}
+
+#[tokio::test]
+async fn of_several_databases_each_shows_its_findings_and_a_dead_one_hides_none_of_the_others() {
+    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
+    us.run("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000").await;
+    // In each one is paid and one has failed; nobody knows the last.
+    let ledger = Arc::new(Mutex::new([1, 590, 1_001, 1_590, 9_000].map(|number| charge(number, 60)).into()));
+    let provider = stripe(&ledger).await;
+    let new = || Charges::new(Arc::clone(&provider), vec![first.clone(), second.clone()]);
+    let shown = async || {
+        let (shared, mut all) = (new().shared(), Vec::new());
+        for place in [1, 0] {
+            let mut sweeper = Sweeper::default();
+            sweeper.add(Arc::clone(&shared), place);
+            all.insert(0, sweeper.sweep().await.0);
+        }
+        all
+    };
+    let ids = |rule: &RuleReport| rule.breaches().iter().filter_map(|row| row.reference.clone()).collect::<Vec<_>>();
+    let (mut charges, all) = (new(), shown().await);
+    assert_eq!([ids(&all[0][0]).join(" "), ids(&all[1][0]).join(" ")], ["pi_590 pi_9000", "pi_1590 pi_9000"]);
+    assert_eq!(found(charges.sweep(clock::now().0).await), ["pi_1590 pi_590 pi_9000", ""]);
+
+    eu.run("ALTER TABLE pays RENAME TO gone").await;
+    let all = shown().await;
+    assert_eq!(ids(&all[1][0]), ["pi_1590"], "what eu may have booked is no finding");
+    assert!(
+        matches!(&all[1][1].state, RuleState::Off { why } if why.contains("eu, whose books cannot be read")),
+        "{all:?}"
+    );
+    assert!(all[0].iter().all(|rule| matches!(rule.state, RuleState::NotKnown { .. })), "{all:?}");
+
+    // Meanwhile a finding of us ends when it is mended. The others stay until eu can tell.
+    us.run("UPDATE pays SET paid = 'yes'").await;
+    assert_eq!(found(charges.sweep(clock::now().0).await), ["pi_590 pi_9000", ""]);
+    eu.run("UPDATE gone SET paid = 'yes'; ALTER TABLE gone RENAME TO pays").await;
+    assert_eq!(found(charges.sweep(clock::now().0).await), ["pi_9000", ""]);
+
+    // Rows that the console cannot see are not missing.
+    eu.run("ALTER TABLE pays ENABLE ROW LEVEL SECURITY").await;
+    let all = shown().await;
+    assert!(matches!(&all[0][0].state, RuleState::NotKnown { why } if why.contains("row security")), "{all:?}");
 }

@@ -38,7 +38,7 @@ pub async fn run(args: &CheckArgs, all: &[Settings], variable: Variable<'_>, out
     let asked = consoles.into_iter().zip(all).map(async |(console, settings)| {
         let name = settings.environment.as_ref().map(|place| place.name.clone());
         match console {
-            Ok(mut console) => Verdict::new(name, look(&mut console, args).await, &console.setup),
+            Ok(console) => Verdict::new(name, look(&console, args).await, &console.setup),
             Err(error) => Verdict::not_known(name, &error.to_string()),
         }
     });
@@ -71,7 +71,7 @@ pub async fn watch(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
     ExitCode::Ok
 }
 
-async fn look(Console { store, outside, .. }: &mut Console, args: &CheckArgs) -> Result<Snapshot, StoreError> {
+async fn look(Console { store, outside, .. }: &Console, args: &CheckArgs) -> Result<Snapshot, StoreError> {
     let mut snapshot = store.poll().await?;
     if args.audit {
         for _ in 0..PIECES {

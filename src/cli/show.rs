@@ -5,7 +5,7 @@ mod text;
 use serde_json::{Value, json};
 
 use super::args::ShowArgs;
-use super::out::{CommandResult, Failure, Out};
+use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::several::{self, Found, Place};
 use super::settings::{Settings, connect};
 use crate::shell::inquiry::Inquiry;
@@ -23,32 +23,47 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
         Ok(read) => read.map_or(Found::Nothing, Found::Here),
         Err(failure) => Found::NotKnown(failure.why),
     };
-    let Place { found: (dossier, triage), settings, at_best, .. } = match several::find(all, out, ask).await {
-        Found::Here(place) => place,
-        Found::NotKnown(why) => return Err(Failure::no_answer(why)),
-        Found::Nothing => {
-            let why = format!("There is no record {id}. A key belongs to its scope: unstuck show SCOPE KEY");
-            return Err(Failure::finding(why));
-        }
-    };
+    let Place { found: Read { dossier, triage, doubts }, settings, at_best, .. } =
+        match several::find(all, out, ask).await {
+            Found::Here(place) => place,
+            Found::NotKnown(why) => return Err(Failure::no_answer(why)),
+            Found::Nothing => {
+                let why = format!("There is no record {id}. A key belongs to its scope: unstuck show SCOPE KEY");
+                return Err(Failure::finding(why));
+            }
+        };
     let decision = plan::step_of(&dossier, &settings.context());
     if args.json {
         out.json(&as_json(&dossier, &decision, triage.as_ref()));
     } else {
         out.block(&text::page(&dossier, &decision).plain());
     }
-    Ok(at_best)
+    for doubt in &doubts {
+        out.error(doubt);
+    }
+    Ok(if doubts.is_empty() { at_best } else { ExitCode::NotKnown })
+}
+
+struct Read {
+    dossier: RecordFacts,
+    triage: Option<Triage>,
+    /// Why the record may be another by now.
+    doubts: Vec<String>,
 }
 
 /// Reads the record, and the case of its order with it. A profile that has no case has no verdict.
-async fn read(id: &RecordId, settings: &Settings) -> Result<Option<(RecordFacts, Option<Triage>)>, Failure> {
+async fn read(id: &RecordId, settings: &Settings) -> Result<Option<Read>, Failure> {
     let store = &connect::patient_store(settings)?;
-    let Some(dossier) = store.record_facts(id).await? else { return Ok(None) };
+    let (dossier, doubts) = (store.record_facts(id).await?, store.doubts().await?);
+    let Some(dossier) = dossier else {
+        let not_known = |doubt| Failure::no_answer(format!("whether there is a record {id}. {doubt}"));
+        return doubts.first().map_or(Ok(None), |doubt| Err(not_known(doubt)));
+    };
     let inquiry = match Inquiry::read(store, std::slice::from_ref(id)).await {
         Err(StoreError::CannotAnswer { .. }) => None,
         other => other?,
     };
-    Ok(Some((dossier, inquiry.map(|inquiry| inquiry.answer(&settings.context()).1))))
+    Ok(Some(Read { dossier, triage: inquiry.map(|inquiry| inquiry.answer(&settings.context()).1), doubts }))
 }
 
 /// Everything as one object. What is not known is null.

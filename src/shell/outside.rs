@@ -34,8 +34,8 @@ pub struct Seen {
 }
 
 impl Outside {
-    pub async fn read(&mut self) -> Seen {
-        let (mut rules, changes) = tokio::join!(self.sweeper.sweep(), changes(self.changes.as_deref()));
+    pub async fn read(&self) -> Seen {
+        let ((mut rules, _), changes) = tokio::join!(self.sweeper.sweep(), changes(self.changes.as_deref()));
         // No second sweep reads on: an alarm must not end because its charge slid off the pages that were read.
         for report in rules.iter_mut().filter(|report| report.since().is_some()) {
             let why = "the last hour has more charges than one sweep reads; the console reads them all".to_owned();
@@ -46,14 +46,14 @@ impl Outside {
 
     /// Reads again and again, for as long as somebody listens. Sweeps begin once the database has answered.
     pub fn start(self, mut store: StoreSlot) -> watch::Receiver<Seen> {
-        let Self { mut sweeper, changes: command } = self;
+        let Self { sweeper, changes: command } = self;
         let (publish, seen) = watch::channel(Seen::default());
         let changed = publish.clone();
         tokio::spawn(async move {
             while !publish.is_closed() && store.wait_for(Option::is_some).await.is_ok() {
-                let rules = sweeper.sweep().await;
+                let (rules, next) = sweeper.sweep().await;
                 publish.send_modify(|seen| seen.rules = rules);
-                tokio::time::sleep(sweeper.pause()).await;
+                tokio::time::sleep_until(next).await;
             }
         });
         tokio::spawn(async move {

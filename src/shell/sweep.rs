@@ -1,10 +1,12 @@
 //! The sweeper: lists each provider's newest charges again and again, and compares them with our books.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::join_all;
+use tokio::sync::Mutex;
+use tokio::time::{Instant as Moment, timeout};
 
 use super::clock;
 use payments::evidence::Observed;
@@ -12,7 +14,7 @@ use payments::query::Window;
 use payments::rule::RuleReport;
 use payments::rule::RuleState;
 use payments::sweep::{self, Books, Listed, Sweep};
-use payments::time::{Instant, Seconds};
+use payments::time::{Instant, Seconds, age, words};
 use provider::{ChargeList, HttpProvider, Pages};
 use store::postgres::PgStore;
 
@@ -37,47 +39,59 @@ const BUSY: Duration = Duration::from_mins(1);
 const QUIET: Duration = Duration::from_mins(5);
 const ACTIVE: Seconds = Seconds(900);
 
+/// No database keeps the sweep of the others waiting for longer over a thousand charges, whatever its address allows.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// Lists go by our clock, and ages by the database's. Further apart than this, they are not of the same charges.
+const APART: Seconds = Seconds(60);
+
+/// One provider's charges for all databases that share it. Whichever of their consoles finds a sweep due makes it.
+pub type Shared = Arc<Mutex<Charges>>;
+
+/// What one database's console sees of the sweeps.
 #[derive(Default)]
 pub struct Sweeper {
-    providers: Vec<Charges>,
+    /// Each with the place of this database among its books.
+    providers: Vec<(Shared, usize)>,
     /// Why a provider is not swept.
     pub off: Option<String>,
 }
 
 impl Sweeper {
-    /// Sweeps a provider that can list its charges. `books` are all databases that its charges may be booked in.
-    pub fn add(&mut self, provider: &Arc<HttpProvider>, books: Vec<Arc<PgStore>>) {
-        if provider.can_sweep() {
-            self.providers.push(Charges::new(Arc::clone(provider), books));
-        }
+    pub fn add(&mut self, charges: Shared, place: usize) {
+        self.providers.push((charges, place));
     }
 
-    pub async fn sweep(&mut self) -> Vec<RuleReport> {
-        let sweeps = join_all(self.providers.iter_mut().map(|charges| charges.sweep(clock::now().0))).await;
-        let state = |state| match (state, &self.off) {
-            // What holds for one provider says nothing about one that was left out.
+    /// Returns the rules for this database, and when the next sweep is due.
+    pub async fn sweep(&self) -> (Vec<RuleReport>, Moment) {
+        let (mut sweeps, mut off, mut next) = (Vec::new(), self.off.clone(), Moment::now() + QUIET);
+        let each = self.providers.iter().map(async |(charges, place)| charges.lock().await.seen_from(*place).await);
+        for (sweep, elsewhere, due) in join_all(each).await {
+            sweeps.push(sweep);
+            (off, next) = (off.or(elsewhere), next.min(due));
+        }
+        let state = |state| match (state, &off) {
+            // What holds for some charges says nothing about those that were left out.
             (RuleState::Holds { .. } | RuleState::Off { .. }, Some(why)) => Some(RuleState::Off { why: why.clone() }),
             (RuleState::Off { .. }, None) => None,
             (state, _) => Some(state),
         };
-        sweep::reports(&sweeps)
-            .into_iter()
-            .filter_map(|one| Some(RuleReport { state: state(one.state)?, ..one }))
-            .collect()
-    }
-
-    /// How long to wait for the next sweep.
-    pub fn pause(&self) -> Duration {
-        let since = ACTIVE.before(clock::now().0);
-        let is_busy = |charges: &Charges| charges.listed_to.is_none() || charges.newest > Some(since);
-        if self.providers.iter().any(is_busy) { BUSY } else { QUIET }
+        let reports = sweep::reports(&sweeps).into_iter();
+        (reports.filter_map(|one| Some(RuleReport { state: state(one.state)?, ..one })).collect(), next)
     }
 }
 
 /// The charges of one provider that are young enough to look at.
 pub struct Charges {
     provider: Arc<HttpProvider>,
-    books: Vec<Arc<PgStore>>,
+    /// All databases that they may be booked in, by name.
+    books: Vec<(String, Arc<PgStore>)>,
+    /// Those that failed in this sweep, and why: they are not waited for twice.
+    silent: BTreeMap<usize, String>,
+    /// Those that failed in an earlier one, which went on without them: when one is back, the hour is listed again.
+    missed: BTreeSet<usize>,
+    /// The last sweep, and when the next is due.
+    last: Option<(Sweep, Moment)>,
     listed: Listed,
     compared_at: Option<Instant>,
     newest: Option<Instant>,
@@ -91,10 +105,13 @@ pub struct Charges {
 }
 
 impl Charges {
-    pub fn new(provider: Arc<HttpProvider>, books: Vec<Arc<PgStore>>) -> Self {
+    pub fn new(provider: Arc<HttpProvider>, books: Vec<(String, Arc<PgStore>)>) -> Self {
         Self {
             provider,
             books,
+            silent: BTreeMap::new(),
+            missed: BTreeSet::new(),
+            last: None,
             listed: Listed::default(),
             compared_at: None,
             newest: None,
@@ -103,6 +120,30 @@ impl Charges {
             older_due: None,
             requests: 0,
         }
+    }
+
+    pub fn shared(self) -> Shared {
+        Arc::new(Mutex::new(self))
+    }
+
+    /// Returns what one database shows of the newest sweep, why that is not all, and when the next is due. A finding
+    /// stands with its payment; one without may be anybody's, and stands in all.
+    async fn seen_from(&mut self, place: usize) -> (Sweep, Option<String>, Moment) {
+        let (mut sweep, due) = if let Some(last) = self.last.clone().filter(|(_, due)| Moment::now() < *due) {
+            last
+        } else {
+            let sweep = self.sweep(clock::now().0).await;
+            let is_busy = self.listed_to.is_none() || self.newest > Some(ACTIVE.before(clock::now().0));
+            let pause = if is_busy || !self.silent.is_empty() { BUSY } else { QUIET };
+            self.last.insert((sweep, Moment::now() + pause)).clone()
+        };
+        let others = sweep.found.keep(|home| home.is_none_or(|home| home == place));
+        sweep.found.cut = sweep.found.cut.or_else(|| self.silent.get(&place).cloned());
+        let elsewhere = match self.silent.keys().find_map(|nth| self.books.get(*nth)) {
+            Some((name, _)) => Some(format!("charges that may be of {name}, whose books cannot be read")),
+            None => (others > 0).then(|| "charges that do not fit the books of another database".to_owned()),
+        };
+        (sweep, elsewhere, due)
     }
 
     /// Lists what is new, and compares it with our books.
@@ -121,6 +162,7 @@ impl Charges {
     async fn compare(&mut self, newest: Window) -> Result<(), String> {
         let older = Window { from: BACK.before(newest.to), to: newest.from };
         self.listed.forget_before(older.from);
+        self.missed.extend(std::mem::take(&mut self.silent).into_keys());
         let cut = if self.read(newest.into(), NEWEST).await?.is_some() {
             Some(format!("its list goes on after {} pages", self.requests))
         } else {
@@ -128,7 +170,12 @@ impl Charges {
             self.read_older(older, newest.to).await.err()
         };
         let charges: Vec<Observed> = self.listed.open.values().cloned().collect();
-        let found = sweep::compare(self.provider.name(), &charges, &self.booked(&charges).await?);
+        let books = self.booked(&charges, Need::AllRows).await?;
+        let back = self.missed.extract_if(.., |nth| self.older.is_none() && !self.silent.contains_key(nth)).count();
+        if back > 0 && self.books.len() > 1 {
+            self.older_due = None;
+        }
+        let found = sweep::compare(self.provider.name(), &charges, &books);
         self.listed.follow(sweep::Found { cut, ..found });
         self.compared_at = Some(newest.to);
         Ok(())
@@ -167,7 +214,7 @@ impl Charges {
             let Pages { charges, requests, rest } = self.provider.charges_made(list).await?;
             (left, self.requests) = (rest, self.requests + requests);
             self.newest = charges.iter().map(|charge| charge.created_at).fold(self.newest, Option::max);
-            let books = self.booked(&charges).await?;
+            let books = self.booked(&charges, Need::SomeRows).await?;
             self.listed.add(charges, &books);
             if self.listed.open.len() > MOST_KEPT {
                 return Err(format!("the ids of more than {MOST_KEPT} of them are on no paid payment"));
@@ -176,7 +223,44 @@ impl Charges {
         Ok(left)
     }
 
-    async fn booked(&self, charges: &[Observed]) -> Result<Vec<Books>, String> {
-        try_join_all(self.books.iter().map(|store| store.booked(charges))).await.map_err(|why| why.to_string())
+    /// Asks all books. It fails when none answers.
+    async fn booked(&mut self, charges: &[Observed], need: Need) -> Result<Vec<Books>, String> {
+        let thousands = u32::try_from(charges.len() / 1_000 + 1).unwrap_or(u32::MAX);
+        let asked = self.books.iter().enumerate().map(async |(nth, (_, store))| match self.silent.get(&nth) {
+            Some(why) => Err(why.clone()),
+            None => timeout(PATIENCE.saturating_mul(thousands), ask(store, charges, need))
+                .await
+                .unwrap_or_else(|_| Err("the books did not answer in time".to_owned())),
+        });
+        let answers = join_all(asked).await;
+        self.silent =
+            answers.iter().enumerate().filter_map(|(nth, one)| Some((nth, one.as_ref().err()?.clone()))).collect();
+        match self.silent.values().next().filter(|_| self.silent.len() == answers.len()) {
+            Some(why) => Err(why.clone()),
+            None => Ok(answers.into_iter().map(Result::unwrap_or_default).collect()),
+        }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Need {
+    /// A payment that is there settles its charge, and one that is not proves nothing.
+    SomeRows,
+    /// A payment that is not there is a finding.
+    AllRows,
+}
+
+/// Asks one database whose clock agrees with ours.
+async fn ask(store: &PgStore, charges: &[Observed], need: Need) -> Result<Books, String> {
+    if need == Need::AllRows
+        && let Some(doubt) = store.doubts().await.map_err(|why| why.to_string())?.pop()
+    {
+        return Err(doubt);
+    }
+    let before = clock::now().0;
+    let books = store.booked(charges).await.map_err(|why| why.to_string())?;
+    match books.at.map(|at| age(at, before).max(age(clock::now().0, at))).filter(|apart| *apart > APART) {
+        Some(apart) => Err(format!("the clocks of this machine and the database are {} apart", words(apart))),
+        None => Ok(books),
     }
 }

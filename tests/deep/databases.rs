@@ -1,6 +1,7 @@
 //! Several real databases in one console, one of them dead and one of them mute.
 
 use std::net::TcpListener;
+use std::time::Duration;
 
 use demo::world::World;
 
@@ -76,6 +77,32 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
     }
     let (_, said) = team.run(&["-e", "us,dead", "triage", &first.order, "--json"]);
     assert!(said.contains("\"NOT KNOWN whether there is more in dead"), "a script reads it too: {said}");
+
+    ask(&eu, "UPDATE idempotency_keys SET scope = 'elsewhere'").await;
+    let (code, said) = team.run(&["-e", "eu,us", "show", &first.scope, &first.key]);
+    assert!(code == 0 && said.contains("Found in us."), "{code}: {said}");
+    let (_, said) = team.run(&["-e", "us,dead", "check", "--format", "prometheus"]);
+    assert!(said.contains("level{environment=\"us\"} 2") && said.contains("level{environment=\"dead\"} 3"), "{said}");
+    let said: serde_json::Value = serde_json::from_str(&team.run(&["-e", "us,dead", "check", "--json"]).1).unwrap();
+    assert_eq!([&said["databases"][0]["exit_code"], &said["databases"][1]["exit_code"]], [2, 3]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile() {
+    let us = named("us", 7).await;
+    let mute = TcpListener::bind("127.0.0.1:0").unwrap();
+    let hangs = format!("postgres://nobody@{}/none?connect_timeout=3600", mute.local_addr().unwrap());
+    let team = Team::new(&us.provider_url(), &[("eu", hangs), ("us", us.console_url())]).await;
+    let file = team.folder.path().join("unstuck.toml");
+    std::fs::write(&file, std::fs::read_to_string(&file).unwrap().replace("providers = []", "")).unwrap();
+
+    let mut console = team.console(&["-e", "eu,us"]).start();
+    console.wait_for("At least 6 payments stuck or without an answer in us");
+    assert!(!console.screen().contains("did not answer"), "it still waits for eu");
+    console.press(Key::Down);
+    console.press(Key::Enter);
+    console.press(Key::Char('5'));
+    console.wait_for_within("VIOLATED: Every charge at the provider", Duration::from_mins(4));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

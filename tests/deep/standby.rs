@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use console::signals::alarm::{self, Level, Normals};
 use demo::cluster::{Cluster, ServerSource};
+use demo::world::{World, WorldOptions};
 use guard::action::Request;
 use guard::log::Outcome;
 use guard::snapshot::{Signal, Snapshot};
@@ -20,8 +21,12 @@ use store::address::Address;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
+use super::team::Team;
 use crate::support::acting::act;
 use crate::support::cluster;
+use crate::support::command::{Place, Ran};
+use crate::support::keys::Key;
+use crate::support::seat::step;
 use crate::support::store::{Ground, Tables};
 
 /// A streaming copy of a cluster; it ends with this value, its files with the cluster.
@@ -78,6 +83,13 @@ impl Drop for Standby {
     }
 }
 
+/// The variables of a program whose wall clock is off by what a file says.
+fn clock_by(offset: &Path) -> Vec<(&'static str, PathBuf)> {
+    let library = PathBuf::from(format!("/usr/lib/{}-linux-gnu/faketime/libfaketime.so.1", std::env::consts::ARCH));
+    assert!(library.exists(), "this test needs libfaketime: apt-get install libfaketime (.ci/deep does it)");
+    vec![("LD_PRELOAD", library), ("FAKETIME_TIMESTAMP_FILE", offset.into()), ("FAKETIME_NO_CACHE", "1".into())]
+}
+
 async fn run_sql(server: &mut PgConnection, what: &'static str) {
     sqlx::query(what).execute(server).await.unwrap();
 }
@@ -97,10 +109,7 @@ pub async fn until(store: &PgStore, wanted: impl Fn(&Snapshot) -> bool) -> Snaps
 async fn a_standby_says_how_old_it_is_and_that_it_was_promoted() {
     let primary = cluster::own().await;
     let mut ground = Ground::on_cluster(&primary, Tables::Installed).await;
-    let Some(standby) = Standby::from_cluster(&primary, Vec::new()) else {
-        println!("skipped: a standby needs the system's PostgreSQL");
-        return;
-    };
+    let standby = Standby::from_cluster(&primary, Vec::new()).expect("the system's PostgreSQL");
     let login = standby.reach(PgConnectOptions::from_str(&ground.url()).unwrap());
     let store = PgStore::new(StoreOptions::new(login));
     let mut server = standby.reach(ground.database.admin_options()).connect().await.unwrap();
@@ -108,11 +117,24 @@ async fn a_standby_says_how_old_it_is_and_that_it_was_promoted() {
     // Nothing is written, and that is no delay, however long it lasts.
     until(&store, |snapshot| snapshot.doubts.is_empty() && snapshot.behind == Seconds(0)).await;
 
+    let (host, port) = (standby.data.parent().unwrap().display(), standby.port);
+    let address = format!("host={host} port={port} user={} dbname={}", ground.login.name, ground.database.name());
+    let place = Place::new().with("UNSTUCK_DATABASE_URL", &address);
+    let questions =
+        [&["show", "acme", "k-100"][..], &["show", "acme", "new"], &["triage", "O-100"], &["triage", "new"]];
+    let ask = || questions.map(|words| place.run(words));
+    let tells_delay =
+        |ran: &Ran| [&ran.said, &ran.complained].iter().any(|text| text.contains("NOT KNOWN: this standby"));
+    assert!(!ask().iter().any(tells_delay));
+
     run_sql(&mut server, "SELECT pg_wal_replay_pause()").await;
     ground.run("UPDATE payments SET updated_at = now()").await;
     let late = until(&store, |snapshot| !snapshot.doubts.is_empty()).await;
     assert!(late.behind > Seconds(10), "{:?}", late.behind);
     assert!(late.doubts[0].what.contains("this standby shows its primary as it was at"), "{:?}", late.doubts);
+    for ran in ask() {
+        assert!(ran.code == 3 && tells_delay(&ran), "{ran:?}");
+    }
     run_sql(&mut server, "SELECT pg_wal_replay_resume()").await;
     until(&store, |snapshot| snapshot.doubts.is_empty()).await;
 
@@ -152,11 +174,7 @@ async fn a_clock_that_jumps_is_told_and_hides_no_breach() {
     let offset = primary.directory().unwrap().join("s/offset");
     let set = |to: &str| std::fs::write(&offset, to).unwrap();
     set("+0");
-    let library = PathBuf::from(format!("/usr/lib/{}-linux-gnu/faketime/libfaketime.so.1", std::env::consts::ARCH));
-    assert!(library.exists(), "this test needs libfaketime: apt-get install libfaketime (.ci/deep does it)");
-    let faked =
-        vec![("LD_PRELOAD", library), ("FAKETIME_TIMESTAMP_FILE", offset.clone()), ("FAKETIME_NO_CACHE", "1".into())];
-    let copy = Standby::from_cluster(&primary, faked).expect("the system's PostgreSQL");
+    let copy = Standby::from_cluster(&primary, clock_by(&offset)).expect("the system's PostgreSQL");
     let mut server = copy.reach(ground.database.admin_options()).connect().await.unwrap();
     run_sql(&mut server, "SELECT pg_promote()").await;
     let mut options = StoreOptions::new(copy.reach(ground.database.login_options(&ground.login)));
@@ -171,4 +189,25 @@ async fn a_clock_that_jumps_is_told_and_hides_no_breach() {
     let back = store.poll().await.unwrap();
     assert!(back.doubts[0].what.ends_with("back."), "{:?}", back.doubts);
     assert_eq!(back.rules[0].breaches().len(), 1, "it was written before the time that windows had read to");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn when_the_clock_of_this_machine_jumps_the_console_goes_on_and_compares_no_wrong_hour() {
+    let world = Box::pin(World::start_in(cluster::shared().await, WorldOptions::quiet(None))).await.unwrap();
+    // With a charge of the last minutes, sweeps come every minute.
+    world.provider().refund(&world.provider().charge_unasked("ord_1", 100, "EUR").id);
+    let team = Team::for_world(&world).await;
+    let offset = team.folder.path().join("offset");
+    std::fs::write(&offset, "+0").unwrap();
+    let launch = team.console(&[]).env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+    let mut console =
+        clock_by(&offset).into_iter().fold(launch, |launch, (name, value)| launch.env(name, value)).start();
+    console.wait_for("no charge older than 30 s was missing from our books");
+    console.press(Key::Char('1'));
+    std::fs::write(&offset, "-2h").unwrap();
+    console.wait_for_within(r"clocks\s+of\s+this\s+machine\s+and", Duration::from_mins(7));
+    for digit in "2345683452".chars() {
+        console.press(Key::Char(digit));
+        step(&mut console, &format!(r"\[{digit} "));
+    }
 }

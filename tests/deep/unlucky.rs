@@ -123,7 +123,7 @@ async fn a_configuration_without_an_end_or_a_bottom_is_refused() {
     for (file, says) in [
         ("query", "too long or too deep: make a view of it"),
         ("lists", "lists:1"),
-        ("huge", "256"),
+        ("huge", "larger than 256 KiB"),
         ("pipe", "is it a pipe that nobody writes to?"),
     ] {
         let ran = place.run(&["check", "--config", file]);

@@ -31,6 +31,15 @@ pub struct Booked {
     pub has_twin: bool,
 }
 
+impl Booked {
+    /// An order id alone, or a payment id, may be in use in another database too.
+    fn is_surely_of(&self, charge: &Observed) -> bool {
+        let is_named =
+            charge.reference.as_ref() == Some(&self.payment) && self.order.is_some() && charge.order == self.order;
+        is_named || self.provider_ref.as_ref().is_some_and(|stored| charge.is(stored))
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sweep {
     pub provider: ProviderName,
@@ -53,15 +62,31 @@ pub struct Found {
     pub made: BTreeSet<Instant>,
     /// Why there may be more.
     pub cut: Option<String>,
+    /// By charge: which of the databases has the payment of a finding.
+    pub homes: BTreeMap<String, usize>,
+    /// Charges that may be of a database that does not answer.
+    pub skipped: BTreeSet<String>,
+}
+
+impl Found {
+    /// Keeps the findings that `stays` picks by their charge's home, and says how many went.
+    pub fn keep(&mut self, stays: impl Fn(Option<usize>) -> bool) -> usize {
+        let before = self.unbooked.len() + self.twice.len();
+        for rows in [&mut self.unbooked, &mut self.twice] {
+            rows.retain(|row| stays(row.reference.as_ref().and_then(|id| self.homes.get(id)).copied()));
+        }
+        before - self.unbooked.len() - self.twice.len()
+    }
 }
 
 /// What one database has for the charges.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Books {
     pub rows: Vec<Booked>,
     /// Whether a second charge of an order is one too many.
     pub paid_once: bool,
-    pub at: Instant,
+    /// `None`: it does not answer.
+    pub at: Option<Instant>,
 }
 
 /// When each purchase was charged last: its hash and the second, sorted. One block, because the nodes of a tree that
@@ -134,6 +159,16 @@ impl Listed {
     /// Takes a new comparison. Its charges are listed again: somebody may be giving them back right now. So are those
     /// of the one before: a finding may only seem mended, while another charge of its order is too young to count.
     pub fn follow(&mut self, mut found: Found) {
+        let skipped = std::mem::take(&mut found.skipped);
+        for (rows, last) in [(&mut found.unbooked, &self.found.unbooked), (&mut found.twice, &self.found.twice)] {
+            for (row, id) in last.iter().filter_map(|row| Some((row, skipped.get(row.reference.as_ref()?)?))) {
+                rows.push(row.clone());
+                found.homes.extend(self.found.homes.get(id).map(|home| (id.clone(), *home)));
+            }
+        }
+        if !skipped.is_empty() {
+            found.made.extend(&self.found.made);
+        }
         let still: BTreeSet<_> = found.unbooked.iter().chain(&found.twice).map(|row| &row.reference).collect();
         let gone = self.found.unbooked.iter().filter(|row| !still.contains(&row.reference));
         // Its order is paid now, and the books do not plainly say by which charge.
@@ -155,7 +190,8 @@ impl Listed {
 }
 
 /// Compares a provider's charges with the payments that carry one of their ids or orders. A charge is held against the
-/// books that it fits best: the same order id in another database is another order.
+/// books that it fits best: the same order id in another database is another order. While a database does not answer,
+/// only those are compared that are surely another's.
 pub fn compare(provider: &ProviderName, charges: &[Observed], all: &[Books]) -> Found {
     let (mut found, mut firsts) = (Found::default(), Vec::new());
     let mut hits: BTreeMap<usize, Vec<(usize, &Booked)>> = BTreeMap::new();
@@ -164,10 +200,13 @@ pub fn compare(provider: &ProviderName, charges: &[Observed], all: &[Books]) -> 
     }
     // The first charge that pays an order; those after it are too many.
     let mut paid: BTreeMap<(usize, &OrderId), &Observed> = BTreeMap::new();
+    // The orders whose first charge may be one that was skipped.
+    let mut unsure = BTreeSet::new();
     let mut charges: Vec<(usize, &Observed)> = charges.iter().enumerate().collect();
     charges.sort_by_key(|(_, charge)| charge.created_at);
     for (place, charge) in charges {
-        let young = charge.created_at.is_none_or(|made| all.iter().any(|books| GRACE.after(made) > books.at));
+        let mut read = all.iter().filter_map(|books| books.at);
+        let young = charge.created_at.is_none_or(|made| read.any(|at| GRACE.after(made) > at));
         if charge.class != Class::Succeeded || young {
             continue;
         }
@@ -177,6 +216,15 @@ pub fn compare(provider: &ProviderName, charges: &[Observed], all: &[Books]) -> 
             (is_stored == Some(true), charge.reference.as_ref() == Some(&row.payment), is_free)
         };
         let hits = hits.remove(&place).unwrap_or_default();
+        let orders = hits.iter().filter_map(|(home, row)| Some((*home, row.order.as_ref()?)));
+        if all.iter().any(|books| books.at.is_none())
+            && (!hits.iter().any(|(_, row)| row.is_surely_of(charge))
+                || orders.clone().any(|one| unsure.contains(&one)))
+        {
+            found.skipped.insert(charge.provider_ref.to_string());
+            unsure.extend(orders);
+            continue;
+        }
         let home = hits.iter().max_by_key(fit).map_or(0, |(home, _)| *home);
         let paid_once = all.get(home).is_some_and(|books| books.paid_once);
         let ours: Vec<&Booked> = hits.iter().filter(|(nth, _)| *nth == home).map(|(_, row)| *row).collect();
@@ -200,6 +248,7 @@ pub fn compare(provider: &ProviderName, charges: &[Observed], all: &[Books]) -> 
             (&mut found.unbooked, ours.first(), detail)
         };
         rows.push(breach(provider, charge, row, &detail));
+        found.homes.extend(row.map(|_| (charge.provider_ref.to_string(), home)));
         firsts.extend(first.and_then(|first| first.created_at));
     }
     let times = |rows: &[Breach]| rows.iter().filter_map(|row| row.at).collect::<Vec<_>>();

@@ -6,6 +6,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::connect::{Asking, Unit};
+use super::poll::doubt;
 use super::postgres::PgStore;
 use super::question::Question;
 use super::reading::{Given, Reading};
@@ -32,7 +33,13 @@ impl PgStore {
     /// question. `None`: there is nothing about it.
     pub async fn case(&self, id: &RecordId) -> Result<Option<Box<Case>>, StoreError> {
         let bound = self.bound().await?;
-        let work = async |reading: &mut Reading| read(&mut Asking { bound: &bound, reading }, id).await;
+        let work = async |reading: &mut Reading| {
+            let asking = &mut Asking { bound: &bound, reading };
+            let mut case = read(asking, id).await?;
+            let doubts = doubt::about_rows(&self.books, asking).await;
+            case.cut.extend(doubts.iter().map(|what| what.trim_end_matches('.').to_owned()));
+            Ok(case)
+        };
         let mut case = self.at_desk(self.options.read_within, "the case", work).await?;
         // What the service really does goes before what it promises.
         case.retention_s = case.retention_s.or(self.options.policy.rules.retention_s);
@@ -42,6 +49,15 @@ impl PgStore {
             // A charge that only a report shows.
             || case.settlements.as_ref().is_some_and(|rows| !rows.is_empty());
         Ok(known.then(|| Box::new(case)))
+    }
+
+    /// Says why the rows that are read now may not be all: a standby that is behind, row security.
+    pub async fn doubts(&self) -> Result<Vec<String>, StoreError> {
+        let bound = self.bound().await?;
+        let work = async |reading: &mut Reading| {
+            Ok(doubt::about_rows(&self.books, &mut Asking { bound: &bound, reading }).await)
+        };
+        self.at_desk(self.options.read_within, "the server", work).await
     }
 
     /// Returns what loaded settlement reports say about a payment whose provider cannot be asked. `None`: nothing that

@@ -51,7 +51,7 @@ impl PgStore {
             let made =
                 if let Some(mapping) = &self.options.mapping { bodies(mapping, reading).await?.1 } else { vec![] };
             reading.own::<String>(PLAIN, &[]).await?;
-            reading.own::<(String, String)>(FOUND, &[Given::Json(made.into_iter().collect())]).await
+            reading.own::<(String, String)>(FOUND, &[Given::json(&BTreeMap::from_iter(made))]).await
         };
         Ok(self.at_desk(self.options.audit_within, "schema unstuck", work).await?.into_iter().collect())
     }

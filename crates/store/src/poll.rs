@@ -4,7 +4,7 @@
 //! the rest every few seconds, rules when their window is due. Nothing here waits for a full audit or
 //! for the hour of requests before the start: those are read beside (`background`).
 
-mod doubt;
+pub(super) mod doubt;
 pub(super) mod rates;
 pub(super) mod rules;
 

@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chrono::DateTime;
+use serde::Serialize;
+use serde_json::value::RawValue;
 use sqlx::{Column as _, Connection as _, Executor as _, Row as _, Statement as _, TypeInfo as _};
 use tokio::time::Instant;
 
@@ -56,12 +58,17 @@ pub(super) enum Given {
     Texts(Vec<String>),
     Null,
     At(payments::time::Instant),
-    Json(serde_json::Value),
+    Json(Box<RawValue>),
 }
 
 impl Given {
     pub(super) fn int(number: impl TryInto<i64>) -> Self {
         Self::Int(number.try_into().unwrap_or(i64::MAX))
+    }
+
+    /// Written at once: a tree of JSON takes ten times the memory of its text.
+    pub(super) fn json(value: &impl Serialize) -> Self {
+        serde_json::value::to_raw_value(value).map_or(Self::Null, Self::Json)
     }
 
     /// A record, and how many rows about it at most.
@@ -221,7 +228,7 @@ impl Reading {
                 Some(Given::Text(text)) => query.bind(text),
                 Some(Given::Texts(texts)) => query.bind(texts),
                 Some(Given::At(instant)) => query.bind(instant),
-                Some(Given::Json(document)) => query.bind(document),
+                Some(Given::Json(document)) => query.bind(sqlx::types::Json(document)),
                 Some(Given::Null) | None => query.bind(None::<String>),
             };
         }

@@ -1,12 +1,13 @@
 //! The searches: what a customer gave, who else has it for the same cause, and whose a provider's charges are.
 
-use serde_json::json;
+use serde::Serialize;
 
 use super::postgres::PgStore;
 use super::question::Question;
 use super::reading::Given;
 use guard::store_error::StoreError;
 use payments::evidence::Observed;
+use payments::ids::{OrderId, PaymentId, ProviderRef};
 use payments::sweep::{Booked, Books};
 use payments::time::Instant;
 use triage::candidates::{Candidate, MOST_CANDIDATES};
@@ -24,6 +25,15 @@ const BOOKED: usize = 20_000;
 /// A busy hour has thousands: in one statement they would cost megabytes, and its time limit.
 const CHARGES_AT_ONCE: usize = 500;
 
+/// A charge as `get_booked` takes it.
+#[derive(Serialize)]
+struct Wanted<'c> {
+    n: usize,
+    refs: Vec<&'c ProviderRef>,
+    payment: Option<&'c PaymentId>,
+    order: Option<&'c OrderId>,
+}
+
 impl PgStore {
     /// Finds records by any id a person may have, or by an amount and a day.
     pub async fn find(&self, clue: &SearchTerm) -> Result<Vec<Candidate>, StoreError> {
@@ -39,7 +49,7 @@ impl PgStore {
     async fn by_amount(&self, paid: &Paid) -> Result<Vec<Candidate>, StoreError> {
         let mut all: Vec<Candidate> = Vec::new();
         for span in &paid.spans {
-            let given = [Given::Json(json!(paid.amounts)), Given::At(span.from), Given::At(span.to), Given::Int(PAID)];
+            let given = [Given::json(&paid.amounts), Given::At(span.from), Given::At(span.to), Given::Int(PAID)];
             let mut found: Vec<Candidate> = self.ask(Question::FindPaid, &given).await?.0;
             found.retain(|one| one.money.as_ref().is_some_and(|money| paid.means(money)));
             found.retain(|one| !all.iter().any(|known| known.payment == one.payment));
@@ -65,15 +75,15 @@ impl PgStore {
         for first in (CHARGES_AT_ONCE..charges.len()).step_by(CHARGES_AT_ONCE) {
             rows.extend(self.booked_from(first, charges).await?.0);
         }
-        Ok(Books { rows, paid_once: self.bound().await?.profile.order_paid == OrderPaid::Once, at })
+        Ok(Books { rows, paid_once: self.bound().await?.profile.order_paid == OrderPaid::Once, at: Some(at) })
     }
 
     async fn booked_from(&self, first: usize, charges: &[Observed]) -> Result<(Vec<Booked>, Instant), StoreError> {
         let asked = charges.iter().enumerate().skip(first).take(CHARGES_AT_ONCE).map(|(n, charge)| {
-            let refs: Vec<_> = charge.aliases.iter().chain([&charge.provider_ref]).collect();
-            json!({"n": n, "refs": refs, "payment": charge.reference, "order": charge.order})
+            let refs = charge.aliases.iter().chain([&charge.provider_ref]).collect();
+            Wanted { n, refs, payment: charge.reference.as_ref(), order: charge.order.as_ref() }
         });
-        let given = [Given::Json(asked.collect()), Given::int(BOOKED)];
+        let given = [Given::json(&asked.collect::<Vec<_>>()), Given::int(BOOKED)];
         let (rows, at) = self.ask(Question::Booked, &given).await?;
         if rows.len() >= BOOKED {
             return Err(StoreError::CannotAnswer {

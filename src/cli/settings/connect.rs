@@ -1,5 +1,6 @@
 //! From settings to a store and providers: what `check`, `show`, `doctor` and the console share.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,6 +8,7 @@ use super::{Settings, SettingsError};
 use crate::cli::config;
 use crate::shell::open::Console;
 use crate::shell::outside::Outside;
+use crate::shell::sweep::Charges;
 use console::world::lesson::Practice;
 use console::world::{SecondOperator, Setup};
 use payments::ids::ProviderName;
@@ -64,8 +66,7 @@ pub fn open_providers(settings: &Settings, variable: Variable<'_>) -> (Vec<Arc<H
 
 /// A console for each database, and why some providers cannot be asked. Nothing has connected yet.
 ///
-/// Databases share a provider and its pace. The first of them sweeps it against the books of all: a charge that one
-/// shard does not know may be another's.
+/// Databases share a provider, its pace and its sweep: a charge that one shard does not know may be another's.
 pub fn consoles(
     all: &[Settings],
     store: fn(&Settings) -> Result<PgStore, SettingsError>,
@@ -73,7 +74,8 @@ pub fn consoles(
 ) -> (Vec<Result<Console, SettingsError>>, Vec<String>) {
     let stores: Vec<_> = all.iter().map(|settings| (settings, store(settings).map(Arc::new))).collect();
     let store_of = |name: &String| stores.iter().find(|(other, _)| other.name() == name)?.1.clone().ok();
-    let mut opened = std::collections::BTreeMap::new();
+    let books_of = |name: &String| Some((name.clone(), store_of(name)?));
+    let (mut opened, mut swept) = (BTreeMap::new(), BTreeMap::new());
     let consoles = stores.iter().map(|(settings, store)| {
         let (mut providers, mut outside) =
             (Vec::new(), Outside { changes: settings.changes.clone(), ..Outside::default() });
@@ -81,8 +83,12 @@ pub fn consoles(
             let open = || HttpProvider::open(adapter.clone(), variable, Limits::default()).map(Arc::new);
             let Ok(provider) = opened.entry(adapter.name.clone()).or_insert_with(open) else { continue };
             let sharing = settings.sharing(&adapter.name);
-            match (sharing.iter().map(store_of).collect(), sharing.first()) {
-                (Some(books), Some(first)) if first == settings.name() => outside.sweeper.add(provider, books),
+            match (sharing.iter().map(books_of).collect(), sharing.iter().position(|name| name == settings.name())) {
+                (Some(books), Some(place)) if provider.can_sweep() => {
+                    let charges = swept.entry((adapter.name.clone(), sharing));
+                    let charges = charges.or_insert_with(|| Charges::new(Arc::clone(provider), books).shared());
+                    outside.sweeper.add(Arc::clone(charges), place);
+                }
                 (Some(_), _) => {}
                 (None, _) => {
                     outside.sweeper.off =

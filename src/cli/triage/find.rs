@@ -80,8 +80,13 @@ enum Read {
 /// Finds the records a question is about, one for each order. Everything that was given is looked for, in the order of
 /// [`SearchTerms`].
 pub(super) async fn find(store: &PgStore, what: &str, scope: Option<&str>) -> Result<Vec<RecordId>, Refused> {
-    let (candidates, read) =
-        candidates(store, what, scope).await.map_err(|error| Refused::NotKnown(error.to_string()))?;
+    let not_known = |error: StoreError| Refused::NotKnown(error.to_string());
+    let (candidates, read) = candidates(store, what, scope).await.map_err(not_known)?;
+    if candidates.is_empty()
+        && let Some(doubt) = store.doubts().await.map_err(not_known)?.first()
+    {
+        return Err(Refused::NotKnown(format!("whether there is anything for {what:?}. {doubt}")));
+    }
     choose(candidates, read, what)
 }
 

@@ -38,7 +38,7 @@ async fn swept(name: &str, seed: u64, limit: Duration, done: impl Fn(&Found) -> 
     let store = PgStore::new(Scene::patient(StoreOptions::new(world.console_options())));
     let adapter = provider::built_in("lab").unwrap().named(ProviderName::new("labpay")).at(world.provider_url());
     let provider = HttpProvider::open(adapter, &|_| None, Limits { per_second: 500, ..Limits::default() }).unwrap();
-    let mut charges = Charges::new(Arc::new(provider), vec![Arc::new(store)]);
+    let mut charges = Charges::new(Arc::new(provider), vec![("demo".to_owned(), Arc::new(store))]);
     let began = tokio::time::Instant::now();
     let found = loop {
         let found = charges.sweep(clock::now().0).await.found;

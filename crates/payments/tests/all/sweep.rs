@@ -39,8 +39,11 @@ fn row(charge: usize, payment: &str, order: &str, stored: Option<&str>, is_paid:
 }
 
 fn found(charges: &[Observed], booked: &[Booked], paid_once: bool) -> (Vec<String>, Vec<String>) {
-    let found =
-        compare(&ProviderName::new("stripe"), charges, &[Books { rows: booked.to_vec(), paid_once, at: at(600) }]);
+    let found = compare(
+        &ProviderName::new("stripe"),
+        charges,
+        &[Books { rows: booked.to_vec(), paid_once, at: Some(at(600)) }],
+    );
     let refs = |rows: &[Breach]| rows.iter().filter_map(|row| row.reference.clone()).collect();
     (refs(&found.unbooked), refs(&found.twice))
 }
@@ -97,7 +100,7 @@ fn the_same_order_id_in_two_databases_is_two_orders() {
     let books = |stored| Books {
         rows: [0, 1].map(|nth| row(nth, "p1", "o1", stored, true)).into(),
         paid_once: true,
-        at: at(600),
+        at: Some(at(600)),
     };
     for stored in [[Some("ch_eu"), Some("ch_us")], [None, None]] {
         assert_eq!(compare(&ProviderName::new("stripe"), &charges, &stored.map(books)), Found::default());
@@ -105,10 +108,29 @@ fn the_same_order_id_in_two_databases_is_two_orders() {
 }
 
 #[test]
+fn beside_a_silent_database_nothing_is_found_or_ended_by_an_id_that_may_be_its_own() {
+    let stripe = ProviderName::new("stripe");
+    let beside = |rows| [Books::default(), Books { rows, paid_once: true, at: Some(at(600)) }];
+    let theirs = Observed { reference: Some(PaymentId::new("p1")), ..charge("ch_eu", "o9", 0) };
+    let ours = Observed { order: Some(OrderId::new("o1")), ..theirs.clone() };
+    let twice =
+        |charge| compare(&stripe, &[charge], &beside(vec![row(0, "p1", "o1", Some("ch_us"), true)])).twice.len();
+    assert_eq!([twice(theirs), twice(ours)], [0, 1]);
+
+    // The first charge of an order is known by the order alone, the second by its id.
+    let (charges, mut listed) = ([charge("ch_1", "o1", 0), charge("ch_2", "o1", 9)], Listed::default());
+    let books = beside(vec![row(0, "p1", "o1", None, true), row(1, "p2", "o1", Some("ch_2"), true)]);
+    for books in [&books[1..], &books] {
+        listed.follow(compare(&stripe, &charges, books));
+        assert_eq!(listed.found(None).twice.len(), 1);
+    }
+}
+
+#[test]
 fn a_finding_outlasts_the_hour_until_it_is_mended() {
     let twin = |nth, payment, stored| Booked { has_twin: true, ..row(nth, payment, "o1", Some(stored), true) };
     let rows = vec![twin(0, "p1", "ch_1"), twin(1, "p2", "ch_2"), row(3, "p4", "o4", None, true)];
-    let (books, stripe) = ([Books { rows, paid_once: true, at: at(600) }], ProviderName::new("stripe"));
+    let (books, stripe) = ([Books { rows, paid_once: true, at: Some(at(600)) }], ProviderName::new("stripe"));
     let charges = [("ch_1", "o1", 0), ("ch_2", "o1", 60), ("ch_3", "o3", 70), ("ch_4", "o4", 80)];
     let charges = charges.map(|(id, order, made)| charge(id, order, made));
     let (mut listed, first) = (Listed::default(), compare(&stripe, &charges, &books));
@@ -133,7 +155,7 @@ fn an_old_finding_is_not_mended_by_a_second_charge_that_is_too_young_to_count() 
         listed.add(new, &[]);
         let open: Vec<Observed> = listed.open.values().cloned().collect();
         let rows = (0..open.len()).map(|nth| row(nth, "p1", "o1", None, is_paid)).collect();
-        listed.follow(compare(&stripe, &open, &[Books { rows, paid_once: true, at: at(now) }]));
+        listed.follow(compare(&stripe, &open, &[Books { rows, paid_once: true, at: Some(at(now)) }]));
         let found = listed.found(None);
         (found.unbooked.len(), found.twice.len(), found.cut)
     };
@@ -158,7 +180,10 @@ fn a_finding_whose_id_a_paid_payment_stores_is_mended_at_once() {
     let (charges, mut listed) = (vec![charge("ch_1", "o1", 0)], Listed::default());
     listed.add(charges.clone(), &[]);
     listed.follow(compare(&ProviderName::new("stripe"), &charges, &[]));
-    listed.add(charges, &[Books { rows: vec![row(0, "p1", "o1", Some("ch_1"), true)], paid_once: true, at: at(600) }]);
+    listed.add(
+        charges,
+        &[Books { rows: vec![row(0, "p1", "o1", Some("ch_1"), true)], paid_once: true, at: Some(at(600)) }],
+    );
     listed.follow(Found::default());
     assert_eq!(listed.found(None), Found::default());
 }
@@ -168,7 +193,7 @@ fn the_first_charge_of_an_order_that_is_paid_again_is_listed_again_within_the_ho
     let mut listed = Listed::default();
     let mut pay = |order: i64, made: i64| {
         let (order, id) = (format!("o{order}"), format!("ch_{made}"));
-        let books = Books { rows: vec![row(0, "p", &order, Some(&id), true)], paid_once: true, at: at(made) };
+        let books = Books { rows: vec![row(0, "p", &order, Some(&id), true)], paid_once: true, at: Some(at(made)) };
         listed.forget_before(at(made - 3_600));
         listed.add(vec![charge(&id, &order, made)], &[books]);
         listed.doubted.pop_first()

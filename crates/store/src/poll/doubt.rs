@@ -31,7 +31,7 @@ const SERVER: &str = "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recove
         WHERE c.relkind IN ('r', 'p') AND pg_catalog.row_security_active(c.oid)) AS hidden";
 
 /// What polls remember of the server.
-#[derive(Default)]
+#[derive(Default, Clone)]
 pub(super) struct Server {
     role: Role,
     /// The database's clock and our steady one at the last poll of this connection.
@@ -82,6 +82,16 @@ rows! { Look { now, standby, up_to_date, replayed_at, hidden } }
 /// Asks the server about itself. No answer is a doubt, too.
 pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubts {
     notice_jump(&mut locked(books), asking.reading.now);
+    ask(books, asking, |seen| locked(books).server.judge(seen)).await
+}
+
+/// The same between two polls, in sentences: why rows that are read now may not be all. It leaves no trace.
+pub(crate) async fn about_rows(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Vec<String> {
+    let judge = |seen: &Look| Server { jumped: None, ..locked(books).server.clone() }.judge(seen);
+    ask(books, asking, judge).await.doubts.into_iter().map(|doubt| doubt.what).collect()
+}
+
+async fn ask(books: &Mutex<Books>, asking: &mut Asking<'_>, judge: impl Fn(&Look) -> Doubts) -> Doubts {
     let tables = [Given::Texts(asking.bound.profile.tables.clone())];
     let mut seen = asking.reading.own::<Look>(SERVER, &tables).await.and_then(only);
     if matches!(&seen, Ok(one) if one.standby && !one.up_to_date) && locked(books).server.up_to_date.is_none() {
@@ -89,7 +99,7 @@ pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubt
         seen = asking.reading.own::<Look>(SERVER, &tables).await.and_then(only);
     }
     match seen {
-        Ok(seen) => locked(books).server.judge(&seen),
+        Ok(seen) => judge(&seen),
         Err(why) => {
             let what = format!("How old and how complete this data is, is NOT KNOWN: {why}.");
             let mut doubts = Doubts::default();

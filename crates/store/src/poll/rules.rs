@@ -147,7 +147,7 @@ pub(crate) async fn ask(
     policy: &RulePolicy,
     reading: &mut Reading,
 ) -> Result<Vec<Breach>, StoreError> {
-    let given = [Given::At(stretch.since), Given::At(stretch.until), Given::Json(serde_json::json!(policy))];
+    let given = [Given::At(stretch.since), Given::At(stretch.until), Given::json(policy)];
     reading.ask(&file.checked, &given).await
 }
 
