@@ -48,6 +48,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ("crates/store/src/record_facts.rs", "any", "leads to `Reading::ask`"),
     ("crates/store/src/record_facts.rs", "panel", "leads to `Reading::ask`"),
     ("crates/store/src/case.rs", "any", "leads to `Reading::ask`"),
+    ("crates/store/src/case.rs", "about_rows", "leads to `Reading::ask`"),
 ];
 
 fn root() -> PathBuf {
