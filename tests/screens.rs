@@ -7,15 +7,16 @@ use console::world::team::{Seat, Team};
 use console::{Acting, Msg};
 use guard::approval::ApprovalState;
 use guard::log::Outcome;
-use guard::snapshot::{Signal, Snapshot};
+use guard::snapshot::{Doubt, Signal, Snapshot};
 use payments::answer::Answer;
 use payments::evidence::{Absence, LookupOutcome};
 use payments::ids::{Key, LogId, ProviderName, Scope, Version};
 use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};
-use payments::rule::{Breach, RuleState};
+use payments::rule::{Breach, RuleReport, RuleState};
 use payments::settlement::Reconciliation;
 use payments::text::glyphs::ascii_of;
+use payments::time::Seconds;
 use proptest::prelude::*;
 use ratatui::buffer::Buffer;
 use unicode_width::UnicodeWidthChar as _;
@@ -92,6 +93,20 @@ fn refused_retries() -> Snapshot {
     report.rule.sentence = "no honest retry is refused".into();
     report.state = RuleState::Violated { checked_at: at, breaches: vec![breach], since: at };
     snapshot.rules.push(report);
+    snapshot
+}
+
+fn late_standby() -> Snapshot {
+    let what = "The last 45 s are NOT KNOWN: this standby shows its primary as it was at 14:02:46Z.".to_owned();
+    let next = "Ask the primary, or find out why its changes do not arrive.".to_owned();
+    Snapshot { behind: Seconds(45), doubts: vec![Doubt { what, next }], ..calm() }
+}
+
+/// Another database shares the provider, and does not answer.
+fn beside_a_silent_one() -> Snapshot {
+    let (mut snapshot, why) = (calm(), "charges that may be of us, whose books cannot be read");
+    let off = |one| RuleReport { state: RuleState::Off { why: why.to_owned() }, ..one };
+    snapshot.rules.extend(payments::sweep::reports(&[]).into_iter().map(off));
     snapshot
 }
 
@@ -187,6 +202,11 @@ const SCENES: &[Scene] = &[
         console
     }),
     ("ticket, nothing found", |look| at(look, "7/ord_1<Enter>")),
+    ("ticket, nothing found on a late standby", |look| {
+        let mut console = Console::with(late_standby(), look, Acting::On);
+        console.keys("7/ord_1<Enter>");
+        console
+    }),
     ("ticket, several found", |look| ticket::several(look)),
     ("ticket, charged twice", |look| ticket::answered(look, "twice")),
     ("ticket, one charge and a hold", |look| ticket::answered(look, "hold")),
@@ -376,6 +396,8 @@ const SCENES: &[Scene] = &[
     ("help", |look| at(look, "2?")),
     ("help, searched", |look| at(look, "2?/export<Enter>")),
     ("overview, payments only", |look| Console::with(payments_only(), look, Acting::Off)),
+    ("overview on a late standby", |look| Console::with(late_standby(), look, Acting::On)),
+    ("overview beside a silent database", |look| Console::with(beside_a_silent_one(), look, Acting::On)),
     ("ticket, for support", |look| habits::of_team(Team { seat: Seat::Support, ..Team::default() }, look)),
     ("drill", |look| {
         let mut console = drill::finishing();

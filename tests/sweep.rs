@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use axum::extract::{Query, State};
 use axum::{Json, Router, routing::get};
+use futures_util::FutureExt as _;
 use payments::rule::{Breach, RuleReport, RuleState};
 use payments::sweep::Sweep;
 use payments::time::Seconds;
@@ -173,4 +174,43 @@ async fn of_several_databases_each_shows_its_findings_and_a_dead_one_hides_none_
     eu.run("ALTER TABLE pays ENABLE ROW LEVEL SECURITY").await;
     let all = shown().await;
     assert!(matches!(&all[0][0].state, RuleState::NotKnown { why } if why.contains("row security")), "{all:?}");
+}
+
+#[tokio::test]
+async fn a_database_whose_first_poll_hangs_is_not_waited_for_and_is_compared_once_it_answers() {
+    let ((_eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
+    us.run("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000").await;
+    // Both have failed in our books, and that of eu is older than what every sweep lists.
+    let ledger = Arc::new(Mutex::new(vec![charge(1_590, 60), charge(590, 1_800)]));
+    let shared = Charges::new(stripe(&ledger).await, vec![first.clone(), second]).shared();
+    let shown = async |place| {
+        let mut sweeper = Sweeper::default();
+        sweeper.add(Arc::clone(&shared), place);
+        let rules = sweeper.sweep().await.0;
+        let ids: Vec<_> = rules[0].breaches().iter().filter_map(|row| row.reference.clone()).collect();
+        (ids.join(" "), matches!(&rules[1].state, RuleState::Off { why } if why.contains("of eu")))
+    };
+    assert!(first.1.poll().now_or_never().is_none());
+    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+    assert_eq!(shown(1).await, ("pi_1590".to_owned(), true));
+    first.1.poll().await.unwrap();
+    assert_eq!([shown(0).await, shown(1).await], [("pi_590".to_owned(), false), ("pi_1590".to_owned(), false)]);
+}
+
+#[tokio::test]
+async fn an_hour_that_was_listed_without_a_database_does_not_count_as_compared() {
+    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
+    us.run("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000").await;
+    // More pages than one sweep reads, with the charge that failed in eu's books among the first.
+    let ledger = Arc::new(Mutex::new((3..600).rev().map(|nth| charge(nth, 3_000 - nth * 3)).collect()));
+    let mut charges = Charges::new(stripe(&ledger).await, vec![first, second]);
+    eu.run("ALTER TABLE pays RENAME TO gone").await;
+    charges.sweep(clock::now().0).await;
+    eu.run("ALTER TABLE gone RENAME TO pays").await;
+    let mut sweeps = Vec::new();
+    for _ in 0..3 {
+        let sweep = charges.sweep(clock::now().0).await;
+        sweeps.push((sweep.since.is_none(), found(sweep)[0].clone()));
+    }
+    assert_eq!(sweeps, [(false, String::new()), (false, "pi_590".to_owned()), (true, "pi_590".to_owned())]);
 }

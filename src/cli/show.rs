@@ -5,7 +5,7 @@ mod text;
 use serde_json::{Value, json};
 
 use super::args::ShowArgs;
-use super::out::{CommandResult, ExitCode, Failure, Out};
+use super::out::{CommandResult, Failure, Out};
 use super::settings::several::{self, Found, Place};
 use super::settings::{Settings, connect};
 use crate::shell::inquiry::Inquiry;
@@ -23,7 +23,7 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
         Ok(read) => read.map_or(Found::Nothing, Found::Here),
         Err(failure) => Found::NotKnown(failure.why),
     };
-    let Place { found: Read { dossier, triage, doubts }, settings, at_best, .. } =
+    let Place { found: Read { dossier, triage, doubt }, settings, at_best, .. } =
         match several::find(all, out, ask).await {
             Found::Here(place) => place,
             Found::NotKnown(why) => return Err(Failure::no_answer(why)),
@@ -38,32 +38,29 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
     } else {
         out.block(&text::page(&dossier, &decision).plain());
     }
-    for doubt in &doubts {
-        out.error(doubt);
-    }
-    Ok(if doubts.is_empty() { at_best } else { ExitCode::NotKnown })
+    doubt.map_or(Ok(at_best), |doubt| Err(doubt.into()))
 }
 
 struct Read {
     dossier: RecordFacts,
     triage: Option<Triage>,
     /// Why the record may be another by now.
-    doubts: Vec<String>,
+    doubt: Option<StoreError>,
 }
 
 /// Reads the record, and the case of its order with it. A profile that has no case has no verdict.
 async fn read(id: &RecordId, settings: &Settings) -> Result<Option<Read>, Failure> {
     let store = &connect::patient_store(settings)?;
-    let (dossier, doubts) = (store.record_facts(id).await?, store.doubts().await?);
+    let (dossier, doubt) = (store.record_facts(id).await?, store.sees_all_rows().await.err());
     let Some(dossier) = dossier else {
         let not_known = |doubt| Failure::no_answer(format!("whether there is a record {id}. {doubt}"));
-        return doubts.first().map_or(Ok(None), |doubt| Err(not_known(doubt)));
+        return doubt.map_or(Ok(None), |doubt| Err(not_known(doubt)));
     };
     let inquiry = match Inquiry::read(store, std::slice::from_ref(id)).await {
         Err(StoreError::CannotAnswer { .. }) => None,
         other => other?,
     };
-    Ok(Some(Read { dossier, triage: inquiry.map(|inquiry| inquiry.answer(&settings.context()).1), doubts }))
+    Ok(Some(Read { dossier, triage: inquiry.map(|inquiry| inquiry.answer(&settings.context()).1), doubt }))
 }
 
 /// Everything as one object. What is not known is null.

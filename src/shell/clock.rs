@@ -14,3 +14,8 @@ pub fn now() -> Now {
 pub async fn pause(length: Duration) {
     tokio::time::sleep(length).await;
 }
+
+/// What the work comes to, if it ends in time.
+pub async fn within<T>(length: Duration, work: impl Future<Output = T>) -> Option<T> {
+    tokio::time::timeout(length, work).await.ok()
+}

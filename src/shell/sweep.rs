@@ -9,6 +9,7 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant as Moment, timeout};
 
 use super::clock;
+use guard::store_error::StoreError;
 use payments::evidence::Observed;
 use payments::query::Window;
 use payments::rule::RuleReport;
@@ -17,6 +18,7 @@ use payments::sweep::{self, Books, Listed, Sweep};
 use payments::time::{Instant, Seconds, age, words};
 use provider::{ChargeList, HttpProvider, Pages};
 use store::postgres::PgStore;
+use store::silence::Silence;
 
 /// How far back charges are looked at.
 const BACK: Seconds = Seconds(3_600);
@@ -39,7 +41,10 @@ const BUSY: Duration = Duration::from_mins(1);
 const QUIET: Duration = Duration::from_mins(5);
 const ACTIVE: Seconds = Seconds(900);
 
-/// No database keeps the sweep of the others waiting for longer over a thousand charges, whatever its address allows.
+/// While a database is silent, the others look this often whether it has made a sweep.
+const SOON: Duration = Duration::from_secs(5);
+
+/// The time for a thousand charges, whatever the address of a database allows.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Lists go by our clock, and ages by the database's. Further apart than this, they are not of the same charges.
@@ -86,9 +91,9 @@ pub struct Charges {
     provider: Arc<HttpProvider>,
     /// All databases that they may be booked in, by name.
     books: Vec<(String, Arc<PgStore>)>,
-    /// Those that failed in this sweep, and why: they are not waited for twice.
-    silent: BTreeMap<usize, String>,
-    /// Those that failed in an earlier one, which went on without them: when one is back, the hour is listed again.
+    /// Those that failed in this sweep, and why: they are not asked twice.
+    silent: BTreeMap<usize, Silence>,
+    /// Those without which charges were listed: when one is back, the hour is listed again.
     missed: BTreeSet<usize>,
     /// The last sweep, and when the next is due.
     last: Option<(Sweep, Moment)>,
@@ -129,21 +134,23 @@ impl Charges {
     /// Returns what one database shows of the newest sweep, why that is not all, and when the next is due. A finding
     /// stands with its payment; one without may be anybody's, and stands in all.
     async fn seen_from(&mut self, place: usize) -> (Sweep, Option<String>, Moment) {
-        let (mut sweep, due) = if let Some(last) = self.last.clone().filter(|(_, due)| Moment::now() < *due) {
+        let came_late = self.silent.get(&place) == Some(&Silence::NotYet);
+        let last = self.last.clone().filter(|(_, due)| Moment::now() < *due && !came_late);
+        let (mut sweep, due) = if let Some(last) = last {
             last
         } else {
             let sweep = self.sweep(clock::now().0).await;
             let is_busy = self.listed_to.is_none() || self.newest > Some(ACTIVE.before(clock::now().0));
-            let pause = if is_busy || !self.silent.is_empty() { BUSY } else { QUIET };
+            let pause = if is_busy || !self.silent.is_empty() || !self.missed.is_empty() { BUSY } else { QUIET };
             self.last.insert((sweep, Moment::now() + pause)).clone()
         };
         let others = sweep.found.keep(|home| home.is_none_or(|home| home == place));
-        sweep.found.cut = sweep.found.cut.or_else(|| self.silent.get(&place).cloned());
+        sweep.found.cut = sweep.found.cut.or_else(|| self.silent.get(&place).map(Silence::to_string));
         let elsewhere = match self.silent.keys().find_map(|nth| self.books.get(*nth)) {
             Some((name, _)) => Some(format!("charges that may be of {name}, whose books cannot be read")),
             None => (others > 0).then(|| "charges that do not fit the books of another database".to_owned()),
         };
-        (sweep, elsewhere, due)
+        (sweep, elsewhere, if self.silent.is_empty() { due } else { due.min(Moment::now() + SOON) })
     }
 
     /// Lists what is new, and compares it with our books.
@@ -155,26 +162,30 @@ impl Charges {
         let newest = Window { from: AGAIN.before(self.listed_to.unwrap_or(at)), to: at };
         let failed = self.compare(newest).await.err();
         let (at, found) = (self.compared_at.unwrap_or(at), self.listed.found(failed));
-        let (since, requests) = (self.older_due.is_none().then_some(newest.from), std::mem::take(&mut self.requests));
+        let since = (self.older_due.is_none() || !self.missed.is_empty()).then_some(newest.from);
+        let requests = std::mem::take(&mut self.requests);
         Sweep { provider: self.provider.name().clone(), at, since, requests, found }
     }
 
     async fn compare(&mut self, newest: Window) -> Result<(), String> {
         let older = Window { from: BACK.before(newest.to), to: newest.from };
         self.listed.forget_before(older.from);
-        self.missed.extend(std::mem::take(&mut self.silent).into_keys());
+        let before = std::mem::take(&mut self.silent);
         let cut = if self.read(newest.into(), NEWEST).await?.is_some() {
             Some(format!("its list goes on after {} pages", self.requests))
         } else {
             self.listed_to = Some(newest.to);
+            // One that failed has to answer a whole sweep first, or each would list the hour for it in vain.
+            let is_back = |nth: &usize| {
+                !self.silent.contains_key(nth) && before.get(nth).is_none_or(|why| *why == Silence::NotYet)
+            };
+            if self.older.is_none() && self.missed.extract_if(.., is_back).count() > 0 {
+                self.older_due = None;
+            }
             self.read_older(older, newest.to).await.err()
         };
         let charges: Vec<Observed> = self.listed.open.values().cloned().collect();
         let books = self.booked(&charges, Need::AllRows).await?;
-        let back = self.missed.extract_if(.., |nth| self.older.is_none() && !self.silent.contains_key(nth)).count();
-        if back > 0 && self.books.len() > 1 {
-            self.older_due = None;
-        }
         let found = sweep::compare(self.provider.name(), &charges, &books);
         self.listed.follow(sweep::Found { cut, ..found });
         self.compared_at = Some(newest.to);
@@ -207,15 +218,17 @@ impl Charges {
         Ok(())
     }
 
-    /// Reads a list up to a limit, and returns what is left of it.
+    /// Reads a list up to a limit, and returns what is left of it. The time of slow books does not shorten it.
     async fn read(&mut self, list: ChargeList, (time, pages): (Seconds, usize)) -> Result<Option<ChargeList>, String> {
-        let (mut left, most, until) = (Some(list), self.requests + pages, time.after(clock::now().0));
-        while let Some(list) = left.take_if(|_| self.requests < most && clock::now().0 < until) {
+        let (mut left, most, mut spent) = (Some(list), self.requests + pages, Duration::ZERO);
+        while let Some(list) = left.take_if(|_| self.requests < most && spent.as_secs() < time.0) {
+            let began = Moment::now();
             let Pages { charges, requests, rest } = self.provider.charges_made(list).await?;
-            (left, self.requests) = (rest, self.requests + requests);
+            (left, self.requests, spent) = (rest, self.requests + requests, spent + began.elapsed());
             self.newest = charges.iter().map(|charge| charge.created_at).fold(self.newest, Option::max);
             let books = self.booked(&charges, Need::SomeRows).await?;
             self.listed.add(charges, &books);
+            self.missed.extend(self.silent.keys());
             if self.listed.open.len() > MOST_KEPT {
                 return Err(format!("the ids of more than {MOST_KEPT} of them are on no paid payment"));
             }
@@ -223,20 +236,21 @@ impl Charges {
         Ok(left)
     }
 
-    /// Asks all books. It fails when none answers.
+    /// Asks all books, and waits for none whose polls get no answer. It fails when none answers.
     async fn booked(&mut self, charges: &[Observed], need: Need) -> Result<Vec<Books>, String> {
-        let thousands = u32::try_from(charges.len() / 1_000 + 1).unwrap_or(u32::MAX);
         let asked = self.books.iter().enumerate().map(async |(nth, (_, store))| match self.silent.get(&nth) {
             Some(why) => Err(why.clone()),
-            None => timeout(PATIENCE.saturating_mul(thousands), ask(store, charges, need))
-                .await
-                .unwrap_or_else(|_| Err("the books did not answer in time".to_owned())),
+            None => tokio::select! {
+                biased;
+                why = store.silence(), if self.books.len() > 1 => Err(why),
+                books = ask(store, charges, need) => Ok(books?),
+            },
         });
         let answers = join_all(asked).await;
         self.silent =
             answers.iter().enumerate().filter_map(|(nth, one)| Some((nth, one.as_ref().err()?.clone()))).collect();
         match self.silent.values().next().filter(|_| self.silent.len() == answers.len()) {
-            Some(why) => Err(why.clone()),
+            Some(why) => Err(why.to_string()),
             None => Ok(answers.into_iter().map(Result::unwrap_or_default).collect()),
         }
     }
@@ -251,16 +265,21 @@ enum Need {
 }
 
 /// Asks one database whose clock agrees with ours.
-async fn ask(store: &PgStore, charges: &[Observed], need: Need) -> Result<Books, String> {
-    if need == Need::AllRows
-        && let Some(doubt) = store.doubts().await.map_err(|why| why.to_string())?.pop()
-    {
-        return Err(doubt);
-    }
-    let before = clock::now().0;
-    let books = store.booked(charges).await.map_err(|why| why.to_string())?;
+async fn ask(store: &PgStore, charges: &[Observed], need: Need) -> Result<Books, StoreError> {
+    let asked = async {
+        if need == Need::AllRows {
+            store.sees_all_rows().await?;
+        }
+        store.booked(charges).await
+    };
+    let (before, thousands) = (clock::now().0, u32::try_from(charges.len() / 1_000 + 1).unwrap_or(u32::MAX));
+    let too_late = |_| StoreError::TimedOut { what: "the books".to_owned() };
+    let books = timeout(PATIENCE.saturating_mul(thousands), asked).await.map_err(too_late)??;
     match books.at.map(|at| age(at, before).max(age(clock::now().0, at))).filter(|apart| *apart > APART) {
-        Some(apart) => Err(format!("the clocks of this machine and the database are {} apart", words(apart))),
+        Some(apart) => {
+            let why = format!("the clocks of this machine and the database are {} apart", words(apart));
+            Err(StoreError::CannotAnswer { why })
+        }
         None => Ok(books),
     }
 }

@@ -103,6 +103,16 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
     console.press(Key::Enter);
     console.press(Key::Char('5'));
     console.wait_for_within("VIOLATED: Every charge at the provider", Duration::from_mins(4));
+    console.press(Key::Char('G'));
+    console.wait_for("charges that may be of eu");
+
+    // Each of these would take an hour if it waited.
+    let first = us.told().unwrap().records.remove(0);
+    for command in [&["triage", &first.order][..], &["show", &first.scope, &first.key]] {
+        let (code, said) = team.run(&[&["-e", "eu,us"], command].concat());
+        assert!(code == 3 && said.contains("more in eu: it is slower") && said.contains("EUR 75.95"), "{code}: {said}");
+    }
+    team.console(&["-e", "eu,us", "check"]).start().wait_for("So far: us CRITICAL");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -20,6 +20,7 @@ use sqlx::{ConnectOptions, Connection, PgConnection};
 use store::address::Address;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
+use triage::verdict::Cause;
 
 use super::team::Team;
 use crate::support::acting::act;
@@ -135,6 +136,8 @@ async fn a_standby_says_how_old_it_is_and_that_it_was_promoted() {
     for ran in ask() {
         assert!(ran.code == 3 && tells_delay(&ran), "{ran:?}");
     }
+    let others = store.others(Cause::GlobalKey, late.db_now).await.unwrap_err().to_string();
+    assert!(others.contains("NOT KNOWN: this standby"), "no list and no refund sheet is made of old rows: {others}");
     run_sql(&mut server, "SELECT pg_wal_replay_resume()").await;
     until(&store, |snapshot| snapshot.doubts.is_empty()).await;
 

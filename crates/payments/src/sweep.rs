@@ -128,9 +128,13 @@ pub struct Listed {
 }
 
 impl Listed {
+    /// While a database does not answer, no new charge is kept that the others know nothing of: its many would crowd
+    /// out theirs. They have to be listed again when it is back.
     pub fn add(&mut self, charges: Vec<Observed>, all: &[Books]) {
-        let mut plain = BTreeSet::new();
+        let (mut plain, mut known) = (BTreeSet::new(), BTreeSet::new());
+        let all_answer = all.iter().all(|books| books.at.is_some());
         for (books, row) in all.iter().flat_map(|books| books.rows.iter().map(move |row| (books, row))) {
+            known.insert(row.charge);
             let is_stored =
                 |charge: &&Observed| row.is_paid && row.provider_ref.as_ref().is_some_and(|id| charge.is(id));
             let Some(made) = charges.get(row.charge).filter(is_stored).and_then(|one| one.created_at) else { continue };
@@ -140,8 +144,8 @@ impl Listed {
             self.doubted.extend(self.charged.note(purchase, made));
         }
         for (place, charge) in charges.into_iter().enumerate() {
-            self.open.remove(&charge.provider_ref);
-            if charge.class == Class::Succeeded && !plain.contains(&place) {
+            let is_ours = self.open.remove(&charge.provider_ref).is_some() || all_answer || known.contains(&place);
+            if is_ours && charge.class == Class::Succeeded && !plain.contains(&place) {
                 self.open.insert(charge.provider_ref.clone(), charge);
             }
         }

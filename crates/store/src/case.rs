@@ -51,13 +51,14 @@ impl PgStore {
         Ok(known.then(|| Box::new(case)))
     }
 
-    /// Says why the rows that are read now may not be all: a standby that is behind, row security.
-    pub async fn doubts(&self) -> Result<Vec<String>, StoreError> {
+    /// Fails when the rows that are read now may not be all: on a standby that is behind, under row security.
+    pub async fn sees_all_rows(&self) -> Result<(), StoreError> {
         let bound = self.bound().await?;
         let work = async |reading: &mut Reading| {
             Ok(doubt::about_rows(&self.books, &mut Asking { bound: &bound, reading }).await)
         };
-        self.at_desk(self.options.read_within, "the server", work).await
+        let doubts = self.at_desk(self.options.read_within, "the server", work).await?;
+        if doubts.is_empty() { Ok(()) } else { Err(StoreError::CannotAnswer { why: doubts.join(" ") }) }
     }
 
     /// Returns what loaded settlement reports say about a payment whose provider cannot be asked. `None`: nothing that

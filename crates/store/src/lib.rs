@@ -34,6 +34,7 @@ mod record_facts;
 mod rows;
 mod search;
 pub mod settlement;
+pub mod silence;
 pub mod statement;
 
 /// The text of a checked statement, for the server.

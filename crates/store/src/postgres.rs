@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 
 use super::act::cut_off::CutOff;
@@ -17,6 +17,7 @@ use super::poll::{self, Books, PollState};
 use super::question::Question;
 use super::reading::{Fit, Given, Plans, Reading};
 use super::rows::Field;
+use super::silence::Polls;
 use super::{clock, locked};
 use guard::snapshot::{Attention, ServerFacts, Snapshot};
 use guard::store_error::StoreError;
@@ -27,6 +28,7 @@ pub struct PgStore {
     pub(super) books: std::sync::Mutex<Books>,
     pub(super) cut_off: std::sync::Mutex<VecDeque<CutOff>>,
     pub(super) beside: Mutex<Option<Reading>>,
+    pub(super) polls: watch::Sender<Polls>,
     bound: std::sync::Mutex<Option<Known>>,
     polling: Mutex<Option<(Reading, PollState)>>,
     desk: Mutex<Option<Reading>>,
@@ -54,6 +56,7 @@ impl PgStore {
             books: std::sync::Mutex::default(),
             cut_off: std::sync::Mutex::default(),
             beside: Mutex::default(),
+            polls: watch::Sender::default(),
             bound: std::sync::Mutex::default(),
             polling: Mutex::default(),
             desk: Mutex::default(),
@@ -142,6 +145,15 @@ impl PgStore {
 
     /// Polls once: one read-only transaction.
     pub async fn poll(&self) -> Result<Snapshot, StoreError> {
+        if matches!(*self.polls.borrow(), Polls::NotBegun) {
+            self.polls.send_replace(Polls::First(clock()));
+        }
+        let polled = self.poll_on_own_line().await;
+        self.polls.send_replace(polled.as_ref().err().cloned().map_or(Polls::Answered, Polls::Failed));
+        polled
+    }
+
+    async fn poll_on_own_line(&self) -> Result<Snapshot, StoreError> {
         let mut polling = self.polling.lock().await;
         let (mut line, mut state, bound) = if let Some(((line, state), (_, bound))) = polling.take().zip(self.known()) {
             (line, state, bound)

@@ -65,6 +65,7 @@ impl PgStore {
             let why = "how long keys are kept is not set: retention in [policy.rules]".to_owned();
             return Err(StoreError::CannotAnswer { why });
         }
+        self.sees_all_rows().await?;
         let given = [Given::At(since), Given::int(MOST_OTHERS), Given::int(kept.unwrap_or_default())];
         Ok(self.ask(Question::Others(cause), &given).await?.0)
     }

@@ -1,9 +1,17 @@
 //! One question to several databases, side by side.
 
-use futures_util::future::join_all;
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
 
 use super::Settings;
 use crate::cli::out::{ExitCode, Out};
+use crate::shell::clock;
+use payments::time::{Seconds, age};
+
+/// Once a database has the answer, the others get as long again as it took, and at least this.
+const GRACE: Seconds = Seconds(2);
 
 /// What one database says.
 pub enum Found<T> {
@@ -29,7 +37,7 @@ pub async fn find<'s, T>(
     ask: impl AsyncFn(&Settings) -> Found<T>,
 ) -> Found<Place<'s, T>> {
     let (mut places, mut silent) = (Vec::new(), Vec::new());
-    for (settings, answer) in all.iter().zip(join_all(all.iter().map(|settings| ask(settings))).await) {
+    for (settings, answer) in all.iter().zip(answers(all, ask).await) {
         match answer {
             Found::Here(found) => places.push((settings, found)),
             Found::NotKnown(why) if all.len() == 1 => silent.push(why),
@@ -56,4 +64,21 @@ pub async fn find<'s, T>(
             Found::Here(Place { found, settings, at_best, silent })
         }
     }
+}
+
+/// What each says. Where one has the answer, no slow one holds it back.
+async fn answers<T>(all: &[Settings], ask: impl AsyncFn(&Settings) -> Found<T>) -> Vec<Found<T>> {
+    let slow = || Found::NotKnown("it is slower than the others, and was not waited for. Ask it alone: -e NAME".into());
+    let (mut answers, began): (Vec<_>, _) = (all.iter().map(|_| slow()).collect(), clock::now().0);
+    let mut asked: FuturesUnordered<_> =
+        all.iter().zip(&mut answers).map(async |(one, answer)| (ask(one).await, answer)).collect();
+    while let Some((found, answer)) = asked.next().await {
+        *answer = found;
+        if matches!(answer, Found::Here(_)) {
+            break;
+        }
+    }
+    let rest = asked.for_each(async |(found, answer)| *answer = found);
+    clock::within(Duration::from_secs(age(began, clock::now().0).max(GRACE).0), rest).await;
+    answers
 }

@@ -83,7 +83,7 @@ pub(super) async fn find(store: &PgStore, what: &str, scope: Option<&str>) -> Re
     let not_known = |error: StoreError| Refused::NotKnown(error.to_string());
     let (candidates, read) = candidates(store, what, scope).await.map_err(not_known)?;
     if candidates.is_empty()
-        && let Some(doubt) = store.doubts().await.map_err(not_known)?.first()
+        && let Err(doubt) = store.sees_all_rows().await
     {
         return Err(Refused::NotKnown(format!("whether there is anything for {what:?}. {doubt}")));
     }

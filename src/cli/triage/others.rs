@@ -31,9 +31,6 @@ pub(super) async fn find(args: &TriageArgs, gathered: &Gathered) -> Result<Found
     let no_cause = || Failure::finding(format!("The verdict is {}: there is no cause to look for.", is.verdict.word()));
     let cause = is.cause.ok_or_else(no_cause)?;
     let now = gathered.case.now.ok_or_else(|| Failure::no_answer("the database did not say what time it is."))?;
-    if let Some(doubt) = gathered.store.doubts().await.map_err(Failure::no_answer)?.first() {
-        return Err(Failure::no_answer(format!("who else has it. {doubt}")));
-    }
     let since = args.since.before(now);
     let others = gathered.store.others(cause, since).await.map_err(Failure::no_answer)?;
     Ok(Found { cause, since, others, now })

@@ -9,6 +9,7 @@ use crate::list::{Cursor, ListState, Reading};
 use crate::out::{Open, Out};
 use crate::place::{Place, ScreenId};
 use crate::tab::{Name, Screen};
+use crate::ui::widgets::panel::wrapped;
 use crate::ui::widgets::rows::{self, not_known, sentence};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
@@ -126,7 +127,7 @@ impl Screen for State {
         (command == RowCommand::Enter).then_some(opened)
     }
 
-    fn view(&self, _: &World, canvas: &mut Canvas<'_>, area: Rect, _: Now) {
+    fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, _: Now) {
         let mut lines = vec![
         Line::new(Role::Heading, " Was this customer charged twice? What may I say?"),
         Line::plain(" Paste what the customer gave you, or press ").and(Role::Key, "/").then(
@@ -144,6 +145,8 @@ impl Screen for State {
                 "nothing here carries that. Ask the customer for the order, or for what the bank statement says; without a day an amount is looked for in the last week only.",
             ));
                 lines.push(Line::plain("   Nothing found does not mean nothing charged: promise nothing."));
+                let doubts = world.snapshot().into_iter().flat_map(|snapshot| &snapshot.doubts);
+                lines.extend(doubts.map(|doubt| Line::new(Role::Unknown, format!(" ? {}", doubt.what))));
             }
             Finding::Found(found) => {
                 let many = self.list.order().len();
@@ -176,11 +179,12 @@ impl Screen for State {
                 lines.extend(scopes_line(found));
             }
         }
-        let rest = sentence(canvas, area, &lines);
-        let Finding::Found(found) = &self.finding else { return };
+        let found = if let Finding::Found(found) = &self.finding { found.as_slice() } else { &[] };
         if found.is_empty() {
+            canvas.lines(area, &wrapped(&lines, usize::from(area.width), canvas));
             return;
         }
+        let rest = sentence(canvas, area, &lines);
         let cells = |id: &RecordId| found.iter().find(|candidate| candidate.id == *id).map(cells);
         let list = (self.list.order(), self.list.position());
         rows::draw(canvas, rest, COLUMNS, list, cells);

@@ -199,6 +199,9 @@ impl LatestPoll {
             Freshness::Fresh(_) | Freshness::Ageing(_) => None,
             Freshness::Waiting => Some("Actions are off: no picture of the database yet.".into()),
             Freshness::Paused(_) => Some("Actions are off while the picture is paused. Press p for now.".into()),
+            Freshness::Stale(old) if self.snapshot().is_some_and(|seen| seen.behind > poll_every) => {
+                Some(format!("Actions are off: this standby's picture is {} old. Open the primary.", words(old)))
+            }
             Freshness::Stale(old) => {
                 Some(format!("Actions are off: the picture is {} old. They come back with the next poll.", words(old)))
             }

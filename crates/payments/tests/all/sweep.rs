@@ -127,6 +127,16 @@ fn beside_a_silent_database_nothing_is_found_or_ended_by_an_id_that_may_be_its_o
 }
 
 #[test]
+fn the_charges_of_a_silent_database_take_no_room() {
+    let mut listed = Listed::default();
+    listed.add(vec![charge("ch_found", "o1", 0)], &[]);
+    let us = Books { rows: vec![row(1, "p2", "o2", None, false)], paid_once: true, at: Some(at(600)) };
+    let charges = vec![charge("ch_found", "o1", 0), charge("ch_us", "o2", 1), charge("ch_eu", "o3", 2)];
+    listed.add(charges, &[Books::default(), us]);
+    assert_eq!(listed.open.keys().map(ProviderRef::as_str).collect::<Vec<_>>(), ["ch_found", "ch_us"]);
+}
+
+#[test]
 fn a_finding_outlasts_the_hour_until_it_is_mended() {
     let twin = |nth, payment, stored| Booked { has_twin: true, ..row(nth, payment, "o1", Some(stored), true) };
     let rows = vec![twin(0, "p1", "ch_1"), twin(1, "p2", "ch_2"), row(3, "p4", "o4", None, true)];
