@@ -191,6 +191,10 @@ impl Rounds {
         point: &Point,
         fault: Fault,
     ) -> Disturbed {
+        if fault == Fault::Late {
+            // The call waits 3 s for the lock: too short to start the console that reads it back.
+            self.player = Some((action.who(), self.player(action.who()).await));
+        }
         player.record(action.deed(), stuck).await;
         let mut met = false;
         let mut locker = None;
@@ -223,7 +227,6 @@ impl Rounds {
                     return Disturbed::Killed;
                 }
                 Fault::Late => {
-                    self.start_spare(action.who()).await;
                     let mut locker = locker.expect("a lock");
                     self.until(WAITING, stuck, |waiting| waiting > 0).await;
                     let way = player.kill().await;
