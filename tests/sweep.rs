@@ -168,6 +168,7 @@ async fn of_several_databases_each_shows_its_findings_and_a_dead_one_hides_none_
     us.run("UPDATE pays SET paid = 'yes'").await;
     assert_eq!(found(charges.sweep(clock::now().0).await), ["pi_590 pi_9000", ""]);
     eu.run("UPDATE gone SET paid = 'yes'; ALTER TABLE gone RENAME TO pays").await;
+    assert!(charges.sweep(clock::now().0).await.found.cut.is_some());
     assert_eq!(found(charges.sweep(clock::now().0).await), ["pi_9000", ""]);
 
     // Rows that the console cannot see are not missing.
@@ -207,10 +208,22 @@ async fn an_hour_that_was_listed_without_a_database_does_not_count_as_compared()
     eu.run("ALTER TABLE pays RENAME TO gone").await;
     charges.sweep(clock::now().0).await;
     eu.run("ALTER TABLE gone RENAME TO pays").await;
-    let mut sweeps = Vec::new();
-    for _ in 0..3 {
-        let sweep = charges.sweep(clock::now().0).await;
-        sweeps.push((sweep.since.is_none(), found(sweep)[0].clone()));
-    }
-    assert_eq!(sweeps, [(false, String::new()), (false, "pi_590".to_owned()), (true, "pi_590".to_owned())]);
+    let back = charges.sweep(clock::now().0).await.found;
+    assert_eq!(back.cut.unwrap(), "the books of eu are back, and the hour is listed again");
+    assert_eq!(found(charges.sweep(clock::now().0).await), ["pi_590", ""]);
+}
+
+#[tokio::test]
+async fn a_second_charge_that_was_listed_while_rows_were_hidden_is_found_afterwards() {
+    let ledger = Arc::new(Mutex::new(vec![charge(300, 1_800)]));
+    let (mut ground, mut charges) = shop(&ledger).await;
+    let after = |seconds| Seconds(seconds).after(clock::now().0);
+    assert_eq!(found(charges.sweep(after(0)).await), ["", ""]);
+    ledger.lock().unwrap().insert(0, charge(9_000, 590));
+    ground.run("ALTER TABLE pays ENABLE ROW LEVEL SECURITY").await;
+    ground.run("INSERT INTO pays VALUES (601, 300, 'pi_9000', 'yes', now())").await;
+    assert!(charges.sweep(after(60)).await.found.cut.is_some());
+    ground.run("ALTER TABLE pays DISABLE ROW LEVEL SECURITY").await;
+    assert!(charges.sweep(after(120)).await.found.cut.is_some(), "the second charge alone would look fine");
+    assert_eq!(found(charges.sweep(after(180)).await), ["", "pi_9000"]);
 }

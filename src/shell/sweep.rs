@@ -93,7 +93,7 @@ pub struct Charges {
     books: Vec<(String, Arc<PgStore>)>,
     /// Those that failed in this sweep, and why: they are not asked twice.
     silent: BTreeMap<usize, Silence>,
-    /// Those without which charges were listed: when one is back, the hour is listed again.
+    /// Those without whose rows charges were listed: when one is back, the hour is listed again.
     missed: BTreeSet<usize>,
     /// The last sweep, and when the next is due.
     last: Option<(Sweep, Moment)>,
@@ -162,8 +162,7 @@ impl Charges {
         let newest = Window { from: AGAIN.before(self.listed_to.unwrap_or(at)), to: at };
         let failed = self.compare(newest).await.err();
         let (at, found) = (self.compared_at.unwrap_or(at), self.listed.found(failed));
-        let since = (self.older_due.is_none() || !self.missed.is_empty()).then_some(newest.from);
-        let requests = std::mem::take(&mut self.requests);
+        let (since, requests) = (self.older_due.is_none().then_some(newest.from), std::mem::take(&mut self.requests));
         Sweep { provider: self.provider.name().clone(), at, since, requests, found }
     }
 
@@ -185,7 +184,11 @@ impl Charges {
             self.read_older(older, newest.to).await.err()
         };
         let charges: Vec<Observed> = self.listed.open.values().cloned().collect();
-        let books = self.booked(&charges, Need::AllRows).await?;
+        let books = self.booked(&charges, Need::AllRows).await;
+        self.missed.extend(self.silent.keys());
+        let books = books?;
+        let owed = self.missed.first().filter(|_| self.silent.is_empty()).and_then(|nth| self.books.get(*nth));
+        let cut = cut.or(owed.map(|(name, _)| format!("the books of {name} are back, and the hour is listed again")));
         let found = sweep::compare(self.provider.name(), &charges, &books);
         self.listed.follow(sweep::Found { cut, ..found });
         self.compared_at = Some(newest.to);
@@ -238,13 +241,15 @@ impl Charges {
 
     /// Asks all books, and waits for none whose polls get no answer. It fails when none answers.
     async fn booked(&mut self, charges: &[Observed], need: Need) -> Result<Vec<Books>, String> {
-        let asked = self.books.iter().enumerate().map(async |(nth, (_, store))| match self.silent.get(&nth) {
-            Some(why) => Err(why.clone()),
-            None => tokio::select! {
+        let asked = self.books.iter().enumerate().map(async |(nth, (_, store))| {
+            if let Some(why) = self.silent.get(&nth) {
+                return Err(why.clone());
+            }
+            tokio::select! {
                 biased;
                 why = store.silence(), if self.books.len() > 1 => Err(why),
                 books = ask(store, charges, need) => Ok(books?),
-            },
+            }
         });
         let answers = join_all(asked).await;
         self.silent =
