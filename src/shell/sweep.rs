@@ -185,7 +185,9 @@ impl Charges {
         };
         let charges: Vec<Observed> = self.listed.open.values().cloned().collect();
         let books = self.booked(&charges, Need::AllRows).await;
-        self.missed.extend(self.silent.keys());
+        // Books that are behind answered the pages as if those rows were all. A lost connection spoils no page.
+        let are_behind = |why: &Silence| matches!(why, Silence::Failed(StoreError::CannotAnswer { .. }));
+        self.missed.extend(self.silent.iter().filter(|(_, why)| are_behind(why)).map(|(nth, _)| nth));
         let books = books?;
         let owed = self.missed.first().filter(|_| self.silent.is_empty()).and_then(|nth| self.books.get(*nth));
         let cut = cut.or(owed.map(|(name, _)| format!("the books of {name} are back, and the hour is listed again")));
