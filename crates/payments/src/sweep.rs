@@ -128,8 +128,8 @@ pub struct Listed {
 }
 
 impl Listed {
-    /// While a database does not answer, no new charge is kept that the others know nothing of: its many would crowd
-    /// out theirs. They have to be listed again when it is back.
+    /// Takes a page of charges. While a database does not answer, a new charge that no other knows is dropped, so that
+    /// memory does not fill with that database's charges. They have to be listed again when it is back.
     pub fn add(&mut self, charges: Vec<Observed>, all: &[Books]) {
         let (mut plain, mut known) = (BTreeSet::new(), BTreeSet::new());
         let all_answer = all.iter().all(|books| books.at.is_some());
@@ -144,8 +144,8 @@ impl Listed {
             self.doubted.extend(self.charged.note(purchase, made));
         }
         for (place, charge) in charges.into_iter().enumerate() {
-            let is_ours = self.open.remove(&charge.provider_ref).is_some() || all_answer || known.contains(&place);
-            if is_ours && charge.class == Class::Succeeded && !plain.contains(&place) {
+            let is_kept = self.open.remove(&charge.provider_ref).is_some() || all_answer || known.contains(&place);
+            if is_kept && charge.class == Class::Succeeded && !plain.contains(&place) {
                 self.open.insert(charge.provider_ref.clone(), charge);
             }
         }
