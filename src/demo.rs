@@ -189,7 +189,7 @@ impl Seat {
         let (provider, store, mut outside) = (Arc::new(provider), Arc::new(PgStore::new(store)), Outside::default());
         if provider.can_sweep() {
             let books = vec![(world::ENVIRONMENT.to_owned(), Arc::clone(&store))];
-            outside.sweeper.add(Charges::new(Arc::clone(&provider), books).shared(), 0);
+            outside.sweeper.parts = Charges::new(Arc::clone(&provider), books).start();
         }
         Ok(Console { setup, providers: vec![provider], store, outside })
     }

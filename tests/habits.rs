@@ -266,7 +266,7 @@ async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_said() {
     let seen = async |command: &str| {
         let outside = unstuck::shell::outside::Outside { changes: Some(command.to_owned()), ..Default::default() };
         let mut snapshot = Snapshot { changes: Answer::off("no table"), ..incident() };
-        outside.read().await.add_to(&mut snapshot);
+        outside.changes().await.add_to(&mut snapshot);
         snapshot
     };
     let before = crate::support::scenario::stuck_records()[0].created_at - chrono::TimeDelta::seconds(21);

@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex};
 
 use axum::extract::{Query, State};
 use axum::{Json, Router, routing::get};
-use futures_util::FutureExt as _;
 use payments::rule::{Breach, RuleReport, RuleState};
 use payments::sweep::Sweep;
 use payments::time::Seconds;
@@ -13,7 +12,7 @@ use provider::{HttpProvider, Limits};
 use serde_json::{Value, json};
 use store::postgres::PgStore;
 use unstuck::shell::clock;
-use unstuck::shell::sweep::{Charges, Sweeper};
+use unstuck::shell::sweep::{Charges, Part, Sweeper};
 
 use crate::support::acting::described;
 use crate::support::store::{Ground, Tables};
@@ -60,6 +59,24 @@ fn found(sweep: Sweep) -> [String; 2] {
     assert_eq!(found.cut, None);
     let ids = |rows: Vec<Breach>| rows.into_iter().filter_map(|row| row.reference).collect::<Vec<_>>().join(" ");
     [found.unbooked, found.twice].map(ids)
+}
+
+/// The two rules as one database's console has them.
+fn rules(part: &Part) -> Vec<RuleReport> {
+    Sweeper { parts: vec![part.clone()], off: None }.rules()
+}
+
+/// Ends when a database is told other findings than it has now.
+async fn news(part: &Part) {
+    let findings = || rules(part).iter().map(ids).collect::<Vec<_>>();
+    let before = findings();
+    while findings() == before {
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+    }
+}
+
+fn ids(rule: &RuleReport) -> String {
+    rule.breaches().iter().filter_map(|row| row.reference.clone()).collect::<Vec<_>>().join(" ")
 }
 
 /// Our books, and the sweep of a provider that has these charges.
@@ -142,22 +159,17 @@ async fn of_several_databases_each_shows_its_findings_and_a_dead_one_hides_none_
     let provider = stripe(&ledger).await;
     let new = || Charges::new(Arc::clone(&provider), vec![first.clone(), second.clone()]);
     let shown = async || {
-        let (shared, mut all) = (new().shared(), Vec::new());
-        for place in [1, 0] {
-            let mut sweeper = Sweeper::default();
-            sweeper.add(Arc::clone(&shared), place);
-            all.insert(0, sweeper.sweep().await.0);
-        }
-        all
+        let mut charges = new();
+        charges.sweep(clock::now().0).await;
+        charges.parts().iter().map(rules).collect::<Vec<_>>()
     };
-    let ids = |rule: &RuleReport| rule.breaches().iter().filter_map(|row| row.reference.clone()).collect::<Vec<_>>();
     let (mut charges, all) = (new(), shown().await);
-    assert_eq!([ids(&all[0][0]).join(" "), ids(&all[1][0]).join(" ")], ["pi_590 pi_9000", "pi_1590 pi_9000"]);
+    assert_eq!([ids(&all[0][0]), ids(&all[1][0])], ["pi_590 pi_9000", "pi_1590 pi_9000"]);
     assert_eq!(found(charges.sweep(clock::now().0).await), ["pi_1590 pi_590 pi_9000", ""]);
 
     eu.run("ALTER TABLE pays RENAME TO gone").await;
     let all = shown().await;
-    assert_eq!(ids(&all[1][0]), ["pi_1590"], "what eu may have booked is no finding");
+    assert_eq!(ids(&all[1][0]), "pi_1590", "what eu may have booked is no finding");
     assert!(
         matches!(&all[1][1].state, RuleState::Off { why } if why.contains("eu, whose books cannot be read")),
         "{all:?}"
@@ -177,25 +189,134 @@ async fn of_several_databases_each_shows_its_findings_and_a_dead_one_hides_none_
     assert!(matches!(&all[0][0].state, RuleState::NotKnown { why } if why.contains("row security")), "{all:?}");
 }
 
-#[tokio::test]
-async fn a_database_whose_first_poll_hangs_is_not_waited_for_and_is_compared_once_it_answers() {
-    let ((_eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
-    us.run("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000").await;
-    // Both have failed in our books, and that of eu is older than what every sweep lists.
-    let ledger = Arc::new(Mutex::new(vec![charge(1_590, 60), charge(590, 1_800)]));
-    let shared = Charges::new(stripe(&ledger).await, vec![first.clone(), second]).shared();
-    let shown = async |place| {
-        let mut sweeper = Sweeper::default();
-        sweeper.add(Arc::clone(&shared), place);
-        let rules = sweeper.sweep().await.0;
-        let ids: Vec<_> = rules[0].breaches().iter().filter_map(|row| row.reference.clone()).collect();
-        (ids.join(" "), matches!(&rules[1].state, RuleState::Off { why } if why.contains("of eu")))
+/// A question about the payments waits while the gate is at 0, and fails at 2.
+const GATE: &str = "CREATE SEQUENCE gate MINVALUE 0; ALTER TABLE pays RENAME TO kept;
+    CREATE FUNCTION is_open() RETURNS boolean LANGUAGE plpgsql STABLE AS $$ BEGIN
+        WHILE (SELECT last_value FROM public.gate) = 0 LOOP PERFORM pg_sleep(0.05); END LOOP;
+        ASSERT (SELECT last_value FROM public.gate) = 1; RETURN true; END $$;
+    CREATE VIEW pays AS SELECT * FROM kept WHERE (SELECT is_open()); GRANT SELECT ON pays, gate TO PUBLIC;
+    SELECT setval('gate', 1)";
+
+/// A sweep in which the first database answers only after the second has been told. Returns what both had by then.
+async fn sweep_past(slow: &mut Ground, charges: &mut Charges) -> [Vec<RuleReport>; 2] {
+    slow.run("SELECT setval('gate', 0)").await;
+    let parts = charges.parts();
+    let meanwhile = async {
+        news(&parts[1]).await;
+        let told = [rules(&parts[0]), rules(&parts[1])];
+        slow.run("SELECT setval('gate', 1)").await;
+        told
     };
-    assert!(first.1.poll().now_or_never().is_none());
-    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
-    assert_eq!(shown(1).await, ("pi_1590".to_owned(), true));
-    first.1.poll().await.unwrap();
-    assert_eq!([shown(0).await, shown(1).await], [("pi_590".to_owned(), false), ("pi_1590".to_owned(), false)]);
+    tokio::join!(charges.sweep(clock::now().0), meanwhile).1
+}
+
+#[tokio::test]
+async fn a_slow_database_delays_no_finding_of_the_others_and_loses_none_of_its_own() {
+    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
+    eu.run(GATE).await;
+    us.run("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000").await;
+    // 590 and 1590 have failed in our books, and nobody knows 9000.
+    let made = [(1_590, 60), (9_000, 70), (1, 80), (590, 1_800), (300, 1_900)];
+    let ledger: Ledger = Arc::new(Mutex::new(made.map(|(number, ago)| charge(number, ago)).into()));
+    let mut charges = Charges::new(stripe(&ledger).await, vec![first, second]);
+    let parts = charges.parts();
+
+    let [slow, fast] = sweep_past(&mut eu, &mut charges).await;
+    assert_eq!(ids(&fast[0]), "pi_1590");
+    assert!(matches!(&fast[1].state, RuleState::Off { why } if why.ends_with("eu, whose books are slow")), "{fast:?}");
+    assert!(slow.iter().all(|rule| matches!(rule.state, RuleState::NotKnown { .. })), "{slow:?}");
+    assert_eq!([0, 1].map(|place| ids(&rules(&parts[place])[0])), ["pi_590 pi_9000", "pi_9000 pi_1590"]);
+    assert!(!matches!(rules(&parts[0])[1].state, RuleState::NotKnown { .. }), "it has missed nothing");
+
+    // In eu a second charge is booked over the id of one that no sweep would list again so soon.
+    ledger.lock().unwrap().insert(0, charge(9_001, 40));
+    eu.run("UPDATE kept SET intent = 'pi_9001' WHERE id = 300").await;
+    us.run("UPDATE pays SET paid = 'yes'").await;
+    let [slow, fast] = sweep_past(&mut eu, &mut charges).await;
+    assert_eq!(ids(&fast[0]), "pi_9000");
+    assert!(
+        !matches!(slow[1].state, RuleState::NotKnown { .. }),
+        "a far region is not in doubt every minute: {slow:?}"
+    );
+    assert_eq!(ids(&rules(&parts[0])[0]), "pi_300 pi_590 pi_9000");
+}
+
+#[tokio::test]
+async fn charges_that_were_put_off_for_a_database_that_then_dies_are_listed_again() {
+    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
+    eu.run(GATE).await;
+    us.run("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000").await;
+    let ledger = Arc::new(Mutex::new(vec![charge(590, 1_800)]));
+    let mut charges = Charges::new(stripe(&ledger).await, vec![first, second]);
+    eu.run("SELECT setval('gate', 0)").await;
+    let parts = charges.parts();
+    let dies = async {
+        news(&parts[1]).await;
+        eu.run("SELECT setval('gate', 2)").await;
+    };
+    tokio::join!(charges.sweep(clock::now().0), dies);
+    assert!(matches!(rules(&parts[0])[0].state, RuleState::NotKnown { .. }));
+    eu.run("SELECT setval('gate', 1)").await;
+    assert!(charges.sweep(clock::now().0).await.found.cut.is_some());
+    assert_eq!(found(charges.sweep(clock::now().0).await), ["pi_590", ""]);
+}
+
+#[tokio::test]
+async fn a_fast_database_that_fails_keeps_its_new_finding_and_hides_none_of_a_slow_one() {
+    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
+    eu.run(GATE).await;
+    us.run("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000").await;
+    let ledger = Arc::new(Mutex::new(vec![charge(1_590, 60)]));
+    let provider = stripe(&ledger).await;
+    let new = || Charges::new(Arc::clone(&provider), vec![first.clone(), second.clone()]);
+    let mut charges = new();
+    let parts = charges.parts();
+    eu.run("SELECT setval('gate', 0)").await;
+    let fails = async {
+        news(&parts[1]).await;
+        us.run("ALTER TABLE pays ENABLE ROW LEVEL SECURITY").await;
+        eu.run("SELECT setval('gate', 1)").await;
+    };
+    tokio::join!(charges.sweep(clock::now().0), fails);
+    assert_eq!(ids(&rules(&parts[1])[0]), "pi_1590");
+
+    // Now us answers its pages at once, and then cannot say that those rows are all.
+    ledger.lock().unwrap().push(charge(590, 70));
+    let mut charges = new();
+    sweep_past(&mut eu, &mut charges).await;
+    assert_eq!(ids(&rules(&charges.parts()[0])[0]), "pi_590");
+}
+
+#[tokio::test]
+async fn a_database_that_hangs_does_not_hold_up_one_that_is_only_slow() {
+    let ((mut eu, first), (mut us, second), (mut ap, third)) = tokio::join!(books("eu"), books("us"), books("ap"));
+    for (ground, from) in [(&mut us, 1_000), (&mut ap, 2_000)] {
+        ground.run(&format!("UPDATE pays SET id = id + {from}, intent = 'pi_' || id + {from}")).await;
+    }
+    for ground in [&mut eu, &mut ap] {
+        ground.run(&format!("{GATE}; SELECT setval('gate', 0)")).await;
+    }
+    let ledger = Arc::new(Mutex::new([590, 1_590, 2_590].map(|number| charge(number, 60)).into()));
+    let mut charges = Charges::new(stripe(&ledger).await, vec![first, second, third]);
+    let parts = charges.parts();
+    let one_by_one = async {
+        for (place, next) in [(1, &mut ap), (2, &mut eu)] {
+            news(&parts[place]).await;
+            next.run("SELECT setval('gate', 1)").await;
+        }
+    };
+    tokio::join!(charges.sweep(clock::now().0), one_by_one);
+    assert_eq!([0, 1, 2].map(|place| ids(&rules(&parts[place])[0])), ["pi_590", "pi_1590", "pi_2590"]);
+}
+
+#[tokio::test]
+async fn more_charges_than_one_question_takes_are_each_held_against_their_own_payment() {
+    let ledger = Arc::new(Mutex::new((3..=580).map(|nth| charge(nth, 60)).collect()));
+    let (mut ground, mut charges) = shop(&ledger).await;
+    ground.run("UPDATE pays SET paid = 'no'").await;
+    let unbooked = charges.sweep(clock::now().0).await.found.unbooked;
+    let is_own = |row: &&Breach| row.reference == row.payment.as_ref().map(|id| format!("pi_{id}"));
+    assert_eq!(unbooked.iter().filter(is_own).count(), 578);
 }
 
 #[tokio::test]

@@ -109,6 +109,9 @@ pub struct CheckArgs {
     /// Read every rule in full, not only what changed in the last minute
     #[arg(long)]
     pub audit: bool,
+    /// Give a slow database so long [of several, by default: 8, or 2 when another is critical]
+    #[arg(long, value_name = "SECONDS")]
+    pub wait: Option<u64>,
 }
 
 /// How `check` writes its answer.

@@ -1,22 +1,19 @@
 //! `unstuck check`: one line for monitoring, and an exit code that says the same.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::Permissions;
-use std::io::{self, IsTerminal as _, Write as _};
+use std::io::{self, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::time::Duration;
 
-use futures_util::StreamExt as _;
-use futures_util::future::join_all;
-use futures_util::stream::FuturesUnordered;
 use serde_json::{Value, json};
 use store::address::Variable;
 
 use super::args::{CheckArgs, CheckFormat};
 use super::out::Hearing;
 use super::out::{ExitCode, Out, safe_json};
-use super::settings::{Settings, SettingsError, connect};
+use super::settings::{Settings, connect};
 use crate::shell::open::Console;
 use crate::shell::{clock, poll};
 use console::Setup;
@@ -29,67 +26,15 @@ use guard::store_error::StoreError;
 use payments::money::{AtRisk, Totals};
 use payments::text::safe_text;
 use payments::time::{self};
-use store::background::Background;
 
+mod asking;
 mod metrics;
-
-/// The most pieces of work one full check does: every rule, and the hour of requests in slices.
-const PIECES: usize = 400;
-
-/// While a database is slow, a person is told after so long what is wrong in the others.
-const MEANWHILE: Duration = Duration::from_secs(1);
-
-/// A console and what its database answered.
-type Looked = Result<(Console, Result<Snapshot, StoreError>), SettingsError>;
 
 /// Asks every database once, side by side, and says how bad it is.
 pub async fn run(args: &CheckArgs, all: &[Settings], variable: Variable<'_>, out: &mut Out<'_>) -> ExitCode {
     let (consoles, _) = connect::consoles(all, connect::patient_store, variable);
-    let looked = look_at_all(consoles, args, out).await;
-    // Only now is it known whose books a provider's charges can be held against.
-    let verdicts = looked.into_iter().zip(all).map(async |(looked, settings)| {
-        let name = settings.environment.as_ref().map(|place| place.name.clone());
-        let (Console { outside, setup, .. }, mut polled) = match looked {
-            Ok(looked) => looked,
-            Err(error) => return Verdict::not_known(name, &error.to_string()),
-        };
-        if let Ok(snapshot) = &mut polled {
-            outside.read().await.add_to(snapshot);
-        }
-        Verdict::new(name, polled, &setup)
-    });
-    print(&join_all(verdicts).await, args, out)
-}
-
-/// Monitoring takes the first line for the whole answer, so only a terminal is told anything before the end.
-async fn look_at_all(
-    consoles: Vec<Result<Console, SettingsError>>,
-    args: &CheckArgs,
-    out: &mut Out<'_>,
-) -> Vec<Looked> {
-    let ask = async |console: Result<Console, _>| {
-        let console = console?;
-        let polled = look(&console, args).await;
-        Ok((console, polled))
-    };
-    let mut asked: FuturesUnordered<_> =
-        consoles.into_iter().enumerate().map(async |(nth, console)| (nth, ask(console).await)).collect();
-    let (mut looked, mut told) = (BTreeMap::<_, Looked>::new(), BTreeSet::new());
-    while !asked.is_empty() {
-        if let Some(next) = clock::within(MEANWHILE, asked.next()).await {
-            looked.extend(next);
-        } else if io::stderr().is_terminal() {
-            let new = looked.iter().filter(|(nth, _)| told.insert(**nth)).flat_map(|(_, one)| one);
-            for (Console { setup, .. }, polled) in new {
-                let verdict = Verdict::new(None, polled.clone(), setup);
-                // Without the provider's charges, OK would be said too early.
-                if verdict.part().level() != Level::Ok {
-                    out.error(&safe_text(&format!("So far: {} {}", setup.context.environment.name, verdict.line)));
-                }
-            }
-        }
-    }
-    looked.into_values().collect()
+    let verdicts = asking::verdicts(all, consoles, args, out).await;
+    print(&verdicts, args, out)
 }
 
 /// The one line when nothing could even be started; what is wrong is told beside it.
@@ -116,20 +61,6 @@ pub async fn watch(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
         clock::pause(Duration::from_secs(1)).await;
     }
     ExitCode::Ok
-}
-
-async fn look(Console { store, .. }: &Console, args: &CheckArgs) -> Result<Snapshot, StoreError> {
-    let mut snapshot = store.poll().await?;
-    if args.audit {
-        for _ in 0..PIECES {
-            // A piece that failed is NOT KNOWN in the next picture; the others are still worth reading.
-            if matches!(store.run_background().await, Ok(Background::Idle)) {
-                break;
-            }
-        }
-        snapshot = store.poll().await?;
-    }
-    Ok(snapshot)
 }
 
 /// What `check` says of one database.

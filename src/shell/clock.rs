@@ -19,3 +19,9 @@ pub async fn pause(length: Duration) {
 pub async fn within<T>(length: Duration, work: impl Future<Output = T>) -> Option<T> {
     tokio::time::timeout(length, work).await.ok()
 }
+
+/// Returns what tells the time since now, however the clock is set meanwhile.
+pub fn stopwatch() -> impl Fn() -> Duration {
+    let began = tokio::time::Instant::now();
+    move || began.elapsed()
+}

@@ -7,11 +7,9 @@ use tokio::io::AsyncReadExt as _;
 use tokio::process::Command;
 use tokio::sync::watch;
 
-use super::poll::StoreSlot;
 use super::sweep::Sweeper;
 use guard::snapshot::{Snapshot, WhatChanged};
 use payments::answer::Answer;
-use payments::rule::{RuleReport, RuleState};
 
 /// How often the command of `[changes]` runs, how long it may take, and how much it may print.
 const CHANGES_EVERY: Duration = Duration::from_secs(30);
@@ -26,52 +24,37 @@ pub struct Outside {
     pub changes: Option<String>,
 }
 
-/// What was read last.
+/// What the command printed last; `None` without one.
 #[derive(Debug, Default)]
-pub struct Seen {
-    rules: Vec<RuleReport>,
-    changes: Option<Result<Vec<WhatChanged>, String>>,
-}
+pub struct Changes(Option<Result<Vec<WhatChanged>, String>>);
 
 impl Outside {
-    pub async fn read(&self) -> Seen {
-        let ((mut rules, _), changes) = tokio::join!(self.sweeper.sweep(), changes(self.changes.as_deref()));
-        // No second sweep reads on: an alarm must not end because its charge slid off the pages that were read.
-        for report in rules.iter_mut().filter(|report| report.since().is_some()) {
-            let why = "the last hour has more charges than one sweep reads; the console reads them all".to_owned();
-            report.state = RuleState::NotKnown { why };
-        }
-        Seen { rules, changes }
+    pub async fn changes(&self) -> Changes {
+        Changes(changes(self.changes.as_deref()).await)
     }
 
-    /// Reads again and again, for as long as somebody listens. Sweeps begin once the database has answered.
-    pub fn start(self, mut store: StoreSlot) -> watch::Receiver<Seen> {
+    /// Reads again and again, for as long as somebody listens. Returns what adds the newest to a poll.
+    pub fn start(self) -> impl Fn(&mut Snapshot) + Send + Sync {
         let Self { sweeper, changes: command } = self;
-        let (publish, seen) = watch::channel(Seen::default());
-        let changed = publish.clone();
+        let (publish, last) = watch::channel(Changes::default());
         tokio::spawn(async move {
-            while !publish.is_closed() && store.wait_for(Option::is_some).await.is_ok() {
-                let (rules, next) = sweeper.sweep().await;
-                publish.send_modify(|seen| seen.rules = rules);
-                tokio::time::sleep_until(next).await;
-            }
-        });
-        tokio::spawn(async move {
-            while !changed.is_closed()
+            while !publish.is_closed()
                 && let Some(read) = changes(command.as_deref()).await
             {
-                changed.send_modify(|seen| seen.changes = Some(read));
+                publish.send_replace(Changes(Some(read)));
                 tokio::time::sleep(CHANGES_EVERY).await;
             }
         });
-        seen
+        move |snapshot| {
+            snapshot.rules.extend(sweeper.rules());
+            last.borrow().add_to(snapshot);
+        }
     }
 }
 
-impl Seen {
+impl Changes {
     pub fn add_to(&self, snapshot: &mut Snapshot) {
-        snapshot.rules.extend(self.rules.iter().cloned());
-        match (self.changes.clone(), &mut snapshot.changes) {
+        match (self.0.clone(), &mut snapshot.changes) {
             (None, _) | (_, Answer::NotKnown { .. }) => {}
             (Some(Ok(more)), Answer::Known { value, .. }) => value.extend(more),
             (Some(Ok(all)), off) => *off = Answer::known(all, snapshot.db_now),

@@ -7,8 +7,9 @@ use std::time::Duration;
 use tokio::sync::{Notify, mpsc, watch};
 
 use super::clock;
-use super::outside::{Outside, Seen};
+use super::outside::Outside;
 use console::msg::{Msg, Polled};
+use guard::snapshot::Snapshot;
 use guard::store_error::StoreError;
 use payments::time::Seconds;
 use store::background::Background;
@@ -41,7 +42,7 @@ pub fn start(store: Arc<PgStore>, every: Seconds, outside: Outside, said: mpsc::
         keep: Arc::new(keep),
         nudge: Arc::clone(&nudge),
         polled: Arc::clone(&polled),
-        outside: outside.start(answers.clone()),
+        add_outside: Arc::new(outside.start()),
         said: said.clone(),
     };
     tokio::spawn(async move {
@@ -97,7 +98,7 @@ struct Poller {
     nudge: Arc<Notify>,
     /// Tells the work beside the polls to look whether something is due.
     polled: Arc<Notify>,
-    outside: watch::Receiver<Seen>,
+    add_outside: Arc<dyn Fn(&mut Snapshot) + Send + Sync>,
     said: mpsc::Sender<Msg>,
 }
 
@@ -127,10 +128,10 @@ impl Poller {
     }
 
     /// The store has a time limit for each part: the password command, every server, the poll.
-    async fn once(&self) -> Result<Arc<guard::snapshot::Snapshot>, StoreError> {
+    async fn once(&self) -> Result<Arc<Snapshot>, StoreError> {
         let mut snapshot = self.store.poll().await?;
         self.keep.send_if_modified(|known| known.replace(Arc::clone(&self.store)).is_none());
-        self.outside.borrow().add_to(&mut snapshot);
+        (self.add_outside)(&mut snapshot);
         Ok(Arc::new(snapshot))
     }
 }

@@ -1,24 +1,29 @@
 //! The sweeper: lists each provider's newest charges again and again, and compares them with our books.
+//!
+//! Databases that share a provider share its sweep. It goes on without one that is slow, tells the others what it
+//! found, and then asks that one about the charges that were put off.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-use tokio::sync::Mutex;
-use tokio::time::{Instant as Moment, timeout};
+use futures_util::future::select_all;
+use tokio::sync::watch;
+use tokio::time::{Instant as Moment, sleep_until};
 
 use super::clock;
-use guard::store_error::StoreError;
+use books::{Database, Need, SLACK, Silence, booked};
 use payments::evidence::Observed;
 use payments::query::Window;
-use payments::rule::RuleReport;
-use payments::rule::RuleState;
-use payments::sweep::{self, Books, Listed, Sweep};
-use payments::time::{Instant, Seconds, age, words};
+use payments::sweep::{self, Books, Found, Listed, Sweep};
+use payments::time::{Instant, Seconds};
 use provider::{ChargeList, HttpProvider, Pages};
+use seen::Seen;
+pub use seen::{Part, Sweeper};
 use store::postgres::PgStore;
-use store::silence::Silence;
+
+mod books;
+mod seen;
 
 /// How far back charges are looked at.
 const BACK: Seconds = Seconds(3_600);
@@ -41,63 +46,17 @@ const BUSY: Duration = Duration::from_mins(1);
 const QUIET: Duration = Duration::from_mins(5);
 const ACTIVE: Seconds = Seconds(900);
 
-/// While a database is silent, the others look this often whether it has made a sweep.
-const SOON: Duration = Duration::from_secs(5);
-
-/// The time for a thousand charges, whatever the address of a database allows.
-const PATIENCE: Duration = Duration::from_secs(30);
-
-/// Lists go by our clock, and ages by the database's. Further apart than this, they are not of the same charges.
-const APART: Seconds = Seconds(60);
-
-/// One provider's charges for all databases that share it. Whichever of their consoles finds a sweep due makes it.
-pub type Shared = Arc<Mutex<Charges>>;
-
-/// What one database's console sees of the sweeps.
-#[derive(Default)]
-pub struct Sweeper {
-    /// Each with the place of this database among its books.
-    providers: Vec<(Shared, usize)>,
-    /// Why a provider is not swept.
-    pub off: Option<String>,
-}
-
-impl Sweeper {
-    pub fn add(&mut self, charges: Shared, place: usize) {
-        self.providers.push((charges, place));
-    }
-
-    /// Returns the rules for this database, and when the next sweep is due.
-    pub async fn sweep(&self) -> (Vec<RuleReport>, Moment) {
-        let (mut sweeps, mut off, mut next) = (Vec::new(), self.off.clone(), Moment::now() + QUIET);
-        let each = self.providers.iter().map(async |(charges, place)| charges.lock().await.seen_from(*place).await);
-        for (sweep, elsewhere, due) in join_all(each).await {
-            sweeps.push(sweep);
-            (off, next) = (off.or(elsewhere), next.min(due));
-        }
-        let state = |state| match (state, &off) {
-            // What holds for some charges says nothing about those that were left out.
-            (RuleState::Holds { .. } | RuleState::Off { .. }, Some(why)) => Some(RuleState::Off { why: why.clone() }),
-            (RuleState::Off { .. }, None) => None,
-            (state, _) => Some(state),
-        };
-        let reports = sweep::reports(&sweeps).into_iter();
-        (reports.filter_map(|one| Some(RuleReport { state: state(one.state)?, ..one })).collect(), next)
-    }
-}
-
 /// The charges of one provider that are young enough to look at.
 pub struct Charges {
     provider: Arc<HttpProvider>,
-    /// All databases that they may be booked in, by name.
-    books: Vec<(String, Arc<PgStore>)>,
-    /// Those that failed in this sweep, and why: they are not asked twice.
-    silent: BTreeMap<usize, Silence>,
-    /// Those without whose rows charges were listed: when one is back, the hour is listed again.
-    missed: BTreeSet<usize>,
-    /// The last sweep, and when the next is due.
-    last: Option<(Sweep, Moment)>,
+    /// All that they may be booked in, and what each is shown.
+    databases: Vec<Database>,
+    shown: watch::Sender<Vec<Seen>>,
     listed: Listed,
+    /// Charges of this sweep that a slow database has not been asked about.
+    put_off: Vec<Observed>,
+    /// Since when this sweep goes on for the slow ones alone.
+    overtime: Option<Moment>,
     compared_at: Option<Instant>,
     newest: Option<Instant>,
     /// Up to when they were listed.
@@ -113,11 +72,11 @@ impl Charges {
     pub fn new(provider: Arc<HttpProvider>, books: Vec<(String, Arc<PgStore>)>) -> Self {
         Self {
             provider,
-            books,
-            silent: BTreeMap::new(),
-            missed: BTreeSet::new(),
-            last: None,
+            shown: watch::Sender::default(),
+            databases: books.into_iter().map(|(name, store)| Database::new(name, store)).collect(),
             listed: Listed::default(),
+            put_off: Vec::new(),
+            overtime: None,
             compared_at: None,
             newest: None,
             listed_to: None,
@@ -127,74 +86,135 @@ impl Charges {
         }
     }
 
-    pub fn shared(self) -> Shared {
-        Arc::new(Mutex::new(self))
+    /// Returns each database's part.
+    pub fn parts(&self) -> Vec<Part> {
+        (0..self.databases.len()).map(|place| Part { all: self.shown.subscribe(), place }).collect()
     }
 
-    /// Returns what one database shows of the newest sweep, why that is not all, and when the next is due. A finding
-    /// stands with its payment; one without may be anybody's, and stands in all.
-    async fn seen_from(&mut self, place: usize) -> (Sweep, Option<String>, Moment) {
-        let came_late = self.silent.get(&place) == Some(&Silence::NotYet);
-        let last = self.last.clone().filter(|(_, due)| Moment::now() < *due && !came_late);
-        let (mut sweep, due) = if let Some(last) = last {
-            last
-        } else {
-            let sweep = self.sweep(clock::now().0).await;
-            let is_busy = self.listed_to.is_none() || self.newest > Some(ACTIVE.before(clock::now().0));
-            let pause = if is_busy || !self.silent.is_empty() || !self.missed.is_empty() { BUSY } else { QUIET };
-            self.last.insert((sweep, Moment::now() + pause)).clone()
+    /// Sweeps from the first answered poll on, for as long as somebody holds a part.
+    pub fn start(mut self) -> Vec<Part> {
+        let (parts, shown) = (self.parts(), self.shown.clone());
+        let again_and_again = async move {
+            select_all(self.databases.iter().map(|one| Box::pin(one.store.answered()))).await;
+            loop {
+                self.sweep(clock::now().0).await;
+                let is_busy = self.listed_to.is_none() || self.newest > Some(ACTIVE.before(clock::now().0));
+                let is_owed = self.databases.iter().any(|one| one.silence.is_some() || one.has_missed);
+                let pause = if is_busy || is_owed { BUSY } else { QUIET };
+                sleep_until(self.overtime.unwrap_or_else(Moment::now) + pause).await;
+            }
         };
-        let others = sweep.found.keep(|home| home.is_none_or(|home| home == place));
-        sweep.found.cut = sweep.found.cut.or_else(|| self.silent.get(&place).map(Silence::to_string));
-        let elsewhere = match self.silent.keys().find_map(|nth| self.books.get(*nth)) {
-            Some((name, _)) => Some(format!("charges that may be of {name}, whose books cannot be read")),
-            None => (others > 0).then(|| "charges that do not fit the books of another database".to_owned()),
-        };
-        (sweep, elsewhere, if self.silent.is_empty() { due } else { due.min(Moment::now() + SOON) })
+        tokio::spawn(async move {
+            tokio::select! {
+                () = shown.closed() => {}
+                () = again_and_again => {}
+            }
+        });
+        parts
     }
 
-    /// Lists what is new, and compares it with our books.
+    /// Lists what is new, compares it with our books, and tells each database its part.
     pub async fn sweep(&mut self, at: Instant) -> Sweep {
         // After a long silence the newest come first again.
         if self.listed_to.take_if(|to| AGAIN.after(*to) < at).is_some() {
             (self.older, self.older_due) = (None, None);
         }
+        (self.requests, self.overtime) = (0, None);
         let newest = Window { from: AGAIN.before(self.listed_to.unwrap_or(at)), to: at };
         let failed = self.compare(newest).await.err();
-        let (at, found) = (self.compared_at.unwrap_or(at), self.listed.found(failed));
-        let (since, requests) = (self.older_due.is_none().then_some(newest.from), std::mem::take(&mut self.requests));
-        Sweep { provider: self.provider.name().clone(), at, since, requests, found }
+        if !std::mem::take(&mut self.put_off).is_empty() {
+            self.databases.iter_mut().for_each(|one| one.has_missed |= one.silence.is_some());
+        }
+        let sweep = self.report(self.compared_at.unwrap_or(at), newest, self.listed.found(failed));
+        self.shown.send_replace(self.parts_of(&sweep).collect());
+        sweep
+    }
+
+    fn report(&self, at: Instant, newest: Window, found: Found) -> Sweep {
+        let since = self.older_due.is_none().then_some(newest.from);
+        Sweep { provider: self.provider.name().clone(), at, since, requests: self.requests, found }
+    }
+
+    fn parts_of(&self, sweep: &Sweep) -> impl Iterator<Item = Seen> {
+        let silent = self.databases.iter().find(|one| one.silence.is_some()).map(|one| {
+            let are = if one.is_slow() { "are slow" } else { "cannot be read" };
+            format!("charges that may be of {}, whose books {are}", one.name)
+        });
+        self.databases.iter().enumerate().map(move |(place, database)| {
+            let mut sweep = sweep.clone();
+            let others = sweep.found.keep(|home| home.is_none_or(|home| home == place));
+            let others = (others > 0).then(|| "charges that do not fit the books of another database".to_owned());
+            sweep.found.cut = sweep.found.cut.or_else(|| database.silence.as_ref().map(ToString::to_string));
+            Seen { sweep, left_out: silent.clone().or(others), is_behind: false }
+        })
+    }
+
+    /// Tells only those for which there is news: a far region must not put every screen in doubt each minute.
+    fn tell_meanwhile(&self, sweep: &Sweep) {
+        let last = self.shown.borrow().clone();
+        let parts = self.parts_of(sweep).zip(&self.databases).enumerate().map(|(place, (new, database))| {
+            let is_in_order = sweep.found.cut.is_none() && !database.has_failed();
+            let is_same =
+                |last: &&Seen| is_in_order && !last.is_behind && last.sweep.found.rows().eq(new.sweep.found.rows());
+            last.get(place).filter(is_same).cloned().unwrap_or(Seen { is_behind: database.is_slow(), ..new })
+        });
+        self.shown.send_replace(parts.collect());
     }
 
     async fn compare(&mut self, newest: Window) -> Result<(), String> {
         let older = Window { from: BACK.before(newest.to), to: newest.from };
         self.listed.forget_before(older.from);
-        let before = std::mem::take(&mut self.silent);
-        let cut = if self.read(newest.into(), NEWEST).await?.is_some() {
+        let answered: Vec<bool> = self.databases.iter_mut().map(|one| one.silence.take().is_none()).collect();
+        self.databases.iter_mut().for_each(|one| (one.slack, one.until) = (SLACK, None));
+        let mut cut = if self.read(newest.into(), NEWEST).await?.is_some() {
             Some(format!("its list goes on after {} pages", self.requests))
         } else {
             self.listed_to = Some(newest.to);
             // One that failed has to answer a whole sweep first, or each would list the hour for it in vain.
-            let is_back = |nth: &usize| {
-                !self.silent.contains_key(nth) && before.get(nth).is_none_or(|why| *why == Silence::NotYet)
-            };
-            if self.older.is_none() && self.missed.extract_if(.., is_back).count() > 0 {
-                self.older_due = None;
+            for (one, answered) in self.databases.iter_mut().zip(answered) {
+                if one.has_missed && answered && !one.has_failed() && self.older.is_none() {
+                    (one.has_missed, self.older_due) = (false, None);
+                }
             }
             self.read_older(older, newest.to).await.err()
         };
-        let charges: Vec<Observed> = self.listed.open.values().cloned().collect();
-        let books = self.booked(&charges, Need::AllRows).await;
-        // Books that are behind answered the pages as if those rows were all. A lost connection spoils no page.
-        let are_behind = |why: &Silence| matches!(why, Silence::Failed(StoreError::CannotAnswer { .. }));
-        self.missed.extend(self.silent.iter().filter(|(_, why)| are_behind(why)).map(|(nth, _)| nth));
-        let books = books?;
-        let owed = self.missed.first().filter(|_| self.silent.is_empty()).and_then(|nth| self.books.get(*nth));
-        let cut = cut.or(owed.map(|(name, _)| format!("the books of {name} are back, and the hour is listed again")));
-        let found = sweep::compare(self.provider.name(), &charges, &books);
-        self.listed.follow(sweep::Found { cut, ..found });
+        let mut found = self.conclude(cut.clone()).await?;
+        while self.databases.iter().any(Database::is_slow)
+            && let until = *self.overtime.get_or_insert_with(Moment::now) + BUSY
+            && Moment::now() < until
+        {
+            let meanwhile = self.listed.meanwhile(found);
+            self.tell_meanwhile(&self.report(newest.to, newest, meanwhile));
+            cut = cut.or(self.catch_up(older, newest.to, until).await.err());
+            found = self.conclude(cut.clone()).await?;
+        }
+        self.listed.follow(found);
         self.compared_at = Some(newest.to);
         Ok(())
+    }
+
+    /// Asks the slow databases about what was put off. One that is slower still is put off again.
+    async fn catch_up(&mut self, older: Window, now: Instant, until: Moment) -> Result<(), String> {
+        for one in &mut self.databases {
+            one.until = one.silence.take_if(|why| matches!(why, Silence::Slow)).map(|_| until);
+            one.slack = SLACK;
+        }
+        let (books, doubted) =
+            (booked(&mut self.databases, &self.put_off, Need::SomeRows).await?, self.listed.doubted.len());
+        let put_off = std::mem::take(&mut self.put_off);
+        self.add(put_off, &books)?;
+        if self.listed.doubted.len() > doubted { self.read_older(older, now).await } else { Ok(()) }
+    }
+
+    /// Compares the charges that are open.
+    async fn conclude(&mut self, cut: Option<String>) -> Result<Found, String> {
+        let charges: Vec<Observed> = self.listed.open.values().cloned().collect();
+        let books = booked(&mut self.databases, &charges, Need::AllRows).await;
+        // Books that are behind answered the pages as if those rows were all. A lost connection spoils no page.
+        self.databases.iter_mut().for_each(|one| one.has_missed |= one.is_in_doubt());
+        let back = self.databases.iter().find(|one| one.has_missed && one.silence.is_none());
+        let cut = cut.or(back.map(|one| format!("the books of {} are back, and the hour is listed again", one.name)));
+        Ok(Found { cut, ..sweep::compare(self.provider.name(), &charges, &books?) })
     }
 
     async fn read_older(&mut self, older: Window, now: Instant) -> Result<(), String> {
@@ -231,62 +251,21 @@ impl Charges {
             let Pages { charges, requests, rest } = self.provider.charges_made(list).await?;
             (left, self.requests, spent) = (rest, self.requests + requests, spent + began.elapsed());
             self.newest = charges.iter().map(|charge| charge.created_at).fold(self.newest, Option::max);
-            let books = self.booked(&charges, Need::SomeRows).await?;
-            self.listed.add(charges, &books);
-            self.missed.extend(self.silent.keys());
-            if self.listed.open.len() > MOST_KEPT {
-                return Err(format!("the ids of more than {MOST_KEPT} of them are on no paid payment"));
-            }
+            let books = booked(&mut self.databases, &charges, Need::SomeRows).await?;
+            self.add(charges, &books)?;
         }
         Ok(left)
     }
 
-    /// Asks all books, and waits for none whose polls get no answer. It fails when none answers.
-    async fn booked(&mut self, charges: &[Observed], need: Need) -> Result<Vec<Books>, String> {
-        let asked = self.books.iter().enumerate().map(async |(nth, (_, store))| {
-            if let Some(why) = self.silent.get(&nth) {
-                return Err(why.clone());
-            }
-            tokio::select! {
-                biased;
-                why = store.silence(), if self.books.len() > 1 => Err(why),
-                books = ask(store, charges, need) => Ok(books?),
-            }
-        });
-        let answers = join_all(asked).await;
-        self.silent =
-            answers.iter().enumerate().filter_map(|(nth, one)| Some((nth, one.as_ref().err()?.clone()))).collect();
-        match self.silent.values().next().filter(|_| self.silent.len() == answers.len()) {
-            Some(why) => Err(why.to_string()),
-            None => Ok(answers.into_iter().map(Result::unwrap_or_default).collect()),
+    fn add(&mut self, charges: Vec<Observed>, books: &[Books]) -> Result<(), String> {
+        let unsettled = self.listed.add(charges, books);
+        if self.databases.iter().any(Database::is_slow) {
+            self.put_off.extend(unsettled);
         }
-    }
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Need {
-    /// A payment that is there settles its charge, and one that is not proves nothing.
-    SomeRows,
-    /// A payment that is not there is a finding.
-    AllRows,
-}
-
-/// Asks one database whose clock agrees with ours.
-async fn ask(store: &PgStore, charges: &[Observed], need: Need) -> Result<Books, StoreError> {
-    let asked = async {
-        if need == Need::AllRows {
-            store.sees_all_rows().await?;
+        self.databases.iter_mut().for_each(|one| one.has_missed |= one.has_failed());
+        if self.listed.open.len() > MOST_KEPT {
+            return Err(format!("the ids of more than {MOST_KEPT} of them are on no paid payment"));
         }
-        store.booked(charges).await
-    };
-    let (before, thousands) = (clock::now().0, u32::try_from(charges.len() / 1_000 + 1).unwrap_or(u32::MAX));
-    let too_late = |_| StoreError::TimedOut { what: "the books".to_owned() };
-    let books = timeout(PATIENCE.saturating_mul(thousands), asked).await.map_err(too_late)??;
-    match books.at.map(|at| age(at, before).max(age(clock::now().0, at))).filter(|apart| *apart > APART) {
-        Some(apart) => {
-            let why = format!("the clocks of this machine and the database are {} apart", words(apart));
-            Err(StoreError::CannotAnswer { why })
-        }
-        None => Ok(books),
+        Ok(())
     }
 }

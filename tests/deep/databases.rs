@@ -1,4 +1,4 @@
-//! Several real databases in one console, one of them dead and one of them mute.
+//! Several real databases in one console, beside one that is dead, mute or far.
 
 use std::net::TcpListener;
 use std::time::Duration;
@@ -6,9 +6,11 @@ use std::time::Duration;
 use demo::world::World;
 
 use super::team::{Team, ask, money, world};
+use crate::support::cluster::shared;
 use crate::support::keys::Key;
 use crate::support::seat::step;
 use crate::support::tape::still;
+use crate::support::wire::Wire;
 
 async fn named(name: &str, seed: u64) -> World {
     let world = world("oom-kill", seed).await;
@@ -112,7 +114,31 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
         let (code, said) = team.run(&[&["-e", "eu,us"], command].concat());
         assert!(code == 3 && said.contains("more in eu: it is slower") && said.contains("EUR 75.95"), "{code}: {said}");
     }
-    team.console(&["-e", "eu,us", "check"]).start().wait_for("So far: us CRITICAL");
+    let (code, said) = team.run(&["-e", "eu,us", "check"]);
+    assert!(
+        code == 2 && said.contains("eu NOT KNOWN: it has not answered") && said.contains("us CRITICAL"),
+        "{code}: {said}"
+    );
+    team.console(&["-e", "eu,us", "check", "--wait", "3600"]).start().wait_for("So far: us CRITICAL");
+    team.console(&["-e", "eu,us", "triage", "ord_none"]).start().wait_for("Not found so far. Still asking eu.");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_unheard() {
+    let Some((port, _)) = shared().await.loopback() else { return };
+    let (eu, ap) = tokio::join!(world("calm", 7), named("ap", 8));
+    ask(&eu, "SELECT unstuck.set_environment('eu', 'demo')").await;
+    let (wire, mute) = (Wire::far(port, Duration::from_millis(60)).await, TcpListener::bind("127.0.0.1:0").unwrap());
+    let far = ap.console_url().replace(&format!(":{port}/"), &format!(":{}/", wire.port));
+    let hangs = format!("postgres://nobody@{}/none?connect_timeout=3600", mute.local_addr().unwrap());
+    let team = Team::new(&eu.provider_url(), &[("eu", eu.console_url()), ("ap", far), ("us", hangs)]).await;
+    let levels = |args: &[&str]| {
+        let said = team.run(&[args, &["--json"]].concat()).1;
+        let said: serde_json::Value = serde_json::from_str(&said).unwrap();
+        [&said, &said["databases"][0], &said["databases"][1]].map(|one| one["exit_code"].as_u64().unwrap())
+    };
+    assert_eq!(levels(&["-e", "eu,ap", "check", "--wait", "3600"]), [2, 0, 2]);
+    assert_eq!(levels(&["-e", "eu,us", "check"]), [3, 0, 3]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

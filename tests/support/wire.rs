@@ -1,9 +1,10 @@
-//! The way between a console and its server, which a test can cut at the worst moment.
+//! The way between a console and its server, which a test can make long, or cut at the worst moment.
 //!
 //! Reads the frames of the PostgreSQL protocol as they pass: the moment is the guarded call that
 //! follows an intent, which is the only one whose order names one.
 
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
@@ -28,6 +29,11 @@ pub struct Wire {
 impl Wire {
     /// To the server that listens on a loopback port.
     pub async fn to(server: u16) -> Self {
+        Self::far(server, Duration::ZERO).await
+    }
+
+    /// The same, where every answer travels so long.
+    pub async fn far(server: u16, way: Duration) -> Self {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
         let port = listener.local_addr().expect("an address").port();
         let next = Arc::new(Mutex::new(Cut::Nowhere));
@@ -37,7 +43,7 @@ impl Wire {
                 let cut = Arc::clone(&shared);
                 tokio::spawn(async move {
                     if let Ok(server) = TcpStream::connect(("127.0.0.1", server)).await {
-                        carry(client, server, &cut).await;
+                        carry(client, server, way, &cut).await;
                     }
                 });
             }
@@ -56,13 +62,21 @@ impl Wire {
     }
 }
 
-async fn carry(client: TcpStream, server: TcpStream, cut: &Mutex<Cut>) {
+async fn carry(client: TcpStream, server: TcpStream, way: Duration, cut: &Mutex<Cut>) {
     // Small messages go out at once, as they do without us.
     client.set_nodelay(true).and_then(|()| server.set_nodelay(true)).expect("a socket's option");
     let (mut from_client, mut to_client) = client.into_split();
     let (mut from_server, mut to_server) = server.into_split();
     let there = forward(&mut from_client, &mut to_server, cut);
-    let back = tokio::io::copy(&mut from_server, &mut to_client);
+    let back = async {
+        while from_server.peek(&mut [0]).await? > 0 {
+            tokio::time::sleep(way).await;
+            let mut arrived = Vec::with_capacity(1 << 16);
+            from_server.read_buf(&mut arrived).await?;
+            to_client.write_all(&arrived).await?;
+        }
+        std::io::Result::Ok(())
+    };
     let happened = tokio::select! {
         happened = there => happened,
         _ = back => Cut::Nowhere,

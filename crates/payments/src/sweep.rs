@@ -69,6 +69,10 @@ pub struct Found {
 }
 
 impl Found {
+    pub fn rows(&self) -> impl Iterator<Item = &Breach> {
+        self.unbooked.iter().chain(&self.twice)
+    }
+
     /// Keeps the findings that `stays` picks by their charge's home, and says how many went.
     pub fn keep(&mut self, stays: impl Fn(Option<usize>) -> bool) -> usize {
         let before = self.unbooked.len() + self.twice.len();
@@ -129,8 +133,8 @@ pub struct Listed {
 
 impl Listed {
     /// Takes a page of charges. While a database does not answer, a new charge that no other knows is dropped, so that
-    /// memory does not fill with that database's charges. They have to be listed again when it is back.
-    pub fn add(&mut self, charges: Vec<Observed>, all: &[Books]) {
+    /// memory does not fill with that database's charges. Returns those that it has to be asked about yet.
+    pub fn add(&mut self, charges: Vec<Observed>, all: &[Books]) -> Vec<Observed> {
         let (mut plain, mut known) = (BTreeSet::new(), BTreeSet::new());
         let all_answer = all.iter().all(|books| books.at.is_some());
         for (books, row) in all.iter().flat_map(|books| books.rows.iter().map(move |row| (books, row))) {
@@ -143,12 +147,17 @@ impl Listed {
             // Paid again: the earlier charge has a twin now, or its id was overwritten.
             self.doubted.extend(self.charged.note(purchase, made));
         }
+        let mut unsettled = Vec::new();
         for (place, charge) in charges.into_iter().enumerate() {
             let is_kept = self.open.remove(&charge.provider_ref).is_some() || all_answer || known.contains(&place);
-            if is_kept && charge.class == Class::Succeeded && !plain.contains(&place) {
-                self.open.insert(charge.provider_ref.clone(), charge);
+            if !plain.contains(&place) {
+                unsettled.extend((!all_answer).then(|| charge.clone()));
+                if is_kept && charge.class == Class::Succeeded {
+                    self.open.insert(charge.provider_ref.clone(), charge);
+                }
             }
         }
+        unsettled
     }
 
     /// Forgets older charges. Those of a finding stay: it ends when it is mended, not when it is old.
@@ -156,13 +165,40 @@ impl Listed {
         let stays = |at: &Instant| *at >= oldest || self.doubted.contains(at);
         self.open.retain(|_, charge| charge.created_at.as_ref().is_some_and(stays));
         self.charged.forget_before(oldest);
-        let findings = self.found.unbooked.iter().chain(&self.found.twice).filter_map(|row| row.at);
+        let findings = self.found.rows().filter_map(|row| row.at);
         self.forgotten = self.forgotten.max(findings.filter(|at| !stays(at)).max());
     }
 
     /// Takes a new comparison. Its charges are listed again: somebody may be giving them back right now. So are those
     /// of the one before: a finding may only seem mended, while another charge of its order is too young to count.
-    pub fn follow(&mut self, mut found: Found) {
+    pub fn follow(&mut self, found: Found) {
+        let found = self.with_last(found);
+        self.doubted = &found.made | &self.found.made;
+        self.found = found;
+    }
+
+    /// Returns what a comparison shows while a slow database is still to answer. Its new findings are kept, whatever
+    /// becomes of the rest; it takes none away.
+    pub fn meanwhile(&mut self, found: Found) -> Found {
+        let found = self.with_last(found);
+        let named: BTreeSet<_> = found.rows().map(|row| &row.reference).collect();
+        for (kept, new) in [(&mut self.found.unbooked, &found.unbooked), (&mut self.found.twice, &found.twice)] {
+            kept.retain(|row| !named.contains(&row.reference));
+            kept.extend(new.iter().cloned());
+        }
+        self.found.homes.extend(found.homes.clone());
+        self.found.made.extend(&found.made);
+        self.doubted.extend(&found.made);
+        self.with_forgotten(found)
+    }
+
+    /// Returns the last comparison, also when the next one `failed`: what was wrong is wrong until it is seen mended.
+    pub fn found(&self, failed: Option<String>) -> Found {
+        self.with_forgotten(Found { cut: failed.or_else(|| self.found.cut.clone()), ..self.found.clone() })
+    }
+
+    /// Adds the last findings that this comparison could not see mended.
+    fn with_last(&self, mut found: Found) -> Found {
         let skipped = std::mem::take(&mut found.skipped);
         for (rows, last) in [(&mut found.unbooked, &self.found.unbooked), (&mut found.twice, &self.found.twice)] {
             for (row, id) in last.iter().filter_map(|row| Some((row, skipped.get(row.reference.as_ref()?)?))) {
@@ -173,23 +209,21 @@ impl Listed {
         if !skipped.is_empty() {
             found.made.extend(&self.found.made);
         }
-        let still: BTreeSet<_> = found.unbooked.iter().chain(&found.twice).map(|row| &row.reference).collect();
+        let still: BTreeSet<_> = found.rows().map(|row| &row.reference).collect();
         let gone = self.found.unbooked.iter().filter(|row| !still.contains(&row.reference));
         // Its order is paid now, and the books do not plainly say by which charge.
         let unsure =
             gone.filter_map(|row| row.reference.as_ref()).find(|id| self.open.contains_key(&ProviderRef::new(*id)));
         found.cut = found.cut.or(unsure.map(|id| format!("a second charge may have paid the order of {id} just now")));
-        self.doubted = &found.made | &self.found.made;
-        self.found = found;
+        found
     }
 
-    /// Returns the last comparison, also when the next one `failed`: what was wrong is wrong until it is seen mended.
-    pub fn found(&self, failed: Option<String>) -> Found {
+    fn with_forgotten(&self, found: Found) -> Found {
         let forgotten = self.forgotten.map(|at| {
             let what = format!("over {FOLLOWED} did not fit our books, and those up to {} are forgotten", stamp(at));
             format!("{what}. Check them by a settlement report, then start the console again")
         });
-        Found { cut: failed.or_else(|| self.found.cut.clone()).or(forgotten), ..self.found.clone() }
+        Found { cut: found.cut.or(forgotten), ..found }
     }
 }
 

@@ -34,7 +34,6 @@ mod record_facts;
 mod rows;
 mod search;
 pub mod settlement;
-pub mod silence;
 pub mod statement;
 
 /// The text of a checked statement, for the server.

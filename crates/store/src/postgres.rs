@@ -17,7 +17,6 @@ use super::poll::{self, Books, PollState};
 use super::question::Question;
 use super::reading::{Fit, Given, Plans, Reading};
 use super::rows::Field;
-use super::silence::Polls;
 use super::{clock, locked};
 use guard::snapshot::{Attention, ServerFacts, Snapshot};
 use guard::store_error::StoreError;
@@ -28,7 +27,8 @@ pub struct PgStore {
     pub(super) books: std::sync::Mutex<Books>,
     pub(super) cut_off: std::sync::Mutex<VecDeque<CutOff>>,
     pub(super) beside: Mutex<Option<Reading>>,
-    pub(super) polls: watch::Sender<Polls>,
+    /// How the last poll ended.
+    polls: watch::Sender<Option<Result<(), StoreError>>>,
     bound: std::sync::Mutex<Option<Known>>,
     polling: Mutex<Option<(Reading, PollState)>>,
     desk: Mutex<Option<Reading>>,
@@ -145,12 +145,30 @@ impl PgStore {
 
     /// Polls once: one read-only transaction.
     pub async fn poll(&self) -> Result<Snapshot, StoreError> {
-        if matches!(*self.polls.borrow(), Polls::NotBegun) {
-            self.polls.send_replace(Polls::First(clock()));
-        }
         let polled = self.poll_on_own_line().await;
-        self.polls.send_replace(polled.as_ref().err().cloned().map_or(Polls::Answered, Polls::Failed));
+        self.polls.send_replace(Some(polled.as_ref().map(drop).map_err(Clone::clone)));
         polled
+    }
+
+    /// Ends as soon as the polls get an answer.
+    pub fn answered(&self) -> impl Future<Output = ()> {
+        self.last_poll(|last| last.as_ref().ok().copied())
+    }
+
+    /// Ends as soon as the polls get none, for work that must not wait for such a database.
+    pub fn failure(&self) -> impl Future<Output = StoreError> {
+        self.last_poll(|last| last.clone().err())
+    }
+
+    async fn last_poll<T>(&self, wanted: fn(&Result<(), StoreError>) -> Option<T>) -> T {
+        let mut polls = self.polls.subscribe();
+        loop {
+            if let Some(found) = polls.borrow_and_update().as_ref().and_then(wanted) {
+                return found;
+            }
+            // The sender lives as long as the store.
+            let _ = polls.changed().await;
+        }
     }
 
     async fn poll_on_own_line(&self) -> Result<Snapshot, StoreError> {

@@ -8,7 +8,7 @@ use super::reading::Given;
 use guard::store_error::StoreError;
 use payments::evidence::Observed;
 use payments::ids::{OrderId, PaymentId, ProviderRef};
-use payments::sweep::{Booked, Books};
+use payments::sweep::Books;
 use payments::time::Instant;
 use triage::candidates::{Candidate, MOST_CANDIDATES};
 use triage::case::OrderPaid;
@@ -21,9 +21,6 @@ const PAID: i64 = 200;
 
 /// So many payments are read for one statement of a sweep. With more, nothing is concluded from it.
 const BOOKED: usize = 20_000;
-
-/// A busy hour has thousands: in one statement they would cost megabytes, and its time limit.
-const CHARGES_AT_ONCE: usize = 500;
 
 /// A charge as `get_booked` takes it.
 #[derive(Serialize)]
@@ -72,15 +69,7 @@ impl PgStore {
 
     /// Returns the payments that carry an id of these charges or are of their orders.
     pub async fn booked(&self, charges: &[Observed]) -> Result<Books, StoreError> {
-        let (mut rows, at) = self.booked_from(0, charges).await?;
-        for first in (CHARGES_AT_ONCE..charges.len()).step_by(CHARGES_AT_ONCE) {
-            rows.extend(self.booked_from(first, charges).await?.0);
-        }
-        Ok(Books { rows, paid_once: self.bound().await?.profile.order_paid == OrderPaid::Once, at: Some(at) })
-    }
-
-    async fn booked_from(&self, first: usize, charges: &[Observed]) -> Result<(Vec<Booked>, Instant), StoreError> {
-        let asked = charges.iter().enumerate().skip(first).take(CHARGES_AT_ONCE).map(|(n, charge)| {
+        let asked = charges.iter().enumerate().map(|(n, charge)| {
             let refs = charge.aliases.iter().chain([&charge.provider_ref]).collect();
             Wanted { n, refs, payment: charge.reference.as_ref(), order: charge.order.as_ref() }
         });
@@ -91,6 +80,6 @@ impl PgStore {
                 why: format!("more than {BOOKED} payments belong to these charges"),
             });
         }
-        Ok((rows, at))
+        Ok(Books { rows, paid_once: self.bound().await?.profile.order_paid == OrderPaid::Once, at: Some(at) })
     }
 }

@@ -85,9 +85,9 @@ pub fn consoles(
             let sharing = settings.sharing(&adapter.name);
             match (sharing.iter().map(books_of).collect(), sharing.iter().position(|name| name == settings.name())) {
                 (Some(books), Some(place)) if provider.can_sweep() => {
-                    let charges = swept.entry((adapter.name.clone(), sharing));
-                    let charges = charges.or_insert_with(|| Charges::new(Arc::clone(provider), books).shared());
-                    outside.sweeper.add(Arc::clone(charges), place);
+                    let parts = swept.entry((adapter.name.clone(), sharing));
+                    let parts = parts.or_insert_with(|| Charges::new(Arc::clone(provider), books).start());
+                    outside.sweeper.parts.extend(parts.get(place).cloned());
                 }
                 (Some(_), _) => {}
                 (None, _) => {

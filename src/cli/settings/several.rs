@@ -1,5 +1,6 @@
 //! One question to several databases, side by side.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -8,10 +9,14 @@ use futures_util::stream::FuturesUnordered;
 use super::Settings;
 use crate::cli::out::{ExitCode, Out};
 use crate::shell::clock;
-use payments::time::{Seconds, age};
 
-/// Once a database has the answer, the others get as long again as it took, and at least this.
-const GRACE: Seconds = Seconds(2);
+/// The time of a slow database when another has the answer, from the start: twice what that took, and 2 s at least.
+pub fn patience(took: Duration) -> Duration {
+    took.saturating_mul(2).max(Duration::from_secs(2))
+}
+
+/// While nobody has the answer, a person hears after so long who is still asked.
+const MEANWHILE: Duration = Duration::from_secs(1);
 
 /// What one database says.
 pub enum Found<T> {
@@ -37,7 +42,7 @@ pub async fn find<'s, T>(
     ask: impl AsyncFn(&Settings) -> Found<T>,
 ) -> Found<Place<'s, T>> {
     let (mut places, mut silent) = (Vec::new(), Vec::new());
-    for (settings, answer) in all.iter().zip(answers(all, ask).await) {
+    for (settings, answer) in all.iter().zip(answers(all, out, ask).await) {
         match answer {
             Found::Here(found) => places.push((settings, found)),
             Found::NotKnown(why) if all.len() == 1 => silent.push(why),
@@ -67,18 +72,22 @@ pub async fn find<'s, T>(
 }
 
 /// What each says. Where one has the answer, no slow one holds it back.
-async fn answers<T>(all: &[Settings], ask: impl AsyncFn(&Settings) -> Found<T>) -> Vec<Found<T>> {
-    let slow = || Found::NotKnown("it is slower than the others, and was not waited for. Ask it alone: -e NAME".into());
-    let (mut answers, began): (Vec<_>, _) = (all.iter().map(|_| slow()).collect(), clock::now().0);
-    let mut asked: FuturesUnordered<_> =
-        all.iter().zip(&mut answers).map(async |(one, answer)| (ask(one).await, answer)).collect();
-    while let Some((found, answer)) = asked.next().await {
-        *answer = found;
-        if matches!(answer, Found::Here(_)) {
-            break;
+async fn answers<T>(all: &[Settings], out: &mut Out<'_>, ask: impl AsyncFn(&Settings) -> Found<T>) -> Vec<Found<T>> {
+    let mut asked: FuturesUnordered<_> = all.iter().map(async |one| (one.name(), ask(one).await)).collect();
+    let (mut answers, waited, mut told) = (BTreeMap::new(), clock::stopwatch(), 0);
+    while !asked.is_empty() && !answers.values().any(|found| matches!(found, Found::Here(_))) {
+        if let Some(next) = clock::within(MEANWHILE, asked.next()).await {
+            answers.extend(next);
+        } else if std::mem::replace(&mut told, answers.len()) < answers.len() {
+            let waiting = all.iter().map(Settings::name).filter(|name| !answers.contains_key(name));
+            out.error(&format!("Not found so far. Still asking {}.", waiting.collect::<Vec<_>>().join(", ")));
         }
     }
-    let rest = asked.for_each(async |(found, answer)| *answer = found);
-    clock::within(Duration::from_secs(age(began, clock::now().0).max(GRACE).0), rest).await;
-    answers
+    let rest = asked.for_each(|next| {
+        answers.extend([next]);
+        std::future::ready(())
+    });
+    clock::within(patience(waited()).saturating_sub(waited()), rest).await;
+    let slow = || Found::NotKnown("it is slower than the others, and was not waited for. Ask it alone: -e NAME".into());
+    all.iter().map(|one| answers.remove(one.name()).unwrap_or_else(slow)).collect()
 }

@@ -33,6 +33,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ("src/shell/act.rs", "write", "files a person exports; no action"),
     ("crates/store/src/postgres.rs", "lock", "a lock of this process"),
     ("crates/store/src/postgres.rs", "poll", "a poll is no action"),
+    ("crates/store/src/postgres.rs", "changed", "a sweep waits for the next poll; neither is an action"),
     (
         "crates/store/src/postgres.rs",
         "look_around",
