@@ -67,6 +67,8 @@ fn calm_is_said_only_when_all_are_known_to_be() {
     let behind = Snapshot { behind: Seconds(60), ..calm() };
     let page = drawn(&fleet("dark", [Some(calm()), None, Some(behind)]), 80, 24);
     assert!(page.contains("Not known: us, ap.") && !page.contains("No alarm"), "{page}");
+    let line = |name: &str| page.lines().rfind(|line| line.contains(name)).unwrap();
+    assert!(line(" eu ").contains(" 0 s old") && line(" ap ").contains("STALE 1m"), "each has its own age: {page}");
 }
 
 #[test]

@@ -75,15 +75,17 @@ async fn network(server: u16) -> (u16, watch::Sender<bool>) {
 
 /// The provider fails, and a pod dies with its calls while the recoverer is away.
 async fn service_faults(world: &World, mut dice: fastrand::Rng, until: Instant) {
-    while Instant::now() < until {
-        let usual = ResponseMode::default();
-        let modes = [
-            ResponseMode { latency: Duration::from_secs(1), ..usual },
-            ResponseMode { latency: Duration::from_secs(3), ..usual },
-            ResponseMode { charging: Reach::Silent, ..usual },
-            ResponseMode { charging: Reach::Unavailable, reading: Reach::Unavailable, ..usual },
-        ];
-        world.provider().set_mood(dice.choice(modes).unwrap());
+    let usual = ResponseMode::default();
+    let mut modes = [
+        ResponseMode { latency: Duration::from_secs(1), ..usual },
+        ResponseMode { latency: Duration::from_secs(3), ..usual },
+        ResponseMode { charging: Reach::Silent, ..usual },
+        ResponseMode { charging: Reach::Unavailable, reading: Reach::Unavailable, ..usual },
+    ];
+    // In turns, so that a short run has each.
+    dice.shuffle(&mut modes);
+    for mode in modes.into_iter().cycle().take_while(|_| Instant::now() < until) {
+        world.provider().set_mood(mode);
         world.service().lock().await.kill_recoverer();
         sleep(Duration::from_secs(dice.u64(2..6))).await;
         let pod = dice.usize(..2);
@@ -100,9 +102,9 @@ async fn service_faults(world: &World, mut dice: fastrand::Rng, until: Instant) 
 async fn database_faults(world: &World, mute: &watch::Sender<bool>, mut dice: fastrand::Rng, until: Instant) {
     const CUT: &str = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity
         WHERE datname = current_database() AND usename LIKE 'console%' AND client_addr IS NOT NULL";
-    while Instant::now() < until {
+    for turn in (dice.u32(..3)..).take_while(|_| Instant::now() < until) {
         sleep(Duration::from_secs(dice.u64(10..30))).await;
-        match dice.u8(..3) {
+        match turn % 3 {
             0 => drop(ask(world, CUT).await),
             1 => drop(ask(world, "BEGIN; LOCK payments; SELECT pg_sleep(3); COMMIT").await),
             _ => {
@@ -138,7 +140,12 @@ fn size(console: &Pty) -> (usize, usize) {
     (resident, fs::read_dir(format!("/proc/{}/fd", console.pid())).unwrap().count())
 }
 
-/// Holds every good word of the screen against the tables, and now and then asks about all that waits.
+fn charged(world: &World, order: &str) -> usize {
+    world.provider().charges(order).iter().filter(|charge| charge.captured > 0).count()
+}
+
+/// Holds every good word of the screen against the tables and the provider's ledger, and now and then
+/// asks about all that waits.
 async fn first_operator(world: &World, console: &Pty, until: Instant) -> Vec<(usize, usize)> {
     let good = Regex::new(r"(?s)data (\d+) s old.*ok +Nothing stuck").unwrap();
     let (mut sizes, mut calm, mut red) = (Vec::new(), 0, 0);
@@ -153,6 +160,14 @@ async fn first_operator(world: &World, console: &Pty, until: Instant) -> Vec<(us
                  SELECT key FROM idempotency_keys WHERE status = 'processing' AND locked_until + interval '5 s' < {then}"
             );
             assert_eq!(ask(world, &wrong).await, [""; 0], "a false OK:\n{screen}");
+            // A sweep is a minute old at most, and leaves out the charges of the last 30 s.
+            let unpaid = format!(
+                "SELECT order_id FROM payments WHERE id NOT LIKE 'past%' GROUP BY 1
+                 HAVING bool_and(status <> 'succeeded') AND max(created_at) < {then} - interval '2 min'"
+            );
+            for order in ask(world, &unpaid).await {
+                assert_eq!(charged(world, &order), 0, "a false OK, {order} is charged:\n{screen}");
+            }
             calm += 1;
         }
         red += usize::from(screen.contains("!!"));
@@ -208,14 +223,19 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
     let paid = "SELECT order_id || ' ' || count(*) FILTER (WHERE status = 'succeeded') FROM payments";
     let orders = ask(&world, &format!("{paid} WHERE {early} GROUP BY order_id")).await;
     for (order, booked) in orders.iter().map(|row| row.split_once(' ').unwrap()) {
-        let charged = world.provider().charges(order).iter().filter(|charge| charge.captured > 0).count();
+        let charged = charged(&world, order);
         assert!(charged <= 1 && charged.to_string() == booked, "{order}: {charged} charged, {booked} booked");
     }
+    let ends = "SELECT payment_id FROM payment_transitions WHERE to_status IN ('succeeded', 'failed')";
+    assert_eq!(ask(&world, &format!("{ends} GROUP BY 1 HAVING count(*) > 1")).await, [""; 0], "ended twice");
     let done = "SELECT concat_ws(' ', operator, action, result, count(*)) FROM unstuck.action_log
         WHERE entry = 'outcome' GROUP BY operator, action, result ORDER BY 1";
+    let done = ask(&world, done).await;
+    assert!(["kim", "lee"].iter().all(|who| done.iter().any(|line| line.starts_with(who))), "both acted: {done:?}");
     let least = |part: &[(usize, usize)]| part.iter().copied().reduce(|a, b| (a.0.min(b.0), a.1.min(b.1))).unwrap();
     let sixths: Vec<_> = sizes.chunks_exact(sizes.len() / 6).map(least).collect();
-    println!("{} orders; KiB and descriptors {sixths:?}; {:#?}", orders.len(), ask(&world, done).await);
+    println!("{} orders; KiB and descriptors {sixths:?}; {done:#?}", orders.len());
     // What is resident follows the largest incident so far, by some hundred KiB (docs/cost.md).
-    assert!(sixths[5].0 < sixths[3].0 + 1_024 && sixths[5].1 <= sixths[3].1 + 4, "{sixths:?}");
+    assert!(sixths[5].0 < sixths[3].0 + 1_024, "{sixths:?}");
+    assert!(sixths[..3].iter().any(|early| sixths[5].1 <= early.1 + 2), "{sixths:?}");
 }
