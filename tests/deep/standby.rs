@@ -14,7 +14,7 @@ use guard::action::Request;
 use guard::log::Outcome;
 use guard::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
-use payments::time::Seconds;
+use payments::time::{Seconds, age};
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
 use store::address::Address;
@@ -27,6 +27,7 @@ use crate::support::acting::act;
 use crate::support::cluster;
 use crate::support::command::{Place, Ran};
 use crate::support::keys::Key;
+use crate::support::launch::Launch;
 use crate::support::seat::step;
 use crate::support::store::{Ground, Tables};
 
@@ -107,7 +108,7 @@ pub async fn until(store: &PgStore, wanted: impl Fn(&Snapshot) -> bool) -> Snaps
 }
 
 #[tokio::test]
-async fn a_standby_says_how_old_it_is_and_that_it_was_promoted() {
+async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_payment() {
     let primary = cluster::own().await;
     let mut ground = Ground::on_cluster(&primary, Tables::Installed).await;
     let standby = Standby::from_cluster(&primary, Vec::new()).expect("the system's PostgreSQL");
@@ -128,10 +129,15 @@ async fn a_standby_says_how_old_it_is_and_that_it_was_promoted() {
         |ran: &Ran| [&ran.said, &ran.complained].iter().any(|text| text.contains("NOT KNOWN: this standby"));
     assert!(!ask().iter().any(tells_delay));
 
+    let mut console = Launch::unstuck(&[]).env("UNSTUCK_DATABASE_URL", &address).size(200, 50).start();
+    console.wait_for(r"data \d s old");
+
+    let before = Seconds(1).before(until(&store, |snapshot| snapshot.behind == Seconds(0)).await.db_now);
     run_sql(&mut server, "SELECT pg_wal_replay_pause()").await;
     ground.run("UPDATE payments SET updated_at = now()").await;
     let late = until(&store, |snapshot| !snapshot.doubts.is_empty()).await;
-    assert!(late.behind > Seconds(10), "{:?}", late.behind);
+    assert!(Seconds(10) < late.behind && late.behind <= age(before, late.db_now), "{:?}", late.behind);
+    console.wait_for("this standby shows its primary as it was at");
     assert!(late.doubts[0].what.contains("this standby shows its primary as it was at"), "{:?}", late.doubts);
     for ran in ask() {
         assert!(ran.code == 3 && tells_delay(&ran), "{ran:?}");
@@ -145,6 +151,25 @@ async fn a_standby_says_how_old_it_is_and_that_it_was_promoted() {
     let promoted = until(&store, |snapshot| !snapshot.doubts.is_empty()).await;
     assert!(promoted.doubts[0].what.contains("this standby was promoted at"), "{:?}", promoted.doubts);
     assert!(alarm::assess(&promoted, &Normals::new()).level >= Level::NotKnown);
+    console.wait_for("this standby was promoted at");
+    for _ in 0..3 {
+        assert!(!store.poll().await.unwrap().doubts.is_empty(), "nobody writes here yet");
+    }
+    let pay = "INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency)
+        SELECT id, id, 'acme', id, 'stripe', 'created', 500, 'EUR' FROM md5(random()::text) AS id";
+    run_sql(&mut server, pay).await;
+    let back = store.poll().await.unwrap();
+    assert_eq!((back.behind, back.doubts), (Seconds(0), Vec::new()));
+    // The console polls at its own pace, and the service goes on.
+    for tries in 0.. {
+        if !console.screen().contains("promoted") {
+            break;
+        }
+        assert!(tries < 120, "{}", console.screen());
+        run_sql(&mut server, pay).await;
+        tokio::time::sleep(Duration::from_millis(500)).await;
+    }
+    console.wait_for(r"data \d s old");
     server.close().await.unwrap();
 }
 

@@ -17,6 +17,8 @@ pub enum Question {
     /// Requests per minute since a watermark.
     Rates,
     RatesStart,
+    /// When the last payment was made.
+    Newest,
     Providers,
     Recoverer,
     Offenders,

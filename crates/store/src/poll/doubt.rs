@@ -7,6 +7,7 @@ use std::sync::Mutex;
 use super::Books;
 use crate::connect::Asking;
 use crate::locked;
+use crate::question::Question;
 use crate::reading::{Given, only};
 use crate::rows::rows;
 use guard::snapshot::Doubt;
@@ -19,6 +20,9 @@ const LATE: Seconds = Seconds(10);
 /// A clock that moves by more than this beside ours has jumped; that is told for so long.
 const JUMP: Seconds = Seconds(30);
 const JUMP_TOLD: Seconds = Seconds(600);
+
+/// After a promotion, each poll looks so far back for a new payment.
+const NEWEST_BACK: Seconds = Seconds(60);
 
 /// `replayed_at` stands still while nothing is written, so it tells of a delay only when more was received than
 /// replayed, or when nothing is received at all. Everybody sees the row of a running WAL receiver.
@@ -51,8 +55,12 @@ enum Role {
     NotSeen,
     Standby,
     Primary,
-    /// The server was a standby, and was promoted at about this time.
-    Promoted(Instant),
+    /// The server was a standby, and no payment was made on it since it was promoted at about this time.
+    /// `copied`: the time of the newest that it had from its primary, once that is read.
+    Promoted {
+        at: Instant,
+        copied: Option<Instant>,
+    },
 }
 
 /// How old the data is, and why it may not be all.
@@ -82,6 +90,11 @@ rows! { Look { now, standby, up_to_date, replayed_at, hidden } }
 /// Asks the server about itself. No answer is a doubt, too.
 pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubts {
     notice_jump(&mut locked(books), asking.reading.now);
+    if matches!(locked(books).server.role, Role::Promoted { .. })
+        && let Ok(newest) = asking.ask(Question::Newest, &[Given::int(NEWEST_BACK.0)]).await.and_then(only)
+    {
+        locked(books).server.notice_payment(newest);
+    }
     ask(books, asking, |seen| locked(books).server.judge(seen)).await
 }
 
@@ -120,19 +133,28 @@ fn notice_jump(books: &mut Books, now: Instant) {
 }
 
 impl Server {
+    /// Only a payment that is newer than all it had counts: the service's clock may be ahead of the database's.
+    fn notice_payment(&mut self, newest: Option<Instant>) {
+        self.role = match self.role {
+            Role::Promoted { at, copied: None } => Role::Promoted { at, copied: newest.max(Some(at)) },
+            Role::Promoted { copied, .. } if newest > copied => Role::Primary,
+            same => same,
+        };
+    }
+
     fn judge(&mut self, look: &Look) -> Doubts {
         self.role = match (self.role, look.standby) {
             (_, true) => Role::Standby,
-            (Role::Standby, false) => Role::Promoted(look.now),
+            (Role::Standby, false) => Role::Promoted { at: look.now, copied: None },
             (Role::NotSeen, false) => Role::Primary,
-            (known @ (Role::Primary | Role::Promoted(_)), false) => known,
+            (known @ (Role::Primary | Role::Promoted { .. }), false) => known,
         };
         let mut found = Doubts::default();
         match self.role {
             Role::Standby => self.delay(look, &mut found),
-            Role::Promoted(at) => found.add(
+            Role::Promoted { at, .. } => found.add(
                 format!("Whether the service writes here is NOT KNOWN: this standby was promoted at {}.", clock(at)),
-                "Find out where the service writes, then open the console there.",
+                "This ends with the next payment that is made here. If none comes, find out where the service writes.",
             ),
             Role::NotSeen | Role::Primary => {}
         }
@@ -213,13 +235,18 @@ mod tests {
     }
 
     #[test]
-    fn a_promotion_is_told_for_as_long_as_the_console_is_open() {
+    fn a_promotion_is_told_until_a_payment_is_made_there() {
         let primary = |now: i64| Look { standby: false, ..standby(now, false) };
         let mut server = Server::default();
         assert!(server.judge(&primary(1)).doubts.is_empty(), "it always was one, as far as we know");
         server.judge(&standby(2, true));
-        for now in [3, 4_000] {
+        server.judge(&primary(3));
+        // One that was copied is dated ahead, and slides out of the last minute.
+        for (now, newest) in [(5, Some(at(20))), (30, Some(at(20))), (4_000, None)] {
+            server.notice_payment(newest);
             assert!(server.judge(&primary(now)).doubts[0].what.contains("promoted at"));
         }
+        server.notice_payment(Some(at(4_001)));
+        assert!(server.judge(&primary(4_002)).doubts.is_empty());
     }
 }
