@@ -310,6 +310,28 @@ async fn a_database_that_hangs_does_not_hold_up_one_that_is_only_slow() {
 }
 
 #[tokio::test]
+async fn a_database_that_turns_slow_while_another_catches_up_is_not_known_meanwhile() {
+    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
+    eu.run(&format!("{GATE}; SELECT setval('gate', 0)")).await;
+    us.run(&format!("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000; {GATE}")).await;
+    let ledger = Arc::new(Mutex::new(vec![charge(590, 60), charge(9_000, 70)]));
+    let mut charges = Charges::new(stripe(&ledger).await, vec![first, second]);
+    let parts = charges.parts();
+    let take_turns = async {
+        news(&parts[1]).await;
+        us.run("SELECT setval('gate', 0)").await;
+        eu.run("SELECT setval('gate', 1)").await;
+        news(&parts[0]).await;
+        let meanwhile = rules(&parts[1]);
+        us.run("SELECT setval('gate', 1)").await;
+        meanwhile
+    };
+    let (sweep, meanwhile) = tokio::join!(charges.sweep(clock::now().0), take_turns);
+    assert!(matches!(meanwhile[0].state, RuleState::NotKnown { .. }), "nobody has judged pi_9000: {meanwhile:?}");
+    assert_eq!(found(sweep), ["pi_9000 pi_590", ""]);
+}
+
+#[tokio::test]
 async fn more_charges_than_one_question_takes_are_each_held_against_their_own_payment() {
     let ledger = Arc::new(Mutex::new((3..=580).map(|nth| charge(nth, 60)).collect()));
     let (mut ground, mut charges) = shop(&ledger).await;

@@ -18,8 +18,8 @@ use payments::query::Window;
 use payments::sweep::{self, Books, Found, Listed, Sweep};
 use payments::time::{Instant, Seconds};
 use provider::{ChargeList, HttpProvider, Pages};
-use seen::Seen;
 pub use seen::{Part, Sweeper};
+use seen::{Seen, Stage};
 use store::postgres::PgStore;
 
 mod books;
@@ -145,7 +145,7 @@ impl Charges {
             let others = sweep.found.keep(|home| home.is_none_or(|home| home == place));
             let others = (others > 0).then(|| "charges that do not fit the books of another database".to_owned());
             sweep.found.cut = sweep.found.cut.or_else(|| database.silence.as_ref().map(ToString::to_string));
-            Seen { sweep, left_out: silent.clone().or(others), is_behind: false }
+            Seen { sweep, left_out: silent.clone().or(others), stage: Stage::Ended }
         })
     }
 
@@ -154,9 +154,11 @@ impl Charges {
         let last = self.shown.borrow().clone();
         let parts = self.parts_of(sweep).zip(&self.databases).enumerate().map(|(place, (new, database))| {
             let is_in_order = sweep.found.cut.is_none() && !database.has_failed();
-            let is_same =
-                |last: &&Seen| is_in_order && !last.is_behind && last.sweep.found.rows().eq(new.sweep.found.rows());
-            last.get(place).filter(is_same).cloned().unwrap_or(Seen { is_behind: database.is_slow(), ..new })
+            let is_same = |last: &&Seen| {
+                is_in_order && last.stage == Stage::Ended && last.sweep.found.rows().eq(new.sweep.found.rows())
+            };
+            let stage = if database.is_slow() { Stage::Behind } else { Stage::Ahead };
+            last.get(place).filter(is_same).cloned().unwrap_or(Seen { stage, ..new })
         });
         self.shown.send_replace(parts.collect());
     }
@@ -203,7 +205,12 @@ impl Charges {
             (booked(&mut self.databases, &self.put_off, Need::SomeRows).await?, self.listed.doubted.len());
         let put_off = std::mem::take(&mut self.put_off);
         self.add(put_off, &books)?;
-        if self.listed.doubted.len() > doubted { self.read_older(older, now).await } else { Ok(()) }
+        // Older charges wait while the newest are not all read.
+        if self.listed.doubted.len() > doubted && self.listed_to == Some(now) {
+            self.read_older(older, now).await
+        } else {
+            Ok(())
+        }
     }
 
     /// Compares the charges that are open.

@@ -19,8 +19,16 @@ pub(super) struct Seen {
     pub sweep: Sweep,
     /// Which charges it says nothing about.
     pub left_out: Option<String>,
-    /// Whether this database is still being asked.
-    pub is_behind: bool,
+    pub stage: Stage,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stage {
+    /// This database is still being asked.
+    Behind,
+    /// Others are.
+    Ahead,
+    Ended,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -36,7 +44,7 @@ impl Sweeper {
     pub async fn swept(&self) {
         for Part { mut all, place } in self.parts.iter().cloned() {
             // A sweep that is gone shows as one that was never made.
-            let _ = all.wait_for(|all| all.get(place).is_some_and(|seen| !seen.is_behind)).await;
+            let _ = all.wait_for(|all| all.get(place).is_some_and(|seen| seen.stage != Stage::Behind)).await;
         }
     }
 
