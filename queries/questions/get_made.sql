@@ -1,8 +1,8 @@
--- When the newest payment was made: after a promotion, it tells whether the service writes here.
--- $1 bigint: how many seconds back. Since: 4. Always one row; NULL = none was made.
+-- How many payments were made since a time: after a promotion, it tells whether the service writes here.
+-- $1 timestamptz: from. Since: 4. Always one row.
 -- roles: payments.created_at
-SELECT max(p.created_at) AS at
+SELECT count(*) AS made
 FROM payments p
-WHERE p.created_at_raw >= {$1 seconds before payments.created_at}
-ORDER BY at
+WHERE p.created_at_raw >= {$1 as payments.created_at}
+ORDER BY made
 LIMIT 1

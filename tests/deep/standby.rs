@@ -113,7 +113,10 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
     let mut ground = Ground::on_cluster(&primary, Tables::Installed).await;
     let standby = Standby::from_cluster(&primary, Vec::new()).expect("the system's PostgreSQL");
     let login = standby.reach(PgConnectOptions::from_str(&ground.url()).unwrap());
-    let store = PgStore::new(StoreOptions::new(login));
+    let mut options = StoreOptions::new(login);
+    options.environment = ground.options().environment;
+    let store = PgStore::new(options);
+    store.connect().await.unwrap();
     let mut server = standby.reach(ground.database.admin_options()).connect().await.unwrap();
 
     // Nothing is written, and that is no delay, however long it lasts.
@@ -170,6 +173,9 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
         tokio::time::sleep(Duration::from_millis(500)).await;
     }
     console.wait_for(r"data \d s old");
+    until(&store, |_| store.facts().is_none()).await;
+    let outcome = act(&store, &RecordId::new("acme", "k-102"), Request::Note).await;
+    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     server.close().await.unwrap();
 }
 

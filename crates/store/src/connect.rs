@@ -187,6 +187,10 @@ pub(super) async fn look_around(options: &StoreOptions, reading: &mut Reading) -
 }
 
 impl Bound {
+    pub(super) fn was_standby(&self) -> bool {
+        self.server.standby
+    }
+
     /// Lists what is off besides questions, with these tables on other servers.
     fn list_off(&mut self, remote: &[String]) {
         let off = |name: &str, why: &str| PanelOff { question: name.to_owned(), why: why.to_owned(), lack: Lack::Off };

@@ -17,8 +17,8 @@ pub enum Question {
     /// Requests per minute since a watermark.
     Rates,
     RatesStart,
-    /// When the last payment was made.
-    Newest,
+    /// How many payments were made since a time.
+    Made,
     Providers,
     Recoverer,
     Offenders,

@@ -8,7 +8,7 @@ use super::Books;
 use crate::connect::Asking;
 use crate::locked;
 use crate::question::Question;
-use crate::reading::{Given, only};
+use crate::reading::{Fit, Given, only};
 use crate::rows::rows;
 use guard::snapshot::Doubt;
 use guard::store_error::StoreError;
@@ -21,8 +21,8 @@ const LATE: Seconds = Seconds(10);
 const JUMP: Seconds = Seconds(30);
 const JUMP_TOLD: Seconds = Seconds(600);
 
-/// After a promotion, each poll looks so far back for a new payment.
-const NEWEST_BACK: Seconds = Seconds(60);
+/// Payments are counted from so long before a promotion: the service's clock may be behind the database's.
+const COUNTED_BACK: Seconds = Seconds(60);
 
 /// `replayed_at` stands still while nothing is written, so it tells of a delay only when more was received than
 /// replayed, or when nothing is received at all. Everybody sees the row of a running WAL receiver.
@@ -56,10 +56,10 @@ enum Role {
     Standby,
     Primary,
     /// The server was a standby, and no payment was made on it since it was promoted at about this time.
-    /// `copied`: the time of the newest that it had from its primary, once that is read.
+    /// `copied`: how many young ones it had at the next poll. The first may not see all that was replayed.
     Promoted {
         at: Instant,
-        copied: Option<Instant>,
+        copied: Option<i64>,
     },
 }
 
@@ -90,10 +90,15 @@ rows! { Look { now, standby, up_to_date, replayed_at, hidden } }
 /// Asks the server about itself. No answer is a doubt, too.
 pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubts {
     notice_jump(&mut locked(books), asking.reading.now);
-    if matches!(locked(books).server.role, Role::Promoted { .. })
-        && let Ok(newest) = asking.ask(Question::Newest, &[Given::int(NEWEST_BACK.0)]).await.and_then(only)
+    let role = locked(books).server.role;
+    if let Role::Promoted { at, .. } = role
+        && let Ok(made) = asking.ask(Question::Made, &[Given::At(COUNTED_BACK.before(at))]).await.and_then(only)
     {
-        locked(books).server.notice_payment(newest);
+        locked(books).server.role = role.with_payments(made);
+    }
+    if matches!(role, Role::Primary) && asking.bound.was_standby() {
+        // Another look around lets actions in.
+        asking.reading.fit = Fit::InDoubt;
     }
     ask(books, asking, |seen| locked(books).server.judge(seen)).await
 }
@@ -132,16 +137,17 @@ fn notice_jump(books: &mut Books, now: Instant) {
     books.server.clocks = Some((now, crate::clock()));
 }
 
-impl Server {
-    /// Only a payment that is newer than all it had counts: the service's clock may be ahead of the database's.
-    fn notice_payment(&mut self, newest: Option<Instant>) {
-        self.role = match self.role {
-            Role::Promoted { at, copied: None } => Role::Promoted { at, copied: newest.max(Some(at)) },
-            Role::Promoted { copied, .. } if newest > copied => Role::Primary,
-            same => same,
-        };
+impl Role {
+    fn with_payments(self, made: i64) -> Self {
+        match self {
+            Self::Promoted { at, copied: None } => Self::Promoted { at, copied: Some(made) },
+            Self::Promoted { copied: Some(copied), .. } if made > copied => Self::Primary,
+            Self::NotSeen | Self::Standby | Self::Primary | Self::Promoted { .. } => self,
+        }
     }
+}
 
+impl Server {
     fn judge(&mut self, look: &Look) -> Doubts {
         self.role = match (self.role, look.standby) {
             (_, true) => Role::Standby,
@@ -154,7 +160,7 @@ impl Server {
             Role::Standby => self.delay(look, &mut found),
             Role::Promoted { at, .. } => found.add(
                 format!("Whether the service writes here is NOT KNOWN: this standby was promoted at {}.", clock(at)),
-                "This ends with the next payment that is made here. If none comes, find out where the service writes.",
+                "This ends when new payments arrive here. If none do, find out where the service writes.",
             ),
             Role::NotSeen | Role::Primary => {}
         }
@@ -241,12 +247,11 @@ mod tests {
         assert!(server.judge(&primary(1)).doubts.is_empty(), "it always was one, as far as we know");
         server.judge(&standby(2, true));
         server.judge(&primary(3));
-        // One that was copied is dated ahead, and slides out of the last minute.
-        for (now, newest) in [(5, Some(at(20))), (30, Some(at(20))), (4_000, None)] {
-            server.notice_payment(newest);
+        for now in [5, 30, 4_000] {
+            server.role = server.role.with_payments(7);
             assert!(server.judge(&primary(now)).doubts[0].what.contains("promoted at"));
         }
-        server.notice_payment(Some(at(4_001)));
+        server.role = server.role.with_payments(8);
         assert!(server.judge(&primary(4_002)).doubts.is_empty());
     }
 }
