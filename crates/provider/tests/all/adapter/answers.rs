@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::server::{Server, json, with};
-use super::{NO_SUCH_CHARGE, ask, charge, found, lab, only_ref, open, query, unreachable};
+use super::{NO_SUCH_CHARGE, ask, charge, found, lab, limits, only_ref, open, query, unreachable};
 use payments::evidence::{Evidence, LookupOutcome};
-use provider::read_adapter;
+use provider::{HttpProvider, read_adapter};
 
 /// What the adapter makes of one answer to a look-up by ref.
 async fn answered(status: u16, headers: &'static [(&'static str, &'static str)], body: &[u8]) -> Evidence {
@@ -109,10 +109,8 @@ async fn a_slow_provider_and_a_lost_connection() {
     let garbled = Server::raw(b"HELLO\r\n\r\n").await;
     unreachable(&ask(lab(), &garbled, &only_ref()).await, "cut off");
 
-    let gone = Server::start(|_| json(200, "{}")).await;
-    let provider = open(lab(), &gone);
-    drop(gone);
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    // A port that no other test can be given.
+    let provider = HttpProvider::open(lab().at("http://127.0.0.1:1"), &|_| None, limits()).unwrap();
     unreachable(&provider.lookup(&only_ref()).await, "no connection");
 }
 
