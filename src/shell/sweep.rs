@@ -201,8 +201,8 @@ impl Charges {
             one.until = one.silence.take_if(|why| matches!(why, Silence::Slow)).map(|_| until);
             one.slack = SLACK;
         }
-        let (books, doubted) =
-            (booked(&mut self.databases, &self.put_off, Need::SomeRows).await?, self.listed.doubted.len());
+        let doubted = self.listed.doubted.len();
+        let books = booked(&mut self.databases, &self.put_off, Need::SomeRows).await?;
         let put_off = std::mem::take(&mut self.put_off);
         self.add(put_off, &books)?;
         // Older charges wait while the newest are not all read.

@@ -66,15 +66,21 @@ pub async fn verdicts(
             break;
         }
         // Monitoring takes the first line for the whole answer, so only a terminal is told anything before the end.
-        let alarms = so_far.iter().filter(|one| matches!(one.part().level(), Level::Caution | Level::Critical));
-        for one in alarms.filter(|one| {
-            all.len() > 1 && io::stderr().is_terminal() && told.insert((one.environment.clone(), one.part().level()))
-        }) {
-            out.error(&safe_text(&format!("So far: {} {}", one.part().name, one.line)));
+        if all.len() > 1 && io::stderr().is_terminal() {
+            tell_new_alarms(&so_far, &mut told, out);
         }
     }
     let slow = "it has not answered yet, and is not waited for. Give it more time: --wait SECONDS";
     all.iter().map(|one| one.verdict().unwrap_or_else(|| Verdict::not_known(one.name(), slow))).collect()
+}
+
+fn tell_new_alarms(so_far: &[Verdict], told: &mut BTreeSet<(String, Level)>, out: &mut Out<'_>) {
+    for one in so_far {
+        let (name, level) = (one.part().name, one.part().level());
+        if matches!(level, Level::Caution | Level::Critical) && told.insert((name.to_owned(), level)) {
+            out.error(&safe_text(&format!("So far: {name} {}", one.line)));
+        }
+    }
 }
 
 impl Asked<'_> {
