@@ -81,13 +81,14 @@ fn ids(rule: &RuleReport) -> String {
 
 /// Our books, and the sweep of a provider that has these charges.
 async fn shop(ledger: &Ledger) -> (Ground, Charges) {
-    let (ground, books) = books("shop").await;
+    let (ground, books) = books("shop", 0).await;
     (ground, Charges::new(stripe(ledger).await, vec![books]))
 }
 
-async fn books(name: &str) -> (Ground, (String, Arc<PgStore>)) {
+/// A database whose payments and charges are numbered from `after` on.
+async fn books(name: &str, after: u32) -> (Ground, (String, Arc<PgStore>)) {
     let mut ground = Ground::new(Tables::Plain).await;
-    ground.run(TABLE).await;
+    ground.run(&format!("{TABLE}; UPDATE pays SET id = id + {after}, intent = 'pi_' || id + {after}")).await;
     let mut options = ground.options();
     options.mapping = Some(Arc::new(described(DESCRIBED)));
     (ground, (name.to_owned(), Arc::new(PgStore::new(options))))
@@ -152,8 +153,7 @@ async fn a_charge_too_many_is_not_mended_by_writing_its_id_over_the_first() {
 
 #[tokio::test]
 async fn of_several_databases_each_shows_its_findings_and_a_dead_one_hides_none_of_the_others() {
-    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
-    us.run("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000").await;
+    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu", 0), books("us", 1_000));
     // In each one is paid and one has failed; nobody knows the last.
     let ledger = Arc::new(Mutex::new([1, 590, 1_001, 1_590, 9_000].map(|number| charge(number, 60)).into()));
     let provider = stripe(&ledger).await;
@@ -212,9 +212,8 @@ async fn sweep_past(slow: &mut Ground, charges: &mut Charges) -> [Vec<RuleReport
 
 #[tokio::test]
 async fn a_slow_database_delays_no_finding_of_the_others_and_loses_none_of_its_own() {
-    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
+    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu", 0), books("us", 1_000));
     eu.run(GATE).await;
-    us.run("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000").await;
     // 590 and 1590 have failed in our books, and nobody knows 9000.
     let made = [(1_590, 60), (9_000, 70), (1, 80), (590, 1_800), (300, 1_900)];
     let ledger: Ledger = Arc::new(Mutex::new(made.map(|(number, ago)| charge(number, ago)).into()));
@@ -243,9 +242,8 @@ async fn a_slow_database_delays_no_finding_of_the_others_and_loses_none_of_its_o
 
 #[tokio::test]
 async fn charges_that_were_put_off_for_a_database_that_then_dies_are_listed_again() {
-    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
+    let ((mut eu, first), (_us, second)) = tokio::join!(books("eu", 0), books("us", 1_000));
     eu.run(GATE).await;
-    us.run("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000").await;
     let ledger = Arc::new(Mutex::new(vec![charge(590, 1_800)]));
     let mut charges = Charges::new(stripe(&ledger).await, vec![first, second]);
     eu.run("SELECT setval('gate', 0)").await;
@@ -263,9 +261,8 @@ async fn charges_that_were_put_off_for_a_database_that_then_dies_are_listed_agai
 
 #[tokio::test]
 async fn a_fast_database_that_fails_keeps_its_new_finding_and_hides_none_of_a_slow_one() {
-    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
+    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu", 0), books("us", 1_000));
     eu.run(GATE).await;
-    us.run("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000").await;
     let ledger = Arc::new(Mutex::new(vec![charge(1_590, 60)]));
     let provider = stripe(&ledger).await;
     let new = || Charges::new(Arc::clone(&provider), vec![first.clone(), second.clone()]);
@@ -289,10 +286,8 @@ async fn a_fast_database_that_fails_keeps_its_new_finding_and_hides_none_of_a_sl
 
 #[tokio::test]
 async fn a_database_that_hangs_does_not_hold_up_one_that_is_only_slow() {
-    let ((mut eu, first), (mut us, second), (mut ap, third)) = tokio::join!(books("eu"), books("us"), books("ap"));
-    for (ground, from) in [(&mut us, 1_000), (&mut ap, 2_000)] {
-        ground.run(&format!("UPDATE pays SET id = id + {from}, intent = 'pi_' || id + {from}")).await;
-    }
+    let ((mut eu, first), (_us, second), (mut ap, third)) =
+        tokio::join!(books("eu", 0), books("us", 1_000), books("ap", 2_000));
     for ground in [&mut eu, &mut ap] {
         ground.run(&format!("{GATE}; SELECT setval('gate', 0)")).await;
     }
@@ -311,9 +306,9 @@ async fn a_database_that_hangs_does_not_hold_up_one_that_is_only_slow() {
 
 #[tokio::test]
 async fn a_database_that_turns_slow_while_another_catches_up_is_not_known_meanwhile() {
-    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
+    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu", 0), books("us", 1_000));
     eu.run(&format!("{GATE}; SELECT setval('gate', 0)")).await;
-    us.run(&format!("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000; {GATE}")).await;
+    us.run(GATE).await;
     let ledger = Arc::new(Mutex::new(vec![charge(590, 60), charge(9_000, 70)]));
     let mut charges = Charges::new(stripe(&ledger).await, vec![first, second]);
     let parts = charges.parts();
@@ -343,8 +338,7 @@ async fn more_charges_than_one_question_takes_are_each_held_against_their_own_pa
 
 #[tokio::test]
 async fn an_hour_that_was_listed_without_a_database_does_not_count_as_compared() {
-    let ((mut eu, first), (mut us, second)) = tokio::join!(books("eu"), books("us"));
-    us.run("UPDATE pays SET id = id + 1000, intent = 'pi_' || id + 1000").await;
+    let ((mut eu, first), (_us, second)) = tokio::join!(books("eu", 0), books("us", 1_000));
     // More pages than one sweep reads, with the charge that failed in eu's books among the first.
     let ledger = Arc::new(Mutex::new((3..600).rev().map(|nth| charge(nth, 3_000 - nth * 3)).collect()));
     let mut charges = Charges::new(stripe(&ledger).await, vec![first, second]);
