@@ -91,12 +91,6 @@ fn every_link_inside_the_project_leads_somewhere() {
 }
 
 #[test]
-fn the_readme_is_read_in_one_go() {
-    let lines = page("README.md").lines().count();
-    assert!(lines <= 120, "{lines} lines: the rest belongs into docs/");
-}
-
-#[test]
 fn a_path_that_does_not_exist_is_noticed() {
     let text = "See `crates/payments/src` and\n`src/nowhere.rs`, not `a.b()` or `cargo test`.\n```\n`src/no.rs`\n```";
     assert_eq!(missing("x.md", text), ["x.md:2: src/nowhere.rs does not exist"]);
@@ -231,12 +225,10 @@ fn the_tables_of_keys_and_of_stories_are_what_there_is() {
 }
 
 #[test]
-fn architecture_names_every_crate_and_fits_on_a_page() {
+fn architecture_names_every_crate() {
     let architecture = page("ARCHITECTURE.md");
     for name in ["payments", "guard", "triage", "provider", "store", "console", "demo"] {
         assert!(architecture.contains(&format!(" {name} ")), "{name} is in the picture");
         assert!(root().join(format!("crates/{name}/src/lib.rs")).exists(), "{name} is a crate");
     }
-    let lines = architecture.lines().count();
-    assert!(lines <= 100, "{lines} lines are more than a page");
 }

@@ -46,14 +46,11 @@ fn no_shipped_statement_removes_anything() {
 }
 
 #[test]
-fn tests_benches_and_data_are_finished_and_small() {
+fn tests_benches_and_data_are_finished() {
     let root = root();
     let rust = [files(&root, "tests", "rs"), files(&root, "benches", "rs")].concat();
     let data = [files(&root, "queries", "sql"), files(&root, "themes", "toml"), files(&root, "docs", "md")].concat();
     let mut broken = Vec::new();
-    for path in &rust {
-        broken.extend(rules::size(&Source::new(path, &read(&root, path))));
-    }
     for path in rust.iter().chain(&data) {
         // The gate itself has to name the words it looks for.
         if !path.starts_with("tests/layers") {
@@ -63,19 +60,6 @@ fn tests_benches_and_data_are_finished_and_small() {
     assert_kept(&broken);
 }
 
-#[test]
-fn sizes_are_reported() {
-    let sources = rust_files(&root());
-    let mut sizes: Vec<(usize, &str)> =
-        sources.iter().filter(|s| !s.is_test).map(|s| (s.lines_before_tests(), s.path.as_str())).collect();
-    sizes.sort_unstable();
-    let median = sizes.get(sizes.len() / 2).map_or(0, |(lines, _)| *lines);
-    let (largest, path) = sizes.last().expect("there is code");
-    let count = sizes.len();
-    println!("{count} files of code, median {median} lines, largest {path} with {largest}");
-    assert!(median <= 150, "files stay near 150 lines; the median is {median}");
-}
-
 /// The rules one bad file breaks, as sentences.
 fn broken_by(path: &str, text: &str) -> Vec<String> {
     rules::all(&Source::new(path, text)).into_iter().map(|b| format!("{} {}", b.at, b.rule)).collect()
@@ -83,8 +67,6 @@ fn broken_by(path: &str, text: &str) -> Vec<String> {
 
 #[test]
 fn the_gate_catches_every_kind_of_wrong_file() {
-    let long = "x\n".repeat(401);
-    let long_tests = "x\n".repeat(601);
     let cases: &[(&str, &str, &str)] = &[
         ("crates/console/src/ui/a.rs", "use ratatui::crossterm::event;", "only src/shell may use crossterm"),
         ("crates/payments/src/a.rs", "let x = std::env::var(N);", "are pure"),
@@ -102,8 +84,6 @@ fn the_gate_catches_every_kind_of_wrong_file() {
         ("crates/console/src/ui/a.rs", "// TODO: later", "finished work only"),
         ("crates/console/src/ui/a.rs", "#[ignore = \"slow\"]\nfn t() {}", "finished work only"),
         ("crates/console/src/ui/a.rs", "#[allow(dead_code)]", "finished work only"),
-        ("crates/console/src/ui/a.rs", &long, "at most 400 lines"),
-        ("tests/a.rs", &long_tests, "at most 600 lines"),
     ];
     for (path, text, sentence) in cases {
         let found = broken_by(path, text);

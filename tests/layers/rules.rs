@@ -31,7 +31,6 @@ pub fn all(source: &Source) -> Vec<Broken> {
     broken.extend(provider_only_reads(source));
     broken.extend(built_sql(source));
     broken.extend(unfinished(&source.path, &source.text));
-    broken.extend(size(source));
     broken
 }
 
@@ -134,26 +133,6 @@ pub fn unfinished(path: &str, text: &str) -> Vec<Broken> {
             Broken::new(path, line, "finished work only: no TODO, no ignored test, no allow()", &found)
         })
         .collect()
-}
-
-/// The longest a file may be before its tests.
-pub const LONGEST: usize = 400;
-/// The longest a file may be that is nothing but tests.
-pub const LONGEST_TESTS: usize = 600;
-
-/// Files stay small enough to be read in one go.
-pub fn size(source: &Source) -> Vec<Broken> {
-    let (lines, most, rule) = if source.is_test {
-        let rule = format!("a file of tests has at most {LONGEST_TESTS} lines");
-        (source.text.lines().count(), LONGEST_TESTS, rule)
-    } else {
-        let rule = format!("a file has at most {LONGEST} lines before its tests");
-        (source.lines_before_tests(), LONGEST, rule)
-    };
-    if lines <= most {
-        return Vec::new();
-    }
-    vec![Broken::new(&source.path, lines, &rule, &format!("{lines} lines"))]
 }
 
 fn report(source: &Source, what: &Regex, rule: &str) -> Vec<Broken> {

@@ -67,11 +67,6 @@ impl Source {
         let name = self.path.rsplit('/').next().unwrap_or("");
         name.strip_suffix(".rs").unwrap_or(name)
     }
-
-    /// Lines before the first test of the file.
-    pub fn lines_before_tests(&self) -> usize {
-        self.text.lines().take_while(|line| line.trim() != "#[cfg(test)]").count()
-    }
 }
 
 /// Line number (from 1) of a byte offset in a view.
@@ -305,7 +300,6 @@ fn tests_inside_a_file_are_left_out() {
     let s = Source::new("crates/console/src/ui/x.rs", text);
     assert!(!s.code.contains("lab"), "{}", s.code);
     assert!(s.code.contains("after"), "{}", s.code);
-    assert_eq!(s.lines_before_tests(), 1);
 }
 
 #[test]
