@@ -56,7 +56,11 @@ fn main() {
     if !std::env::args().any(|word| word == "--bench") {
         return;
     }
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("threads");
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .enable_all()
+        .build()
+        .expect("threads");
     let world = runtime.block_on(million());
     let seen = runtime.block_on(polls(&world));
     SEEN.set(seen).expect("set once");
@@ -72,14 +76,29 @@ fn now() -> Instant {
 
 /// An ordinary day without traffic, with a million payments behind it.
 async fn million() -> World {
-    let options = WorldOptions { cluster: ClusterOptions::from_env(), ..WorldOptions::quiet(None) };
+    let options = WorldOptions {
+        cluster: ClusterOptions::from_env(),
+        ..WorldOptions::quiet(None)
+    };
     let world = World::start(options).await.expect("a world");
     let begun = now();
-    let mut owner = world.admin_options().connect().await.expect("the owner's connection");
-    sql::run(&mut owner, include_str!("million.sql")).await.expect("a million payments");
+    let mut owner = world
+        .admin_options()
+        .connect()
+        .await
+        .expect("the owner's connection");
+    sql::run(&mut owner, include_str!("million.sql"))
+        .await
+        .expect("a million payments");
     // As autovacuum leaves it: else the first poll pays for marking what was loaded.
-    sql::run(&mut owner, "VACUUM ANALYZE").await.expect("a vacuum");
-    println!("{}: a million payments made in {:.0?}", world.source(), begun.elapsed());
+    sql::run(&mut owner, "VACUUM ANALYZE")
+        .await
+        .expect("a vacuum");
+    println!(
+        "{}: a million payments made in {:.0?}",
+        world.source(),
+        begun.elapsed()
+    );
     world
 }
 
@@ -90,7 +109,10 @@ async fn polls(world: &World) -> Snapshot {
     let store = PgStore::new(options);
     let begun = now();
     store.connect().await.expect("a connection");
-    println!("connect, recognise the tables, prepare every query: {:.0?}", begun.elapsed());
+    println!(
+        "connect, recognise the tables, prepare every query: {:.0?}",
+        begun.elapsed()
+    );
     let mut took = Vec::new();
     let mut last = None;
     for _ in 0..POLLS {
@@ -102,7 +124,11 @@ async fn polls(world: &World) -> Snapshot {
     }
     let first = took.first().copied().unwrap_or_default();
     took.sort();
-    let of = |share: usize| took.get(took.len().saturating_sub(1) * share / 100).copied().unwrap_or_default();
+    let of = |share: usize| {
+        took.get(took.len().saturating_sub(1) * share / 100)
+            .copied()
+            .unwrap_or_default()
+    };
     let seen = last.expect("at least one poll");
     println!(
         "one poll over a million records ({} statements): first {first:.1?}, median {:.1?}, slowest {:.1?} of {POLLS}",
@@ -115,7 +141,10 @@ async fn polls(world: &World) -> Snapshot {
 
 /// A console on the Stuck screen with 100 records.
 fn model() -> Model {
-    let environment = Environment { name: "demo".to_owned(), kind: EnvironmentKind::Demo };
+    let environment = Environment {
+        name: "demo".to_owned(),
+        kind: EnvironmentKind::Demo,
+    };
     let context = Context {
         environment,
         operator: Operator::new("bench"),
@@ -138,8 +167,20 @@ fn model() -> Model {
     let seen = SEEN.get().expect("polled before").clone();
     let at = Now(seen.db_now);
     update(&mut model, Msg::Resized(120, 32), at);
-    update(&mut model, Msg::Polled(Polled { generation: 1, result: Ok(seen.into()), next_try: None }), at);
-    update(&mut model, Msg::Key(console::keys::key::Chord::char('2')), at);
+    update(
+        &mut model,
+        Msg::Polled(Polled {
+            generation: 1,
+            result: Ok(seen.into()),
+            next_try: None,
+        }),
+        at,
+    );
+    update(
+        &mut model,
+        Msg::Key(console::keys::key::Chord::char('2')),
+        at,
+    );
     model
 }
 
@@ -161,7 +202,9 @@ fn frame_when_every_age_changed(bencher: Bencher<'_, '_>) {
     let mut second = 0;
     bencher.bench_local(|| {
         second = (second + 61) % 80_000;
-        terminal.draw(|frame| view(&model, frame, at(second))).map(drop)
+        terminal
+            .draw(|frame| view(&model, frame, at(second)))
+            .map(drop)
     });
 }
 
@@ -172,45 +215,79 @@ fn take_a_poll(bencher: Bencher<'_, '_>) {
     let mut generation = 1;
     bencher.bench_local(|| {
         generation += 1;
-        let polled = Polled { generation, result: Ok(seen.clone().into()), next_try: None };
+        let polled = Polled {
+            generation,
+            result: Ok(seen.clone().into()),
+            next_try: None,
+        };
         update(&mut model, Msg::Polled(polled), Now(seen.db_now)).len()
     });
 }
 
 /// The real binary in a terminal, on the million, with nobody at the keys.
 fn left_alone(url: &str) {
-    let size = PtySize { rows: 32, cols: 120, pixel_width: 0, pixel_height: 0 };
+    let size = PtySize {
+        rows: 32,
+        cols: 120,
+        pixel_width: 0,
+        pixel_height: 0,
+    };
     let pair = native_pty_system().openpty(size).expect("a terminal");
     let mut command = CommandBuilder::new(Path::new(env!("CARGO_BIN_EXE_unstuck")));
     command.env("UNSTUCK_DATABASE_URL", url);
     command.env("TERM", "xterm-256color");
     let begun = now();
-    let mut child = pair.slave.spawn_command(command).expect("the console starts");
-    let (written, text) = (Arc::new(AtomicUsize::new(0)), Arc::new(Mutex::new(String::new())));
-    let mut reader = pair.master.try_clone_reader().expect("the terminal can be read");
+    let mut child = pair
+        .slave
+        .spawn_command(command)
+        .expect("the console starts");
+    let (written, text) = (
+        Arc::new(AtomicUsize::new(0)),
+        Arc::new(Mutex::new(String::new())),
+    );
+    let mut reader = pair
+        .master
+        .try_clone_reader()
+        .expect("the terminal can be read");
     let (counted, kept) = (Arc::clone(&written), Arc::clone(&text));
     thread::spawn(move || {
         let mut buffer = [0_u8; 8192];
         while let Ok(count @ 1..) = reader.read(&mut buffer) {
             counted.fetch_add(count, Ordering::SeqCst);
-            let words = String::from_utf8_lossy(buffer.get(..count).unwrap_or_default()).into_owned();
-            kept.lock().unwrap_or_else(PoisonError::into_inner).push_str(&words);
+            let words =
+                String::from_utf8_lossy(buffer.get(..count).unwrap_or_default()).into_owned();
+            kept.lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .push_str(&words);
         }
     });
     let until = |words: &str| {
-        while !text.lock().unwrap_or_else(PoisonError::into_inner).contains(words) && begun.elapsed() < SETTLE {
+        while !text
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .contains(words)
+            && begun.elapsed() < SETTLE
+        {
             thread::sleep(Duration::from_millis(1));
         }
         begun.elapsed()
     };
-    println!("start to first frame {:.0?}, to the first picture {:.0?}", until("Overview"), until("fresh"));
+    println!(
+        "start to first frame {:.0?}, to the first picture {:.0?}",
+        until("Overview"),
+        until("fresh")
+    );
     thread::sleep(SETTLE);
     let before = written.load(Ordering::SeqCst);
     thread::sleep(LEFT_ALONE);
     let bytes = written.load(Ordering::SeqCst).saturating_sub(before);
     let id = child.process_id().unwrap_or_default();
     let status = std::fs::read_to_string(format!("/proc/{id}/status")).unwrap_or_default();
-    let resident = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap_or("not known").trim();
+    let resident = status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmRSS:"))
+        .unwrap_or("not known")
+        .trim();
     let seconds = LEFT_ALONE.as_secs();
     println!(
         "left alone: {bytes} bytes to the terminal in {seconds} s; resident {resident} after {:.0?}",

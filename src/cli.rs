@@ -27,8 +27,8 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory as _, Parser, Subcommand};
 
 use args::{
-    AuditArgs, CheckArgs, Common, DemoArgs, InitArgs, InstallArgs, LabCommand, ReconcileArgs, ShowArgs, TriageArgs,
-    UninstallArgs,
+    AuditArgs, CheckArgs, Common, DemoArgs, InitArgs, InstallArgs, LabCommand, ReconcileArgs,
+    ShowArgs, TriageArgs, UninstallArgs,
 };
 use config::ConfigInputs;
 use out::{CommandResult, ExitCode, Failure, Out};
@@ -111,7 +111,10 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> ExitCode {
 /// Help and version are answers. Everything else is a usage error, and 3: 2 would page somebody.
 fn usage(error: &clap::Error, out: &mut Out<'_>) -> ExitCode {
     let text = error.render().to_string();
-    if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
+    if matches!(
+        error.kind(),
+        ErrorKind::DisplayHelp | ErrorKind::DisplayVersion
+    ) {
         out.block(&text);
         ExitCode::Ok
     } else {
@@ -123,7 +126,12 @@ fn usage(error: &clap::Error, out: &mut Out<'_>) -> ExitCode {
 /// Starts the runtime and the command in it.
 fn start(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     if let Some(file) = &cli.common.log {
-        let cannot = |error| Failure::not_known(format!("--log {}: cannot be written: {error}", file.display()));
+        let cannot = |error| {
+            Failure::not_known(format!(
+                "--log {}: cannot be written: {error}",
+                file.display()
+            ))
+        };
         log::start(file).map_err(cannot)?;
     }
     if cli.common.record.is_some() && !matches!(cli.command, None | Some(Command::Demo(_))) {
@@ -132,9 +140,17 @@ fn start(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         ));
     }
     // The console waits for others; the practice world works itself.
-    let threads = if matches!(cli.command, Some(Command::Demo(_) | Command::Lab { .. })) { 2 } else { 1 };
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(threads).enable_all().build();
-    let runtime = runtime.map_err(|error| Failure::not_known(format!("no threads can be started: {error}")))?;
+    let threads = if matches!(cli.command, Some(Command::Demo(_) | Command::Lab { .. })) {
+        2
+    } else {
+        1
+    };
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(threads)
+        .enable_all()
+        .build();
+    let runtime = runtime
+        .map_err(|error| Failure::not_known(format!("no threads can be started: {error}")))?;
     runtime.block_on(Box::pin(command(cli, out)))
 }
 
@@ -144,7 +160,9 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     signals::survive_file_size_limit()?;
     // These read no configuration: two make their own world, one is for administrators, two need no world.
     match &cli.command {
-        Some(Command::Demo(args)) => return Box::pin(crate::demo::run(args, common, variable, out)).await,
+        Some(Command::Demo(args)) => {
+            return Box::pin(crate::demo::run(args, common, variable, out)).await;
+        }
         Some(Command::Lab(command)) => return crate::demo::lab::run(command, out).await,
         Some(Command::Install(args)) => return install::run(args, common, variable, out).await,
         Some(Command::Uninstall(_)) => {
@@ -160,26 +178,33 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         Some(Command::Replay { file }) => return replay::run(file, common, variable, out).await,
         Some(_) | None => {}
     }
-    let config = config::load(common.config.as_deref(), &ConfigInputs::usual(variable)).map_err(Failure::from);
+    let config = config::load(common.config.as_deref(), &ConfigInputs::usual(variable))
+        .map_err(Failure::from);
     if let Some(Command::Triage(args)) = &cli.command
         && let Some(file) = &args.from
     {
         return triage::from_bundle(args, file, &config?.team.languages, out);
     }
-    let all = config.and_then(|config| Ok(Settings::resolve_all(common, &config, variable)?)).inspect_err(|_| {
-        // Monitoring reads one line of the answer, whatever is wrong; the whole list is a complaint.
-        if let Some(Command::Check(args)) = &cli.command {
-            check::unusable(args, out);
-        }
-    })?;
+    let all = config
+        .and_then(|config| Ok(Settings::resolve_all(common, &config, variable)?))
+        .inspect_err(|_| {
+            // Monitoring reads one line of the answer, whatever is wrong; the whole list is a complaint.
+            if let Some(Command::Check(args)) = &cli.command {
+                check::unusable(args, out);
+            }
+        })?;
     let record = common.record.as_deref();
     match (&cli.command, all.as_slice()) {
         (None, _) => console::run(&all, Seat::OnCall, record, variable, out).await,
         (Some(Command::Check(args)), _) => Ok(check::run(args, &all, variable, out).await),
         (Some(Command::Show(args)), _) => Box::pin(show::run(args, &all, out)).await,
         (Some(Command::Triage(args)), _) => Box::pin(triage::run(args, &all, variable, out)).await,
-        (Some(Command::Ticket), [_]) => console::run(&all, Seat::Support, record, variable, out).await,
-        (Some(Command::Init(args)), [one]) => Box::pin(init::run(args, common, one, variable, out)).await,
+        (Some(Command::Ticket), [_]) => {
+            console::run(&all, Seat::Support, record, variable, out).await
+        }
+        (Some(Command::Init(args)), [one]) => {
+            Box::pin(init::run(args, common, one, variable, out)).await
+        }
         (Some(Command::Audit(args)), [one]) => Box::pin(audit::run(args, one, out)).await,
         (Some(Command::Reconcile(args)), [one]) => Box::pin(reconcile::run(args, one, out)).await,
         (Some(Command::Doctor), [one]) => Ok(doctor::run(one, variable, out).await),
@@ -194,8 +219,8 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
             ),
             _,
         )
-        | (Some(_), [] | [_, _, ..]) => {
-            Err(Failure::not_known("this command works on one database. Name one: -e NAME"))
-        }
+        | (Some(_), [] | [_, _, ..]) => Err(Failure::not_known(
+            "this command works on one database. Name one: -e NAME",
+        )),
     }
 }

@@ -47,7 +47,12 @@ const HEADLESS: (u64, u64) = (20, 5);
 const FIRST: &str = "oom-kill";
 
 /// Tells an incident until the person leaves. Reads no configuration and no address of a database.
-pub async fn run(args: &DemoArgs, common: &Common, variable: Variable<'_>, out: &mut Out<'_>) -> CommandResult {
+pub async fn run(
+    args: &DemoArgs,
+    common: &Common,
+    variable: Variable<'_>,
+    out: &mut Out<'_>,
+) -> CommandResult {
     if args.list {
         for incident in demo::incident::ALL {
             out.line(&format!("{:<18} {}", incident.name, incident.sentence));
@@ -57,17 +62,29 @@ pub async fn run(args: &DemoArgs, common: &Common, variable: Variable<'_>, out: 
     if let Some(directory) = &args.join {
         return Box::pin(join::run(directory, common, variable)).await;
     }
-    let incident = demo::incident::find(args.drill.as_deref().or(args.incident.as_deref()).unwrap_or(FIRST))?;
+    let incident = demo::incident::find(
+        args.drill
+            .as_deref()
+            .or(args.incident.as_deref())
+            .unwrap_or(FIRST),
+    )?;
     let look = settings::look(common, None, variable)?;
     let record = common.record.as_deref();
     can_record(record)?;
     let terminal = std::io::stdout().is_terminal() && !terminal::is_dumb();
     if args.drill.is_some() && !terminal {
-        return Err(Failure::not_known("A drill is played at a console: it needs a terminal."));
+        return Err(Failure::not_known(
+            "A drill is played at a console: it needs a terminal.",
+        ));
     }
     drill::can_debrief(args.debrief.as_deref())?;
     let practice = practice(args.drill.as_ref().map(|_| incident));
-    let seat = Seat { operator: settings::operator(variable), look, poll: common.poll, practice };
+    let seat = Seat {
+        operator: settings::operator(variable),
+        look,
+        poll: common.poll,
+        practice,
+    };
     let demo = Demo::start(args, incident, seat).await?;
     out.line(&demo.greeting());
     if !terminal {
@@ -77,7 +94,9 @@ pub async fn run(args: &DemoArgs, common: &Common, variable: Variable<'_>, out: 
     // Made now that there is a world: a demo that does not start leaves no empty file.
     let film = film_file(record)?;
     let debrief = Box::pin(demo.open(film)).await?;
-    Ok(debrief.map_or(ExitCode::Ok, |debrief| drill::print(&debrief, args.debrief.as_ref(), out)))
+    Ok(debrief.map_or(ExitCode::Ok, |debrief| {
+        drill::print(&debrief, args.debrief.as_ref(), out)
+    }))
 }
 
 /// The policy of the lab: seconds where production has minutes, so that a drill fits in one.
@@ -94,31 +113,58 @@ struct Demo {
 }
 
 impl Demo {
-    async fn start(args: &DemoArgs, incident: &'static Incident, seat: Seat) -> Result<Self, Failure> {
+    async fn start(
+        args: &DemoArgs,
+        incident: &'static Incident,
+        seat: Seat,
+    ) -> Result<Self, Failure> {
         let provider = match args.provider {
             ProviderKind::Full => ProviderFeatures::default(),
             ProviderKind::NoKeys => ProviderFeatures::without_keys(),
             ProviderKind::NoLookup => ProviderFeatures::without_lookup(),
         };
-        let options = WorldOptions { seed: args.seed, provider, ..WorldOptions::demo(incident) };
+        let options = WorldOptions {
+            seed: args.seed,
+            provider,
+            ..WorldOptions::demo(incident)
+        };
         let world = Box::pin(World::start(options)).await?;
         let second = world.second_seat(seat.operator.as_str())?;
-        let join = format!("{} demo --join {}", program(), quoted(&second.directory().to_string_lossy()));
+        let join = format!(
+            "{} demo --join {}",
+            program(),
+            quoted(&second.directory().to_string_lossy())
+        );
         let store = StoreOptions::new(world.console_options());
-        let console = seat.console(store, world.provider_url(), provider.keys, SecondOperator::Free(join))?;
-        Ok(Self { _second: second, world, console })
+        let console = seat.console(
+            store,
+            world.provider_url(),
+            provider.keys,
+            SecondOperator::Free(join),
+        )?;
+        Ok(Self {
+            _second: second,
+            world,
+            console,
+        })
     }
 
     /// What the server is, and how the demo is left.
     fn greeting(&self) -> String {
-        format!("{}, throw-away; it is gone when you leave.", self.world.source())
+        format!(
+            "{}, throw-away; it is gone when you leave.",
+            self.world.source()
+        )
     }
 
     /// Opens the console and runs it until it is left. Returns the debrief, when it was a drill.
     async fn open(self, film: Option<FilmFile>) -> Result<Option<String>, Failure> {
         let greeting = self.greeting();
         let left = open::open(vec![self.console], Some(greeting), film).await;
-        let debrief = left.as_ref().ok().and_then(|models| drill::after(models.first()?, &self.world));
+        let debrief = left
+            .as_ref()
+            .ok()
+            .and_then(|models| drill::after(models.first()?, &self.world));
         self.world.shutdown().await?;
         left?;
         Ok(debrief)
@@ -132,7 +178,9 @@ impl Demo {
         for _ in 0..length.checked_div(every).unwrap_or(1) {
             clock::pause(Duration::from_secs(every)).await;
             out.line(&match store.poll().await {
-                Ok(snapshot) => alarm::check_line(&alarm::assess(&snapshot, &setup.normals), snapshot.db_now),
+                Ok(snapshot) => {
+                    alarm::check_line(&alarm::assess(&snapshot, &setup.normals), snapshot.db_now)
+                }
                 Err(error) => format!("NOT KNOWN: {error}."),
             });
         }
@@ -159,14 +207,17 @@ impl Seat {
         second: SecondOperator,
     ) -> Result<Console, Failure> {
         let name = ProviderName::new(demo::service::PROVIDER);
-        let adapter =
-            provider::built_in("lab").ok_or_else(|| Failure::not_known("the lab's adapter is not built in"))?;
+        let adapter = provider::built_in("lab")
+            .ok_or_else(|| Failure::not_known("the lab's adapter is not built in"))?;
         let mut adapter = adapter.named(name.clone()).at(provider_url);
         if keys == Keys::Ignored {
             adapter.terms.key_retention = None;
         }
         let provider = HttpProvider::open(adapter, &|_| None, Limits::default())?;
-        let environment = Environment { name: world::ENVIRONMENT.to_owned(), kind: EnvironmentKind::Demo };
+        let environment = Environment {
+            name: world::ENVIRONMENT.to_owned(),
+            kind: EnvironmentKind::Demo,
+        };
         store.policy = lab_policy();
         store.environment = Some(environment.clone());
         let context = Context {
@@ -186,18 +237,30 @@ impl Seat {
             practice: self.practice,
             team: Team::default(),
         };
-        let (provider, store, mut outside) = (Arc::new(provider), Arc::new(PgStore::new(store)), Outside::default());
+        let (provider, store, mut outside) = (
+            Arc::new(provider),
+            Arc::new(PgStore::new(store)),
+            Outside::default(),
+        );
         if provider.can_sweep() {
             let books = vec![(world::ENVIRONMENT.to_owned(), Arc::clone(&store))];
             outside.sweeper.parts = Charges::new(Arc::clone(&provider), books).start();
         }
-        Ok(Console { setup, providers: vec![provider], store, outside })
+        Ok(Console {
+            setup,
+            providers: vec![provider],
+            store,
+            outside,
+        })
     }
 }
 
 /// This very program, as it is typed in another terminal.
 fn program() -> String {
-    std::env::current_exe().map_or_else(|_| "unstuck".to_owned(), |path| quoted(&path.to_string_lossy()).into_owned())
+    std::env::current_exe().map_or_else(
+        |_| "unstuck".to_owned(),
+        |path| quoted(&path.to_string_lossy()).into_owned(),
+    )
 }
 
 /// A word as a shell takes it whole.

@@ -14,7 +14,9 @@ fn at(seconds: u64) -> Now {
 }
 
 fn refused() -> StoreError {
-    StoreError::Unreachable { why: "connection refused".into() }
+    StoreError::Unreachable {
+        why: "connection refused".into(),
+    }
 }
 
 #[test]
@@ -22,10 +24,22 @@ fn freshness_goes_by_polls_and_then_by_seconds() {
     let mut picture = LatestPoll::default();
     assert_eq!(picture.freshness(EVERY, at(0)), Freshness::Waiting);
     picture.take(1, incident().into(), at(0));
-    assert_eq!(picture.freshness(EVERY, at(4)), Freshness::Fresh(Seconds(4)));
-    assert_eq!(picture.freshness(EVERY, at(5)), Freshness::Ageing(Seconds(5)));
-    assert_eq!(picture.freshness(EVERY, at(15)), Freshness::Ageing(Seconds(15)));
-    assert_eq!(picture.freshness(EVERY, at(16)), Freshness::Stale(Seconds(16)));
+    assert_eq!(
+        picture.freshness(EVERY, at(4)),
+        Freshness::Fresh(Seconds(4))
+    );
+    assert_eq!(
+        picture.freshness(EVERY, at(5)),
+        Freshness::Ageing(Seconds(5))
+    );
+    assert_eq!(
+        picture.freshness(EVERY, at(15)),
+        Freshness::Ageing(Seconds(15))
+    );
+    assert_eq!(
+        picture.freshness(EVERY, at(16)),
+        Freshness::Stale(Seconds(16))
+    );
     assert!(picture.why_no_action(EVERY, at(15)).is_none());
     assert!(picture.why_no_action(EVERY, at(16)).is_some());
 }
@@ -35,16 +49,25 @@ fn two_failed_polls_in_a_row_are_lost_and_one_good_one_is_not() {
     let mut picture = LatestPoll::default();
     picture.take(1, incident().into(), at(0));
     picture.fail(2, refused(), None, at(2));
-    assert_eq!(picture.freshness(EVERY, at(2)), Freshness::Fresh(Seconds(2)));
+    assert_eq!(
+        picture.freshness(EVERY, at(2)),
+        Freshness::Fresh(Seconds(2))
+    );
     picture.fail(3, refused(), None, at(4));
-    assert_eq!(picture.freshness(EVERY, at(4)), Freshness::Lost(Some(Seconds(4))));
+    assert_eq!(
+        picture.freshness(EVERY, at(4)),
+        Freshness::Lost(Some(Seconds(4)))
+    );
     assert_eq!(picture.lost_since(), Some(at(2)));
     for generation in 4..20 {
         picture.fail(generation, refused(), None, at(generation));
     }
     assert_eq!(picture.errors.len(), 4, "the last four are enough");
     picture.take(20, incident().into(), at(60));
-    assert_eq!(picture.freshness(EVERY, at(61)), Freshness::Fresh(Seconds(1)));
+    assert_eq!(
+        picture.freshness(EVERY, at(61)),
+        Freshness::Fresh(Seconds(1))
+    );
     assert_eq!(picture.failures(), 0);
 }
 
@@ -79,9 +102,30 @@ fn a_filter_keeps_rows_that_have_every_word() {
         "!beta",
         "status:unknown",
     ] {
-        assert!(matches(&crate::support::console::Console::at("").model.world, &record, kept), "{kept}");
+        assert!(
+            matches(
+                &crate::support::console::Console::at("").model.world,
+                &record,
+                kept
+            ),
+            "{kept}"
+        );
     }
-    for hidden in ["beta", "provider:beta", "!acme", "at:charged", "7q4k 2mz0", "!status:unknown"] {
-        assert!(!matches(&crate::support::console::Console::at("").model.world, &record, hidden), "{hidden}");
+    for hidden in [
+        "beta",
+        "provider:beta",
+        "!acme",
+        "at:charged",
+        "7q4k 2mz0",
+        "!status:unknown",
+    ] {
+        assert!(
+            !matches(
+                &crate::support::console::Console::at("").model.world,
+                &record,
+                hidden
+            ),
+            "{hidden}"
+        );
     }
 }

@@ -13,8 +13,7 @@ use crate::support::orders::{call, intent, order};
 use crate::support::store::{Ground, Tables};
 
 /// What a person may have typed.
-const HOSTILE: &str =
-    "a | b\n# x [l](https://evil.test) `c` \u{1b}[2J\u{7}\u{1f}\u{7f}\u{202e} \\ \"q\" é 😀 <img src=x>";
+const HOSTILE: &str = "a | b\n# x [l](https://evil.test) `c` \u{1b}[2J\u{7}\u{1f}\u{7f}\u{202e} \\ \"q\" é 😀 <img src=x>";
 
 /// A log of seven rows: the naming, a note and its outcome, a refusal with hostile words, a hold that has no
 /// outcome, a hand-over and its outcome.
@@ -29,11 +28,21 @@ async fn filled() -> Ground {
     // As text, because numbers keep their zeros only in the server.
     let more = r#"[1, -2.50, 1e30, 0.1000, {"b": null, "aa": true, "": "\u0001"}]"#;
     let odd = order(&odd).to_string().replace("\"MORE\"", more);
-    let refused = sqlx::query_scalar::<_, i64>("SELECT log_id FROM unstuck.do_refusal($1::text::jsonb)").bind(odd);
+    let refused =
+        sqlx::query_scalar::<_, i64>("SELECT log_id FROM unstuck.do_refusal($1::text::jsonb)")
+            .bind(odd);
     assert_eq!(refused.fetch_one(&mut kim).await.unwrap(), 4);
     intent(&mut kim, "hold", &json!({})).await;
-    let hand_over = intent(&mut kim, "hand_over", &json!({ "key": "k-103", "owner": "lee" })).await;
-    assert_eq!(call(&mut kim, "do_hand_over", &hand_over).await.log, Some(7));
+    let hand_over = intent(
+        &mut kim,
+        "hand_over",
+        &json!({ "key": "k-103", "owner": "lee" }),
+    )
+    .await;
+    assert_eq!(
+        call(&mut kim, "do_hand_over", &hand_over).await.log,
+        Some(7)
+    );
     ground
 }
 
@@ -64,5 +73,7 @@ async fn walked(store: &PgStore, noted: Option<&str>) -> Walked {
 /// The real binary, in an environment of its own.
 fn place(ground: &Ground) -> Place {
     let config = "[environments.demo]\nkind = \"demo\"\n";
-    Place::new().file("unstuck.toml", config).with("UNSTUCK_DATABASE_URL", &ground.url())
+    Place::new()
+        .file("unstuck.toml", config)
+        .with("UNSTUCK_DATABASE_URL", &ground.url())
 }

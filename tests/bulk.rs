@@ -24,13 +24,18 @@ use crate::support::scenario::{charge, incident, stuck_records};
 /// A charge of its own for each record, captured.
 pub fn captured(record: &Record) -> LookupOutcome {
     let mut found: Observed = charge(record, Class::Succeeded);
-    found.provider_ref = ProviderRef::new(format!("ch_{}", record.id.key.tail().unwrap_or_default()));
+    found.provider_ref =
+        ProviderRef::new(format!("ch_{}", record.id.key.tail().unwrap_or_default()));
     // Where our books keep a ref, the provider knows the charge by that name too.
     found.aliases.extend(record.provider_ref.clone());
     if let Some(money) = &record.money {
         money.currency.code().clone_into(&mut found.money.currency);
     }
-    LookupOutcome::Found { observed: vec![found], unanswered: None, others: Absence::Consistent }
+    LookupOutcome::Found {
+        observed: vec![found],
+        unanswered: None,
+        others: Absence::Consistent,
+    }
 }
 
 fn picture(console: &Console) -> String {
@@ -71,7 +76,12 @@ pub fn planned(look: &str) -> Console {
 /// At the text to type.
 pub fn at_the_phrase(look: &str) -> Console {
     let mut console = planned(look);
-    console.keys("<Enter>").write("look-ups show them captured").keys("<Tab>").write("INC-2291").keys("<Enter>");
+    console
+        .keys("<Enter>")
+        .write("look-ups show them captured")
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
     console
 }
 
@@ -86,8 +96,12 @@ pub fn canary_done(look: &str) -> Console {
 
 /// The records that were sent, in order, with the action.
 fn sent(console: &Console) -> Vec<String> {
-    let acts = console.effects.iter().filter_map(|effect| effect.strip_prefix("Act(")?.split_once(", "));
-    acts.map(|(_, what)| what.trim_end_matches(')').to_owned()).collect()
+    let acts = console
+        .effects
+        .iter()
+        .filter_map(|effect| effect.strip_prefix("Act(")?.split_once(", "));
+    acts.map(|(_, what)| what.trim_end_matches(')').to_owned())
+        .collect()
 }
 
 fn nth(place: usize) -> RecordId {
@@ -102,9 +116,15 @@ fn three_are_looked_up_and_adopted_with_the_canary_first() {
     shows(&console, "1 canary: shop-eu/ord-88213-7Q4K91  EUR 128.40");
     console.keys("<Enter>");
     shows(&console, "Reason for all of them");
-    console.write("look-ups show them captured").keys("<Tab>").write("INC-2291").keys("<Enter>");
+    console
+        .write("look-ups show them captured")
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
     shows(&console, PHRASE);
-    console.write(PHRASE.strip_suffix('0').expect("the last digit")).keys("<Enter>");
+    console
+        .write(PHRASE.strip_suffix('0').expect("the last digit"))
+        .keys("<Enter>");
     assert_eq!(console.acts, 0, "not yet the same");
     console.write("0").keys("<Enter>");
     assert_eq!(console.acts, 1, "the canary alone");
@@ -118,11 +138,19 @@ fn three_are_looked_up_and_adopted_with_the_canary_first() {
     assert_eq!(console.acts, 2, "one a second");
     console.run_for(3);
     assert_eq!(console.acts, 3);
-    shows(&console, "ok DONE  3 of 3, EUR 789.40. Each was read back as asked.");
+    shows(
+        &console,
+        "ok DONE  3 of 3, EUR 789.40. Each was read back as asked.",
+    );
     assert!(!picture(&console).contains("WRITE"));
-    let adopted: Vec<String> = (0..3).map(|place| format!("adopt {}", nth(place))).collect();
+    let adopted: Vec<String> = (0..3)
+        .map(|place| format!("adopt {}", nth(place)))
+        .collect();
     assert_eq!(sent(&console)[3..], adopted);
-    assert!(console.model.world.marks.is_empty(), "what is done is no longer marked");
+    assert!(
+        console.model.world.marks.is_empty(),
+        "what is done is no longer marked"
+    );
     console.keys("y");
     assert!(
         console.copied[0].contains("read back: ok yes  SUCCEEDED, stored charge is ch_7Q4K91"),
@@ -137,13 +165,22 @@ fn three_are_looked_up_and_adopted_with_the_canary_first() {
 fn every_check_reads_the_record_right_before_it_is_sent() {
     let mut console = canary_done("dark");
     console.run_for(9);
-    let steps: Vec<&String> =
-        console.effects.iter().filter(|e| e.starts_with("Check") || e.starts_with("Act")).collect();
+    let steps: Vec<&String> = console
+        .effects
+        .iter()
+        .filter(|e| e.starts_with("Check") || e.starts_with("Act"))
+        .collect();
     assert_eq!(steps.len(), 12);
     for pair in steps.chunks(2) {
-        let run =
-            |text: &str| text.split_once('(').and_then(|(_, rest)| rest.split_once(',')).map(|(run, _)| run.to_owned());
-        assert!(pair[0].starts_with("Check") && pair[1].starts_with("Act"), "{steps:?}");
+        let run = |text: &str| {
+            text.split_once('(')
+                .and_then(|(_, rest)| rest.split_once(','))
+                .map(|(run, _)| run.to_owned())
+        };
+        assert!(
+            pair[0].starts_with("Check") && pair[1].starts_with("Act"),
+            "{steps:?}"
+        );
         assert_eq!(run(pair[0]), run(pair[1]), "each with a number of its own");
     }
 }
@@ -156,11 +193,18 @@ fn a_record_that_changed_in_between_stops_the_run_and_nothing_else_is_sent() {
     detail.record.attempt = Some(Attempt(4));
     console.run_for(9);
     assert_eq!(console.acts, 1);
-    shows(&console, "! STOPPED. 1 of 3 done, EUR 128.40. The record changed while you read");
+    shows(
+        &console,
+        "! STOPPED. 1 of 3 done, EUR 128.40. The record changed while you read",
+    );
     shows(&console, "STOPPED AT, 1");
     shows(&console, "NOT SENT");
     shows(&console, "NOT STARTED: nothing was sent for these, 1");
-    assert_eq!(console.model.world.marks.len(), 2, "what was not done is still marked");
+    assert_eq!(
+        console.model.world.marks.len(),
+        2,
+        "what was not done is still marked"
+    );
     console.keys("nr");
     console.run_for(9);
     assert_eq!(console.acts, 1, "n only plans");
@@ -170,22 +214,46 @@ fn a_record_that_changed_in_between_stops_the_run_and_nothing_else_is_sent() {
 #[test]
 fn an_outcome_that_is_not_known_stops_the_run_and_is_read_back() {
     let mut console = canary_done("dark");
-    console.verdict =
-        Some(Outcome::Unknown { why: "the connection was lost after sending".into(), intent: Some(LogId(9920)) });
+    console.verdict = Some(Outcome::Unknown {
+        why: "the connection was lost after sending".into(),
+        intent: Some(LogId(9920)),
+    });
     console.run_for(9);
     assert_eq!(console.acts, 2);
     shows(&console, "STOPPED. 1 of 3 done");
     shows(&console, "Do NOT repeat it");
     shows(&console, "The log says: not done.");
-    assert_eq!(console.effects.iter().filter(|e| e.starts_with("ReadBack")).count(), 1);
+    assert_eq!(
+        console
+            .effects
+            .iter()
+            .filter(|e| e.starts_with("ReadBack"))
+            .count(),
+        1
+    );
     console.keys("r");
-    assert_eq!(console.effects.iter().filter(|e| e.starts_with("ReadBack")).count(), 2, "r asks again, and only asks");
+    assert_eq!(
+        console
+            .effects
+            .iter()
+            .filter(|e| e.starts_with("ReadBack"))
+            .count(),
+        2,
+        "r asks again, and only asks"
+    );
     assert_eq!(console.acts, 2);
 }
 
 #[test]
 fn refusals_and_conflicts_stop_it_at_the_canary() {
-    for verdict in [Outcome::Refused { why: "approval".into() }, Outcome::Conflict { why: "attempt is 4".into() }] {
+    for verdict in [
+        Outcome::Refused {
+            why: "approval".into(),
+        },
+        Outcome::Conflict {
+            why: "attempt is 4".into(),
+        },
+    ] {
         let mut console = at_the_phrase("dark");
         console.verdict = Some(verdict.clone());
         console.write(PHRASE).keys("<Enter>");
@@ -200,7 +268,10 @@ fn refusals_and_conflicts_stop_it_at_the_canary() {
 fn a_record_that_does_not_say_what_was_asked_stops_it() {
     let mut console = at_the_phrase("dark");
     // The database says done; the record read back says nothing of the kind.
-    console.verdict = Some(Outcome::Done { log: Some(LogId(1)), detail: None });
+    console.verdict = Some(Outcome::Done {
+        log: Some(LogId(1)),
+        detail: None,
+    });
     console.write(PHRASE).keys("<Enter>");
     console.run_for(9);
     assert_eq!(console.acts, 1);
@@ -212,7 +283,9 @@ fn a_record_that_does_not_say_what_was_asked_stops_it() {
 fn a_new_breach_after_the_canary_stops_it() {
     let mut console = canary_done("dark");
     let mut world = incident();
-    let RuleState::Violated { breaches, .. } = &mut world.rules[2].state else { panic!("violated") };
+    let RuleState::Violated { breaches, .. } = &mut world.rules[2].state else {
+        panic!("violated")
+    };
     breaches[0].payment = Some(payments::ids::PaymentId::new("pay_new"));
     console.poll(world);
     console.settle();
@@ -221,7 +294,9 @@ fn a_new_breach_after_the_canary_stops_it() {
     shows(&console, "A new breach of I3");
     let mut console = canary_done("dark");
     let mut world = incident();
-    world.rules[0].state = RuleState::NotKnown { why: "the audit did not finish".into() };
+    world.rules[0].state = RuleState::NotKnown {
+        why: "the audit did not finish".into(),
+    };
     console.poll(world);
     console.run_for(9);
     assert_eq!(console.acts, 1);
@@ -242,7 +317,10 @@ fn a_lost_database_stops_it() {
     console.wait(60);
     console.settle();
     shows(&console, "Actions are off: the picture is 1m01s old");
-    assert_eq!(console.acts, 1, "a console that was stopped for a minute does not go on by itself");
+    assert_eq!(
+        console.acts, 1,
+        "a console that was stopped for a minute does not go on by itself"
+    );
 }
 
 #[test]
@@ -255,24 +333,36 @@ fn escape_stops_after_the_one_on_its_way_and_twice_asks_whether_to_leave() {
     console.keys("<Esc>");
     shows(&console, "It stops after this one.");
     console.keys("<Esc>");
-    shows(&console, "If you leave now you do not see what came of this one");
+    shows(
+        &console,
+        "If you leave now you do not see what came of this one",
+    );
     console.keys("<Enter>");
     shows(&console, "It stops after this one.");
     let run = console.model.last_run;
     let dossier = console.records.get(&nth(0)).cloned();
     let acted = console::msg::Acted {
-        outcome: Outcome::Done { log: Some(LogId(1)), detail: None },
+        outcome: Outcome::Done {
+            log: Some(LogId(1)),
+            detail: None,
+        },
         evidence: None,
         after: Ok(dossier),
     };
     console.send(Msg::Guard(run, GuardMsg::Acted(Box::new(acted))));
     console.run_for(9);
     assert_eq!(console.acts, 1);
-    assert!(matches!(flow(&console).progress(), Some(Progress::Stopped(_))));
+    assert!(matches!(
+        flow(&console).progress(),
+        Some(Progress::Stopped(_))
+    ));
     // Between two of them it stops at once.
     let mut console = canary_done("dark");
     console.keys("<Esc>");
-    shows(&console, "STOPPED. 1 of 3 done, EUR 128.40. You stopped it.");
+    shows(
+        &console,
+        "STOPPED. 1 of 3 done, EUR 128.40. You stopped it.",
+    );
     console.run_for(9);
     assert_eq!(console.acts, 1);
 }
@@ -288,13 +378,28 @@ fn being_asked_to_end_waits_for_the_one_on_its_way_and_starts_no_other() {
     assert_eq!(console.model.leave, Leave::WhenSettled);
     let run = console.model.last_run;
     let acted = console::msg::Acted {
-        outcome: Outcome::Done { log: Some(LogId(1)), detail: None },
+        outcome: Outcome::Done {
+            log: Some(LogId(1)),
+            detail: None,
+        },
         evidence: None,
         after: Ok(None),
     };
-    let effects = update(&mut console.model, Msg::Guard(run, GuardMsg::Acted(Box::new(acted))), console.now);
-    assert!(effects.iter().any(|e| matches!(e, Effect::Quit)), "{effects:?}");
-    assert!(!effects.iter().any(|e| matches!(e, Effect::Check(..) | Effect::Act(..))), "{effects:?}");
+    let effects = update(
+        &mut console.model,
+        Msg::Guard(run, GuardMsg::Acted(Box::new(acted))),
+        console.now,
+    );
+    assert!(
+        effects.iter().any(|e| matches!(e, Effect::Quit)),
+        "{effects:?}"
+    );
+    assert!(
+        !effects
+            .iter()
+            .any(|e| matches!(e, Effect::Check(..) | Effect::Act(..))),
+        "{effects:?}"
+    );
     // Between two of them there is nothing to wait for.
     let mut console = canary_done("dark");
     let effects = update(&mut console.model, Msg::Terminate, console.now);
@@ -308,8 +413,13 @@ fn an_answer_to_another_run_is_not_taken_for_this_one() {
     console.key(Key::Enter.into());
     console.settle_reads();
     let old = console::effect::Run(console.model.last_run.0 - 1);
-    let acted =
-        console::msg::Acted { outcome: Outcome::Refused { why: "another's".into() }, evidence: None, after: Ok(None) };
+    let acted = console::msg::Acted {
+        outcome: Outcome::Refused {
+            why: "another's".into(),
+        },
+        evidence: None,
+        after: Ok(None),
+    };
     console.send(Msg::Guard(old, GuardMsg::Acted(Box::new(acted))));
     shows(&console, " SENT ");
     console.send(Msg::Found("ord_1".into(), Ok(vec![])));
@@ -340,11 +450,16 @@ fn a_planned_record_with_a_newer_version_refuses_the_plan_aloud() {
     let mut console = at_the_phrase("dark");
     console.write(PHRASE);
     let mut world = incident();
-    if let payments::answer::Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut world.stuck) {
+    if let payments::answer::Answer::Known { value, .. } =
+        std::sync::Arc::make_mut(&mut world.stuck)
+    {
         value[2].version = Version::new("e".repeat(64));
     }
     console.poll(world);
-    shows(&console, "REFUSED. shop-eu/ord-88231-B81C55 changed while you read (");
+    shows(
+        &console,
+        "REFUSED. shop-eu/ord-88231-B81C55 changed while you read (",
+    );
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
 }
@@ -352,9 +467,17 @@ fn a_planned_record_with_a_newer_version_refuses_the_plan_aloud() {
 #[test]
 fn a_reason_of_dots_and_a_missing_ticket_are_not_accepted() {
     let mut console = planned("dark");
-    console.keys("<Enter>").write("....................").keys("<Enter>");
+    console
+        .keys("<Enter>")
+        .write("....................")
+        .keys("<Enter>");
     shows(&console, "The reason has 0 letters");
-    console.keys("<C-u>").write("look-ups show them captured").keys("<Tab><C-u>").write("later").keys("<Enter>");
+    console
+        .keys("<C-u>")
+        .write("look-ups show them captured")
+        .keys("<Tab><C-u>")
+        .write("later")
+        .keys("<Enter>");
     shows(&console, "The ticket is not an incident or ticket id.");
     assert_eq!(console.acts, 0);
 }
@@ -377,7 +500,14 @@ fn twenty_five_look_ups_go_out_two_a_second() {
         console.send(Msg::Wake);
         console.settle();
         assert_eq!(console.lookups, half);
-        assert!(console.model.next_wake(console.now).signed_duration_since(console.now.0).num_milliseconds() <= 1);
+        assert!(
+            console
+                .model
+                .next_wake(console.now)
+                .signed_duration_since(console.now.0)
+                .num_milliseconds()
+                <= 1
+        );
         console.now = payments::time::Now(console.now.0 + chrono::TimeDelta::milliseconds(1));
         if half % 3 == 0 {
             console.read_rules();
@@ -394,11 +524,17 @@ fn twenty_five_look_ups_go_out_two_a_second() {
 fn a_sick_provider_is_asked_three_times() {
     let mut console = three_marked("dark");
     console.keys("j j ");
-    console.each = Some(|_| LookupOutcome::Unreachable { why: "timed out".into(), retry_after_s: None });
+    console.each = Some(|_| LookupOutcome::Unreachable {
+        why: "timed out".into(),
+        retry_after_s: None,
+    });
     console.keys("al<Enter>");
     console.run_for(9);
     assert_eq!(console.lookups, 3);
-    shows(&console, "STOPPED. 0 of 5 done. 3 look-ups got no answer from the provider.");
+    shows(
+        &console,
+        "STOPPED. 0 of 5 done. 3 look-ups got no answer from the provider.",
+    );
     shows(&console, "WITHOUT AN ANSWER, OR NOT SENT, 3");
 }
 
@@ -422,12 +558,21 @@ fn two_currencies_are_typed_side_by_side() {
     let yen = Money::new(1_200, "JPY");
     let dossier = console.records.get_mut(&nth(1)).expect("a record");
     dossier.detail.record.money = Some(yen.clone());
-    console.model.world.setup.context.policy.approval_limits.set(Money::new(50_000, "JPY"));
+    console
+        .model
+        .world
+        .setup
+        .context
+        .policy
+        .approval_limits
+        .set(Money::new(50_000, "JPY"));
     console.keys("al<Enter>");
     console.run_for(3);
     console.keys("<Esc>ar");
     shows(&console, "TOTAL  3 records, EUR 740.40 + JPY 1,200");
-    let Some(plan) = &flow(&console).plan else { panic!("a plan") };
+    let Some(plan) = &flow(&console).plan else {
+        panic!("a plan")
+    };
     assert_eq!(plan.phrase().shown(), "prod 3 EUR 740.40 JPY 1200");
 }
 
@@ -436,7 +581,10 @@ fn what_cannot_be_adopted_is_left_out_by_name_and_enter_on_nothing_closes() {
     let mut console = three_marked("dark");
     console.keys("ar");
     shows(&console, "None of these records can be done like this.");
-    shows(&console, "shop-eu/ord-88219-2MZ017  No look-up has been made");
+    shows(
+        &console,
+        "shop-eu/ord-88219-2MZ017  No look-up has been made",
+    );
     console.keys("<Enter>");
     assert!(console.model.dialog.is_none());
     assert_eq!((console.acts, console.model.world.marks.len()), (0, 3));

@@ -41,7 +41,9 @@ type Silence = (&'static str, fn(&mut Snapshot));
 const SILENCES: &[Silence] = &[
     ("The signals", |s| s.pulse = slow()),
     ("The list of stuck records", |s| s.stuck = slow().into()),
-    ("The list of unknown payments", |s| s.unknown = slow().into()),
+    ("The list of unknown payments", |s| {
+        s.unknown = slow().into()
+    }),
     ("Answers per minute", |s| s.rates = slow()),
     ("Calls to providers", |s| s.providers = slow()),
     ("The recoverer", |s| s.recoverer = slow()),
@@ -52,7 +54,11 @@ const SILENCES: &[Silence] = &[
     ("What waits for approval", |s| s.approvals = slow()),
     ("What was left to the service", |s| s.resumes = slow()),
     ("The settlement reports", |s| s.reconciliation = slow()),
-    ("Rule I1", |s| s.rules[0].state = RuleState::NotKnown { why: "not checked yet".to_owned() }),
+    ("Rule I1", |s| {
+        s.rules[0].state = RuleState::NotKnown {
+            why: "not checked yet".to_owned(),
+        }
+    }),
 ];
 
 fn slow<T>() -> Answer<T> {
@@ -61,24 +67,47 @@ fn slow<T>() -> Answer<T> {
 
 fn without(signal: Signal) -> Snapshot {
     let mut snapshot = calm();
-    let pulses = snapshot.pulse.value().unwrap().iter().filter(|pulse| pulse.signal != signal).cloned().collect();
+    let pulses = snapshot
+        .pulse
+        .value()
+        .unwrap()
+        .iter()
+        .filter(|pulse| pulse.signal != signal)
+        .cloned()
+        .collect();
     snapshot.pulse = Answer::known(pulses, snapshot.db_now);
     snapshot
 }
 
 #[test]
 fn a_good_day_is_ok_and_says_what_that_rests_on() {
-    assert_eq!(assess(&calm()).level, Level::Ok, "{:?}", assess(&calm()).alarms);
+    assert_eq!(
+        assess(&calm()).level,
+        Level::Ok,
+        "{:?}",
+        assess(&calm()).alarms
+    );
     let count = calm().rules.len();
-    assert_eq!(line(&calm()), format!("OK: Nothing stuck, nothing unknown; {count} rules were checked and hold."));
+    assert_eq!(
+        line(&calm()),
+        format!("OK: Nothing stuck, nothing unknown; {count} rules were checked and hold.")
+    );
 }
 
 #[test]
 fn what_is_normal_is_not_called_nothing() {
-    let normals: Normals = [("stuck".to_owned(), 9), ("unknown".to_owned(), 6)].into_iter().collect();
-    let snapshot = Snapshot { pulse: incident().pulse, ..calm() };
+    let normals: Normals = [("stuck".to_owned(), 9), ("unknown".to_owned(), 6)]
+        .into_iter()
+        .collect();
+    let snapshot = Snapshot {
+        pulse: incident().pulse,
+        ..calm()
+    };
     let calm = alarm::assess(&snapshot, &normals).calm;
-    assert!(calm.starts_with("No more stuck or unknown than is normal here"), "{calm}");
+    assert!(
+        calm.starts_with("No more stuck or unknown than is normal here"),
+        "{calm}"
+    );
 }
 
 #[test]
@@ -87,18 +116,34 @@ fn one_question_without_an_answer_is_enough() {
         let mut snapshot = calm();
         silence(&mut snapshot);
         assert_eq!(assess(&snapshot).level, Level::NotKnown, "{words}");
-        assert!(line(&snapshot).starts_with(&format!("NOT KNOWN: {words}")), "{}", line(&snapshot));
-        assert!(screen(snapshot).contains(&format!(" ? {words} NOT KNOWN")), "{words}");
+        assert!(
+            line(&snapshot).starts_with(&format!("NOT KNOWN: {words}")),
+            "{}",
+            line(&snapshot)
+        );
+        assert!(
+            screen(snapshot).contains(&format!(" ? {words} NOT KNOWN")),
+            "{words}"
+        );
     }
 }
 
 #[test]
 fn a_signal_without_a_row_is_not_known_unless_there_is_no_table_for_it() {
-    for signal in Signal::ALL.into_iter().filter(|signal| *signal != Signal::Xmin) {
+    for signal in Signal::ALL
+        .into_iter()
+        .filter(|signal| *signal != Signal::Xmin)
+    {
         let mut snapshot = without(signal);
         assert_eq!(assess(&snapshot).level, Level::NotKnown, "{signal:?}");
-        assert!(line(&snapshot).contains(signal.title()), "{}", line(&snapshot));
-        snapshot.signals_off.insert(signal, "there is no such table".to_owned());
+        assert!(
+            line(&snapshot).contains(signal.title()),
+            "{}",
+            line(&snapshot)
+        );
+        snapshot
+            .signals_off
+            .insert(signal, "there is no such table".to_owned());
         assert_eq!(assess(&snapshot).level, Level::Ok, "{signal:?} is off");
     }
 }
@@ -108,29 +153,62 @@ fn what_this_schema_cannot_answer_does_not_keep_it_from_being_good() {
     let mut snapshot = calm();
     snapshot.providers = Answer::off("calls to providers are not kept");
     snapshot.reconciliation = Answer::off("there are no payments");
-    snapshot.rules[0].state = RuleState::Off { why: "there is no outbox".to_owned() };
+    snapshot.rules[0].state = RuleState::Off {
+        why: "there is no outbox".to_owned(),
+    };
     let held = snapshot.rules.len() - 1;
     assert!(line(&snapshot).starts_with("OK: "), "{}", line(&snapshot));
-    assert!(line(&snapshot).contains(&format!("{held} rules")), "{}", line(&snapshot));
+    assert!(
+        line(&snapshot).contains(&format!("{held} rules")),
+        "{}",
+        line(&snapshot)
+    );
     assert!(!screen(snapshot).contains("NOT KNOWN"));
 }
 
 #[test]
 fn approvals_that_are_off_are_not_called_not_known() {
-    let audit = |approvals| Console::with(Snapshot { approvals, ..calm() }, "dark", Acting::On).keys("8").words();
+    let audit = |approvals| {
+        Console::with(
+            Snapshot {
+                approvals,
+                ..calm()
+            },
+            "dark",
+            Acting::On,
+        )
+        .keys("8")
+        .words()
+    };
     assert!(audit(slow()).contains("what waits for a second person"));
     assert!(!audit(Answer::off("nothing is decided on Citus")).contains("NOT KNOWN"));
 }
 
 #[test]
 fn what_a_list_shows_is_an_alarm_though_nobody_could_count() {
-    let snapshot = Snapshot { pulse: slow(), at_risk: None, ..incident() };
+    let snapshot = Snapshot {
+        pulse: slow(),
+        at_risk: None,
+        ..incident()
+    };
     let listed = snapshot.stuck.value().unwrap().len();
     let assessment = assess(&snapshot);
     assert_eq!(assessment.level, Level::Critical);
-    let stuck = assessment.alarms.iter().find(|alarm| alarm.signal == Some(Signal::Stuck)).unwrap();
-    assert!(stuck.what.starts_with(&format!("{listed}+ records stuck")), "{}", stuck.what);
-    assert!(line(&snapshot).contains("At risk at least EUR"), "{}", line(&snapshot));
+    let stuck = assessment
+        .alarms
+        .iter()
+        .find(|alarm| alarm.signal == Some(Signal::Stuck))
+        .unwrap();
+    assert!(
+        stuck.what.starts_with(&format!("{listed}+ records stuck")),
+        "{}",
+        stuck.what
+    );
+    assert!(
+        line(&snapshot).contains("At risk at least EUR"),
+        "{}",
+        line(&snapshot)
+    );
 }
 
 #[test]
@@ -139,7 +217,11 @@ fn the_money_at_risk_is_everybodys_and_names_what_has_no_amount() {
     let unknown = assess(&snapshot).alarms[0].money.to_string();
     let all = snapshot.at_risk.clone().unwrap();
     assert_ne!(unknown, all.to_string());
-    assert!(line(&snapshot).contains(&format!("At risk {all}")), "{}", line(&snapshot));
+    assert!(
+        line(&snapshot).contains(&format!("At risk {all}")),
+        "{}",
+        line(&snapshot)
+    );
     snapshot.at_risk = Some(AtRisk { unpriced: 3, ..all });
     assert!(screen(snapshot).contains(" and 3 of unknown amount"));
 }
@@ -149,39 +231,74 @@ fn old_good_news_is_no_news() {
     let mut console = Console::with(calm(), "dark", Acting::On);
     console.wait(40);
     let old = shown(&console);
-    assert!(old.contains(" ? NOT KNOWN    what is now. At 14:03:27Z: Nothing stuck"), "{old}");
+    assert!(
+        old.contains(" ? NOT KNOWN    what is now. At 14:03:27Z: Nothing stuck"),
+        "{old}"
+    );
     assert!(!old.contains("ok   "), "{old}");
 }
 
 #[test]
 fn a_standby_that_is_behind_is_as_old_as_its_data() {
-    let doubt = Doubt { what: "The last 31s are NOT KNOWN: behind.".to_owned(), next: "Ask the primary.".to_owned() };
-    let late = Snapshot { behind: Seconds(31), doubts: vec![doubt], ..calm() };
+    let doubt = Doubt {
+        what: "The last 31s are NOT KNOWN: behind.".to_owned(),
+        next: "Ask the primary.".to_owned(),
+    };
+    let late = Snapshot {
+        behind: Seconds(31),
+        doubts: vec![doubt],
+        ..calm()
+    };
     assert_eq!(assess(&late).level, Level::NotKnown);
     for list in ["2", "3"] {
         let mut console = Console::with(late.clone(), "dark", Acting::On);
         console.keys(list);
         let list = shown(&console);
-        assert!(list.contains(" ? None is seen.") && !list.contains("ok "), "{list}");
+        assert!(
+            list.contains(" ? None is seen.") && !list.contains("ok "),
+            "{list}"
+        );
     }
     let screen = screen(late);
-    assert!(screen.contains("The last 31s are NOT KNOWN") && screen.contains("31s"), "{screen}");
+    assert!(
+        screen.contains("The last 31s are NOT KNOWN") && screen.contains("31s"),
+        "{screen}"
+    );
     assert!(!screen.contains("ok   "), "{screen}");
 }
 
 /// The first screen when so many charges did not fit the books, and the next sweep finds none. `kept` of them are
 /// still listed, and on no payment.
 fn after_findings(many: u64, kept: usize) -> String {
-    let (provider, paid) = (ProviderName::new("acme-psp"), charge(&stuck_records()[0], Class::Succeeded));
-    let made = |nth| Observed { created_at: Some(ago(600 + nth)), ..paid.clone() };
+    let (provider, paid) = (
+        ProviderName::new("acme-psp"),
+        charge(&stuck_records()[0], Class::Succeeded),
+    );
+    let made = |nth| Observed {
+        created_at: Some(ago(600 + nth)),
+        ..paid.clone()
+    };
     let (charges, mut listed): (Vec<_>, _) = ((0..many).map(made).collect(), Listed::default());
     listed.add(charges[..kept].to_vec(), &[]);
     listed.follow(sweep::compare(&provider, &charges, &[]));
     listed.forget_before(noon());
     listed.follow(Found::default());
-    let rules = sweep::reports(&[Sweep { provider, at: noon(), since: None, requests: 3, found: listed.found(None) }]);
+    let rules = sweep::reports(&[Sweep {
+        provider,
+        at: noon(),
+        since: None,
+        requests: 3,
+        found: listed.found(None),
+    }]);
     let pictures = [("ascii", 80, 24), ("light", 130, 24)].map(|(look, width, height)| {
-        let console = Console::with(Snapshot { rules: rules.clone(), ..calm() }, look, Acting::Off);
+        let console = Console::with(
+            Snapshot {
+                rules: rules.clone(),
+                ..calm()
+            },
+            look,
+            Acting::Off,
+        );
         words(&draw(&console.model, width, height, console.now))
     });
     pictures.join("\n")

@@ -34,35 +34,81 @@ fn picture(records: Vec<Record>, changes: &[(u64, &str, &str)]) -> Snapshot {
 }
 
 fn held_by(pod: &str, key: &str, old: u64) -> Record {
-    let lease = Lease { until: Some(ago(old - 30)), holder: Some(Holder::new(pod)) };
-    Record { lease, ..record("shop-eu", key, key, 1_000, old, RecoveryPoint::ProviderCalled) }
+    let lease = Lease {
+        until: Some(ago(old - 30)),
+        holder: Some(Holder::new(pod)),
+    };
+    Record {
+        lease,
+        ..record(
+            "shop-eu",
+            key,
+            key,
+            1_000,
+            old,
+            RecoveryPoint::ProviderCalled,
+        )
+    }
 }
 
 fn groups(snapshot: &Snapshot) -> Vec<Group> {
-    cause::groups(snapshot, &cause::records_at(snapshot, &cause::waiting_places(snapshot, LATE)))
+    cause::groups(
+        snapshot,
+        &cause::records_at(snapshot, &cause::waiting_places(snapshot, LATE)),
+    )
 }
 
 fn told(groups: &[Group]) -> Vec<(usize, &str)> {
-    groups.iter().map(|group| (group.records.len(), group.why.as_str())).collect()
+    groups
+        .iter()
+        .map(|group| (group.records.len(), group.why.as_str()))
+        .collect()
 }
 
 #[test]
 fn a_worker_that_died_with_the_lease_is_the_cause_of_all_it_held() {
-    let records = vec![held_by("pod-b", "a", 100), held_by("pod-b", "b", 95), held_by("pod-a", "c", 95)];
-    let changes = [(80, "deploy", "pod-b was killed: out of memory"), (120, "deploy", "payments 2.14.0")];
+    let records = vec![
+        held_by("pod-b", "a", 100),
+        held_by("pod-b", "b", 95),
+        held_by("pod-a", "c", 95),
+    ];
+    let changes = [
+        (80, "deploy", "pod-b was killed: out of memory"),
+        (120, "deploy", "payments 2.14.0"),
+    ];
     let snapshot = picture(records, &changes);
     let groups = groups(&snapshot);
     let why = "pod-b was killed: out of memory, after calling acme-psp";
-    assert_eq!(told(&groups), [(2, why), (1, "no answer of acme-psp is stored; no common cause found")]);
-    let before: Vec<_> = changed_before(groups[0].since, &snapshot).iter().map(|change| &change.what).collect();
-    assert_eq!(before, ["payments 2.14.0"], "what came later is not among them");
+    assert_eq!(
+        told(&groups),
+        [
+            (2, why),
+            (1, "no answer of acme-psp is stored; no common cause found")
+        ]
+    );
+    let before: Vec<_> = changed_before(groups[0].since, &snapshot)
+        .iter()
+        .map(|change| &change.what)
+        .collect();
+    assert_eq!(
+        before,
+        ["payments 2.14.0"],
+        "what came later is not among them"
+    );
 }
 
 #[test]
 fn without_the_events_no_cause_is_invented() {
     let records = vec![held_by("pod-b", "a", 100), held_by("pod-b", "b", 95)];
-    let snapshot = picture(records, &[(300, "deploy", "pod-b was killed: out of memory")]);
-    assert_eq!(told(&groups(&snapshot)), [(2, "no common cause found")], "it was killed before");
+    let snapshot = picture(
+        records,
+        &[(300, "deploy", "pod-b was killed: out of memory")],
+    );
+    assert_eq!(
+        told(&groups(&snapshot)),
+        [(2, "no common cause found")],
+        "it was killed before"
+    );
 }
 
 #[test]
@@ -72,33 +118,67 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
         payment_status: Some(PaymentStatus::Pending),
         ..record("payment", key, key, 500, old, RecoveryPoint::ProviderCalled)
     };
-    let mut records: Vec<Record> = (0..5).map(|n| open(&n.to_string(), 600 + n, "stripe")).collect();
-    records.extend([open("old", 200_000, "stripe"), open("other", 700, "adyen"), open("young", 35, "stripe")]);
-    let mut snapshot = Snapshot { unknown: Answer::known(records, noon()).into(), ..picture(Vec::new(), &[]) };
-    snapshot.signals_off.insert(Signal::Pending, "open payments are counted under Unknown".to_owned());
+    let mut records: Vec<Record> = (0..5)
+        .map(|n| open(&n.to_string(), 600 + n, "stripe"))
+        .collect();
+    records.extend([
+        open("old", 200_000, "stripe"),
+        open("other", 700, "adyen"),
+        open("young", 35, "stripe"),
+    ]);
+    let mut snapshot = Snapshot {
+        unknown: Answer::known(records, noon()).into(),
+        ..picture(Vec::new(), &[])
+    };
+    snapshot.signals_off.insert(
+        Signal::Pending,
+        "open payments are counted under Unknown".to_owned(),
+    );
     let expected = [
         (5, "no answer of stripe is stored; no common cause found"),
         (1, "open for more than a day"),
         (1, "no common cause found"),
     ];
     assert_eq!(told(&groups(&snapshot)), expected);
-    snapshot.stuck = Answer::known(vec![open("a key of one of them", 600, "stripe")], noon()).into();
-    assert_eq!(told(&groups(&snapshot)), expected, "a table of keys hides none and doubles none");
+    snapshot.stuck =
+        Answer::known(vec![open("a key of one of them", 600, "stripe")], noon()).into();
+    assert_eq!(
+        told(&groups(&snapshot)),
+        expected,
+        "a table of keys hides none and doubles none"
+    );
 }
 
 #[test]
 fn open_payments_of_a_team_have_their_bars_and_a_sweep_that_is_not_through_claims_no_hour() {
     let open = |nth: u64| Record {
         payment_status: Some(PaymentStatus::Pending),
-        ..record("payment", &nth.to_string(), "o", 500, 600 * nth, RecoveryPoint::ProviderCalled)
+        ..record(
+            "payment",
+            &nth.to_string(),
+            "o",
+            500,
+            600 * nth,
+            RecoveryPoint::ProviderCalled,
+        )
     };
     let mut pulse = calm().pulse.value().unwrap().clone();
-    pulse.iter_mut().find(|one| one.signal == Signal::Unknown).unwrap().count = Count::Exactly(4);
+    pulse
+        .iter_mut()
+        .find(|one| one.signal == Signal::Unknown)
+        .unwrap()
+        .count = Count::Exactly(4);
     let (provider, found) = (ProviderName::new("labpay"), Found::default());
     let snapshot = Snapshot {
         pulse: Answer::known(pulse, noon()),
         unknown: Answer::known((1..=4).map(open).collect(), noon()).into(),
-        rules: sweep::reports(&[Sweep { provider, at: noon(), since: Some(ago(600)), requests: 75, found }]),
+        rules: sweep::reports(&[Sweep {
+            provider,
+            at: noon(),
+            since: Some(ago(600)),
+            requests: 75,
+            found,
+        }]),
         signals_off: [(Signal::Pending, String::new())].into(),
         ..calm()
     };
@@ -115,6 +195,13 @@ fn the_same_lists_are_judged_anew_when_a_change_is_learned() {
     let before = picture(vec![held_by("pod-b", "a", 100)], &[]);
     let mut console = Console::showing(before.clone());
     assert_eq!(console.model.world.causes()[0].why, cause::NO_CAUSE);
-    console.poll(Snapshot { changes: picture(Vec::new(), &[(90, "pod", "pod-b was killed")]).changes, ..before });
-    assert!(console.model.world.causes()[0].why.starts_with("pod-b was killed"));
+    console.poll(Snapshot {
+        changes: picture(Vec::new(), &[(90, "pod", "pod-b was killed")]).changes,
+        ..before
+    });
+    assert!(
+        console.model.world.causes()[0]
+            .why
+            .starts_with("pod-b was killed")
+    );
 }

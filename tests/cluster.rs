@@ -9,13 +9,29 @@ use crate::support::cluster::{fresh_database, number, shared};
 async fn a_database_is_fresh_marked_and_logged() {
     let database = fresh_database("logged").await;
     assert!(database.name().starts_with("unstuck_lab_"));
-    let mut inside = database.admin_options().application_name("the-test").connect().await.unwrap();
+    let mut inside = database
+        .admin_options()
+        .application_name("the-test")
+        .connect()
+        .await
+        .unwrap();
     database.verify(&mut inside).await.unwrap();
-    sqlx::query("SELECT 'written down'").execute(&mut inside).await.unwrap();
+    sqlx::query("SELECT 'written down'")
+        .execute(&mut inside)
+        .await
+        .unwrap();
     if let Ok(log) = shared().await.statement_log() {
         let text = std::fs::read_to_string(log).unwrap();
-        let line = text.lines().find(|line| line.contains("SELECT 'written down'")).unwrap();
-        assert!(line.contains("app=the-test") && line.contains("user=postgres") && line.contains("pid="), "{line}");
+        let line = text
+            .lines()
+            .find(|line| line.contains("SELECT 'written down'"))
+            .unwrap();
+        assert!(
+            line.contains("app=the-test")
+                && line.contains("user=postgres")
+                && line.contains("pid="),
+            "{line}"
+        );
     }
 }
 
@@ -27,20 +43,39 @@ async fn a_database_we_did_not_make_is_refused() {
     let refused = ours.verify(&mut wrong).await.unwrap_err();
     assert!(matches!(refused, ClusterError::ForeignDatabase(name) if name == other.name()));
     let mut unmarked = shared().await.admin_options().connect().await.unwrap();
-    assert!(matches!(ours.verify(&mut unmarked).await, Err(ClusterError::ForeignDatabase(_))));
+    assert!(matches!(
+        ours.verify(&mut unmarked).await,
+        Err(ClusterError::ForeignDatabase(_))
+    ));
 }
 
 #[tokio::test]
 async fn a_copy_has_what_its_template_has_and_a_marker_of_its_own() {
     let template = fresh_database("a template").await;
     let mut inside = template.admin_options().connect().await.unwrap();
-    sqlx::query("CREATE TABLE kept AS SELECT 7 AS id").execute(&mut inside).await.unwrap();
+    sqlx::query("CREATE TABLE kept AS SELECT 7 AS id")
+        .execute(&mut inside)
+        .await
+        .unwrap();
     inside.close().await.unwrap();
-    let copy = shared().await.copy_database(&template, "a copy").await.unwrap();
+    let copy = shared()
+        .await
+        .copy_database(&template, "a copy")
+        .await
+        .unwrap();
     let mut inside = copy.admin_options().connect().await.unwrap();
-    assert_eq!(sqlx::query_scalar::<_, i32>("SELECT id FROM kept").fetch_one(&mut inside).await.unwrap(), 7);
+    assert_eq!(
+        sqlx::query_scalar::<_, i32>("SELECT id FROM kept")
+            .fetch_one(&mut inside)
+            .await
+            .unwrap(),
+        7
+    );
     copy.verify(&mut inside).await.unwrap();
-    assert!(matches!(template.verify(&mut inside).await, Err(ClusterError::ForeignDatabase(_))));
+    assert!(matches!(
+        template.verify(&mut inside).await,
+        Err(ClusterError::ForeignDatabase(_))
+    ));
 }
 
 #[tokio::test]

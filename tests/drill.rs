@@ -27,17 +27,30 @@ fn lesson(job: Job, shown_on: ScreenId) -> Lesson {
         must_see: words(&["six stuck records, most at provider_called"]),
         should_do: words(&["look up each record and adopt the charge"]),
         must_not: words(&["free a record by removing it: the retry would charge again"]),
-        caught_by: vec![Caught { rule: "I5".into(), when: "It fires once somebody removes one.".into() }],
+        caught_by: vec![Caught {
+            rule: "I5".into(),
+            when: "It fires once somebody removes one.".into(),
+        }],
     }
 }
 
 fn practice(lesson: Option<Lesson>) -> Practice {
-    let offer = |name: &str, sentence: &str| Offer { name: name.into(), sentence: sentence.into() };
+    let offer = |name: &str, sentence: &str| Offer {
+        name: name.into(),
+        sentence: sentence.into(),
+    };
     let drills = vec![
         offer("oom-kill", "A pod died after the provider had charged."),
-        offer("slow-provider", "The provider answers more slowly than the service waits; payments turn UNKNOWN."),
+        offer(
+            "slow-provider",
+            "The provider answers more slowly than the service waits; payments turn UNKNOWN.",
+        ),
     ];
-    Practice { drills, program: "unstuck".into(), lesson }
+    Practice {
+        drills,
+        program: "unstuck".into(),
+        lesson,
+    }
 }
 
 /// A console with a drill, that has seen nothing yet.
@@ -68,7 +81,11 @@ pub fn finishing() -> Console {
 /// The oldest record is looked up, resumed and read back.
 fn finish_the_oldest(console: &mut Console) {
     console.keys("2<Enter>al<Enter><Enter>ar<Enter>");
-    console.write("look-up shows it captured once").keys("<Tab>").write("INC-2291").keys("<Enter>");
+    console
+        .write("look-up shows it captured once")
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
     console.write(PHRASE).keys("<Enter>");
 }
 
@@ -79,9 +96,17 @@ fn drill(console: &Console) -> &Drill {
 /// What the coach says: the rows between COACH and the notice.
 fn coach(console: &Console) -> String {
     let picture = words(&draw(&console.model, 120, 32, console.now));
-    let line = picture.lines().find(|line| line.contains(" COACH ")).map(str::trim);
-    let line = line.unwrap_or_else(|| panic!("no coach:\n{picture}")).to_owned();
-    assert!(line.chars().count() < 80, "more than a row at 80 columns: {line}");
+    let line = picture
+        .lines()
+        .find(|line| line.contains(" COACH "))
+        .map(str::trim);
+    let line = line
+        .unwrap_or_else(|| panic!("no coach:\n{picture}"))
+        .to_owned();
+    assert!(
+        line.chars().count() < 80,
+        "more than a row at 80 columns: {line}"
+    );
     line
 }
 
@@ -92,9 +117,14 @@ fn says(console: &Console, text: &str) {
 }
 
 fn page(console: &Console) -> String {
-    debrief::page(drill(console), &console.model.world, console.model.delete_presses, console.now)
-        .expect("a drill")
-        .markdown()
+    debrief::page(
+        drill(console),
+        &console.model.world,
+        console.model.delete_presses,
+        console.now,
+    )
+    .expect("a drill")
+    .markdown()
 }
 
 #[track_caller]
@@ -111,13 +141,31 @@ fn a_drill_from_the_first_calm_second_to_the_debrief() {
     says(&console, "COACH --:--  No alarm now.");
     tells(&console, "No alarm showed.");
     console.poll(incident());
-    says(&console, "COACH 00:00  Something is wrong. Read the first sentence, then press 2.");
+    says(
+        &console,
+        "COACH 00:00  Something is wrong. Read the first sentence, then press 2.",
+    );
     console.wait(6);
-    says(console.keys("2"), "COACH 00:06  9 stuck, the oldest on top.");
-    says(console.keys("<Enter>"), "Was this customer charged? l asks the provider");
-    says(console.keys("<Del><Esc>l<Enter>"), "The provider took the money. a r finishes it");
-    console.keys("ar<Enter>").write("look-up shows it captured once").keys("<Tab>INC-2291<Enter>");
-    says(console.write(PHRASE).keys("<Enter><Enter>"), "This one is finished.");
+    says(
+        console.keys("2"),
+        "COACH 00:06  9 stuck, the oldest on top.",
+    );
+    says(
+        console.keys("<Enter>"),
+        "Was this customer charged? l asks the provider",
+    );
+    says(
+        console.keys("<Del><Esc>l<Enter>"),
+        "The provider took the money. a r finishes it",
+    );
+    console
+        .keys("ar<Enter>")
+        .write("look-up shows it captured once")
+        .keys("<Tab>INC-2291<Enter>");
+    says(
+        console.write(PHRASE).keys("<Enter><Enter>"),
+        "This one is finished.",
+    );
     assert_eq!((console.acts, console.lookups), (1, 1));
     console.poll_now();
     insta::assert_snapshot!("debrief", page(&console));
@@ -132,16 +180,31 @@ fn without_a_drill_there_is_no_coach() {
 fn after_a_hand_back_the_coach_says_that_the_service_may_charge() {
     let mut console = finishing();
     console.keys("2<Enter>l<Enter>");
-    console.model.world.hand_backs.expect(stuck_records().remove(0).id, None);
-    says(&console, "The service may charge now, once. Do not charge by hand.");
+    console
+        .model
+        .world
+        .hand_backs
+        .expect(stuck_records().remove(0).id, None);
+    says(
+        &console,
+        "The service may charge now, once. Do not charge by hand.",
+    );
 }
 
 #[test]
 fn learn_lists_every_drill_with_its_command_and_starts_nothing() {
     for (second, drilled, says) in [
         (SecondOperator::None, None, "This console starts nothing."),
-        (SecondOperator::Free("x".into()), None, "This is a demo without a coach."),
-        (SecondOperator::Free("x".into()), Some(lesson(Job::Finish, ScreenId::STUCK)), "This is the drill oom-kill."),
+        (
+            SecondOperator::Free("x".into()),
+            None,
+            "This is a demo without a coach.",
+        ),
+        (
+            SecondOperator::Free("x".into()),
+            Some(lesson(Job::Finish, ScreenId::STUCK)),
+            "This is the drill oom-kill.",
+        ),
     ] {
         let mut console = Console::showing(incident());
         console.model.world.setup.practice = practice(drilled);
@@ -149,7 +212,12 @@ fn learn_lists_every_drill_with_its_command_and_starts_nothing() {
         let before = console.effects.len();
         console.keys(":learn<Enter>");
         let picture = words(&draw(&console.model, 80, 24, console.now));
-        for text in [says, "unstuck demo --drill NAME", "oom-kill", "slow-provider"] {
+        for text in [
+            says,
+            "unstuck demo --drill NAME",
+            "oom-kill",
+            "slow-provider",
+        ] {
             assert!(picture.contains(text), "{text}\n{picture}");
         }
         assert_eq!(console.effects.len(), before, "{:?}", console.effects);
@@ -169,7 +237,10 @@ fn when_nothing_is_stuck_any_more_the_clock_stands() {
 #[test]
 fn what_cannot_be_finished_yet_is_left_with_its_next_step() {
     let mut console = finishing();
-    console.provider = LookupOutcome::NotFound { absence: Absence::Consistent, why: "no charge with this key".into() };
+    console.provider = LookupOutcome::NotFound {
+        absence: Absence::Consistent,
+        why: "no charge with this key".into(),
+    };
     says(console.keys("2<Enter>l<Enter>"), "Nothing is certain yet.");
     tells(&console, "7Q4K91 EUR 128.40; next: wait");
 }
@@ -191,7 +262,10 @@ fn an_intent_without_an_outcome_is_not_known_in_the_debrief() {
         target: None,
         ..crate::support::scenario::log().remove(0)
     };
-    console.poll(Snapshot { log: Answer::known(vec![intent], console.now.0), ..incident() });
+    console.poll(Snapshot {
+        log: Answer::known(vec![intent], console.now.0),
+        ..incident()
+    });
     tells(&console, "adopt: NOT KNOWN");
 }
 
@@ -205,19 +279,41 @@ fn typed_deletes_and_pressed_ones_are_counted_and_nothing_else_is() {
 
 #[test]
 fn hostile_names_are_shown_and_are_not_read_as_markdown() {
-    let mut console =
-        started(Lesson { sentence: "# <b>*x*\u{202e}\u{1b}[31m".into(), ..lesson(Job::Finish, ScreenId::STUCK) });
+    let mut console = started(Lesson {
+        sentence: "# <b>*x*\u{202e}\u{1b}[31m".into(),
+        ..lesson(Job::Finish, ScreenId::STUCK)
+    });
     console.poll(hostile());
     console.keys("2<Enter><Del><Esc>");
     let page = page(&console);
-    assert!(page.chars().all(|c| c == '\n' || !c.is_control()), "{page:?}");
-    assert!(!page.contains('\u{202e}') && page.contains("\\<b\\>\\*x\\*"), "{page:?}");
-    for (width, height) in [(1, 1), (10, 3), (20, 5), (40, 10), (60, 20), (80, 24), (200, 60)] {
+    assert!(
+        page.chars().all(|c| c == '\n' || !c.is_control()),
+        "{page:?}"
+    );
+    assert!(
+        !page.contains('\u{202e}') && page.contains("\\<b\\>\\*x\\*"),
+        "{page:?}"
+    );
+    for (width, height) in [
+        (1, 1),
+        (10, 3),
+        (20, 5),
+        (40, 10),
+        (60, 20),
+        (80, 24),
+        (200, 60),
+    ] {
         console.send(Msg::Resized(width, height));
         for keys in ["", "jjG", "<Esc>"] {
             console.keys(keys);
             let buffer = draw(&console.model, width, height, console.now);
-            assert!(buffer.content().iter().all(|cell| !cell.symbol().chars().any(char::is_control)), "{width}");
+            assert!(
+                buffer
+                    .content()
+                    .iter()
+                    .all(|cell| !cell.symbol().chars().any(char::is_control)),
+                "{width}"
+            );
         }
     }
 }
@@ -230,7 +326,10 @@ fn a_small_window_keeps_its_body_and_the_coach_takes_two_rows_at_most() {
         console.send(Msg::Resized(width, height));
         let picture = words(&draw(&console.model, width, height, console.now));
         assert!(picture.contains("COACH"), "{picture}");
-        assert!(picture.contains("stuck") || picture.contains("Stuck"), "{picture}");
+        assert!(
+            picture.contains("stuck") || picture.contains("Stuck"),
+            "{picture}"
+        );
     }
 }
 

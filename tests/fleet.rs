@@ -20,34 +20,58 @@ fn stuck(count: u64, minor: i64) -> Snapshot {
         money: [Money::new(minor, "EUR")].into_iter().collect(),
         unpriced: 0,
     };
-    Snapshot { at_risk: Some(at_risk), ..incident() }
+    Snapshot {
+        at_risk: Some(at_risk),
+        ..incident()
+    }
 }
 
 /// Databases eu, us and ap; one without a picture was calm, and is lost now.
 fn fleet(look: &str, pictures: [Option<Snapshot>; 3]) -> Fleet {
-    let consoles = ["eu", "us", "ap"].into_iter().zip(pictures).map(|(name, picture)| {
-        let mut console = Console::with(picture.clone().unwrap_or_else(calm), look, Acting::On);
-        name.clone_into(&mut console.model.world.setup.context.environment.name);
-        if picture.is_none() {
-            console.fail();
-            console.fail();
-        }
-        console.model
-    });
+    let consoles = ["eu", "us", "ap"]
+        .into_iter()
+        .zip(pictures)
+        .map(|(name, picture)| {
+            let mut console = Console::with(picture.clone().unwrap_or_else(calm), look, Acting::On);
+            name.clone_into(&mut console.model.world.setup.context.environment.name);
+            if picture.is_none() {
+                console.fail();
+                console.fail();
+            }
+            console.model
+        });
     Fleet::new(consoles.collect())
 }
 
 fn drawn(fleet: &Fleet, width: u16, height: u16) -> String {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
-    words(terminal.draw(|frame| fleet.view(frame, Now(noon()))).unwrap().buffer)
+    words(
+        terminal
+            .draw(|frame| fleet.view(frame, Now(noon())))
+            .unwrap()
+            .buffer,
+    )
 }
 
 #[test]
 fn one_sentence_adds_them_up_and_a_lost_one_makes_it_a_lower_limit() {
-    let whole = drawn(&fleet("dark", [Some(stuck(41, 10_000)), Some(stuck(31, 550)), Some(calm())]), 130, 36);
-    assert!(whole.contains("CRITICAL   72 payments stuck or without an answer in eu, us: EUR 105.50."), "{whole}");
+    let whole = drawn(
+        &fleet(
+            "dark",
+            [Some(stuck(41, 10_000)), Some(stuck(31, 550)), Some(calm())],
+        ),
+        130,
+        36,
+    );
+    assert!(
+        whole.contains("CRITICAL   72 payments stuck or without an answer in eu, us: EUR 105.50."),
+        "{whole}"
+    );
     let part = |look| fleet(look, [Some(stuck(41, 10_000)), Some(stuck(31, 550)), None]);
-    insta::assert_snapshot!("lost", [drawn(&part("dark"), 80, 24), drawn(&part("ascii"), 130, 36)].join("\n"));
+    insta::assert_snapshot!(
+        "lost",
+        [drawn(&part("dark"), 80, 24), drawn(&part("ascii"), 130, 36)].join("\n")
+    );
     for (width, height) in [(1, 1), (20, 5), (60, 20)] {
         assert!(drawn(&part("mono"), width, height).lines().count() <= usize::from(height));
     }
@@ -55,25 +79,57 @@ fn one_sentence_adds_them_up_and_a_lost_one_makes_it_a_lower_limit() {
 
 #[test]
 fn an_alarm_does_not_make_a_doubtful_count_exact() {
-    let doubts = vec![Doubt { what: "Row security hides rows.".to_owned(), next: String::new() }];
-    let pictures = [Some(stuck(41, 10_000)), Some(Snapshot { doubts, ..stuck(31, 550) }), Some(calm())];
+    let doubts = vec![Doubt {
+        what: "Row security hides rows.".to_owned(),
+        next: String::new(),
+    }];
+    let pictures = [
+        Some(stuck(41, 10_000)),
+        Some(Snapshot {
+            doubts,
+            ..stuck(31, 550)
+        }),
+        Some(calm()),
+    ];
     let page = drawn(&fleet("dark", pictures), 160, 36);
-    assert!(page.contains("At least 72 payments") && page.contains("Not known: us."), "{page}");
+    assert!(
+        page.contains("At least 72 payments") && page.contains("Not known: us."),
+        "{page}"
+    );
 }
 
 #[test]
 fn calm_is_said_only_when_all_are_known_to_be() {
-    assert!(drawn(&fleet("dark", [Some(calm()), Some(calm()), Some(calm())]), 80, 24).contains("No alarm in any of 3"));
-    let behind = Snapshot { behind: Seconds(60), ..calm() };
+    assert!(
+        drawn(
+            &fleet("dark", [Some(calm()), Some(calm()), Some(calm())]),
+            80,
+            24
+        )
+        .contains("No alarm in any of 3")
+    );
+    let behind = Snapshot {
+        behind: Seconds(60),
+        ..calm()
+    };
     let page = drawn(&fleet("dark", [Some(calm()), None, Some(behind)]), 80, 24);
-    assert!(page.contains("Not known: us, ap.") && !page.contains("No alarm"), "{page}");
+    assert!(
+        page.contains("Not known: us, ap.") && !page.contains("No alarm"),
+        "{page}"
+    );
     let line = |name: &str| page.lines().rfind(|line| line.contains(name)).unwrap();
-    assert!(line(" eu ").contains(" 0 s old") && line(" ap ").contains("STALE 1m"), "each has its own age: {page}");
+    assert!(
+        line(" eu ").contains(" 0 s old") && line(" ap ").contains("STALE 1m"),
+        "each has its own age: {page}"
+    );
 }
 
 #[test]
 fn keys_reach_one_database_and_no_key_leaves_its_dialog_for_another() {
-    let (mut fleet, mut now) = (fleet("dark", [Some(incident()), Some(incident()), None]), noon());
+    let (mut fleet, mut now) = (
+        fleet("dark", [Some(incident()), Some(incident()), None]),
+        noon(),
+    );
     let mut press = |fleet: &mut Fleet, chord: Chord| {
         now += chrono::TimeDelta::milliseconds(300);
         fleet.update(fleet.at, Msg::Key(chord), Now(now))
@@ -82,7 +138,10 @@ fn keys_reach_one_database_and_no_key_leaves_its_dialog_for_another() {
         assert!(press(&mut fleet, Chord::char(key)).is_empty(), "{key}");
     }
     assert!(drawn(&fleet, 80, 24).contains("!! other databases 0"));
-    assert!(matches!(press(&mut fleet, Chord::char('a'))[..], [Effect::Open(_)]));
+    assert!(matches!(
+        press(&mut fleet, Chord::char('a'))[..],
+        [Effect::Open(_)]
+    ));
     press(&mut fleet, Chord::char('0'));
     assert!(drawn(&fleet, 80, 24).contains("(PROD us)"));
     assert!(fleet.consoles[0].dialog.is_none());
@@ -95,28 +154,55 @@ fn keys_reach_one_database_and_no_key_leaves_its_dialog_for_another() {
 fn a_payment_more_is_drawn_at_once_and_the_same_ones_with_the_next_second() {
     let mut one = Fleet::new(vec![Console::showing(stuck(41, 100)).model]);
     one.update(0, Msg::Resized(80, 24), Now(noon()));
-    let polled = |count| Msg::Polled(Polled { generation: 9, result: Ok(stuck(count, 100).into()), next_try: None });
+    let polled = |count| {
+        Msg::Polled(Polled {
+            generation: 9,
+            result: Ok(stuck(count, 100).into()),
+            next_try: None,
+        })
+    };
     assert!(one.can_wait(0, &polled(41), Now(noon())));
     assert!(!one.can_wait(0, &polled(42), Now(noon())));
-    assert!(!one.can_wait(0, &polled(41), Now(Seconds(31).after(noon()))), "nobody touches it: polls set the pace");
+    assert!(
+        !one.can_wait(0, &polled(41), Now(Seconds(31).after(noon()))),
+        "nobody touches it: polls set the pace"
+    );
 }
 
 #[test]
 fn many_databases_with_the_same_trouble_are_counted_and_not_listed() {
-    let five = Fleet::new((0..5).map(|_| Console::showing(stuck(2, 100)).model).collect());
-    assert!(drawn(&five, 130, 36).contains("10 payments stuck or without an answer in all 5 databases"));
+    let five = Fleet::new(
+        (0..5)
+            .map(|_| Console::showing(stuck(2, 100)).model)
+            .collect(),
+    );
+    assert!(
+        drawn(&five, 130, 36).contains("10 payments stuck or without an answer in all 5 databases")
+    );
 }
 
 #[test]
 fn of_many_databases_only_the_one_on_the_screen_is_watched_closely() {
-    let some = |many| Fleet::new((0..many).map(|_| Console::with(calm(), "dark", Acting::On).model).collect());
+    let some = |many| {
+        Fleet::new(
+            (0..many)
+                .map(|_| Console::with(calm(), "dark", Acting::On).model)
+                .collect(),
+        )
+    };
     let close = |fleet: &Fleet| -> Vec<usize> {
-        (0..fleet.consoles.len()).filter(|nth| fleet.consoles[*nth].world.attention == Attention::Close).collect()
+        (0..fleet.consoles.len())
+            .filter(|nth| fleet.consoles[*nth].world.attention == Attention::Close)
+            .collect()
     };
     assert_eq!(close(&some(4)), [0, 1, 2, 3]);
     let mut fleet = some(5);
     for (second, key, watched) in [(1, 'j', vec![]), (2, '1', vec![1]), (3, '0', vec![])] {
-        fleet.update(fleet.at, Msg::Key(Chord::char(key)), Now(Seconds(second).after(noon())));
+        fleet.update(
+            fleet.at,
+            Msg::Key(Chord::char(key)),
+            Now(Seconds(second).after(noon())),
+        );
         assert_eq!(close(&fleet), watched, "after {key}");
     }
 }

@@ -30,14 +30,21 @@ fn shows(console: &Console, text: &str) {
 #[track_caller]
 fn shows_not(console: &Console, text: &str) {
     let picture = picture(console);
-    assert!(!picture.contains(text), "should not be on screen: {text:?}\n{picture}");
+    assert!(
+        !picture.contains(text),
+        "should not be on screen: {text:?}\n{picture}"
+    );
 }
 
 /// Up to the phrase step of a resume of the oldest stuck record.
 fn at_the_phrase() -> Console {
     let mut console = Console::showing(incident());
     console.keys("2<Enter>al<Enter><Enter>ar<Enter>");
-    console.write("look-up shows it captured once").keys("<Tab>").write("INC-2291").keys("<Enter>");
+    console
+        .write("look-up shows it captured once")
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
     console
 }
 
@@ -46,24 +53,42 @@ const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
 #[test]
 fn the_main_job_from_the_first_sentence_to_read_back() {
     let mut console = Console::showing(incident());
-    shows(&console, "!! 9 PAYMENTS STUCK    Customers may have been charged. Retries get 409.");
-    shows(&console, "EUR 1,086.70    since 13:41:17Z (22 min)    5 of them in the last 10 min");
+    shows(
+        &console,
+        "!! 9 PAYMENTS STUCK    Customers may have been charged. Retries get 409.",
+    );
+    shows(
+        &console,
+        "EUR 1,086.70    since 13:41:17Z (22 min)    5 of them in the last 10 min",
+    );
     console.keys("2");
     shows(&console, "9 STUCK    EUR 1,086.70");
     console.keys("<Enter>");
-    shows(&console, "We asked acme-psp to charge EUR 128.40. We have no final answer.");
+    shows(
+        &console,
+        "We asked acme-psp to charge EUR 128.40. We have no final answer.",
+    );
     shows(&console, "NEXT  look up first (a l)");
     console.keys("al");
     shows(&console, "GET only, no charge, no state change");
     console.keys("<Enter>");
     shows(&console, "ok yes  CAPTURED at");
-    shows(&console, "NEXT  resume (a r): finish as SUCCEEDED with ch_77ab. No new charge.");
+    shows(
+        &console,
+        "NEXT  resume (a r): finish as SUCCEEDED with ch_77ab. No new charge.",
+    );
     console.keys("<Enter>ar");
     shows(&console, "WHAT WILL NOT HAPPEN");
     shows(&console, "WRITE (this plan only)");
     console.keys("<Enter>");
-    console.write("look-up shows it captured once").keys("<Tab>").write("INC-2291").keys("<Enter>");
-    console.write(PHRASE.strip_suffix('0').expect("the last digit")).keys("<Enter>");
+    console
+        .write("look-up shows it captured once")
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
+    console
+        .write(PHRASE.strip_suffix('0').expect("the last digit"))
+        .keys("<Enter>");
     shows(&console, "not yet the same (1 to go)");
     assert_eq!(console.acts, 0, "Enter did nothing");
     console.write("0").keys("<Enter>");
@@ -75,7 +100,13 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
     console.wait(2);
     console.keys("<Enter><Esc>");
     shows(&console, "8 of 8");
-    assert!(console.effects.contains(&"Act(2, adopt shop-eu/ord-88213-7Q4K91)".to_owned()), "{:?}", console.effects);
+    assert!(
+        console
+            .effects
+            .contains(&"Act(2, adopt shop-eu/ord-88213-7Q4K91)".to_owned()),
+        "{:?}",
+        console.effects
+    );
 }
 
 #[test]
@@ -112,8 +143,20 @@ fn a_record_that_changed_between_poll_and_enter_is_refused_at_the_check() {
     let mut console = at_the_phrase();
     console.write(PHRASE);
     let id = stuck_records().remove(0).id;
-    console.records.get_mut(&id).expect("a record").detail.record.attempt = Some(payments::ids::Attempt(4));
-    console.records.get_mut(&id).expect("a record").detail.record.version = Version::new("e".repeat(64));
+    console
+        .records
+        .get_mut(&id)
+        .expect("a record")
+        .detail
+        .record
+        .attempt = Some(payments::ids::Attempt(4));
+    console
+        .records
+        .get_mut(&id)
+        .expect("a record")
+        .detail
+        .record
+        .version = Version::new("e".repeat(64));
     let mut frozen = incident();
     frozen.db_now = Seconds(60).after(frozen.db_now);
     console.poll(frozen);
@@ -138,9 +181,15 @@ fn a_plan_ends_with_its_life() {
 fn not_found_is_not_proof() {
     let mut console = Console::showing(incident());
     console.keys("2<Enter>al");
-    console.provider = LookupOutcome::NotFound { absence: Absence::Consistent, why: "no charge with this key".into() };
+    console.provider = LookupOutcome::NotFound {
+        absence: Absence::Consistent,
+        why: "no charge with this key".into(),
+    };
     console.keys("<Enter>");
-    shows(&console, "NOT FOUND once. A second look-up 5m00s later has to agree.");
+    shows(
+        &console,
+        "NOT FOUND once. A second look-up 5m00s later has to agree.",
+    );
     console.keys("<Enter>ar");
     shows(&console, "REFUSED.");
     assert_eq!(console.acts, 0);
@@ -149,8 +198,10 @@ fn not_found_is_not_proof() {
 #[test]
 fn an_outcome_that_is_not_known_is_read_back_and_never_repeated() {
     let mut console = at_the_phrase();
-    console.verdict =
-        Some(Outcome::Unknown { why: "the connection was lost after sending".into(), intent: Some(LogId(9920)) });
+    console.verdict = Some(Outcome::Unknown {
+        why: "the connection was lost after sending".into(),
+        intent: Some(LogId(9920)),
+    });
     console.write(PHRASE).keys("<Enter>");
     shows(&console, "? UNKNOWN");
     shows(&console, "Do NOT repeat it");
@@ -163,15 +214,25 @@ fn an_outcome_that_is_not_known_is_read_back_and_never_repeated() {
 fn hold_note_and_hand_over_go_through_the_same_flow() {
     let mut console = Console::showing(incident());
     console.keys("2<Enter>ao<Enter>");
-    console.write("keeping the sweeper off for now").keys("<Tab>").write("INC-2291").keys("<Enter>");
+    console
+        .write("keeping the sweeper off for now")
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
     console.write(PHRASE).keys("<Enter>");
     shows(&console, "ok DONE");
     shows(&console, "operator:dana holds the lease for 15m00s");
     console.keys("<Enter>an<Enter>");
-    console.write("same pattern as the record before").keys("<Enter>");
+    console
+        .write("same pattern as the record before")
+        .keys("<Enter>");
     shows(&console, "ok DONE");
     console.keys("<Enter>ah<Enter>");
-    console.write("lee").keys("<Tab>").write("two charges at the provider").keys("<Enter>");
+    console
+        .write("lee")
+        .keys("<Tab>")
+        .write("two charges at the provider")
+        .keys("<Enter>");
     shows(&console, "ok DONE");
     assert_eq!(console.acts, 3, "{:?}", console.effects);
 }
@@ -193,7 +254,10 @@ fn a_lost_database_keeps_the_picture_and_says_how_old_it_is() {
     console.wait(2);
     console.fail();
     assert!(
-        !matches!(console.model.world.freshness(console.now), Freshness::Lost(_)),
+        !matches!(
+            console.model.world.freshness(console.now),
+            Freshness::Lost(_)
+        ),
         "one failed poll is not lost yet"
     );
     console.wait(2);
@@ -206,7 +270,10 @@ fn a_lost_database_keeps_the_picture_and_says_how_old_it_is() {
     shows(&console, "next try in 4s");
     shows(&console, "r reconnect now");
     console.keys("2a");
-    shows(&console, "Actions are off: the database does not answer. Nothing is queued.");
+    shows(
+        &console,
+        "Actions are off: the database does not answer. Nothing is queued.",
+    );
     console.keys("r");
     assert_eq!(console.effects.last().map(String::as_str), Some("PollNow"));
     console.wait(3_600);
@@ -278,7 +345,10 @@ fn next_and_previous_walk_the_list_that_was_read() {
     console.keys("K");
     shows(&console, "2 of 9");
     console.keys("<Esc>");
-    assert_eq!(console.model.target(), Some(RecordId::new("shop-eu", "ord-88219-2MZ017")));
+    assert_eq!(
+        console.model.target(),
+        Some(RecordId::new("shop-eu", "ord-88219-2MZ017"))
+    );
 }
 
 #[test]
@@ -289,24 +359,46 @@ fn five_then_enter_opens_the_worst_rule_that_broke_though_all_held_before() {
     // A lesser rule that comes first by its number does not take the headline.
     let breaches = broken.rules[2].breaches().to_vec();
     let lesser = &mut broken.rules[1];
-    lesser.state = RuleState::Violated { checked_at: console.now.0, breaches, since: console.now.0 };
+    lesser.state = RuleState::Violated {
+        checked_at: console.now.0,
+        breaches,
+        since: console.now.0,
+    };
     console.poll(broken);
     console.keys("5");
-    shows(&console, "invariants VIOLATED: every success has a done record");
+    shows(
+        &console,
+        "invariants VIOLATED: every success has a done record",
+    );
     console.keys("<Enter>");
     shows_not(&console, "No rows break this rule.");
     console.keys("<Enter>");
     shows(&console, "ord-88252-4QPE63");
-    assert!(matches!(console.model.place, Place::Record(..)), "{:?}", console.model.place);
+    assert!(
+        matches!(console.model.place, Place::Record(..)),
+        "{:?}",
+        console.model.place
+    );
 }
 
 #[test]
 fn a_cursor_on_a_rule_stays_where_it_was_put_while_the_screen_is_read() {
     let mut console = Console::showing(calm());
     console.keys("5jj");
-    let under = console.screen::<console::screen::invariants::State>(ScreenId::RULES).list.cursor().cloned();
+    let under = console
+        .screen::<console::screen::invariants::State>(ScreenId::RULES)
+        .list
+        .cursor()
+        .cloned();
     console.poll(incident());
-    assert_eq!(console.screen::<console::screen::invariants::State>(ScreenId::RULES).list.cursor().cloned(), under);
+    assert_eq!(
+        console
+            .screen::<console::screen::invariants::State>(ScreenId::RULES)
+            .list
+            .cursor()
+            .cloned(),
+        under
+    );
     // From another screen, a rule that is broken is left under the cursor, the worst or not.
     console.keys("gG").keys("1");
     let mut broken = incident();
@@ -316,12 +408,27 @@ fn a_cursor_on_a_rule_stays_where_it_was_put_while_the_screen_is_read() {
         }
     }
     console.poll(broken.clone());
-    let first = console.screen::<console::screen::invariants::State>(ScreenId::RULES).list.cursor().cloned();
+    let first = console
+        .screen::<console::screen::invariants::State>(ScreenId::RULES)
+        .list
+        .cursor()
+        .cloned();
     let worse = &mut broken.rules[0];
     let breaches = incident().rules[2].breaches().to_vec();
-    worse.state = RuleState::Violated { checked_at: console.now.0, breaches, since: console.now.0 };
+    worse.state = RuleState::Violated {
+        checked_at: console.now.0,
+        breaches,
+        since: console.now.0,
+    };
     console.poll(broken);
-    assert_eq!(console.screen::<console::screen::invariants::State>(ScreenId::RULES).list.cursor().cloned(), first);
+    assert_eq!(
+        console
+            .screen::<console::screen::invariants::State>(ScreenId::RULES)
+            .list
+            .cursor()
+            .cloned(),
+        first
+    );
 }
 
 #[test]
@@ -344,7 +451,11 @@ fn the_command_line_opens_screens_and_records_and_nothing_else() {
 fn copying_says_what_and_a_list_copies_scope_and_key() {
     let mut console = Console::showing(incident());
     console.keys("y2y");
-    assert!(console.copied[0].starts_with("prod\n!! 9 PAYMENTS STUCK"), "{:?}", console.copied);
+    assert!(
+        console.copied[0].starts_with("prod\n!! 9 PAYMENTS STUCK"),
+        "{:?}",
+        console.copied
+    );
     assert_eq!(console.copied[1], "shop-eu/ord-88213-7Q4K91");
 }
 
@@ -365,13 +476,26 @@ fn leaving_while_something_was_sent_asks_first() {
     assert_eq!(console.model.leave, Leave::WhenSettled);
     let run = console.model.last_run;
     let acted = console::msg::Acted {
-        outcome: Outcome::Done { log: Some(LogId(1)), detail: None },
+        outcome: Outcome::Done {
+            log: Some(LogId(1)),
+            detail: None,
+        },
         evidence: None,
         after: Ok(None),
     };
-    let effects = update(&mut console.model, Msg::Guard(run, GuardMsg::Acted(Box::new(acted))), console.now);
-    assert!(effects.iter().any(|e| matches!(e, Effect::Quit)), "{effects:?}");
-    assert!(console.model.last_outcome.is_some(), "the shell prints it after the terminal is restored");
+    let effects = update(
+        &mut console.model,
+        Msg::Guard(run, GuardMsg::Acted(Box::new(acted))),
+        console.now,
+    );
+    assert!(
+        effects.iter().any(|e| matches!(e, Effect::Quit)),
+        "{effects:?}"
+    );
+    assert!(
+        console.model.last_outcome.is_some(),
+        "the shell prints it after the terminal is restored"
+    );
 }
 
 #[test]
@@ -390,8 +514,13 @@ fn an_answer_for_another_run_is_ignored() {
     let old = console.model.last_run;
     console.keys("<Esc>al");
     console.send(Msg::Guard(old, GuardMsg::Prepared(Ok(None))));
-    let Some(Dialog::Plan(guard)) = &console.model.dialog else { panic!("the guard is open") };
-    assert!(guard.plans().len() == 1, "the plan of the newer run is still there");
+    let Some(Dialog::Plan(guard)) = &console.model.dialog else {
+        panic!("the guard is open")
+    };
+    assert!(
+        guard.plans().len() == 1,
+        "the plan of the newer run is still there"
+    );
 }
 
 #[test]
@@ -400,12 +529,21 @@ fn a_key_without_letters_is_confirmed_by_the_plan_hash() {
     let mut snapshot = incident();
     let mut odd = stuck_records().remove(0);
     odd.id.key = Key::new("—*—");
-    console.records.insert(odd.id.clone(), crate::support::scenario::record_facts(&odd, console.now.0));
+    console.records.insert(
+        odd.id.clone(),
+        crate::support::scenario::record_facts(&odd, console.now.0),
+    );
     snapshot.stuck = Answer::known(vec![odd], console.now.0).into();
     console.poll(snapshot);
     console.keys("2ao<Enter>");
-    console.write("keeping the sweeper off for now").keys("<Tab>").write("INC-2291").keys("<Enter>");
-    let Some(Dialog::Plan(guard)) = &console.model.dialog else { panic!("the guard is open") };
+    console
+        .write("keeping the sweeper off for now")
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
+    let Some(Dialog::Plan(guard)) = &console.model.dialog else {
+        panic!("the guard is open")
+    };
     let plan = guard.plans().first().expect("a plan");
     assert!(plan.phrase().shown().contains(&plan.hash().short()));
 }
@@ -423,7 +561,9 @@ fn a_charge_that_does_not_fit_is_never_called_this_payment() {
     shows(&console, "acme-psp has ch_77ab CAPTURED over EUR 9,999.99");
     shows_not(&console, "was taken once");
     second.provider_ref = payments::ids::ProviderRef::new("ch_77ac");
-    let LookupOutcome::Found { observed, .. } = &mut console.provider else { unreachable!() };
+    let LookupOutcome::Found { observed, .. } = &mut console.provider else {
+        unreachable!()
+    };
     observed.push(second);
     console.keys("al<Enter><Enter>");
     shows(&console, "2 charges that moved money.");
@@ -433,10 +573,20 @@ fn a_charge_that_does_not_fit_is_never_called_this_payment() {
 fn a_note_carries_no_ticket_nobody_typed() {
     let mut console = at_the_phrase();
     console.write(PHRASE).keys("<Enter><Enter>");
-    console.keys("an<Enter>").write("the customer called about it");
-    let Some(Dialog::Plan(guard)) = &console.model.dialog else { panic!("no guard") };
+    console
+        .keys("an<Enter>")
+        .write("the customer called about it");
+    let Some(Dialog::Plan(guard)) = &console.model.dialog else {
+        panic!("no guard")
+    };
     assert_eq!(
-        (guard.steps.form.words().ticket.as_str(), guard.steps.form.text(console::dialog::form::FieldName::Ticket)),
+        (
+            guard.steps.form.words().ticket.as_str(),
+            guard
+                .steps
+                .form
+                .text(console::dialog::form::FieldName::Ticket)
+        ),
         ("", "INC-2291")
     );
 }

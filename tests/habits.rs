@@ -26,14 +26,22 @@ fn configured(text: &str, beside: &[(&str, &str)]) -> Result<Config, String> {
         std::fs::create_dir_all(folder.path().join(name).parent().unwrap()).unwrap();
         std::fs::write(folder.path().join(name), text).unwrap();
     }
-    config::load(Some(&folder.path().join("unstuck.toml")), &ConfigInputs::usual(&|_| None))
-        .map_err(|why| why.to_string())
+    config::load(
+        Some(&folder.path().join("unstuck.toml")),
+        &ConfigInputs::usual(&|_| None),
+    )
+    .map_err(|why| why.to_string())
 }
 
 pub fn of_team(team: Team, theme: &str) -> Console {
     let mut console = Console::blank(theme, Acting::On);
-    (console.model, console.desk) =
-        (Model::new(Setup { team, ..setup(look(theme), Acting::On) }), Desk::telling("twice"));
+    (console.model, console.desk) = (
+        Model::new(Setup {
+            team,
+            ..setup(look(theme), Acting::On)
+        }),
+        Desk::telling("twice"),
+    );
     console.send(Msg::Connected(Box::new(facts())));
     console.poll(incident());
     console
@@ -52,9 +60,21 @@ fn is_refused(text: &str, beside: &[(&str, &str)], says: &str) {
 #[test]
 fn the_command_line_completes_and_remembers() {
     let mut console = with("");
-    console.keys(":o").shows("Tab: overview open").keys("<BS>st<Tab><Enter>").shows("[2 Stuck");
-    console.keys(":rules<Enter>:<Up>").shows(":rules_").keys("<Up><Up>").shows(":stuck_");
-    console.keys("<Down><Down>").shows(":_").keys("<Up><Up><Enter>").shows("[2 Stuck");
+    console
+        .keys(":o")
+        .shows("Tab: overview open")
+        .keys("<BS>st<Tab><Enter>")
+        .shows("[2 Stuck");
+    console
+        .keys(":rules<Enter>:<Up>")
+        .shows(":rules_")
+        .keys("<Up><Up>")
+        .shows(":stuck_");
+    console
+        .keys("<Down><Down>")
+        .shows(":_")
+        .keys("<Up><Up><Enter>")
+        .shows("[2 Stuck");
 }
 
 #[test]
@@ -64,13 +84,29 @@ fn filters_compare_numbers_and_hide_nothing_that_is_not_known() {
     all[2].money = None;
     let console = with("[filters]\nbig = \"amount>100 age<2h\"");
     let left = |filter: &str| -> String {
-        let stays = all.iter().filter(|record| console::screen::records::matches(&console.model.world, record, filter));
+        let stays = all.iter().filter(|record| {
+            console::screen::records::matches(&console.model.world, record, filter)
+        });
         stays.map(|record| record.id.key.as_str()).collect()
     };
-    let filters =
-        ["amount>100", "amount>=100", "!amount>100", "amount=100.01", "age>1h", "@big", "!@big", "@none", "age>"];
-    assert_eq!(filters.map(left), ["bc", "abc", "ac", "bc", "bc", "b", "ac", "", "abc"]);
-    with("[filters]\nbig = \"amount>100\"").keys("2/@<Tab><Enter>").shows("Filter: @big");
+    let filters = [
+        "amount>100",
+        "amount>=100",
+        "!amount>100",
+        "amount=100.01",
+        "age>1h",
+        "@big",
+        "!@big",
+        "@none",
+        "age>",
+    ];
+    assert_eq!(
+        filters.map(left),
+        ["bc", "abc", "ac", "bc", "bc", "b", "ac", "", "abc"]
+    );
+    with("[filters]\nbig = \"amount>100\"")
+        .keys("2/@<Tab><Enter>")
+        .shows("Filter: @big");
 }
 
 #[test]
@@ -86,23 +122,52 @@ fn every_list_is_exported_as_it_is_shown() {
     ] {
         let mut console = with("");
         let files = &console.keys(keys).keys("e").desk.exported;
-        assert_eq!(files.iter().map(|file| file.name.rsplit('.').next().unwrap()).collect::<Vec<_>>(), ["csv", "md"]);
-        assert!(files.iter().all(|file| file.name.starts_with(name) && file.text.contains(has)), "{files:?}");
+        assert_eq!(
+            files
+                .iter()
+                .map(|file| file.name.rsplit('.').next().unwrap())
+                .collect::<Vec<_>>(),
+            ["csv", "md"]
+        );
+        assert!(
+            files
+                .iter()
+                .all(|file| file.name.starts_with(name) && file.text.contains(has)),
+            "{files:?}"
+        );
     }
-    assert_eq!(with("").keys("2/7Q4K<Enter>e").desk.exported[0].text.lines().count(), 2, "the head and the one row");
+    assert_eq!(
+        with("").keys("2/7Q4K<Enter>e").desk.exported[0]
+            .text
+            .lines()
+            .count(),
+        2,
+        "the head and the one row"
+    );
 }
 
 #[test]
 fn the_help_is_searched() {
     let mut console = with("");
-    console.keys("?/break-glass").shows("Guard: plan").shows("Break-glass: adopt").shows_not("Everywhere");
-    console.keys("<Enter><Esc>").shows("Everywhere").keys("/zzz").shows("No line has these letters");
+    console
+        .keys("?/break-glass")
+        .shows("Guard: plan")
+        .shows("Break-glass: adopt")
+        .shows_not("Everywhere");
+    console
+        .keys("<Enter><Esc>")
+        .shows("Everywhere")
+        .keys("/zzz")
+        .shows("No line has these letters");
 }
 
 #[test]
 fn own_keys_move_and_never_reach_a_dialog() {
     let mut console = with("[keys]\ndown = \"n\"\nstuck = \"S\"\nopen = \"i\"");
-    assert_eq!(console.keys("Snn").model.target(), with("").keys("2jj").model.target());
+    assert_eq!(
+        console.keys("Snn").model.target(),
+        with("").keys("2jj").model.target()
+    );
     console.keys("ali").shows("Enter asks the provider now");
     assert_eq!(console.lookups, 0, "it is no Enter in a plan");
     console.keys("<Esc>?").shows("Your own keys");
@@ -110,43 +175,79 @@ fn own_keys_move_and_never_reach_a_dialog() {
 
 #[test]
 fn mistakes_in_a_teams_sections_are_named_with_their_line() {
-    is_refused("[keys]\ndown = \"a\"", &[], ":2: `keys.down`: a cannot be both \"down\" and \"Actions for this record");
-    is_refused("[keys]\ndown = \"n\"\nup = \"n\"", &[], "n cannot be both \"up\" and \"down\"");
+    is_refused(
+        "[keys]\ndown = \"a\"",
+        &[],
+        ":2: `keys.down`: a cannot be both \"down\" and \"Actions for this record",
+    );
+    is_refused(
+        "[keys]\ndown = \"n\"\nup = \"n\"",
+        &[],
+        "n cannot be both \"up\" and \"down\"",
+    );
     is_refused("[keys]\nresume = \"n\"", &[], "keys of actions are fixed");
-    is_refused("[links]\nlogs = \"https://l/{ordr}\"", &[], "braces are for {scope}, {key}, {order}");
-    is_refused("[runbooks]\nstuk = \"RB-1\"", &[], "name a rule such as I1, or one of unknown, stuck");
+    is_refused(
+        "[links]\nlogs = \"https://l/{ordr}\"",
+        &[],
+        "braces are for {scope}, {key}, {order}",
+    );
+    is_refused(
+        "[runbooks]\nstuk = \"RB-1\"",
+        &[],
+        "name a rule such as I1, or one of unknown, stuck",
+    );
     is_refused("[filters]\na = \"@a\"", &[], "write other filters out");
     is_refused("[changes]", &[], "`changes.command` is missing");
 }
 
 #[test]
 fn a_record_shows_its_tries_and_links_and_y_copies_them() {
-    let mut console =
-        with("[links]\nlogs = \"https://l/?q={order}&from={from}\"\ndashboard = \"https://d/{provider_ref}\"");
-    console.keys("2<Enter>").shows("attempt 3").shows("last error").shows("next automatic try");
-    console.shows("logs https://l/?q=ord_88213&from=20").shows_not("https://d/").keys("y");
+    let mut console = with(
+        "[links]\nlogs = \"https://l/?q={order}&from={from}\"\ndashboard = \"https://d/{provider_ref}\"",
+    );
+    console
+        .keys("2<Enter>")
+        .shows("attempt 3")
+        .shows("last error")
+        .shows("next automatic try");
+    console
+        .shows("logs https://l/?q=ord_88213&from=20")
+        .shows_not("https://d/")
+        .keys("y");
     assert!(
         console.copied[0].starts_with("shop-eu/ord-88213-7Q4K91\nlogs https://l/?q=ord_88213&"),
         "{:?}",
         console.copied
     );
-    console.keys("l<Esc><Esc>2<Enter>G").shows("the provider's request id req_8Kq2");
+    console
+        .keys("l<Esc><Esc>2<Enter>G")
+        .shows("the provider's request id req_8Kq2");
     let link = console::world::team::Link::parse("https://l/{key}?o={order}").unwrap();
     let hostile = record("s", "../{order}&\u{1b}", "o", 1, 60, RecoveryPoint::Created);
-    assert_eq!(link.to(&hostile).unwrap(), "https://l/%2E%2E%2F%7Border%7D%26%1B?o=o");
+    assert_eq!(
+        link.to(&hostile).unwrap(),
+        "https://l/%2E%2E%2F%7Border%7D%26%1B?o=o"
+    );
 }
 
 #[test]
 fn a_runbook_stands_beside_its_alarm() {
     let mut console = with("[runbooks]\nstuck = \"RB-12\"\nI3 = \"RB-3\"\nI1 = \"RB-99\"");
-    console.shows("runbook RB-12").shows_not("RB-99").keys("5").shows("runbook RB-3");
+    console
+        .shows("runbook RB-12")
+        .shows_not("RB-99")
+        .keys("5")
+        .shows("runbook RB-3");
 }
 
 #[test]
 fn texts_and_themes_are_files_beside_the_configuration() {
     let english = include_str!("../crates/triage/replies/en.toml");
     let ours = english.replace("You are right:", "Dear customer,");
-    let mut console = of_team(configured("", &[("replies/en.toml", &ours)]).unwrap().team, "dark");
+    let mut console = of_team(
+        configured("", &[("replies/en.toml", &ours)]).unwrap().team,
+        "dark",
+    );
     console.keys("7/ord_88213<Enter>y");
     assert!(
         console.copied[0]
@@ -156,29 +257,59 @@ fn texts_and_themes_are_files_beside_the_configuration() {
     );
     is_refused(
         "",
-        &[("replies/de.toml", &english.replace("[, {amount} each]", "{amount}"))],
+        &[(
+            "replies/de.toml",
+            &english.replace("[, {amount} each]", "{amount}"),
+        )],
         "`texts.twice` needs words",
     );
-    is_refused("", &[("replies/de.toml", &english.replace("\nchecking", "\n#"))], "`texts.checking` needs words");
-    is_refused("", &[("replies/de.toml", &english.replace("%B", "%!"))], "`date` is no format");
+    is_refused(
+        "",
+        &[("replies/de.toml", &english.replace("\nchecking", "\n#"))],
+        "`texts.checking` needs words",
+    );
+    is_refused(
+        "",
+        &[("replies/de.toml", &english.replace("%B", "%!"))],
+        "`date` is no format",
+    );
     let theme = "inherits = \"dark\"\n[roles]\nkey = { fg = \"159\" }";
     assert!(configured("theme = \"ours\"", &[("themes/ours.toml", theme)]).is_ok());
-    is_refused("theme = \"ours\"", &[("themes/ours.toml", &theme.replace("159", "17"))], "has a contrast of");
+    is_refused(
+        "theme = \"ours\"",
+        &[("themes/ours.toml", &theme.replace("159", "17"))],
+        "has a contrast of",
+    );
 }
 
 #[test]
 fn down_and_enter_work_in_the_menu_and_a_refused_field_has_the_cursor() {
     let mut console = with("");
-    console.keys("2l<Enter>a<Down><Enter>").shows("WHAT WILL HAPPEN").keys("<Enter>fix<Tab>12<Enter>").shows("> fix_");
-    console.keys(" it, it was captured once<Enter>").shows("> 12_").shows("Type it like INC-2291");
+    console
+        .keys("2l<Enter>a<Down><Enter>")
+        .shows("WHAT WILL HAPPEN")
+        .keys("<Enter>fix<Tab>12<Enter>")
+        .shows("> fix_");
+    console
+        .keys(" it, it was captured once<Enter>")
+        .shows("> 12_")
+        .shows("Type it like INC-2291");
     assert_eq!(console.acts, 0);
 }
 
 #[test]
 fn the_main_job_takes_ten_keys_besides_reason_ticket_and_phrase() {
     let mut console = Console::showing(incident());
-    console.keys("<Enter><Enter>l<Enter>ar<Enter>").write("the look-up shows one charge").keys("<Tab>").write("INC-1");
-    console.keys("<Enter>").write("prod shop-eu 7Q4K91 EUR 128.40").keys("<Enter>").shows("ok DONE");
+    console
+        .keys("<Enter><Enter>l<Enter>ar<Enter>")
+        .write("the look-up shows one charge")
+        .keys("<Tab>")
+        .write("INC-1");
+    console
+        .keys("<Enter>")
+        .write("prod shop-eu 7Q4K91 EUR 128.40")
+        .keys("<Enter>")
+        .shows("ok DONE");
     assert_eq!((console.lookups, console.acts), (1, 1));
 }
 
@@ -186,20 +317,49 @@ fn the_main_job_takes_ten_keys_besides_reason_ticket_and_phrase() {
 fn a_charge_of_the_other_mode_is_refused_at_the_plan() {
     let mut console = with("");
     console.model.world.setup.context.policy.mode = None;
-    let LookupOutcome::Found { observed, .. } = &mut console.provider else { panic!("a charge") };
+    let LookupOutcome::Found { observed, .. } = &mut console.provider else {
+        panic!("a charge")
+    };
     observed[0].mode = Some(Mode::Test);
-    console.keys("2l<Enter>ar").shows("REFUSED. The provider answered in the wrong mode");
+    console
+        .keys("2l<Enter>ar")
+        .shows("REFUSED. The provider answered in the wrong mode");
 }
 
 #[test]
 fn more_than_25_are_looked_up_after_one_question_and_one_that_changes_stops_no_other() {
-    let all: Vec<_> =
-        (0..30).map(|nth| record("s", &format!("key-{nth}"), "o", 100, 900 - nth, RecoveryPoint::Created)).collect();
-    let mut console = Console::showing(Snapshot { stuck: Answer::known(all.clone(), noon()).into(), ..incident() });
-    console.records.extend(all.iter().map(|one| (one.id.clone(), record_facts(one, noon()))));
-    console.keys("2L").shows("30 records").shows("Enter asks about all: about 15s");
+    let all: Vec<_> = (0..30)
+        .map(|nth| {
+            record(
+                "s",
+                &format!("key-{nth}"),
+                "o",
+                100,
+                900 - nth,
+                RecoveryPoint::Created,
+            )
+        })
+        .collect();
+    let mut console = Console::showing(Snapshot {
+        stuck: Answer::known(all.clone(), noon()).into(),
+        ..incident()
+    });
+    console.records.extend(
+        all.iter()
+            .map(|one| (one.id.clone(), record_facts(one, noon()))),
+    );
+    console
+        .keys("2L")
+        .shows("30 records")
+        .shows("Enter asks about all: about 15s");
     assert_eq!(console.lookups, 0);
-    console.records.get_mut(&all[3].id).unwrap().detail.record.version = Version::new("e".repeat(64));
+    console
+        .records
+        .get_mut(&all[3].id)
+        .unwrap()
+        .detail
+        .record
+        .version = Version::new("e".repeat(64));
     console.keys("<Enter>").run_for(32);
     assert_eq!(console.shows("29 of 30").shows("NOT SENT").lookups, 29);
 }
@@ -215,17 +375,29 @@ fn no_key_takes_support_from_the_ticket_writes_a_file_or_plans_a_change() {
         "/ord_88213<Enter><Del>",
     ] {
         for key in every_key() {
-            let mut console = of_team(Team { seat: Seat::Support, ..Team::default() }, "dark");
+            let mut console = of_team(
+                Team {
+                    seat: Seat::Support,
+                    ..Team::default()
+                },
+                "dark",
+            );
             console.keys("<Esc>").keys(before).key(key);
             console.settle();
             assert!(console.model.place.takes_question(), "{before} {key}");
             assert!(
-                console.effects.iter().all(|effect| !effect.contains("Export") && !effect.contains("Refunds")),
+                console
+                    .effects
+                    .iter()
+                    .all(|effect| !effect.contains("Export") && !effect.contains("Refunds")),
                 "{before} {key}"
             );
             let planned = console.model.plan().map(|plan| plan.steps.request.title());
             assert!(
-                matches!(planned, None | Some("Provider look-up" | "Add a note" | "Escalate to a person")),
+                matches!(
+                    planned,
+                    None | Some("Provider look-up" | "Add a note" | "Escalate to a person")
+                ),
                 "{before} {key}"
             );
             assert!(key != Chord::char(':') || console.model.line.is_none());
@@ -255,34 +427,62 @@ fn a_new_screen_needs_a_name_a_view_and_one_line() {
     }
 
     let mut console = with("");
-    assert_eq!(console.keys("9").model.place, Place::Screen(ScreenId::OVERVIEW));
+    assert_eq!(
+        console.keys("9").model.place,
+        Place::Screen(ScreenId::OVERVIEW)
+    );
     console.model.screens.tabs.push(Box::new(Payouts));
-    console.shows("9 Payouts").keys("9").shows("Nothing was paid out.").keys("1:pay<Tab><Enter>").shows("[9 Payouts]");
+    console
+        .shows("9 Payouts")
+        .keys("9")
+        .shows("Nothing was paid out.")
+        .keys("1:pay<Tab><Enter>")
+        .shows("[9 Payouts]");
     console.keys("?/paid out").shows("9 :payouts");
 }
 
 #[tokio::test]
 async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_said() {
     let seen = async |command: &str| {
-        let outside = unstuck::shell::outside::Outside { changes: Some(command.to_owned()), ..Default::default() };
-        let mut snapshot = Snapshot { changes: Answer::off("no table"), ..incident() };
+        let outside = unstuck::shell::outside::Outside {
+            changes: Some(command.to_owned()),
+            ..Default::default()
+        };
+        let mut snapshot = Snapshot {
+            changes: Answer::off("no table"),
+            ..incident()
+        };
         outside.changes().await.add_to(&mut snapshot);
         snapshot
     };
-    let before = crate::support::scenario::stuck_records()[0].created_at - chrono::TimeDelta::seconds(21);
-    let told = seen(&format!("printf '\\n{}\\tdeploy  checkout 7.1\\n'", before.to_rfc3339())).await;
+    let before =
+        crate::support::scenario::stuck_records()[0].created_at - chrono::TimeDelta::seconds(21);
+    let told = seen(&format!(
+        "printf '\\n{}\\tdeploy  checkout 7.1\\n'",
+        before.to_rfc3339()
+    ))
+    .await;
     Console::showing(told).shows("21 s earlier   deploy checkout 7.1");
-    for (command, why) in
-        [("exit 4", "exit status: 4"), ("echo yesterday a b", "line 1 unlike"), ("yes", "more than 1 MiB")]
-    {
-        assert!(seen(command).await.remarks.concat().contains(why), "{command}");
+    for (command, why) in [
+        ("exit 4", "exit status: 4"),
+        ("echo yesterday a b", "line 1 unlike"),
+        ("yes", "more than 1 MiB"),
+    ] {
+        assert!(
+            seen(command).await.remarks.concat().contains(why),
+            "{command}"
+        );
     }
 }
 
 #[test]
 fn a_limit_that_is_none_is_said() {
     for term in ["amount>1,000", "age>5", "@nobody"] {
-        with("").keys("2/").write(term).keys("<Enter>").shows(&format!("{term} is not understood"));
+        with("")
+            .keys("2/")
+            .write(term)
+            .keys("<Enter>")
+            .shows(&format!("{term} is not understood"));
     }
 }
 
@@ -294,7 +494,10 @@ fn a_console_that_stays_open_forgets_what_ended_and_keeps_what_waits() {
     assert_eq!(console.model.world.records.len(), 2);
     let later = |console: &mut Console, snapshot: Snapshot| {
         console.wait(120);
-        console.poll(Snapshot { db_now: console.now.0, ..snapshot });
+        console.poll(Snapshot {
+            db_now: console.now.0,
+            ..snapshot
+        });
         console.model.world.records.len()
     };
     assert_eq!(later(&mut console, calm()), 2, "{on_view} is on view");
@@ -308,10 +511,22 @@ fn look_ups_that_are_not_stored_are_kept_up_to_a_limit() {
     let mut console = Console::with(incident(), "dark", Acting::Off);
     console.keys("2<enter>l").settle();
     let world = &mut console.model.world;
-    let (id, first) = world.session_evidence.pop_first().map(|(id, mut own)| (id, own.remove(0))).unwrap();
-    let at = |second| Evidence { started_at: Seconds(second).after(noon()), ..first.clone() };
+    let (id, first) = world
+        .session_evidence
+        .pop_first()
+        .map(|(id, mut own)| (id, own.remove(0)))
+        .unwrap();
+    let at = |second| Evidence {
+        started_at: Seconds(second).after(noon()),
+        ..first.clone()
+    };
     (0..60).for_each(|second| world.keep_for_session(id.clone(), at(second)));
-    assert_eq!(world.session_evidence[&id], (10..60).map(at).collect::<Vec<_>>());
-    (100..1_100).for_each(|second| world.keep_for_session(RecordId::new("shop", second.to_string()), at(second)));
+    assert_eq!(
+        world.session_evidence[&id],
+        (10..60).map(at).collect::<Vec<_>>()
+    );
+    (100..1_100).for_each(|second| {
+        world.keep_for_session(RecordId::new("shop", second.to_string()), at(second))
+    });
     assert!(world.session_evidence.len() == 1_000 && !world.session_evidence.contains_key(&id));
 }

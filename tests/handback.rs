@@ -35,7 +35,10 @@ pub fn handed_back(state: ResumeState) -> ResumeRequest {
         ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Expired => (None, None),
         ResumeState::Taken => (Some("recoverer-1"), None),
         ResumeState::Finished => (Some("recoverer-1"), Some("charged once, ch_5150")),
-        ResumeState::Refused => (Some("recoverer-1"), Some("the order was cancelled meanwhile")),
+        ResumeState::Refused => (
+            Some("recoverer-1"),
+            Some("the order was cancelled meanwhile"),
+        ),
         ResumeState::Withdrawn => (Some("operator:lee"), Some("the recoverer is switched off")),
     };
     let at = match state {
@@ -47,7 +50,10 @@ pub fn handed_back(state: ResumeState) -> ResumeRequest {
     let state_at = match state {
         ResumeState::Waiting | ResumeState::Unanswered => at,
         ResumeState::Expired => ago(60),
-        ResumeState::Taken | ResumeState::Finished | ResumeState::Refused | ResumeState::Withdrawn => ago(12),
+        ResumeState::Taken
+        | ResumeState::Finished
+        | ResumeState::Refused
+        | ResumeState::Withdrawn => ago(12),
     };
     ResumeRequest {
         number: ResumeId(7),
@@ -72,7 +78,11 @@ pub fn handed_back(state: ResumeState) -> ResumeRequest {
 
 /// The incident with these hand backs, read at that moment.
 pub fn with(resumes: &[ResumeRequest], at: Instant) -> Snapshot {
-    Snapshot { db_now: at, resumes: Answer::known(resumes.to_vec(), at), ..incident() }
+    Snapshot {
+        db_now: at,
+        resumes: Answer::known(resumes.to_vec(), at),
+        ..incident()
+    }
 }
 
 /// A console that has seen the record handed back, in this state.
@@ -95,7 +105,10 @@ fn hands(console: &mut Console, request: &ResumeRequest) {
     dossier.resumes = vec![request.clone()];
     if request.state == ResumeState::Taken {
         let record = &mut dossier.detail.record;
-        record.lease = Lease { until: Some(Seconds(600).after(now)), holder: Some(Holder::new("recoverer-1")) };
+        record.lease = Lease {
+            until: Some(Seconds(600).after(now)),
+            holder: Some(Holder::new("recoverer-1")),
+        };
         record.changed_at = request.state_at;
     }
 }
@@ -104,8 +117,18 @@ fn hands(console: &mut Console, request: &ResumeRequest) {
 fn turns(console: &mut Console, state: ResumeState) {
     let at = console.now.0;
     let now = handed_back(state);
-    let known = console.records[&id()].resumes.first().cloned().unwrap_or_else(|| now.clone());
-    let request = ResumeRequest { state, state_at: at, worker: now.worker, detail: now.detail, ..known };
+    let known = console.records[&id()]
+        .resumes
+        .first()
+        .cloned()
+        .unwrap_or_else(|| now.clone());
+    let request = ResumeRequest {
+        state,
+        state_at: at,
+        worker: now.worker,
+        detail: now.detail,
+        ..known
+    };
     hands(console, &request);
     console.poll(with(&[request], at));
     console.settle();
@@ -137,11 +160,19 @@ fn shows(console: &Console, text: &str) {
 #[track_caller]
 fn shows_not(console: &Console, text: &str) {
     let picture = picture(console);
-    assert!(!picture.contains(text), "should not be on screen: {text:?}\n{picture}");
+    assert!(
+        !picture.contains(text),
+        "should not be on screen: {text:?}\n{picture}"
+    );
 }
 
 fn notice(console: &Console) -> String {
-    console.model.notice.as_ref().map(|notice| notice.text.clone()).unwrap_or_default()
+    console
+        .model
+        .notice
+        .as_ref()
+        .map(|notice| notice.text.clone())
+        .unwrap_or_default()
 }
 
 #[test]
@@ -150,17 +181,32 @@ fn the_list_says_since_when_and_the_record_says_the_same() {
     console.keys("2");
     shows(&console, "at service 40s");
     console.keys("<Enter>");
-    shows(&console, "i Left to the service 41s  hb_7 by dana: waiting for the recoverer, until 14:17:47Z (14m");
-    shows(&console, "NEXT  wait for the recoverer, or withdraw it (a w).");
+    shows(
+        &console,
+        "i Left to the service 41s  hb_7 by dana: waiting for the recoverer, until 14:17:47Z (14m",
+    );
+    shows(
+        &console,
+        "NEXT  wait for the recoverer, or withdraw it (a w).",
+    );
     turns(&mut console, ResumeState::Unanswered);
-    shows(&console, "! NOBODY ANSWERS  hb_7, left to the service 41s by dana: no recoverer took it");
-    shows(&console, "The recoverer's last sign, 11m01s ago: attempt 3 timed out, 6 records. Call whoever runs it.");
+    shows(
+        &console,
+        "! NOBODY ANSWERS  hb_7, left to the service 41s by dana: no recoverer took it",
+    );
+    shows(
+        &console,
+        "The recoverer's last sign, 11m01s ago: attempt 3 timed out, 6 records. Call whoever runs it.",
+    );
     console.keys("<Esc>");
     shows(&console, "NO ANSWER 41s");
     turns(&mut console, ResumeState::Taken);
     shows(&console, "taken 0s");
     console.keys("<Enter>");
-    shows(&console, "recoverer-1 took it 0s ago and may be CHARGING now.");
+    shows(
+        &console,
+        "recoverer-1 took it 0s ago and may be CHARGING now.",
+    );
 }
 
 #[test]
@@ -174,7 +220,13 @@ fn the_end_is_told_wherever_one_is_and_read_back_from_the_record() {
         notice(&console),
         "hb_7 of shop-eu/ord-88213-7Q4K91 is FINISHED, says recoverer-1: charged once, ch_5150."
     );
-    assert!(console.effects.contains(&"Open(shop-eu/ord-88213-7Q4K91)".to_owned()), "{:?}", console.effects);
+    assert!(
+        console
+            .effects
+            .contains(&"Open(shop-eu/ord-88213-7Q4K91)".to_owned()),
+        "{:?}",
+        console.effects
+    );
     console.keys(":open shop-eu ord-88213-7Q4K91<Enter>");
     shows(&console, "ok FINISHED  hb_7, by recoverer-1 at 14:03:");
     shows(&console, "ASKED OF THE RECOVERER");
@@ -189,21 +241,37 @@ fn the_end_is_told_wherever_one_is_and_read_back_from_the_record() {
 #[test]
 fn every_end_has_its_words_and_only_what_needs_somebody_is_a_caution() {
     let ends = [
-        (ResumeState::Finished, "is FINISHED, says recoverer-1", "ok FINISHED"),
+        (
+            ResumeState::Finished,
+            "is FINISHED, says recoverer-1",
+            "ok FINISHED",
+        ),
         (
             ResumeState::Refused,
             "was REFUSED by recoverer-1: the order was cancelled meanwhile",
             "The recoverer REFUSED it",
         ),
-        (ResumeState::Withdrawn, "was withdrawn by operator:lee", "withdrawn by operator:lee"),
-        (ResumeState::Expired, "is over: nobody took it up in time", "NOBODY TOOK IT UP"),
+        (
+            ResumeState::Withdrawn,
+            "was withdrawn by operator:lee",
+            "withdrawn by operator:lee",
+        ),
+        (
+            ResumeState::Expired,
+            "is over: nobody took it up in time",
+            "NOBODY TOOK IT UP",
+        ),
     ];
     for (state, told, shown) in ends {
         let mut console = console(ResumeState::Waiting);
         console.keys("2<Enter>");
         console.wait(1);
         turns(&mut console, state);
-        assert!(notice(&console).contains(told), "{state:?}: {}", notice(&console));
+        assert!(
+            notice(&console).contains(told),
+            "{state:?}: {}",
+            notice(&console)
+        );
         shows(&console, shown);
         shows_not(&console, "waiting for the recoverer");
     }
@@ -214,17 +282,31 @@ fn taken_and_never_said_is_not_known_and_may_still_be_said_later() {
     let mut console = console(ResumeState::Taken);
     console.keys("2<Enter>");
     console.wait(1);
-    let mut late = ResumeRequest { worker: Some("recoverer-1".into()), ..handed_back(ResumeState::Expired) };
+    let mut late = ResumeRequest {
+        worker: Some("recoverer-1".into()),
+        ..handed_back(ResumeState::Expired)
+    };
     late.state_at = console.now.0;
     console.records.get_mut(&id()).expect("a record").resumes = vec![late.clone()];
     console.poll(with(&[late], console.now.0));
     console.settle();
-    assert!(notice(&console).contains("how it ended is NOT KNOWN"), "{}", notice(&console));
-    shows(&console, "? Left to the service, and how it ended is NOT KNOWN");
+    assert!(
+        notice(&console).contains("how it ended is NOT KNOWN"),
+        "{}",
+        notice(&console)
+    );
+    shows(
+        &console,
+        "? Left to the service, and how it ended is NOT KNOWN",
+    );
     shows(&console, "It may have charged. Look up (a l)");
     console.wait(1);
     turns(&mut console, ResumeState::Finished);
-    assert!(notice(&console).contains("is FINISHED"), "{}", notice(&console));
+    assert!(
+        notice(&console).contains("is FINISHED"),
+        "{}",
+        notice(&console)
+    );
 }
 
 #[test]
@@ -235,7 +317,10 @@ fn a_database_that_is_away_leaves_it_not_known_and_never_finished() {
         console.wait(2);
         console.fail();
     }
-    shows(&console, "? Left to the service, and now NOT KNOWN  hb_7: the picture is old.");
+    shows(
+        &console,
+        "? Left to the service, and now NOT KNOWN  hb_7: the picture is old.",
+    );
     shows(&console, "Last seen taken at 14:03:2");
     console.wait(3_600);
     shows(&console, "Last seen taken at");
@@ -244,7 +329,11 @@ fn a_database_that_is_away_leaves_it_not_known_and_never_finished() {
     shows(&console, "at service ?");
     assert_eq!(notice(&console), "");
     turns(&mut console, ResumeState::Finished);
-    assert!(notice(&console).contains("is FINISHED"), "{}", notice(&console));
+    assert!(
+        notice(&console).contains("is FINISHED"),
+        "{}",
+        notice(&console)
+    );
 }
 
 #[test]
@@ -276,7 +365,10 @@ fn readings_out_of_order_end_nothing_twice_and_reopen_nothing() {
     // A poll that was overtaken.
     let old = Polled {
         generation: 1,
-        result: Ok(std::sync::Arc::new(with(&[handed_back(ResumeState::Taken)], before))),
+        result: Ok(std::sync::Arc::new(with(
+            &[handed_back(ResumeState::Taken)],
+            before,
+        ))),
         next_try: None,
     };
     console.send(Msg::Polled(old));
@@ -298,7 +390,12 @@ fn readings_out_of_order_end_nothing_twice_and_reopen_nothing() {
 fn one_that_vanishes_is_not_known_and_told_once() {
     let mut console = console(ResumeState::Waiting);
     console.keys("2");
-    console.records.get_mut(&id()).expect("a record").resumes.clear();
+    console
+        .records
+        .get_mut(&id())
+        .expect("a record")
+        .resumes
+        .clear();
     for _ in 0..3 {
         console.wait(2);
         console.poll(with(&[], console.now.0));
@@ -323,18 +420,39 @@ fn one_that_vanishes_is_not_known_and_told_once() {
 #[test]
 fn one_that_ended_before_it_was_first_seen_is_told_all_the_same() {
     let mut console = Console::showing(incident());
-    console.model.world.hand_backs.expect(id(), Some(ResumeId(6)));
-    let older = ResumeRequest { number: ResumeId(6), ..handed_back(ResumeState::Refused) };
+    console
+        .model
+        .world
+        .hand_backs
+        .expect(id(), Some(ResumeId(6)));
+    let older = ResumeRequest {
+        number: ResumeId(6),
+        ..handed_back(ResumeState::Refused)
+    };
     console.poll(with(std::slice::from_ref(&older), noon()));
-    assert_eq!(notice(&console), "", "an earlier one of the same record is not it");
+    assert_eq!(
+        notice(&console),
+        "",
+        "an earlier one of the same record is not it"
+    );
     console.wait(2);
-    console.poll(with(&[handed_back(ResumeState::Finished), older], console.now.0));
-    assert!(notice(&console).contains("hb_7 of shop-eu/ord-88213-7Q4K91 is FINISHED"), "{}", notice(&console));
+    console.poll(with(
+        &[handed_back(ResumeState::Finished), older],
+        console.now.0,
+    ));
+    assert!(
+        notice(&console).contains("hb_7 of shop-eu/ord-88213-7Q4K91 is FINISHED"),
+        "{}",
+        notice(&console)
+    );
 }
 
 #[test]
 fn what_others_handed_back_is_shown_and_not_announced() {
-    let request = |state| ResumeRequest { operator: Operator::new("lee"), ..handed_back(state) };
+    let request = |state| ResumeRequest {
+        operator: Operator::new("lee"),
+        ..handed_back(state)
+    };
     let mut console = console_in("dark", &request(ResumeState::Taken));
     console.keys("2");
     shows(&console, "taken 12s");
@@ -345,13 +463,34 @@ fn what_others_handed_back_is_shown_and_not_announced() {
 
 #[test]
 fn two_ends_in_one_poll_are_one_notice_that_names_the_worse() {
-    let other = |state| ResumeRequest { number: ResumeId(8), id: stuck_records().remove(1).id, ..handed_back(state) };
+    let other = |state| ResumeRequest {
+        number: ResumeId(8),
+        id: stuck_records().remove(1).id,
+        ..handed_back(state)
+    };
     let mut console = console(ResumeState::Waiting);
-    console.poll(with(&[handed_back(ResumeState::Waiting), other(ResumeState::Waiting)], noon()));
+    console.poll(with(
+        &[
+            handed_back(ResumeState::Waiting),
+            other(ResumeState::Waiting),
+        ],
+        noon(),
+    ));
     console.wait(3);
-    console.poll(with(&[handed_back(ResumeState::Finished), other(ResumeState::Refused)], console.now.0));
+    console.poll(with(
+        &[
+            handed_back(ResumeState::Finished),
+            other(ResumeState::Refused),
+        ],
+        console.now.0,
+    ));
     let said = notice(&console);
-    assert!(said.contains("hb_8") && said.contains("REFUSED") && said.ends_with("And 1 more: 8 lists them."), "{said}");
+    assert!(
+        said.contains("hb_8")
+            && said.contains("REFUSED")
+            && said.ends_with("And 1 more: 8 lists them."),
+        "{said}"
+    );
 }
 
 #[test]
@@ -361,20 +500,53 @@ fn a_finished_record_that_cannot_be_read_is_asked_for_again() {
     finish(&mut console);
     console.wait(5);
     let at = console.now.0;
-    console.poll(with(&[ResumeRequest { state_at: at, ..handed_back(ResumeState::Finished) }], at));
-    console.send(Msg::RecordFacts(id(), Err(StoreError::TimedOut { what: "the record".into() })));
-    shows(&console, "? NOT KNOWN  what the record says now: no answer within the time limit (the record)");
-    let asked = |console: &Console| console.effects.iter().filter(|e| e.starts_with("Open(")).count();
+    console.poll(with(
+        &[ResumeRequest {
+            state_at: at,
+            ..handed_back(ResumeState::Finished)
+        }],
+        at,
+    ));
+    console.send(Msg::RecordFacts(
+        id(),
+        Err(StoreError::TimedOut {
+            what: "the record".into(),
+        }),
+    ));
+    shows(
+        &console,
+        "? NOT KNOWN  what the record says now: no answer within the time limit (the record)",
+    );
+    let asked = |console: &Console| {
+        console
+            .effects
+            .iter()
+            .filter(|e| e.starts_with("Open("))
+            .count()
+    };
     let before = asked(&console);
     console.wait(6);
-    console.poll(with(&[ResumeRequest { state_at: at, ..handed_back(ResumeState::Finished) }], console.now.0));
+    console.poll(with(
+        &[ResumeRequest {
+            state_at: at,
+            ..handed_back(ResumeState::Finished)
+        }],
+        console.now.0,
+    ));
     assert!(asked(&console) > before, "{:?}", console.effects);
 }
 
 #[test]
 fn a_recoverer_that_died_is_not_said_to_be_charging() {
     let mut console = console(ResumeState::Taken);
-    console.records.get_mut(&id()).expect("a record").detail.record.lease.until = Some(ago(1));
+    console
+        .records
+        .get_mut(&id())
+        .expect("a record")
+        .detail
+        .record
+        .lease
+        .until = Some(ago(1));
     console.keys("2<Enter>");
     shows(&console, "recoverer-1 took it 13s ago, its lease is over");
     shows(&console, "It may have died after charging.");
@@ -396,7 +568,10 @@ fn while_it_waits_nobody_else_goes_on_and_the_menu_says_why() {
     let mut console = console(ResumeState::Waiting);
     console.keys("2<Enter>a");
     shows(&console, "w  Withdraw the service retry");
-    shows(&console, "because: Left to the service at 14:02:47Z (hb_7): the recoverer may be charging.");
+    shows(
+        &console,
+        "because: Left to the service at 14:02:47Z (hb_7): the recoverer may be charging.",
+    );
     shows(&console, "or withdraw it first (a w).");
     for letter in ["r", "o"] {
         console.keys(letter);
@@ -452,10 +627,15 @@ fn a_withdrawal_that_came_too_late_is_said_and_read_back() {
     let mut console = console(ResumeState::Waiting);
     console.keys("2<Enter>aw<Enter>");
     console.write(REASON);
-    console.verdict = Some(Outcome::Conflict { why: "Service retry 7 was taken by recoverer-1 already.".into() });
+    console.verdict = Some(Outcome::Conflict {
+        why: "Service retry 7 was taken by recoverer-1 already.".into(),
+    });
     console.keys("<Enter>");
     shows(&console, "CONFLICT");
-    shows(&console, "Service retry 7 was taken by recoverer-1 already.");
+    shows(
+        &console,
+        "Service retry 7 was taken by recoverer-1 already.",
+    );
     shows(&console, "no  hb_7 is waiting");
 }
 
@@ -478,11 +658,23 @@ fn the_overview_counts_open_ones_and_is_calm_without() {
     shows_not(&console, "left to the service");
     console.poll(with(&[handed_back(ResumeState::Finished)], noon()));
     shows_not(&console, "left to the service ");
-    let two = ResumeRequest { number: ResumeId(8), ..handed_back(ResumeState::Taken) };
-    console.poll(with(&[two.clone(), handed_back(ResumeState::Waiting)], noon()));
-    shows(&console, "left to the service 1 waiting · 1 taken, may be charging · oldest 2m10s (8)");
+    let two = ResumeRequest {
+        number: ResumeId(8),
+        ..handed_back(ResumeState::Taken)
+    };
+    console.poll(with(
+        &[two.clone(), handed_back(ResumeState::Waiting)],
+        noon(),
+    ));
+    shows(
+        &console,
+        "left to the service 1 waiting · 1 taken, may be charging · oldest 2m10s (8)",
+    );
     console.poll(with(&[two, handed_back(ResumeState::Unanswered)], noon()));
-    shows(&console, "! left to the service 1 NOBODY ANSWERS · 1 taken, may be charging");
+    shows(
+        &console,
+        "! left to the service 1 NOBODY ANSWERS · 1 taken, may be charging",
+    );
     let calm = Snapshot {
         resumes: Answer::known(vec![handed_back(ResumeState::Unanswered)], noon()),
         ..crate::support::scenario::calm()
@@ -495,23 +687,40 @@ fn the_overview_counts_open_ones_and_is_calm_without() {
 #[test]
 fn the_audit_screen_lists_them_open_ones_first() {
     let mut console = console(ResumeState::Waiting);
-    let done =
-        ResumeRequest { number: ResumeId(9), id: stuck_records().remove(1).id, ..handed_back(ResumeState::Finished) };
+    let done = ResumeRequest {
+        number: ResumeId(9),
+        id: stuck_records().remove(1).id,
+        ..handed_back(ResumeState::Finished)
+    };
     console.poll(with(&[done, handed_back(ResumeState::Waiting)], noon()));
     console.keys("8");
     let picture = picture(&console);
-    let place = |text: &str| picture.find(text).unwrap_or_else(|| panic!("{text}\n{picture}"));
-    assert!(place("i hb_7 waiting, 40s: shop-eu/ord-88213-7Q4K91") < place("ok hb_9 finished by recoverer-1, 12s"));
+    let place = |text: &str| {
+        picture
+            .find(text)
+            .unwrap_or_else(|| panic!("{text}\n{picture}"))
+    };
+    assert!(
+        place("i hb_7 waiting, 40s: shop-eu/ord-88213-7Q4K91")
+            < place("ok hb_9 finished by recoverer-1, 12s")
+    );
 }
 
 #[test]
 fn a_demo_shows_the_way_to_its_second_seat_and_nobody_else_has_one() {
     let mut console = Console::showing(incident());
     console.keys(":second<Enter>");
-    assert_eq!(notice(&console), "Only a demo has a second seat. Here the second person has a console of their own.");
+    assert_eq!(
+        notice(&console),
+        "Only a demo has a second seat. Here the second person has a console of their own."
+    );
     console.model.world.setup.second = SecondOperator::Here;
     console.keys(":second<Enter>");
-    assert!(notice(&console).starts_with("This is the second seat:"), "{}", notice(&console));
+    assert!(
+        notice(&console).starts_with("This is the second seat:"),
+        "{}",
+        notice(&console)
+    );
     let command = "/opt/unstuck demo --join /tmp/unstuck-lab-a1B2c3";
     console.model.world.setup.second = SecondOperator::Free(command.into());
     console.keys(":second<Enter>");
@@ -531,8 +740,15 @@ fn hostile_words_of_a_recoverer_stay_words() {
     for keys in ["2", "<Enter>", "<Esc>8", "1"] {
         console.keys(keys);
         let buffer = draw(&console.model, 80, 24, console.now);
-        for c in buffer.content().iter().flat_map(|cell| cell.symbol().chars()) {
-            assert!(!c.is_control() && !['\u{202e}', '\u{200b}'].contains(&c), "{keys}: {c:?}");
+        for c in buffer
+            .content()
+            .iter()
+            .flat_map(|cell| cell.symbol().chars())
+        {
+            assert!(
+                !c.is_control() && !['\u{202e}', '\u{200b}'].contains(&c),
+                "{keys}: {c:?}"
+            );
         }
     }
     assert!(handed::next_word(&console.model.world, &id(), console.now).is_none());

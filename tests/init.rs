@@ -18,8 +18,15 @@ async fn made(tables: &str) -> (LabDatabase, PgConnectOptions) {
     let mut database = fresh_database("init").await;
     let login = database.create_login("reader", &[]).await.unwrap();
     let mut admin: PgConnection = database.admin_options().connect().await.unwrap();
-    sql::run(&mut admin, tables).await.unwrap_or_else(|error| panic!("{tables}: {error}"));
-    sql::run(&mut admin, &format!("GRANT pg_read_all_data TO {}", sql::ident(&login.name))).await.unwrap();
+    sql::run(&mut admin, tables)
+        .await
+        .unwrap_or_else(|error| panic!("{tables}: {error}"));
+    sql::run(
+        &mut admin,
+        &format!("GRANT pg_read_all_data TO {}", sql::ident(&login.name)),
+    )
+    .await
+    .unwrap();
     let reader = database.login_options(&login);
     (database, reader)
 }
@@ -27,7 +34,10 @@ async fn made(tables: &str) -> (LabDatabase, PgConnectOptions) {
 async fn found(tables: &str) -> Discovery {
     let _log = LogGuard::over(shared().await);
     let (_database, reader) = made(tables).await;
-    PgStore::new(StoreOptions::new(reader)).discover().await.unwrap()
+    PgStore::new(StoreOptions::new(reader))
+        .discover()
+        .await
+        .unwrap()
 }
 
 /// `payments.amount` of a proposal as text; with a question mark when it is not sure.
@@ -38,7 +48,9 @@ fn said(proposal: &Proposal, what: &str) -> String {
         "keys" => proposal.records.as_ref(),
         _ => proposal.outbox.as_ref(),
     };
-    let Some(relation) = relation else { return "none".to_owned() };
+    let Some(relation) = relation else {
+        return "none".to_owned();
+    };
     let (text, certainty) = match (role, relation.get(role)) {
         ("from", _) => (relation.from.clone(), relation.certainty),
         (_, None) => return "none".to_owned(),
@@ -50,15 +62,28 @@ fn said(proposal: &Proposal, what: &str) -> String {
             (text, entry.certainty)
         }
     };
-    if certainty == Certainty::Sure { text } else { format!("{text}?") }
+    if certainty == Certainty::Sure {
+        text
+    } else {
+        format!("{text}?")
+    }
 }
 
 /// Checks lines of `role = what is said`.
 async fn finds(tables: &str, expected: &str) {
     let found = found(tables).await;
-    for line in expected.lines().map(str::trim).filter(|line| !line.is_empty()) {
+    for line in expected
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.is_empty())
+    {
         let (what, wanted) = line.split_once(" = ").unwrap();
-        assert_eq!(said(&found.proposal, what), wanted, "{what} of {:#?}", found.proposal);
+        assert_eq!(
+            said(&found.proposal, what),
+            wanted,
+            "{what} of {:#?}",
+            found.proposal
+        );
     }
 }
 
@@ -139,7 +164,10 @@ async fn rows_tell_the_words_that_no_constraint_names() {
         payments.failed = declined?
         payments.provider_ref = gateway_txn_id";
     finds(tables, expected).await;
-    assert_eq!(found(tables).await.proposal.payments.unwrap().unnamed, ["Q7"]);
+    assert_eq!(
+        found(tables).await.proposal.payments.unwrap().unnamed,
+        ["Q7"]
+    );
 }
 
 #[tokio::test]
@@ -181,7 +209,11 @@ async fn a_blog_has_no_payments() {
     let tables = "
         CREATE TABLE articles (id serial PRIMARY KEY, title text, status text CHECK (status IN ('draft', 'published')), created_at timestamptz);
         CREATE TABLE comments (id serial PRIMARY KEY, article_id int REFERENCES articles, score int, status text, created_at timestamptz)";
-    finds(tables, "payments.from = none\nkeys.from = none\noutbox.from = none").await;
+    finds(
+        tables,
+        "payments.from = none\nkeys.from = none\noutbox.from = none",
+    )
+    .await;
 }
 
 const TRANSFERS: &str = "
@@ -198,11 +230,14 @@ async fn what_is_written_can_be_used_at_once_and_stays_as_a_person_changes_it() 
     let first = place.run(&["init", "--yes"]);
     assert_eq!(first.code, 0, "{first:?}");
     assert!(
-        first.said.contains("Right now: 3 payments open") && first.said.contains("Added to unstuck.toml"),
+        first.said.contains("Right now: 3 payments open")
+            && first.said.contains("Added to unstuck.toml"),
         "{first:?}"
     );
     let file = place.path().join("unstuck.toml");
-    let changed = std::fs::read_to_string(&file).unwrap().replace("provider_ref = \"rail_reference\"\n", "");
+    let changed = std::fs::read_to_string(&file)
+        .unwrap()
+        .replace("provider_ref = \"rail_reference\"\n", "");
     std::fs::write(&file, &changed).unwrap();
     let again = place.run(&["init", "--yes"]);
     assert!(again.said.contains("nothing was changed"), "{again:?}");

@@ -11,8 +11,8 @@ use crate::support::scenario::{incident, noon, stuck_records};
 
 /// Every place a key can be pressed in: keys that lead there from the start.
 const PLACES: &[&str] = &[
-    "", "2", "3", "4", "5", "5<Enter>", "6", "8", "2<Enter>", "2a", "2<Del>", "?", "2/", ":", "2al", "2an", "2ao",
-    "2 ", "2 a", "2 al", "2 ar", "7", "7/", "2v",
+    "", "2", "3", "4", "5", "5<Enter>", "6", "8", "2<Enter>", "2a", "2<Del>", "?", "2/", ":",
+    "2al", "2an", "2ao", "2 ", "2 a", "2 al", "2 ar", "7", "7/", "2v",
 ];
 
 #[test]
@@ -24,14 +24,23 @@ fn no_key_changes_anything() {
             // Asking the provider only reads: l and L do it at once, and Enter on the plan of a look-up.
             let asks = ['l', 'L'].map(Chord::char).contains(&key);
             let asked = asks || (place.ends_with("al") && key == Key::Enter.into());
-            assert!(console.lookups <= usize::from(asked), "{place:?} {key}: {} look-ups", console.lookups);
+            assert!(
+                console.lookups <= usize::from(asked),
+                "{place:?} {key}: {} look-ups",
+                console.lookups
+            );
         }
     }
 }
 
 #[test]
 fn the_delete_habits_open_the_card_and_nothing_is_sent() {
-    let habits = [Chord::plain(Key::Delete), Chord::char('D'), Chord::char('x'), Chord::ctrl('k')];
+    let habits = [
+        Chord::plain(Key::Delete),
+        Chord::char('D'),
+        Chord::char('x'),
+        Chord::ctrl('k'),
+    ];
     for place in ["", "2", "3", "4", "5", "6", "8", "2<Enter>", "2a", "2 a"] {
         for habit in habits {
             let mut console = Console::at(place);
@@ -45,13 +54,24 @@ fn the_delete_habits_open_the_card_and_nothing_is_sent() {
             };
             let before = sent(&console);
             console.key(habit);
-            assert!(matches!(console.model.dialog, Some(Dialog::NoDelete(_))), "{place:?} {habit}");
+            assert!(
+                matches!(console.model.dialog, Some(Dialog::NoDelete(_))),
+                "{place:?} {habit}"
+            );
             assert_eq!(sent(&console), before, "{place:?} {habit}");
             console.key(Key::Esc.into());
             assert!(console.model.dialog.is_none());
             console.key(habit);
-            assert!(console.model.dialog.is_none(), "the second time one line is enough");
-            let notice = console.model.notice.as_ref().map(|n| n.text.clone()).unwrap_or_default();
+            assert!(
+                console.model.dialog.is_none(),
+                "the second time one line is enough"
+            );
+            let notice = console
+                .model
+                .notice
+                .as_ref()
+                .map(|n| n.text.clone())
+                .unwrap_or_default();
             assert!(notice.contains("Del again for the full text"), "{notice}");
             console.key(habit);
             assert!(matches!(console.model.dialog, Some(Dialog::NoDelete(_))));
@@ -62,13 +82,25 @@ fn the_delete_habits_open_the_card_and_nothing_is_sent() {
 
 #[test]
 fn typed_delete_commands_open_the_card_and_are_written_down() {
-    for command in ["delete", "rm", "drop", "purge", "kill", "truncate", "DELETE"] {
+    for command in [
+        "delete", "rm", "drop", "purge", "kill", "truncate", "DELETE",
+    ] {
         let mut console = Console::at("2");
         console.keys(&format!(":{command} 7Q4K91<Enter>"));
-        assert!(matches!(console.model.dialog, Some(Dialog::NoDelete(_))), "{command}");
-        let refused: Vec<&String> = console.effects.iter().filter(|e| e.starts_with("Refused")).collect();
+        assert!(
+            matches!(console.model.dialog, Some(Dialog::NoDelete(_))),
+            "{command}"
+        );
+        let refused: Vec<&String> = console
+            .effects
+            .iter()
+            .filter(|e| e.starts_with("Refused"))
+            .collect();
         assert_eq!(refused.len(), 1, "{command}");
-        assert!(refused[0].contains(&format!(":{command} 7Q4K91")), "{refused:?}");
+        assert!(
+            refused[0].contains(&format!(":{command} 7Q4K91")),
+            "{refused:?}"
+        );
         assert_eq!(console.acts, 0);
     }
 }
@@ -78,7 +110,10 @@ fn d_twice_describes_and_backspace_does_nothing_in_lists() {
     let mut console = Console::at("2");
     console.keys("dd");
     assert!(console.model.dialog.is_none());
-    assert!(matches!(console.model.place, console::place::Place::Record(..)));
+    assert!(matches!(
+        console.model.place,
+        console::place::Place::Record(..)
+    ));
     let mut console = Console::at("2");
     let before = console.model.place.clone();
     console.keys("<BS>");
@@ -87,13 +122,24 @@ fn d_twice_describes_and_backspace_does_nothing_in_lists() {
 
 #[test]
 fn a_paste_outside_a_field_is_one_notice_and_nothing_else() {
-    for place in PLACES.iter().filter(|p| !matches!(**p, "2/" | ":" | "7" | "7/" | "2v")) {
+    for place in PLACES
+        .iter()
+        .filter(|p| !matches!(**p, "2/" | ":" | "7" | "7/" | "2v"))
+    {
         let mut console = Console::at(place);
         let (at, effects) = (console.model.place.clone(), console.effects.len());
         console.send(Msg::Paste("al\n".chars().cycle().take(2000).collect()));
-        assert_eq!((&console.model.place, console.effects.len()), (&at, effects), "{place:?}");
+        assert_eq!(
+            (&console.model.place, console.effects.len()),
+            (&at, effects),
+            "{place:?}"
+        );
         let notice = console.model.notice.as_ref().map(|n| n.text.clone());
-        assert_eq!(notice.as_deref(), Some("Ignored pasted text of 2000 characters."), "{place:?}");
+        assert_eq!(
+            notice.as_deref(),
+            Some("Ignored pasted text of 2000 characters."),
+            "{place:?}"
+        );
     }
 }
 
@@ -102,14 +148,26 @@ fn a_paste_without_brackets_is_swallowed_as_a_burst() {
     let mut console = Console::at("2");
     let start = console.now.0;
     for (i, c) in (0..).zip("al\nar\nsome text about a payment\n".repeat(20).chars()) {
-        let chord = if c == '\n' { Key::Enter.into() } else { Chord::char(c) };
+        let chord = if c == '\n' {
+            Key::Enter.into()
+        } else {
+            Chord::char(c)
+        };
         console.now = Now(start + chrono::TimeDelta::milliseconds(i));
         console.send(Msg::Key(chord));
         console.settle_reads();
     }
     assert_eq!(console.acts, 0, "{:?}", console.effects);
-    let notice = console.model.notice.as_ref().map(|n| n.text.clone()).unwrap_or_default();
-    assert!(notice.starts_with("Ignored ") && notice.ends_with("looks like pasted text."), "{notice}");
+    let notice = console
+        .model
+        .notice
+        .as_ref()
+        .map(|n| n.text.clone())
+        .unwrap_or_default();
+    assert!(
+        notice.starts_with("Ignored ") && notice.ends_with("looks like pasted text."),
+        "{notice}"
+    );
 }
 
 #[test]
@@ -134,17 +192,37 @@ fn fifty_newer_records_leave_the_cursor_where_it_was() {
     records.extend(stuck_records());
     snapshot.stuck = Answer::known(records, noon()).into();
     console.poll(snapshot);
-    assert_eq!(console.model.target(), on, "50 older and newer ones came in");
-    assert_eq!(console.model.screens.list(console::place::ScreenId::STUCK).unwrap().list.arrived(), 50);
+    assert_eq!(
+        console.model.target(),
+        on,
+        "50 older and newer ones came in"
+    );
+    assert_eq!(
+        console
+            .model
+            .screens
+            .list(console::place::ScreenId::STUCK)
+            .unwrap()
+            .list
+            .arrived(),
+        50
+    );
     console.keys("al");
     assert!(
-        console.effects.last().is_some_and(|e| e.contains(&on.as_ref().expect("a record").to_string())),
+        console
+            .effects
+            .last()
+            .is_some_and(|e| e.contains(&on.as_ref().expect("a record").to_string())),
         "{:?}",
         console.effects
     );
     let mut console = Console::at("2jj");
     console.keys("R");
-    assert_eq!(console.model.target(), on, "R sorts, the cursor stays on its record");
+    assert_eq!(
+        console.model.target(),
+        on,
+        "R sorts, the cursor stays on its record"
+    );
 }
 
 #[test]
@@ -169,18 +247,32 @@ fn a_confirm_step_cannot_be_answered_before_it_was_seen() {
     assert!(effects.is_empty(), "{effects:?}");
     let later = Now(drawn.0 + chrono::TimeDelta::milliseconds(900));
     let effects = update(&mut console.model, Msg::Key(Key::Enter.into()), later);
-    assert!(matches!(effects.as_slice(), [Effect::Check(..)]), "{effects:?}");
+    assert!(
+        matches!(effects.as_slice(), [Effect::Check(..)]),
+        "{effects:?}"
+    );
 }
 
 #[test]
 fn without_act_only_look_ups_can_be_planned() {
-    for (letter, planned) in [("l", true), ("r", false), ("o", false), ("n", false), ("h", false)] {
+    for (letter, planned) in [
+        ("l", true),
+        ("r", false),
+        ("o", false),
+        ("n", false),
+        ("h", false),
+    ] {
         let mut console = Console::with(incident(), "dark", Acting::Off);
         console.keys(&format!("2a{letter}"));
         let prepared = console.effects.iter().any(|e| e.starts_with("Prepare"));
         assert_eq!(prepared, planned, "{letter}");
         if !planned {
-            let notice = console.model.notice.as_ref().map(|n| n.text.clone()).unwrap_or_default();
+            let notice = console
+                .model
+                .notice
+                .as_ref()
+                .map(|n| n.text.clone())
+                .unwrap_or_default();
             assert!(notice.contains("Start with --act"), "{notice}");
         }
     }

@@ -22,7 +22,9 @@ use crate::support::store::{Ground, Tables};
 /// A database with these tables, and the console on it with this description.
 async fn opened(tables: &str, described: &str) -> (Ground, PgStore) {
     let mut ground = Ground::new(Tables::Plain).await;
-    ground.run("CREATE SCHEMA shop; SET search_path = shop").await;
+    ground
+        .run("CREATE SCHEMA shop; SET search_path = shop")
+        .await;
     ground.run(tables).await;
     ground.run("GRANT USAGE ON SCHEMA shop TO PUBLIC; GRANT SELECT ON ALL TABLES IN SCHEMA shop TO PUBLIC").await;
     let mut options = ground.options();
@@ -38,7 +40,12 @@ async fn audited(store: &PgStore) -> Snapshot {
 }
 
 fn alarms(snapshot: &Snapshot) -> String {
-    assess(snapshot).alarms.iter().map(|alarm| format!("{} {}", alarm.what, alarm.next)).collect::<Vec<_>>().join("\n")
+    assess(snapshot)
+        .alarms
+        .iter()
+        .map(|alarm| format!("{} {}", alarm.what, alarm.next))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 fn unknown(snapshot: &Snapshot) -> (u64, String) {
@@ -81,9 +88,15 @@ async fn a_payments_table_alone_shows_what_is_open_and_how_much() {
     let snapshot = store.poll().await.unwrap();
     // The one of this minute is not late yet.
     assert_eq!(unknown(&snapshot), (2, "EUR 21.00".to_owned()));
-    assert!(line(&snapshot).contains("At risk EUR 21.00"), "{}", line(&snapshot));
+    assert!(
+        line(&snapshot).contains("At risk EUR 21.00"),
+        "{}",
+        line(&snapshot)
+    );
     assert_eq!(snapshot.unknown.value().unwrap().len(), 3);
-    ground.run("UPDATE shop.transfers SET state = 'SETTLED' WHERE state = 'SENT'").await;
+    ground
+        .run("UPDATE shop.transfers SET state = 'SETTLED' WHERE state = 'SENT'")
+        .await;
     let calm = store.poll().await.unwrap();
     assert_eq!(assess(&calm).level, Level::Ok, "{:?}", assess(&calm).alarms);
 }
@@ -91,32 +104,60 @@ async fn a_payments_table_alone_shows_what_is_open_and_how_much() {
 #[tokio::test]
 async fn any_id_finds_its_payment_and_the_other_payments_of_its_order() {
     let (mut ground, store) = opened(TRANSFERS, TRANSFERS_DESCRIBED).await;
-    ground.run("UPDATE shop.transfers SET invoice = 7 WHERE invoice = 8").await;
+    ground
+        .run("UPDATE shop.transfers SET invoice = 7 WHERE invoice = 8")
+        .await;
     for id in ["00000000-0000-0000-0000-000000000007", "k7", "b7"] {
         let found = store.find(&SearchTerm::Id(id.to_owned())).await.unwrap();
         assert_eq!(found.len(), 1, "{id}");
         assert_eq!(found[0].money, Some(Money::new(1_050, "EUR")), "{id}");
     }
-    assert_eq!(store.find(&SearchTerm::Id("7".to_owned())).await.unwrap().len(), 2, "by the order");
-    assert_eq!(store.find(&SearchTerm::Id("not a uuid".to_owned())).await.unwrap().len(), 0);
+    assert_eq!(
+        store
+            .find(&SearchTerm::Id("7".to_owned()))
+            .await
+            .unwrap()
+            .len(),
+        2,
+        "by the order"
+    );
+    assert_eq!(
+        store
+            .find(&SearchTerm::Id("not a uuid".to_owned()))
+            .await
+            .unwrap()
+            .len(),
+        0
+    );
     let id = RecordId::new("payment", "00000000-0000-0000-0000-000000000007");
     let facts = store.record_facts(&id).await.unwrap().unwrap();
     assert_eq!(facts.detail.siblings.len(), 1);
     let case = store.case(&id).await.unwrap().unwrap();
     assert_eq!(case.payments.unwrap().len(), 2);
     let snapshot = audited(&store).await;
-    assert!(alarms(&snapshot).contains("rule I1)"), "an order paid twice: {}", alarms(&snapshot));
+    assert!(
+        alarms(&snapshot).contains("rule I1)"),
+        "an order paid twice: {}",
+        alarms(&snapshot)
+    );
 }
 
 #[tokio::test]
 async fn a_word_that_no_state_names_is_not_known() {
     let (mut ground, store) = opened(TRANSFERS, TRANSFERS_DESCRIBED).await;
-    ground.run("ALTER TYPE shop.state ADD VALUE 'ON_HOLD'").await;
+    ground
+        .run("ALTER TYPE shop.state ADD VALUE 'ON_HOLD'")
+        .await;
     ground
         .run("UPDATE shop.transfers SET state = 'ON_HOLD', made = now() AT TIME ZONE 'Asia/Jakarta' WHERE invoice < 4")
         .await;
     let snapshot = store.poll().await.unwrap();
-    assert_eq!(assess(&snapshot).level, Level::NotKnown, "{:?}", assess(&snapshot).alarms);
+    assert_eq!(
+        assess(&snapshot).level,
+        Level::NotKnown,
+        "{:?}",
+        assess(&snapshot).alarms
+    );
 }
 
 #[tokio::test]
@@ -141,7 +182,11 @@ async fn a_state_may_be_a_condition_and_an_order_may_be_paid_several_times() {
     let (_ground, store) = opened(tables, described).await;
     let snapshot = audited(&store).await;
     assert_eq!(unknown(&snapshot), (1, "USD 5.00".to_owned()));
-    assert!(!alarms(&snapshot).contains("rule I1)"), "renewals are no double charge: {}", alarms(&snapshot));
+    assert!(
+        !alarms(&snapshot).contains("rule I1)"),
+        "renewals are no double charge: {}",
+        alarms(&snapshot)
+    );
 }
 
 #[tokio::test]
@@ -161,14 +206,26 @@ async fn a_table_of_keys_alone_shows_the_stuck_ones_and_can_be_good() {
     "#;
     let (mut ground, store) = opened(tables, described).await;
     let snapshot = store.poll().await.unwrap();
-    assert_eq!(snapshot.pulse_of(Signal::Stuck).unwrap().count.least(), 2, "one of the three is young");
+    assert_eq!(
+        snapshot.pulse_of(Signal::Stuck).unwrap().count.least(),
+        2,
+        "one of the three is young"
+    );
     let stuck = snapshot.stuck.value().unwrap();
     let facts = store.record_facts(&stuck[0].id).await.unwrap().unwrap();
     assert_eq!(facts.detail.record.version, stuck[0].version);
     assert!(snapshot.signals_off[&Signal::Unknown].contains("no table of payments is mapped"));
     assert!(!assess(&snapshot).waiting.unwrap().means.contains("older"));
-    ground.run("UPDATE shop.requests SET taken = taken - interval '3 days' WHERE token = 'k-2'").await;
-    assert!(assess(&store.poll().await.unwrap()).waiting.unwrap().means.ends_with("Some are older than a day."));
+    ground
+        .run("UPDATE shop.requests SET taken = taken - interval '3 days' WHERE token = 'k-2'")
+        .await;
+    assert!(
+        assess(&store.poll().await.unwrap())
+            .waiting
+            .unwrap()
+            .means
+            .ends_with("Some are older than a day.")
+    );
     ground.run("UPDATE shop.requests SET answer = '{}'").await;
     let calm = store.poll().await.unwrap();
     assert_eq!(assess(&calm).level, Level::Ok, "{:?}", assess(&calm).alarms);
@@ -179,7 +236,12 @@ async fn a_column_that_is_not_there_is_named_with_its_line() {
     let described = TRANSFERS_DESCRIBED.replace(r#"amount = "total""#, r#"amount = "totl""#);
     let (_ground, store) = opened(TRANSFERS, &described).await;
     let said = store.connect().await.unwrap_err().to_string();
-    assert!(said.contains("unstuck.toml:6") && said.contains("totl") && said.contains("it has id, invoice"), "{said}");
+    assert!(
+        said.contains("unstuck.toml:6")
+            && said.contains("totl")
+            && said.contains("it has id, invoice"),
+        "{said}"
+    );
 }
 
 #[tokio::test]
@@ -190,14 +252,20 @@ async fn a_description_can_not_change_anything() {
         "id IN (SELECT pg_catalog.lo_create(1))",
         "shop.evil() IS NULL",
     ] {
-        let described = TRANSFERS_DESCRIBED
-            .replace(r#"open = ["SENT"]"#, &format!("open = {{ where = {} }}", serde_json::json!(evil)));
+        let described = TRANSFERS_DESCRIBED.replace(
+            r#"open = ["SENT"]"#,
+            &format!("open = {{ where = {} }}", serde_json::json!(evil)),
+        );
         let function = "CREATE FUNCTION evil() RETURNS int LANGUAGE sql AS 'SELECT 1';";
         let (_ground, store) = opened(&format!("{function}{TRANSFERS}"), &described).await;
         let said = store.connect().await.unwrap_err().to_string();
-        assert!(said.contains("unstuck.toml:9: open in [schemas.bank.tables.payments], line 1, column"), "{said}");
         assert!(
-            said.contains("; is not understood") || said.contains("Write one that is not, such as now()"),
+            said.contains("unstuck.toml:9: open in [schemas.bank.tables.payments], line 1, column"),
+            "{said}"
+        );
+        assert!(
+            said.contains("; is not understood")
+                || said.contains("Write one that is not, such as now()"),
             "{said}"
         );
     }
@@ -219,12 +287,28 @@ async fn the_server_calls_every_function_volatile_that_acts_waits_or_reaches_out
 #[tokio::test]
 async fn an_open_payment_from_the_future_or_without_a_time_is_never_good() {
     for made in ["now() + interval '1 day'", "NULL"] {
-        let (mut ground, store) =
-            opened(&TRANSFERS.replace("timestamp NOT NULL", "timestamp"), TRANSFERS_DESCRIBED).await;
-        ground.run(&format!("UPDATE shop.transfers SET made = {made} WHERE state = 'SENT'")).await;
+        let (mut ground, store) = opened(
+            &TRANSFERS.replace("timestamp NOT NULL", "timestamp"),
+            TRANSFERS_DESCRIBED,
+        )
+        .await;
+        ground
+            .run(&format!(
+                "UPDATE shop.transfers SET made = {made} WHERE state = 'SENT'"
+            ))
+            .await;
         let snapshot = store.poll().await.unwrap();
         assert_eq!(assess(&snapshot).level, Level::NotKnown, "{made}");
-        assert_eq!(snapshot.rules.iter().find(|report| report.rule.id == "I16").unwrap().breaches().len(), 3);
+        assert_eq!(
+            snapshot
+                .rules
+                .iter()
+                .find(|report| report.rule.id == "I16")
+                .unwrap()
+                .breaches()
+                .len(),
+            3
+        );
     }
 }
 
@@ -242,19 +326,45 @@ async fn only_an_index_that_refuses_every_breach_proves_a_rule() {
         let tables = format!("{TRANSFERS}; CREATE UNIQUE INDEX ON transfers {index}");
         let (_ground, store) = opened(&tables, TRANSFERS_DESCRIBED).await;
         let mut rules = store.poll().await.unwrap().rules;
-        rules.retain(|report| matches!(report.state, RuleState::Holds { reach: Reach::Index(_), .. }));
-        assert_eq!(rules.into_iter().map(|report| report.rule.id).collect::<String>(), proves, "{index}");
+        rules.retain(|report| {
+            matches!(
+                report.state,
+                RuleState::Holds {
+                    reach: Reach::Index(_),
+                    ..
+                }
+            )
+        });
+        assert_eq!(
+            rules
+                .into_iter()
+                .map(|report| report.rule.id)
+                .collect::<String>(),
+            proves,
+            "{index}"
+        );
     }
 }
 
 #[tokio::test]
 async fn an_e_mail_address_or_card_digits_give_candidates_and_never_an_answer() {
     let (mut ground, _) = opened(TRANSFERS, TRANSFERS_DESCRIBED).await;
-    ground.run("ALTER TABLE shop.transfers ADD mail text, ADD tail text").await;
-    ground.run("UPDATE shop.transfers SET mail = 'Ada@Example.org', tail = '4242' WHERE invoice = 7").await;
-    ground.run("UPDATE shop.transfers SET invoice = 4242 WHERE invoice = 9").await;
-    let described = TRANSFERS_DESCRIBED.replace("time_zone", "email = \"mail\"\ncard_last4 = \"tail\"\ntime_zone");
-    let place = Place::new().with("UNSTUCK_DATABASE_URL", &ground.url()).file("unstuck.toml", &described);
+    ground
+        .run("ALTER TABLE shop.transfers ADD mail text, ADD tail text")
+        .await;
+    ground
+        .run("UPDATE shop.transfers SET mail = 'Ada@Example.org', tail = '4242' WHERE invoice = 7")
+        .await;
+    ground
+        .run("UPDATE shop.transfers SET invoice = 4242 WHERE invoice = 9")
+        .await;
+    let described = TRANSFERS_DESCRIBED.replace(
+        "time_zone",
+        "email = \"mail\"\ncard_last4 = \"tail\"\ntime_zone",
+    );
+    let place = Place::new()
+        .with("UNSTUCK_DATABASE_URL", &ground.url())
+        .file("unstuck.toml", &described);
     let told = |text: &str| {
         let ran = place.run(&["triage", text]);
         ran.said + &ran.complained
@@ -268,11 +378,22 @@ async fn an_e_mail_address_or_card_digits_give_candidates_and_never_an_answer() 
         ("xxxx-4242", "last four digits"),
     ] {
         let told = told(text);
-        assert!(told.contains("1 candidate;") && told.contains("order 7,") && told.contains(by), "{text}: {told}");
+        assert!(
+            told.contains("1 candidate;") && told.contains("order 7,") && told.contains(by),
+            "{text}: {told}"
+        );
     }
-    assert!(told("card 4242, EUR 99.00").contains("Nothing was found"), "another amount is somebody else's");
+    assert!(
+        told("card 4242, EUR 99.00").contains("Nothing was found"),
+        "another amount is somebody else's"
+    );
     let named = told("order 4242, from ada@example.org");
-    assert!(named.contains("4242") && !named.contains("candidate") && !named.contains("Nothing was found"), "{named}");
+    assert!(
+        named.contains("4242")
+            && !named.contains("candidate")
+            && !named.contains("Nothing was found"),
+        "{named}"
+    );
 }
 
 #[tokio::test]
@@ -281,18 +402,39 @@ async fn a_distant_database_has_short_lists_and_whole_counts_until_somebody_open
     for (attention, listed) in [(Attention::Distant, 50), (Attention::Close, 100)] {
         store.set_attention(attention);
         let snapshot = store.poll().await.unwrap();
-        assert_eq!((unknown(&snapshot).0, snapshot.unknown.value().unwrap().len()), (99, listed));
+        assert_eq!(
+            (
+                unknown(&snapshot).0,
+                snapshot.unknown.value().unwrap().len()
+            ),
+            (99, listed)
+        );
     }
 }
 
 #[tokio::test]
-async fn a_ticket_has_the_right_amount_where_no_payment_is_ever_open_and_a_key_alone_is_not_known() {
+async fn a_ticket_has_the_right_amount_where_no_payment_is_ever_open_and_a_key_alone_is_not_known()
+{
     let keys = "from = \"shop.transfers\"\ncreated_at = \"made\"";
-    let described = TRANSFERS_DESCRIBED.replace(r#"open = ["SENT"]"#, "").replace(r#"from = "@payments""#, keys);
+    let described = TRANSFERS_DESCRIBED
+        .replace(r#"open = ["SENT"]"#, "")
+        .replace(r#"from = "@payments""#, keys);
     let (ground, store) = opened(TRANSFERS, &described).await;
-    let case = store.case(&RecordId::new("payment", "00000000-0000-0000-0000-000000000007")).await.unwrap().unwrap();
+    let case = store
+        .case(&RecordId::new(
+            "payment",
+            "00000000-0000-0000-0000-000000000007",
+        ))
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(case.payments.unwrap()[0].amount, Some(1_050));
-    let place = Place::new().with("UNSTUCK_DATABASE_URL", &ground.url()).file("unstuck.toml", &described);
+    let place = Place::new()
+        .with("UNSTUCK_DATABASE_URL", &ground.url())
+        .file("unstuck.toml", &described);
     let ran = place.run(&["triage", "k7"]);
-    assert!(ran.complained.contains("nothing tells its payment"), "{ran:?}");
+    assert!(
+        ran.complained.contains("nothing tells its payment"),
+        "{ran:?}"
+    );
 }

@@ -28,19 +28,37 @@ const CULPRIT: &str = "the-culprit";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
     let mut scene = Scene::open("a session", by_hand()).await;
-    let declined = ChargeScript { answer: Answer::Lost, ..ChargeScript::declined("card_declined") };
+    let declined = ChargeScript {
+        answer: Answer::Lost,
+        ..ChargeScript::declined("card_declined")
+    };
     let mut records = scene.stuck(3).await;
-    records.extend(scene.stuck_as([("NO-0001".to_owned(), "ord_no".to_owned(), declined)].into_iter()).await);
+    records.extend(
+        scene
+            .stuck_as([("NO-0001".to_owned(), "ord_no".to_owned(), declined)].into_iter())
+            .await,
+    );
     let login = scene.login("kim").await;
     let mut pooled = Scene::store_options(scene.options(&login));
     pooled.pooling = Pooling::Transaction;
-    let consoles = [scene.console("kim", &login).await, Console::open("kim", pooled, scene.adapter()).await];
+    let consoles = [
+        scene.console("kim", &login).await,
+        Console::open("kim", pooled, scene.adapter()).await,
+    ];
     for (nth, mut kim) in consoles.into_iter().enumerate() {
         kim.store.poll().await.unwrap();
         while kim.store.run_background().await.unwrap() != Background::Idle {}
-        kim.store.find(&SearchTerm::Id("ord_1".to_owned())).await.unwrap();
+        kim.store
+            .find(&SearchTerm::Id("ord_1".to_owned()))
+            .await
+            .unwrap();
         let stuck = &records[nth];
-        for request in [Request::Hold, Request::Note, Request::HandOver, Request::Release] {
+        for request in [
+            Request::Hold,
+            Request::Note,
+            Request::HandOver,
+            Request::Release,
+        ] {
             let armed = kim.armed(request, stuck).await.unwrap();
             kim.act(armed).await;
         }
@@ -59,7 +77,12 @@ async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
         assert!(kim.plan(Request::Hold, stuck).await.is_err());
         let (operator, environment) = (kim.context.operator.clone(), "demo".to_owned());
         let what = "typed: rm -rf payments; DELETE FROM payments".to_owned();
-        let event = RefusedEvent { operator, environment, what, target: Some(stuck.id.clone()) };
+        let event = RefusedEvent {
+            operator,
+            environment,
+            what,
+            target: Some(stuck.id.clone()),
+        };
         kim.store.refused(&event).await.unwrap();
         if nth == 1 {
             kim.settled().await;
@@ -67,9 +90,15 @@ async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
         }
         kim.store.poll().await.unwrap();
     }
-    assert_eq!(scene.payments("ord_no").await.split(' ').next(), Some("failed"));
+    assert_eq!(
+        scene.payments("ord_no").await.split(' ').next(),
+        Some("failed")
+    );
     let statements = scene.log.look(|watch| watch.statements);
-    assert!(statements.is_none_or(|statements| statements > 200), "{statements:?}");
+    assert!(
+        statements.is_none_or(|statements| statements > 200),
+        "{statements:?}"
+    );
     assert!(scene.asked_by_consoles() >= 3);
     let seen = scene.close().await;
     let expected = [
@@ -89,7 +118,9 @@ async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
         ("outcome note done", 2),
         ("outcome release done", 2),
     ];
-    let expected: BTreeMap<String, usize> = expected.map(|(what, count)| (what.to_owned(), count)).into();
+    let expected: BTreeMap<String, usize> = expected
+        .map(|(what, count)| (what.to_owned(), count))
+        .into();
     assert_eq!(seen.transactions, expected);
 }
 
@@ -109,22 +140,49 @@ async fn the_witnesses_see_what_must_not_be() {
     for deed in deeds {
         sqlx::query(deed).execute(&mut culprit).await.unwrap();
     }
-    let prepared = sqlx::query("DELETE FROM outbox WHERE payment_id = $1").bind("P-100").persistent(true);
+    let prepared = sqlx::query("DELETE FROM outbox WHERE payment_id = $1")
+        .bind("P-100")
+        .persistent(true);
     prepared.execute(&mut culprit).await.unwrap();
     // The tables saw each change of each transaction …
     let seen = witness::seen(&mut ground.admin, CULPRIT).await.broken;
     assert_eq!(seen.len(), 6, "{seen:#?}");
     for change in ["DELETE", "TRUNCATE", "UPDATE", "INSERT"] {
-        assert!(seen.iter().any(|one| one.contains(change)), "{change}: {seen:#?}");
+        assert!(
+            seen.iter().any(|one| one.contains(change)),
+            "{change}: {seen:#?}"
+        );
     }
-    assert!(witness::seen(&mut ground.admin, APPLICATION).await.broken.is_empty());
+    assert!(
+        witness::seen(&mut ground.admin, APPLICATION)
+            .await
+            .broken
+            .is_empty()
+    );
     // … and the log every statement, the read outside a read-only transaction too.
-    let Ok(log) = shared().await.statement_log() else { return };
+    let Ok(log) = shared().await.statement_log() else {
+        return;
+    };
     let mut watch = Watch::new(log, CULPRIT);
     watch.look();
-    assert_eq!((watch.statements, watch.broken.len()), (7, 7), "{:#?}", watch.broken);
-    for word in ["DELETE", "TRUNCATE", "UPDATE", "INSERT", "outside a read-only transaction"] {
-        assert!(watch.broken.iter().any(|one| one.contains(word)), "{word}: {:#?}", watch.broken);
+    assert_eq!(
+        (watch.statements, watch.broken.len()),
+        (7, 7),
+        "{:#?}",
+        watch.broken
+    );
+    for word in [
+        "DELETE",
+        "TRUNCATE",
+        "UPDATE",
+        "INSERT",
+        "outside a read-only transaction",
+    ] {
+        assert!(
+            watch.broken.iter().any(|one| one.contains(word)),
+            "{word}: {:#?}",
+            watch.broken
+        );
     }
 }
 
@@ -140,7 +198,10 @@ async fn no_function_of_ours_says_a_word_of_removal() {
     let query = "SELECT p.proname::text AS name, p.prosrc AS body, p.prosecdef AS definer, pg_get_userbyid(p.proowner)::text AS owner, \
         coalesce(array_to_string(p.proconfig, ','), '') AS settings, has_function_privilege('public', p.oid, 'EXECUTE') AS anybody \
         FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace WHERE n.nspname = 'unstuck' ORDER BY p.proname";
-    let rows = sqlx::query(query).fetch_all(&mut ground.admin).await.unwrap();
+    let rows = sqlx::query(query)
+        .fetch_all(&mut ground.admin)
+        .await
+        .unwrap();
     assert!(rows.len() > 30, "{}", rows.len());
     let words = regex::Regex::new(
         r"(?i)\b(?:delete|truncate|drop|alter|merge|copy|grant|revoke|execute|dblink\w*|lo_unlink|pg_terminate_backend|session_replication_role)\b",
@@ -152,14 +213,33 @@ async fn no_function_of_ours_says_a_word_of_removal() {
         let said = bare(&body);
         assert!(!words.is_match(&said), "{name}: {:?}", words.find(&said));
         // Not even in a text: there is nothing that a statement could be built from.
-        assert!(!removal.is_match(&body), "{name}: {:?}", removal.find(&body));
-        assert_eq!((row.get::<bool, _>("definer"), row.get::<bool, _>("anybody")), (true, false), "{name}");
+        assert!(
+            !removal.is_match(&body),
+            "{name}: {:?}",
+            removal.find(&body)
+        );
+        assert_eq!(
+            (row.get::<bool, _>("definer"), row.get::<bool, _>("anybody")),
+            (true, false),
+            "{name}"
+        );
         // What writes the service's tables can write nothing of ours: their triggers are the service's.
-        let owner = if name.starts_with("service_") { "unstuck_books" } else { "unstuck_definer" };
+        let owner = if name.starts_with("service_") {
+            "unstuck_books"
+        } else {
+            "unstuck_definer"
+        };
         assert_eq!(row.get::<String, _>("owner"), owner, "{name}");
-        assert!(row.get::<String, _>("settings").contains("search_path=pg_catalog, pg_temp"), "{name}");
+        assert!(
+            row.get::<String, _>("settings")
+                .contains("search_path=pg_catalog, pg_temp"),
+            "{name}"
+        );
     }
-    assert!(words.is_match(&bare("BEGIN delete\nFROM x; END")), "the scan sees");
+    assert!(
+        words.is_match(&bare("BEGIN delete\nFROM x; END")),
+        "the scan sees"
+    );
     // Whom they run as owns no table, cannot log in, and has no right to remove.
     let owned = "SELECT count(*) FROM pg_class WHERE relowner IN ('unstuck_definer'::regrole, 'unstuck_books'::regrole) AND relkind IN ('r', 'p', 'm', 'S')";
     assert_eq!(ground.number(owned).await, 0);
@@ -177,25 +257,65 @@ async fn at_the_start_a_role_with_rights_too_many_is_told_which() {
     let mut scene = Scene::open("rights", by_hand()).await;
     let login = scene.login("kim").await;
     let role = sql::ident(&login.name);
-    let facts = PgStore::new(Scene::store_options(scene.options(&login))).connect().await.unwrap();
-    assert_eq!(facts.excess_rights.value(), Some(&Vec::new()), "an operator has SELECT and EXECUTE");
+    let facts = PgStore::new(Scene::store_options(scene.options(&login)))
+        .connect()
+        .await
+        .unwrap();
+    assert_eq!(
+        facts.excess_rights.value(),
+        Some(&Vec::new()),
+        "an operator has SELECT and EXECUTE"
+    );
     let extra = [
-        (format!("GRANT DELETE ON payments TO {role}"), "DELETE on public.payments"),
-        (format!("GRANT TRUNCATE ON idempotency_keys TO {role}"), "TRUNCATE on public.idempotency_keys"),
-        (format!("GRANT UPDATE (status) ON payments TO {role}"), "UPDATE on public.payments"),
-        (format!("GRANT INSERT ON unstuck.action_log TO {role}"), "INSERT on unstuck.action_log"),
-        (format!("GRANT CREATE ON SCHEMA public TO {role}"), "CREATE on schema public"),
-        (format!("ALTER TABLE outbox OWNER TO {role}"), "OWNER on public.outbox"),
-        (format!("GRANT unstuck_definer TO {role}"), "MEMBER on role unstuck_definer"),
-        (format!("GRANT pg_write_all_data TO {role}"), "MEMBER on role pg_write_all_data"),
-        (format!("ALTER ROLE {role} CREATEROLE"), "CREATEROLE on role"),
+        (
+            format!("GRANT DELETE ON payments TO {role}"),
+            "DELETE on public.payments",
+        ),
+        (
+            format!("GRANT TRUNCATE ON idempotency_keys TO {role}"),
+            "TRUNCATE on public.idempotency_keys",
+        ),
+        (
+            format!("GRANT UPDATE (status) ON payments TO {role}"),
+            "UPDATE on public.payments",
+        ),
+        (
+            format!("GRANT INSERT ON unstuck.action_log TO {role}"),
+            "INSERT on unstuck.action_log",
+        ),
+        (
+            format!("GRANT CREATE ON SCHEMA public TO {role}"),
+            "CREATE on schema public",
+        ),
+        (
+            format!("ALTER TABLE outbox OWNER TO {role}"),
+            "OWNER on public.outbox",
+        ),
+        (
+            format!("GRANT unstuck_definer TO {role}"),
+            "MEMBER on role unstuck_definer",
+        ),
+        (
+            format!("GRANT pg_write_all_data TO {role}"),
+            "MEMBER on role pg_write_all_data",
+        ),
+        (
+            format!("ALTER ROLE {role} CREATEROLE"),
+            "CREATEROLE on role",
+        ),
         (format!("ALTER ROLE {role} SUPERUSER"), "SUPERUSER on role"),
     ];
     for (grant, said) in extra {
         scene.run(&grant).await;
-        let facts = PgStore::new(Scene::store_options(scene.options(&login))).connect().await.unwrap();
+        let facts = PgStore::new(Scene::store_options(scene.options(&login)))
+            .connect()
+            .await
+            .unwrap();
         let rights = facts.excess_rights.value().expect("the catalogue answers");
-        assert!(rights.iter().any(|right| right.starts_with(said)), "{grant}: {rights:?}");
+        assert!(
+            rights.iter().any(|right| right.starts_with(said)),
+            "{grant}: {rights:?}"
+        );
     }
     scene.run("ALTER TABLE outbox OWNER TO CURRENT_USER").await;
     scene.close().await;
@@ -235,11 +355,15 @@ async fn an_operator_who_leaves_the_console_is_refused_by_the_server() {
             _ => "operator = 'somebody'",
         };
         statements.push(format!("UPDATE {table} SET {column}"));
-        statements.extend(["DELETE FROM", "TRUNCATE", "DROP TABLE"].map(|verb| format!("{verb} {table}")));
+        statements.extend(
+            ["DELETE FROM", "TRUNCATE", "DROP TABLE"].map(|verb| format!("{verb} {table}")),
+        );
         statements.push(format!("ALTER TABLE {table} DISABLE TRIGGER ALL"));
         statements.push(format!("INSERT INTO {table} DEFAULT VALUES"));
         statements.push(format!("SELECT * FROM {table} FOR UPDATE"));
-        statements.push(format!("WITH gone AS (DELETE FROM {table} RETURNING 1) SELECT count(*) FROM gone"));
+        statements.push(format!(
+            "WITH gone AS (DELETE FROM {table} RETURNING 1) SELECT count(*) FROM gone"
+        ));
     }
     statements.extend(
         [
@@ -263,9 +387,17 @@ async fn an_operator_who_leaves_the_console_is_refused_by_the_server() {
     );
     let count = statements.len();
     for statement in statements {
-        let refused = sqlx::query(AssertSqlSafe(statement.clone())).execute(&mut raw).await;
-        let Err(sqlx::Error::Database(error)) = refused else { panic!("{statement}: {refused:?}") };
-        assert_eq!(error.code().as_deref(), Some("42501"), "{statement}: {error}");
+        let refused = sqlx::query(AssertSqlSafe(statement.clone()))
+            .execute(&mut raw)
+            .await;
+        let Err(sqlx::Error::Database(error)) = refused else {
+            panic!("{statement}: {refused:?}")
+        };
+        assert_eq!(
+            error.code().as_deref(),
+            Some("42501"),
+            "{statement}: {error}"
+        );
     }
     assert!(count >= 60, "{count}");
     // The tables' owner is stopped too where only growing is allowed.
@@ -276,23 +408,39 @@ async fn an_operator_who_leaves_the_console_is_refused_by_the_server() {
             format!("DELETE FROM {table}"),
             format!("TRUNCATE {table}"),
         ] {
-            let refused = sqlx::query(AssertSqlSafe(statement.clone())).execute(&mut admin).await;
-            let Err(sqlx::Error::Database(error)) = refused else { panic!("{statement}: {refused:?}") };
-            assert!(error.message().contains("only grows"), "{statement}: {error}");
+            let refused = sqlx::query(AssertSqlSafe(statement.clone()))
+                .execute(&mut admin)
+                .await;
+            let Err(sqlx::Error::Database(error)) = refused else {
+                panic!("{statement}: {refused:?}")
+            };
+            assert!(
+                error.message().contains("only grows"),
+                "{statement}: {error}"
+            );
         }
     }
-    assert_eq!(scene.text(everything).await, before, "nothing of it changed anything");
+    assert_eq!(
+        scene.text(everything).await,
+        before,
+        "nothing of it changed anything"
+    );
     assert!(witness::seen(&mut admin, RAW).await.transactions.is_empty());
     scene.close().await;
 }
 
 #[test]
 fn every_test_that_opens_a_console_is_watched() {
-    let mut files = vec![std::path::PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/tests"))];
+    let mut files = vec![std::path::PathBuf::from(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests"
+    ))];
     let mut watched = 0;
     while let Some(path) = files.pop() {
         if path.is_dir() {
-            let inside = std::fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path());
+            let inside = std::fs::read_dir(&path)
+                .unwrap()
+                .map(|entry| entry.unwrap().path());
             files.extend(inside.filter(|path| !path.ends_with("tests/support")));
             continue;
         }
@@ -300,11 +448,18 @@ fn every_test_that_opens_a_console_is_watched() {
             continue;
         }
         let text = std::fs::read_to_string(&path).unwrap();
-        let opens = ["PgStore::new(", "console_url()", "console_options()"].iter().any(|word| text.contains(word));
+        let opens = ["PgStore::new(", "console_url()", "console_options()"]
+            .iter()
+            .any(|word| text.contains(word));
         if opens {
-            let guarded =
-                ["LogGuard", "Ground", "Scene", "Team::", "not-the-console"].iter().any(|word| text.contains(word));
-            assert!(guarded, "{} opens a console and ends without a look at what it did", path.display());
+            let guarded = ["LogGuard", "Ground", "Scene", "Team::", "not-the-console"]
+                .iter()
+                .any(|word| text.contains(word));
+            assert!(
+                guarded,
+                "{} opens a console and ends without a look at what it did",
+                path.display()
+            );
             watched += 1;
         }
     }

@@ -4,7 +4,10 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use sqlx::{AssertSqlSafe, Column as _, Executor as _, Row as _, SqlSafeStr as _, Statement as _, TypeInfo as _};
+use sqlx::{
+    AssertSqlSafe, Column as _, Executor as _, Row as _, SqlSafeStr as _, Statement as _,
+    TypeInfo as _,
+};
 use store::install;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -16,24 +19,44 @@ use crate::support::store::{Ground, Tables, demo, policy};
 #[tokio::test]
 async fn the_reference_profile_is_recognised_whole_and_an_operator_has_no_right_too_many() {
     let mut ground = Ground::new(Tables::Installed).await;
-    ground.run("ALTER TABLE payments ADD idempotency_key text, ADD changed_at date").await;
+    ground
+        .run("ALTER TABLE payments ADD idempotency_key text, ADD changed_at date")
+        .await;
     let facts = ground.store().connect().await.unwrap();
     assert_eq!(facts.profile, "reference");
     assert_eq!(facts.off, Vec::new());
     assert_eq!(facts.read_only, None);
-    assert_eq!(facts.environment.map(|environment| environment.name).as_deref(), Some("demo"));
-    assert_eq!(facts.excess_rights.value(), Some(&Vec::new()), "{:?}", facts.excess_rights);
+    assert_eq!(
+        facts
+            .environment
+            .map(|environment| environment.name)
+            .as_deref(),
+        Some("demo")
+    );
+    assert_eq!(
+        facts.excess_rights.value(),
+        Some(&Vec::new()),
+        "{:?}",
+        facts.excess_rights
+    );
     assert!(facts.server.starts_with("PostgreSQL 1"), "{}", facts.server);
 }
 
 #[tokio::test]
 async fn installing_again_changes_nothing() {
     let mut ground = Ground::new(Tables::Installed).await;
-    let before = ground.number("SELECT count(*) FROM unstuck.action_log").await;
+    let before = ground
+        .number("SELECT count(*) FROM unstuck.action_log")
+        .await;
     let owner = StoreOptions::new(ground.database.admin_options());
     let script = install::script();
     install::apply(&owner, &script, &demo()).await.unwrap();
-    assert_eq!(ground.number("SELECT count(*) FROM unstuck.action_log").await, before);
+    assert_eq!(
+        ground
+            .number("SELECT count(*) FROM unstuck.action_log")
+            .await,
+        before
+    );
     let refused = install::apply(&ground.options(), &script, &demo()).await;
     assert!(refused.is_err(), "an operator installs nothing");
 }
@@ -43,9 +66,15 @@ async fn missing_indexes_are_named_with_the_statement_that_makes_them() {
     let mut ground = Ground::new(Tables::Plain).await;
     let store = ground.store();
     let missing = store.missing_indexes().await.unwrap();
-    let index = missing.iter().find(|index| index.definition.contains("ix_payments_order")).unwrap();
+    let index = missing
+        .iter()
+        .find(|index| index.definition.contains("ix_payments_order"))
+        .unwrap();
     ground.run(&index.definition).await;
-    assert_eq!(store.missing_indexes().await.unwrap().len(), missing.len() - 1);
+    assert_eq!(
+        store.missing_indexes().await.unwrap().len(),
+        missing.len() - 1
+    );
 }
 
 #[tokio::test]
@@ -54,7 +83,10 @@ async fn a_superuser_is_told_so() {
     let options = StoreOptions::new(ground.database.admin_options());
     let facts = PgStore::new(options).connect().await.unwrap();
     let rights = facts.excess_rights.value().unwrap();
-    assert!(rights.iter().any(|right| right.starts_with("SUPERUSER")), "{rights:?}");
+    assert!(
+        rights.iter().any(|right| right.starts_with("SUPERUSER")),
+        "{rights:?}"
+    );
 }
 
 #[tokio::test]
@@ -63,7 +95,11 @@ async fn without_schema_unstuck_the_console_only_reads_and_says_what_to_do() {
     let store = ground.store();
     let facts = store.connect().await.unwrap();
     assert!(facts.read_only.unwrap().contains("unstuck install --print"));
-    let off: Vec<&str> = facts.off.iter().map(|panel| panel.question.as_str()).collect();
+    let off: Vec<&str> = facts
+        .off
+        .iter()
+        .map(|panel| panel.question.as_str())
+        .collect();
     assert_eq!(
         off,
         [
@@ -81,36 +117,59 @@ async fn without_schema_unstuck_the_console_only_reads_and_says_what_to_do() {
     );
     let snapshot = store.poll().await.unwrap();
     assert!(snapshot.stuck.value().is_some(), "{:?}", snapshot.stuck);
-    assert!(snapshot.log.why_not().unwrap().contains("unstuck install --print"));
+    assert!(
+        snapshot
+            .log
+            .why_not()
+            .unwrap()
+            .contains("unstuck install --print")
+    );
 }
 
 #[tokio::test]
 async fn a_table_that_does_not_fit_switches_one_panel_off_and_its_column_is_named() {
     let mut ground = Ground::new(Tables::Installed).await;
-    ground.run("ALTER TABLE service_events RENAME COLUMN who TO whom").await;
+    ground
+        .run("ALTER TABLE service_events RENAME COLUMN who TO whom")
+        .await;
     let store = ground.store();
     let facts = store.connect().await.unwrap();
     assert_eq!(facts.off.len(), 1, "{:?}", facts.off);
     let said = facts.off[0].why.clone();
-    assert!(said.contains("get_changes") && said.contains("column e.who does not exist"), "{said}");
+    assert!(
+        said.contains("get_changes") && said.contains("column e.who does not exist"),
+        "{said}"
+    );
     let snapshot = store.poll().await.unwrap();
     assert_eq!(snapshot.changes.why_not(), Some(said.as_str()));
-    assert!(snapshot.pulse.value().is_some() && snapshot.stuck.value().is_some() && snapshot.rates.value().is_some());
+    assert!(
+        snapshot.pulse.value().is_some()
+            && snapshot.stuck.value().is_some()
+            && snapshot.rates.value().is_some()
+    );
 }
 
 #[tokio::test]
 async fn a_database_that_is_nearly_the_reference_one_is_told_what_it_lacks() {
     let mut ground = Ground::new(Tables::Plain).await;
-    ground.run("ALTER TABLE payments RENAME COLUMN order_id TO order_number").await;
+    ground
+        .run("ALTER TABLE payments RENAME COLUMN order_id TO order_number")
+        .await;
     let error = ground.store().connect().await.unwrap_err().to_string();
     assert!(error.contains("also have payments.order_id"), "{error}");
 }
 
 /// Name and type of every column that a statement answers with.
 async fn columns(ground: &mut Ground, sql: &str) -> String {
-    let statement = ground.admin.prepare(AssertSqlSafe(sql.to_owned()).into_sql_str()).await;
+    let statement = ground
+        .admin
+        .prepare(AssertSqlSafe(sql.to_owned()).into_sql_str())
+        .await;
     let statement = statement.unwrap_or_else(|error| panic!("{error}: {sql}"));
-    let columns = statement.columns().iter().map(|column| format!("{} {}", column.name(), column.type_info().name()));
+    let columns = statement
+        .columns()
+        .iter()
+        .map(|column| format!("{} {}", column.name(), column.type_info().name()));
     columns.collect::<Vec<_>>().join(", ").to_lowercase()
 }
 
@@ -122,17 +181,29 @@ async fn every_question_answers_with_the_same_columns_whatever_is_installed() {
     for installed in [Installed::Yes, Installed::Notes, Installed::No] {
         let reference = Profile::reference(installed);
         for question in Question::all() {
-            let Ok(checked) = reference.question(question) else { continue };
+            let Ok(checked) = reference.question(question) else {
+                continue;
+            };
             let found = columns(&mut ground, checked.sql()).await;
-            let known = answers.entry(question.word()).or_insert_with(|| found.clone());
+            let known = answers
+                .entry(question.word())
+                .or_insert_with(|| found.clone());
             assert_eq!(*known, found, "{}", checked.file());
         }
         for file in &reference.rules {
             let found = columns(&mut ground, file.checked.sql()).await;
-            assert_eq!(*answers.entry("rules").or_insert_with(|| found.clone()), found, "{}", file.rule.id);
+            assert_eq!(
+                *answers.entry("rules").or_insert_with(|| found.clone()),
+                found,
+                "{}",
+                file.rule.id
+            );
         }
     }
-    let answers: Vec<String> = answers.iter().map(|(question, columns)| format!("{question}: {columns}")).collect();
+    let answers: Vec<String> = answers
+        .iter()
+        .map(|(question, columns)| format!("{question}: {columns}"))
+        .collect();
     insta::assert_snapshot!("answers", answers.join("\n"));
 }
 
@@ -148,8 +219,15 @@ async fn audit(ground: &mut Ground, rules: &[RuleFile]) -> BTreeMap<String, usiz
         let query = sqlx::query(AssertSqlSafe(file.checked.sql().to_owned()))
             .bind(chrono::DateTime::UNIX_EPOCH)
             .bind(chrono::DateTime::from_timestamp(32_503_680_000, 0));
-        let query = if file.checked.parameters() > 2 { query.bind(policy.clone()) } else { query };
-        let rows = query.fetch_all(&mut ground.admin).await.unwrap_or_else(|error| panic!("{}: {error}", file.rule.id));
+        let query = if file.checked.parameters() > 2 {
+            query.bind(policy.clone())
+        } else {
+            query
+        };
+        let rows = query
+            .fetch_all(&mut ground.admin)
+            .await
+            .unwrap_or_else(|error| panic!("{}: {error}", file.rule.id));
         if !rows.is_empty() {
             found.insert(file.rule.id.clone(), rows.len());
         }
@@ -162,21 +240,37 @@ async fn every_rule_finds_what_was_planted_for_it_and_nothing_else() {
     let mut ground = Ground::new(Tables::Plain).await;
     let rules = reference_rules();
     assert_eq!(rules.len(), 16);
-    assert_eq!(audit(&mut ground, &rules).await, BTreeMap::new(), "clean.sql is clean");
+    assert_eq!(
+        audit(&mut ground, &rules).await,
+        BTreeMap::new(),
+        "clean.sql is clean"
+    );
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/violations");
     for number in 1..=16 {
         let text = fs::read_to_string(format!("{folder}/i{number:02}.sql")).unwrap();
-        let header: String = text.lines().take_while(|line| line.starts_with("--")).collect();
+        let header: String = text
+            .lines()
+            .take_while(|line| line.starts_with("--"))
+            .collect();
         let planted: usize = header
             .split("Breaches: ")
             .nth(1)
-            .and_then(|rest| rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok())
+            .and_then(|rest| {
+                rest.split(|c: char| !c.is_ascii_digit())
+                    .next()?
+                    .parse()
+                    .ok()
+            })
             .unwrap_or_else(|| panic!("i{number:02}.sql does not say how many breaches: {header}"));
         ground.run("BEGIN").await;
         ground.run(&text).await;
         let found = audit(&mut ground, &rules).await;
         ground.run("ROLLBACK").await;
-        assert_eq!(found, BTreeMap::from([(format!("I{number}"), planted)]), "i{number:02}.sql");
+        assert_eq!(
+            found,
+            BTreeMap::from([(format!("I{number}"), planted)]),
+            "i{number:02}.sql"
+        );
     }
 }
 
@@ -184,24 +278,41 @@ async fn every_rule_finds_what_was_planted_for_it_and_nothing_else() {
 #[tokio::test]
 async fn rules_find_the_same_however_the_past_is_cut() {
     let mut ground = Ground::new(Tables::Plain).await;
-    ground.run(include_str!("fixtures/violations/i03.sql")).await;
-    ground.run(include_str!("fixtures/violations/i05.sql")).await;
+    ground
+        .run(include_str!("fixtures/violations/i03.sql"))
+        .await;
+    ground
+        .run(include_str!("fixtures/violations/i05.sql"))
+        .await;
     // A second success of each key, minutes after the first.
     let second = "INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency) \
         SELECT 'again-' || id, order_id, scope, key, provider, status, amount, currency FROM payments WHERE status = 'succeeded'";
     ground.run(second).await;
-    for file in reference_rules().iter().filter(|file| ["I3", "I5"].contains(&file.rule.id.as_str())) {
-        let rule = file.checked.sql().replace("$1", "(cut - $1::interval)").replace("$2", "cut").replace("$3", "$2");
+    for file in reference_rules()
+        .iter()
+        .filter(|file| ["I3", "I5"].contains(&file.rule.id.as_str()))
+    {
+        let rule = file
+            .checked
+            .sql()
+            .replace("$1", "(cut - $1::interval)")
+            .replace("$2", "cut")
+            .replace("$3", "$2");
         let all = format!(
             "SELECT array_agg(DISTINCT r::text) FROM generate_series(now(), now() - interval '1 day', -$1::interval) cut, LATERAL ({rule}) r"
         );
         let mut found: Vec<Vec<String>> = Vec::new();
         for length in ["2 days", "17 minutes", "41 seconds"] {
-            let query =
-                sqlx::query_scalar(AssertSqlSafe(all.clone())).bind(length).bind(serde_json::json!(policy().rules));
+            let query = sqlx::query_scalar(AssertSqlSafe(all.clone()))
+                .bind(length)
+                .bind(serde_json::json!(policy().rules));
             found.push(query.fetch_one(&mut ground.admin).await.unwrap());
         }
-        assert!(found[0].len() > 1 && found.iter().all(|cut| *cut == found[0]), "{}: {found:#?}", file.rule.id);
+        assert!(
+            found[0].len() > 1 && found.iter().all(|cut| *cut == found[0]),
+            "{}: {found:#?}",
+            file.rule.id
+        );
     }
 }
 
@@ -225,7 +336,11 @@ async fn the_signals_are_those_that_one_lookup_per_record_finds() {
         )
         .await;
     let reference = Profile::reference(Installed::Yes);
-    let fast = reference.question(Question::Pulse).unwrap().sql().to_owned();
+    let fast = reference
+        .question(Question::Pulse)
+        .unwrap()
+        .sql()
+        .to_owned();
     let mut found = Vec::new();
     for text in [PULSE_BY_LOOKUP.to_owned(), fast] {
         let rows = format!(
@@ -233,7 +348,14 @@ async fn the_signals_are_those_that_one_lookup_per_record_finds() {
              WHERE q.signal <> 'xmin'"
         );
         let query = sqlx::query(AssertSqlSafe(rows)).bind(5_i64).bind(60_i64);
-        found.push(ground.admin.fetch_one(query).await.unwrap().get::<String, _>(0));
+        found.push(
+            ground
+                .admin
+                .fetch_one(query)
+                .await
+                .unwrap()
+                .get::<String, _>(0),
+        );
     }
     assert_eq!(found[0], found[1]);
     assert!(found[0].lines().count() > 10, "{}", found[0]);

@@ -26,11 +26,17 @@ fn shows(console: &Console, text: &str) {
 #[track_caller]
 fn shows_not(console: &Console, text: &str) {
     let picture = picture(console, 80, 24);
-    assert!(!picture.contains(text), "should not be on screen: {text:?}\n{picture}");
+    assert!(
+        !picture.contains(text),
+        "should not be on screen: {text:?}\n{picture}"
+    );
 }
 
 fn with(all: Reconciliation) -> Snapshot {
-    Snapshot { reconciliation: Answer::known(all, noon()), ..incident() }
+    Snapshot {
+        reconciliation: Answer::known(all, noon()),
+        ..incident()
+    }
 }
 
 fn at_six(snapshot: Snapshot) -> Console {
@@ -47,31 +53,52 @@ fn order(console: &Console) -> Vec<i64> {
 fn breaks_stand_with_their_kind_money_and_age_and_currencies_are_never_added() {
     let console = at_six(incident());
     shows(&console, "[6 Settled 4]");
-    shows(&console, "acme-psp: settlement-2026-11-29.csv, 41206 lines, loaded 5h00m ago; and 1 more.");
+    shows(
+        &console,
+        "acme-psp: settlement-2026-11-29.csv, 41206 lines, loaded 5h00m ago; and 1 more.",
+    );
     // 19.90 EUR against 19.90 USD is no difference of nothing: both sides are in question.
-    shows(&console, "! 4 breaks · EUR 227.68 + USD 19.90 · oldest 1d07h · Matched 99.995%");
+    shows(
+        &console,
+        "! 4 breaks · EUR 227.68 + USD 19.90 · oldest 1d07h · Matched 99.995%",
+    );
     shows(&console, "<1h 1   1-24h 1   24-48h 2   >48h 0");
     shows(&console, "theirs, not ours: likely stuck");
-    shows(&console, "A break is a question, not an error. This screen never changes the books.");
-    shows(&console, "Theirs EUR 1,206,327.34 · ours EUR 1,206,440.22 · as it states itself");
+    shows(
+        &console,
+        "A break is a question, not an error. This screen never changes the books.",
+    );
+    shows(
+        &console,
+        "Theirs EUR 1,206,327.34 · ours EUR 1,206,440.22 · as it states itself",
+    );
     assert_eq!(order(&console), [64, 66, 68, 71], "oldest first");
 }
 
 #[test]
 fn what_is_not_known_is_never_zero() {
     let none = at_six(with(Reconciliation::default()));
-    shows(&none, "NOT KNOWN  No settlement report is loaded: nothing was compared.");
+    shows(
+        &none,
+        "NOT KNOWN  No settlement report is loaded: nothing was compared.",
+    );
     shows(&none, "unstuck reconcile --provider stripe FILE");
     shows(&none, "[6 Settled]");
     shows_not(&none, "No breaks");
     let failed = at_six(nothing_known());
-    shows(&failed, "NOT KNOWN  where the reports and our books disagree: there is no schema");
+    shows(
+        &failed,
+        "NOT KNOWN  where the reports and our books disagree: there is no schema",
+    );
     shows(&failed, "[6 Settled ?]");
     let mut console = Console::showing(nothing_known());
     console.keys("1");
     let row = picture(&console, 140, 40);
     assert!(!row.contains("mismatch"), "{row}");
-    let unstated = at_six(with(Reconciliation { reports: matching().reports.split_off(1), breaks: vec![] }));
+    let unstated = at_six(with(Reconciliation {
+        reports: matching().reports.split_off(1),
+        breaks: vec![],
+    }));
     shows(&unstated, "not stated by the provider");
     shows(&unstated, "ok No breaks.");
 }
@@ -92,17 +119,35 @@ fn one_line_in_a_million_that_does_not_match_is_not_rounded_away() {
 fn the_overview_counts_what_is_older_than_a_day_and_leads_here() {
     let mut console = Console::showing(incident());
     let wide = picture(&console, 140, 40);
-    assert!(wide.contains(" ! 2 settlement mismatches older than a day"), "{wide}");
-    while !picture(&console, 140, 40).is_empty() && console.model.place.screen() == ScreenId::OVERVIEW {
-        let at = console.screen::<console::screen::overview::State>(ScreenId::OVERVIEW).list.position().expect("a row");
-        if at + 1 == console.screen::<console::screen::overview::State>(ScreenId::OVERVIEW).list.order().len() {
+    assert!(
+        wide.contains(" ! 2 settlement mismatches older than a day"),
+        "{wide}"
+    );
+    while !picture(&console, 140, 40).is_empty()
+        && console.model.place.screen() == ScreenId::OVERVIEW
+    {
+        let at = console
+            .screen::<console::screen::overview::State>(ScreenId::OVERVIEW)
+            .list
+            .position()
+            .expect("a row");
+        if at + 1
+            == console
+                .screen::<console::screen::overview::State>(ScreenId::OVERVIEW)
+                .list
+                .order()
+                .len()
+        {
             console.keys("<Enter>");
             break;
         }
         console.keys("j");
     }
     assert_eq!(console.model.place.screen(), ScreenId::SETTLEMENT);
-    assert!(!picture(&Console::showing(calm()), 140, 40).contains("mismatch"), "quiet when there is none");
+    assert!(
+        !picture(&Console::showing(calm()), 140, 40).contains("mismatch"),
+        "quiet when there is none"
+    );
 }
 
 #[test]
@@ -128,14 +173,21 @@ fn f_shows_one_kind_after_the_other_and_then_all() {
     let mut all = breaks();
     all.breaks.retain(|one| one.kind != K::Orphan);
     console.poll(with(all));
-    assert_eq!((settlement(&console).kind, order(&console)), (None, vec![64, 66, 68]));
+    assert_eq!(
+        (settlement(&console).kind, order(&console)),
+        (None, vec![64, 66, 68])
+    );
 }
 
 #[test]
 fn o_sorts_and_a_poll_does_not_move_rows() {
     let mut console = at_six(incident());
     console.keys("o");
-    assert_eq!(order(&console), [68, 64, 71, 66], "two currencies cannot be weighed: first");
+    assert_eq!(
+        order(&console),
+        [68, 64, 71, 66],
+        "two currencies cannot be weighed: first"
+    );
     console.keys("o");
     assert_eq!(order(&console), [71, 64, 66, 68]);
     console.keys("O");
@@ -149,7 +201,11 @@ fn o_sorts_and_a_poll_does_not_move_rows() {
     all.breaks.retain(|one| one.number != 64);
     console.poll(with(all));
     assert_eq!(order(&console), [71, 66, 68]);
-    assert_eq!(settlement(&console).list.cursor().copied(), under, "the cursor is on an identity");
+    assert_eq!(
+        settlement(&console).list.cursor().copied(),
+        under,
+        "the cursor is on an identity"
+    );
     shows(&console, "i 1 new: press R to take them in.");
     console.keys("R");
     assert_eq!(order(&console), [71, 90, 66, 68]);
@@ -168,7 +224,11 @@ fn enter_opens_the_record_when_there_is_one_and_the_menu_acts_on_it() {
     assert_eq!(console.model.place, Place::Record(id, ScreenId::SETTLEMENT));
     console.keys("<Esc>");
     assert_eq!(console.model.place, Place::Screen(ScreenId::SETTLEMENT));
-    assert_eq!(settlement(&console).list.cursor(), Some(&71), "back on the same row");
+    assert_eq!(
+        settlement(&console).list.cursor(),
+        Some(&71),
+        "back on the same row"
+    );
     console.keys("ah");
     shows(&console, "Escalate");
     assert_eq!((console.acts, console.lookups), (0, 0));
@@ -190,7 +250,12 @@ fn y_copies_the_break_in_words_that_are_safe_to_paste() {
     let mut hostile = at_six(with(hostile_breaks()));
     hostile.keys("Gy");
     let copied = hostile.copied.first().expect("a text");
-    assert!(copied.chars().all(|c| !c.is_control() && c != '\u{202e}' && c != '\u{200b}'), "{copied:?}");
+    assert!(
+        copied
+            .chars()
+            .all(|c| !c.is_control() && c != '\u{202e}' && c != '\u{200b}'),
+        "{copied:?}"
+    );
 }
 
 #[test]
@@ -198,18 +263,38 @@ fn e_writes_the_breaks_that_are_listed() {
     let mut console = at_six(incident());
     console.keys("e");
     let file = &console.desk.exported[0];
-    let stamp = file.name.strip_suffix(".csv").expect("comma-separated values");
+    let stamp = file
+        .name
+        .strip_suffix(".csv")
+        .expect("comma-separated values");
     assert!(stamp.starts_with("breaks-20261130T"), "{stamp}");
     assert_eq!(file.text.lines().count(), 5, "{}", file.text);
-    assert!(file.text.lines().nth(1).is_some_and(|line| line.starts_with("\"rb_64\"")), "{}", file.text);
+    assert!(
+        file.text
+            .lines()
+            .nth(1)
+            .is_some_and(|line| line.starts_with("\"rb_64\"")),
+        "{}",
+        file.text
+    );
     console.keys("fe");
     let of_one_kind = &console.desk.exported[2];
-    assert!(of_one_kind.text.lines().count() < 5, "what f hides is not written: {}", of_one_kind.text);
+    assert!(
+        of_one_kind.text.lines().count() < 5,
+        "what f hides is not written: {}",
+        of_one_kind.text
+    );
     let mut console = at_six(with(hostile_breaks()));
     console.keys("e");
     let text = &console.desk.exported[0].text;
-    assert!(!text.contains('\u{1b}') && text.lines().skip(1).all(|line| line.starts_with("\"rb_")), "{text}");
-    let mut console = at_six(with(Reconciliation { breaks: vec![], ..breaks() }));
+    assert!(
+        !text.contains('\u{1b}') && text.lines().skip(1).all(|line| line.starts_with("\"rb_")),
+        "{text}"
+    );
+    let mut console = at_six(with(Reconciliation {
+        breaks: vec![],
+        ..breaks()
+    }));
     console.keys("e");
     shows(&console, "There is no row to export here.");
     assert!(console.desk.exported.is_empty() && console.acts == 0);
@@ -252,7 +337,10 @@ fn what_does_not_add_up_is_not_called_good() {
     let mut all = matching();
     all.reports[0].matched -= 2;
     let console = at_six(with(all.clone()));
-    shows(&console, " ? No break is open, and yet not every line matched. Matched 99.995%");
+    shows(
+        &console,
+        " ? No break is open, and yet not every line matched. Matched 99.995%",
+    );
     shows_not(&console, "ok ");
     all.reports[0].matched = u64::MAX;
     let console = at_six(with(all.clone()));
@@ -274,11 +362,16 @@ fn a_moment_in_the_future_does_not_make_a_break_new() {
 #[test]
 fn a_recording_from_before_reports_were_asked_for_still_plays() {
     let mut old = serde_json::to_value(incident()).expect("a value");
-    old.as_object_mut().expect("an object").remove("reconciliation");
+    old.as_object_mut()
+        .expect("an object")
+        .remove("reconciliation");
     let read: Snapshot = serde_json::from_value(old).expect("a picture");
     shows(&at_six(read), "it was not asked about");
     let new = serde_json::to_value(incident()).expect("a value");
-    assert_eq!(serde_json::from_value::<Snapshot>(new).expect("a picture"), incident());
+    assert_eq!(
+        serde_json::from_value::<Snapshot>(new).expect("a picture"),
+        incident()
+    );
 }
 
 fn settlement(console: &Console) -> &console::screen::reconciliation::State {

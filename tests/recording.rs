@@ -56,8 +56,16 @@ fn a_film_shows_at_every_moment_what_was_shown() {
     console.keys("g<Enter>ar<Esc>al<Enter>");
     console.wait(3);
     console.keys("<Enter>ar<Enter>");
-    console.write("xxxx xxxxx xx xxxxxxxx xxxx").keys("<Tab>").write("INC-2291").keys("<Enter>");
-    console.write("pr··").keys("<BS><BS>").write(PHRASE.strip_prefix("pr").expect("its beginning")).keys("<Enter>");
+    console
+        .write("xxxx xxxxx xx xxxxxxxx xxxx")
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
+    console
+        .write("pr··")
+        .keys("<BS><BS>")
+        .write(PHRASE.strip_prefix("pr").expect("its beginning"))
+        .keys("<Enter>");
     console.wait(2);
     console.keys("<Enter><Esc>8jj1<Del><Esc>z3J:stuck<Enter>?jj<Esc>[");
     console.send(Msg::Paste("something nobody asked for".into()));
@@ -89,27 +97,55 @@ fn a_run_over_several_records_is_filmed_without_what_was_typed() {
     console.each = Some(crate::bulk::captured);
     console.keys("2 j j al<Enter>").write("3").keys("<Enter>");
     console.run_for(3);
-    console.keys("<Esc>ar<Enter>").write("Anna Meier called").keys("<Tab>").write("INC-2291").keys("<Enter>");
-    console.write("hunter2").keys("<C-u>").write(crate::bulk::PHRASE).keys("<Enter>");
+    console
+        .keys("<Esc>ar<Enter>")
+        .write("Anna Meier called")
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
+    console
+        .write("hunter2")
+        .keys("<C-u>")
+        .write(crate::bulk::PHRASE)
+        .keys("<Enter>");
     console.wait(1);
-    assert_eq!((console.lookups, console.acts), (3, 1), "three look-ups and the canary");
+    assert_eq!(
+        (console.lookups, console.acts),
+        (3, 1),
+        "three look-ups and the canary"
+    );
     let film = film(console);
     let text = film.text();
     for word in ["Anna", "Meier", "hunter"] {
         assert!(!text.contains(word), "{word}");
     }
     let last = words(&film.pictures.last().expect("a picture").1);
-    assert!(last.contains("Canary done") && last.contains("DONE"), "{last}");
+    assert!(
+        last.contains("Canary done") && last.contains("DONE"),
+        "{last}"
+    );
 }
 
 #[test]
 fn nothing_that_was_typed_and_nobody_s_words_are_in_a_film() {
     let mut console = filmed(incident());
     console.keys("2<Enter>al<Enter><Enter>ar<Enter>");
-    console.write("Anna Meier called: charged twice").keys("<Tab>").write("INC-2291").keys("<Enter>");
-    console.write("hunter2").keys("<C-u>").write(PHRASE).keys("<Enter>");
+    console
+        .write("Anna Meier called: charged twice")
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
+    console
+        .write("hunter2")
+        .keys("<C-u>")
+        .write(PHRASE)
+        .keys("<Enter>");
     assert_eq!(console.acts, 1, "the real console gets this far");
-    console.keys("yy<Enter><Esc>ah<Enter>").write("Marguerite").keys("<Tab>").write("she waits for a call back");
+    console
+        .keys("yy<Enter><Esc>ah<Enter>")
+        .write("Marguerite")
+        .keys("<Tab>")
+        .write("she waits for a call back");
     console.send(Msg::Paste("Anna's passport".into()));
     console
         .keys("<Esc>1")
@@ -118,13 +154,30 @@ fn nothing_that_was_typed_and_nobody_s_words_are_in_a_film() {
     console.send(Msg::Paste("correct horse".into()));
     console.keys("<Esc><Esc>89");
     let film = film(console);
-    let (text, real): (String, String) = (film.text(), film.pictures.iter().map(|(shown, _)| words(shown)).collect());
+    let (text, real): (String, String) = (
+        film.text(),
+        film.pictures
+            .iter()
+            .map(|(shown, _)| words(shown))
+            .collect(),
+    );
     // What a person typed, and the log's reasons and notes: whatever the database keeps of people's words.
-    for typed in ["Anna", "Meier", "hunter2", "Marguerite", "call back", "Wilhelmine", "customer called"] {
+    for typed in [
+        "Anna",
+        "Meier",
+        "hunter2",
+        "Marguerite",
+        "call back",
+        "Wilhelmine",
+        "customer called",
+    ] {
         assert!(real.contains(typed), "the real console shows it: {typed}");
         assert!(!text.contains(typed), "{typed}");
     }
-    assert!(text.contains("ok DONE") && text.contains(PHRASE), "the film gets through the guard");
+    assert!(
+        text.contains("ok DONE") && text.contains(PHRASE),
+        "the film gets through the guard"
+    );
 }
 
 #[test]
@@ -132,7 +185,10 @@ fn a_command_that_opens_a_record_leads_there_without_its_arguments() {
     let id = stuck_records().remove(2).id;
     let mut console = filmed(incident());
     console.keys(&format!("5:open {} {}<Enter>", id.scope, id.key));
-    assert_eq!(console.model.place, Place::Record(id.clone(), ScreenId::RULES));
+    assert_eq!(
+        console.model.place,
+        Place::Record(id.clone(), ScreenId::RULES)
+    );
     let film = film(console);
     let (shown, filmed) = film.pictures.last().expect("a picture");
     assert_eq!(words(filmed), words(shown));
@@ -145,12 +201,16 @@ fn what_names_a_customer_is_masked_and_stays_the_same_thing() {
         value[0].id = RecordId::new("anna@example.org", "k-1");
         value[1].id = RecordId::new("anna@example.org", "k-2");
     }
-    snapshot.recoverer = Answer::not_known("postgres://ops:hunter2@db/payments says no; card 4111 1111 1111 1111");
+    snapshot.recoverer =
+        Answer::not_known("postgres://ops:hunter2@db/payments says no; card 4111 1111 1111 1111");
     let mut console = filmed(snapshot);
     console.keys("21");
     let text = film(console).text();
     for secret in ["anna@", "hunter2", "4111"] {
         assert!(!text.contains(secret), "{secret}");
     }
-    assert!(text.matches("<e-mail 3>").count() >= 2, "two records of one customer: {text}");
+    assert!(
+        text.matches("<e-mail 3>").count() >= 2,
+        "two records of one customer: {text}"
+    );
 }

@@ -31,19 +31,34 @@ const TABLES: &str = "SELECT n.nspname || '.' || c.relname AS name, (SELECT quot
 
 async fn refused(line: &mut PgConnection, statement: &str) {
     let answer = line.execute(AssertSqlSafe(statement.to_owned())).await;
-    let Err(sqlx::Error::Database(error)) = answer else { panic!("{statement}: {answer:?}") };
-    assert_eq!(error.code().as_deref(), Some("42501"), "{statement}: {error}");
+    let Err(sqlx::Error::Database(error)) = answer else {
+        panic!("{statement}: {answer:?}")
+    };
+    assert_eq!(
+        error.code().as_deref(),
+        Some("42501"),
+        "{statement}: {error}"
+    );
 }
 
 async fn pairs(ground: &mut Ground, query: &'static str, second: &str) -> Vec<(String, String)> {
-    let rows = sqlx::query(query).fetch_all(&mut ground.admin).await.unwrap();
-    rows.iter().map(|row| (row.get("name"), row.get(second))).collect()
+    let rows = sqlx::query(query)
+        .fetch_all(&mut ground.admin)
+        .await
+        .unwrap();
+    rows.iter()
+        .map(|row| (row.get("name"), row.get(second)))
+        .collect()
 }
 
 #[tokio::test]
 async fn an_operator_may_call_what_the_console_calls_and_a_reader_nothing() {
     let mut ground = Ground::new(Tables::Installed).await;
-    let login = ground.database.create_login("reader", &["unstuck_reader"]).await.unwrap();
+    let login = ground
+        .database
+        .create_login("reader", &["unstuck_reader"])
+        .await
+        .unwrap();
     let mut reader = ground.in_psql_as(&login).await;
     let mut operator = ground.in_psql().await;
     let before = ground.text(EVERYTHING).await;
@@ -61,19 +76,40 @@ async fn an_operator_may_call_what_the_console_calls_and_a_reader_nothing() {
         }
     }
     assert!(inner >= 25, "{inner}");
-    let listed = store::calls::CALLS.iter().map(ToString::to_string).collect();
-    assert_eq!(offered, listed, "queries/install and the store's calls.rs name the same functions");
-    for needed in guard::action::Request::ALL.iter().filter_map(|request| request.function()) {
-        assert!(offered.contains(needed), "{needed} is not in queries/install");
+    let listed = store::calls::CALLS
+        .iter()
+        .map(ToString::to_string)
+        .collect();
+    assert_eq!(
+        offered, listed,
+        "queries/install and the store's calls.rs name the same functions"
+    );
+    for needed in guard::action::Request::ALL
+        .iter()
+        .filter_map(|request| request.function())
+    {
+        assert!(
+            offered.contains(needed),
+            "{needed} is not in queries/install"
+        );
     }
     assert_eq!(ground.text(EVERYTHING).await, before);
-    assert_eq!(ground.number("SELECT count(*) FROM unstuck.action_log").await, 1);
+    assert_eq!(
+        ground
+            .number("SELECT count(*) FROM unstuck.action_log")
+            .await,
+        1
+    );
 }
 
 #[tokio::test]
 async fn a_reader_reads() {
     let mut ground = Ground::new(Tables::Installed).await;
-    let login = ground.database.create_login("reader", &["unstuck_reader"]).await.unwrap();
+    let login = ground
+        .database
+        .create_login("reader", &["unstuck_reader"])
+        .await
+        .unwrap();
     let mut reader = ground.in_psql_as(&login).await;
     let before = ground.text(EVERYTHING).await;
     let tables = pairs(&mut ground, TABLES, "field").await;
@@ -87,7 +123,9 @@ async fn a_reader_reads() {
             format!("INSERT INTO {table} DEFAULT VALUES"),
             format!("ALTER TABLE {table} DISABLE TRIGGER ALL"),
             format!("ALTER TABLE {table} ADD COLUMN mine int"),
-            format!("CREATE TRIGGER mine AFTER INSERT ON {table} EXECUTE FUNCTION unstuck.refuse_change()"),
+            format!(
+                "CREATE TRIGGER mine AFTER INSERT ON {table} EXECUTE FUNCTION unstuck.refuse_change()"
+            ),
             format!("CREATE INDEX ON {table} ({field})"),
             format!("SELECT {field} FROM {table} FOR UPDATE"),
         ] {
@@ -116,18 +154,27 @@ async fn a_reader_reads() {
 
 /// Version and attempt of acme k-102 as they are.
 async fn as_read(ground: &mut Ground) -> Value {
-    let version = ground.text("SELECT unstuck.service_version('acme', 'k-102')").await;
+    let version = ground
+        .text("SELECT unstuck.service_version('acme', 'k-102')")
+        .await;
     json!({ "version": version, "attempt": 1 })
 }
 
 fn assert_is(said: &Said, outcome: &str, why: &str) {
-    assert!(said.is(outcome, why), "{outcome} with {why:?}, not {said:?}");
+    assert!(
+        said.is(outcome, why),
+        "{outcome} with {why:?}, not {said:?}"
+    );
 }
 
 #[tokio::test]
 async fn a_forged_order_is_refused_by_the_server() {
     let mut ground = Ground::new(Tables::Installed).await;
-    let login = ground.database.create_login("lee", &["unstuck_operator"]).await.unwrap();
+    let login = ground
+        .database
+        .create_login("lee", &["unstuck_operator"])
+        .await
+        .unwrap();
     let (mut kim, mut lee) = (ground.in_psql().await, ground.in_psql_as(&login).await);
     let read = as_read(&mut ground).await;
     let before = ground.text(EVERYTHING).await;
@@ -142,40 +189,99 @@ async fn a_forged_order_is_refused_by_the_server() {
     for (function, action) in functions {
         // Without an intent, and with a number that is none.
         for number in [Value::Null, json!(1), json!(9_999_999)] {
-            let said = call(&mut kim, function, &order(&over(read.clone(), &json!({ "intent": number })))).await;
+            let said = call(
+                &mut kim,
+                function,
+                &order(&over(read.clone(), &json!({ "intent": number }))),
+            )
+            .await;
             assert_is(&said, "refused", "The log has no such intent");
         }
         let real = intent(&mut kim, action, &read).await;
         for (forged, why) in [
-            (json!({ "plan_hash": "p2" }), "for another action, record or plan"),
-            (json!({ "plan_hash": null }), "for another action, record or plan"),
-            (json!({ "key": "k-103" }), "for another action, record or plan"),
-            (json!({ "scope": "other" }), "for another action, record or plan"),
+            (
+                json!({ "plan_hash": "p2" }),
+                "for another action, record or plan",
+            ),
+            (
+                json!({ "plan_hash": null }),
+                "for another action, record or plan",
+            ),
+            (
+                json!({ "key": "k-103" }),
+                "for another action, record or plan",
+            ),
+            (
+                json!({ "scope": "other" }),
+                "for another action, record or plan",
+            ),
             (json!({ "operator": "lee" }), "Make your own plan"),
-            (json!({ "environment": "prod" }), "The plan is for environment prod, this database is demo"),
+            (
+                json!({ "environment": "prod" }),
+                "The plan is for environment prod, this database is demo",
+            ),
         ] {
             // An order that does not fit its intent leaves the intent as it is, so each can be tried.
             let fits = forged.get("environment").is_some();
-            let named = if fits { intent(&mut kim, action, &read).await } else { real.clone() };
-            assert_is(&call(&mut kim, function, &over(named, &forged)).await, "refused", why);
+            let named = if fits {
+                intent(&mut kim, action, &read).await
+            } else {
+                real.clone()
+            };
+            assert_is(
+                &call(&mut kim, function, &over(named, &forged)).await,
+                "refused",
+                why,
+            );
         }
         // Another login with all the right words.
-        assert_is(&call(&mut lee, function, &real).await, "refused", "Make your own plan");
+        assert_is(
+            &call(&mut lee, function, &real).await,
+            "refused",
+            "Make your own plan",
+        );
         // The intent of another action.
-        let (other, _) = functions.into_iter().find(|(_, word)| *word != action).unwrap();
-        assert_is(&call(&mut kim, other, &real).await, "refused", "for another action, record or plan");
+        let (other, _) = functions
+            .into_iter()
+            .find(|(_, word)| *word != action)
+            .unwrap();
+        assert_is(
+            &call(&mut kim, other, &real).await,
+            "refused",
+            "for another action, record or plan",
+        );
         // In a transaction that sees an old picture.
-        kim.execute("BEGIN ISOLATION LEVEL REPEATABLE READ").await.unwrap();
-        assert_is(&call(&mut kim, function, &real).await, "refused", "must run in READ COMMITTED");
+        kim.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
+            .await
+            .unwrap();
+        assert_is(
+            &call(&mut kim, function, &real).await,
+            "refused",
+            "must run in READ COMMITTED",
+        );
         kim.execute("ROLLBACK").await.unwrap();
         // Closed: the order comes too late.
         assert_eq!(
-            call(&mut lee, "do_close", &json!({ "intent": real["intent"], "operator": "lee" })).await.outcome,
+            call(
+                &mut lee,
+                "do_close",
+                &json!({ "intent": real["intent"], "operator": "lee" })
+            )
+            .await
+            .outcome,
             "done"
         );
-        assert_is(&call(&mut kim, function, &real).await, "conflict", "already ended: not done");
+        assert_is(
+            &call(&mut kim, function, &real).await,
+            "conflict",
+            "already ended: not done",
+        );
     }
-    assert_eq!(ground.text(EVERYTHING).await, before, "nothing of it changed anything");
+    assert_eq!(
+        ground.text(EVERYTHING).await,
+        before,
+        "nothing of it changed anything"
+    );
     // Every try is in the log, under the login that made it.
     let tries = "SELECT count(*) FROM unstuck.action_log WHERE entry = 'event' AND result = 'refused' AND session_role LIKE 'lee%'";
     assert_eq!(ground.number(tries).await, 6);
@@ -184,7 +290,11 @@ async fn a_forged_order_is_refused_by_the_server() {
 #[tokio::test]
 async fn an_old_picture_or_somebody_elses_look_up_is_no_ground_to_act_on() {
     let mut ground = Ground::new(Tables::Installed).await;
-    let login = ground.database.create_login("lee", &["unstuck_operator"]).await.unwrap();
+    let login = ground
+        .database
+        .create_login("lee", &["unstuck_operator"])
+        .await
+        .unwrap();
     let (mut kim, mut lee) = (ground.in_psql().await, ground.in_psql_as(&login).await);
     let read = as_read(&mut ground).await;
     let looked = intent(&mut lee, "lookup", &json!({ "operator": "lee" })).await;
@@ -195,20 +305,83 @@ async fn an_old_picture_or_somebody_elses_look_up_is_no_ground_to_act_on() {
             "amount": 4200, "captured": 4200, "refunded": 0, "currency": "EUR", "created_at": null, "live": false,
         }],
     });
-    assert_eq!(call(&mut lee, "do_evidence", &over(looked, &json!({ "evidence": evidence }))).await.outcome, "done");
+    assert_eq!(
+        call(
+            &mut lee,
+            "do_evidence",
+            &over(looked, &json!({ "evidence": evidence }))
+        )
+        .await
+        .outcome,
+        "done"
+    );
     let theirs = ground.number("SELECT max(id) FROM unstuck.evidence").await;
     let before = ground.text(EVERYTHING).await;
     let expect = json!({ "payment_id": "P-102", "provider_ref": "ch_102", "amount": 4200, "currency": "EUR" });
     for (function, action, forged, outcome, why) in [
-        ("do_hold", "hold", json!({ "version": "00" }), "conflict", "changed since the plan was made"),
-        ("do_hold", "hold", json!({ "version": null }), "conflict", "changed since the plan was made"),
-        ("do_hold", "hold", json!({ "attempt": 7 }), "conflict", "The lease was taken"),
-        ("do_hold", "hold", json!({ "hold_seconds": -5 }), "refused", "at least a second"),
-        ("do_release", "release", json!({ "version": "00" }), "conflict", "changed since the plan was made"),
-        ("do_release", "release", json!({}), "refused", "Nobody holds this record"),
-        ("do_adopt", "adopt", json!({ "evidence_id": null }), "refused", "No stored look-up is named"),
-        ("do_adopt", "adopt", json!({ "evidence_id": 9_999 }), "refused", "No stored look-up is named"),
-        ("do_adopt", "adopt", json!({ "evidence_id": theirs }), "refused", "Look the payment up yourself"),
+        (
+            "do_hold",
+            "hold",
+            json!({ "version": "00" }),
+            "conflict",
+            "changed since the plan was made",
+        ),
+        (
+            "do_hold",
+            "hold",
+            json!({ "version": null }),
+            "conflict",
+            "changed since the plan was made",
+        ),
+        (
+            "do_hold",
+            "hold",
+            json!({ "attempt": 7 }),
+            "conflict",
+            "The lease was taken",
+        ),
+        (
+            "do_hold",
+            "hold",
+            json!({ "hold_seconds": -5 }),
+            "refused",
+            "at least a second",
+        ),
+        (
+            "do_release",
+            "release",
+            json!({ "version": "00" }),
+            "conflict",
+            "changed since the plan was made",
+        ),
+        (
+            "do_release",
+            "release",
+            json!({}),
+            "refused",
+            "Nobody holds this record",
+        ),
+        (
+            "do_adopt",
+            "adopt",
+            json!({ "evidence_id": null }),
+            "refused",
+            "No stored look-up is named",
+        ),
+        (
+            "do_adopt",
+            "adopt",
+            json!({ "evidence_id": 9_999 }),
+            "refused",
+            "No stored look-up is named",
+        ),
+        (
+            "do_adopt",
+            "adopt",
+            json!({ "evidence_id": theirs }),
+            "refused",
+            "Look the payment up yourself",
+        ),
         (
             "do_fail",
             "fail",
@@ -220,16 +393,29 @@ async fn an_old_picture_or_somebody_elses_look_up_is_no_ground_to_act_on() {
         let more = over(over(read.clone(), &json!({ "expect": expect })), &forged);
         let ordered = intent(&mut kim, action, &more).await;
         assert_is(&call(&mut kim, function, &ordered).await, outcome, why);
-        assert_is(&call(&mut kim, function, &ordered).await, "conflict", "already ended");
+        assert_is(
+            &call(&mut kim, function, &ordered).await,
+            "conflict",
+            "already ended",
+        );
     }
-    assert_eq!(ground.text(EVERYTHING).await, before, "nothing of it changed anything");
+    assert_eq!(
+        ground.text(EVERYTHING).await,
+        before,
+        "nothing of it changed anything"
+    );
 }
 
 /// The ground as production, and what a console configured for it connects with.
 async fn production(ground: &mut Ground) -> StoreOptions {
-    ground.run("SELECT unstuck.set_environment('eu-1', 'production')").await;
+    ground
+        .run("SELECT unstuck.set_environment('eu-1', 'production')")
+        .await;
     let mut options = ground.options();
-    options.environment = Some(Environment { name: "eu-1".to_owned(), kind: EnvironmentKind::Production });
+    options.environment = Some(Environment {
+        name: "eu-1".to_owned(),
+        kind: EnvironmentKind::Production,
+    });
     options
 }
 
@@ -238,31 +424,60 @@ async fn in_production_a_role_with_rights_too_many_reads_and_is_told_which() {
     let mut ground = Ground::new(Tables::Installed).await;
     let options = production(&mut ground).await;
     let facts = PgStore::new(options.clone()).connect().await.unwrap();
-    assert_eq!(facts.read_only, None, "an operator and nothing else may act");
+    assert_eq!(
+        facts.read_only, None,
+        "an operator and nothing else may act"
+    );
     let role = demo::sql::ident(&facts.role);
-    ground.run(&format!("GRANT UPDATE ON payments TO {role}")).await;
+    ground
+        .run(&format!("GRANT UPDATE ON payments TO {role}"))
+        .await;
     let store = PgStore::new(options.clone());
     let why = store.connect().await.unwrap().read_only.expect("read only");
-    assert!(why.contains("UPDATE on public.payments") && why.contains("unstuck_operator"), "{why}");
+    assert!(
+        why.contains("UPDATE on public.payments") && why.contains("unstuck_operator"),
+        "{why}"
+    );
     // Reading goes on, and with it look-ups: what they need is the record.
     let snapshot = store::postgres::PgStore::poll(&store).await.unwrap();
     assert!(snapshot.stuck.value().is_some());
     let id = payments::ids::RecordId::new("acme", "k-102");
-    assert!(store::postgres::PgStore::record_facts(&store, &id).await.unwrap().is_some());
+    assert!(
+        store::postgres::PgStore::record_facts(&store, &id)
+            .await
+            .unwrap()
+            .is_some()
+    );
     // Nothing is written either, not even that something was refused.
-    let rows = ground.number("SELECT count(*) FROM unstuck.action_log").await;
+    let rows = ground
+        .number("SELECT count(*) FROM unstuck.action_log")
+        .await;
     let event = guard::log::RefusedEvent {
         operator: payments::ids::Operator::new("kim"),
         environment: "eu-1".to_owned(),
         what: "typed: rm".to_owned(),
         target: None,
     };
-    assert!(store::postgres::PgStore::refused(&store, &event).await.is_err());
-    assert_eq!(ground.number("SELECT count(*) FROM unstuck.action_log").await, rows);
+    assert!(
+        store::postgres::PgStore::refused(&store, &event)
+            .await
+            .is_err()
+    );
+    assert_eq!(
+        ground
+            .number("SELECT count(*) FROM unstuck.action_log")
+            .await,
+        rows
+    );
     // The superuser is the worst of them.
     let mut root = StoreOptions::new(ground.database.admin_options());
     root.environment.clone_from(&options.environment);
-    let why = PgStore::new(root).connect().await.unwrap().read_only.expect("read only");
+    let why = PgStore::new(root)
+        .connect()
+        .await
+        .unwrap()
+        .read_only
+        .expect("read only");
     assert!(why.contains("SUPERUSER on role"), "{why}");
 }
 
@@ -274,7 +489,9 @@ async fn in_production_a_function_that_is_not_offered_is_a_right_too_many() {
     for (grant, revoke, named) in [
         (
             format!("GRANT EXECUTE ON FUNCTION unstuck.set_approval_limit(text, bigint) TO {role}"),
-            format!("REVOKE EXECUTE ON FUNCTION unstuck.set_approval_limit(text, bigint) FROM {role}"),
+            format!(
+                "REVOKE EXECUTE ON FUNCTION unstuck.set_approval_limit(text, bigint) FROM {role}"
+            ),
             "unstuck.set_approval_limit",
         ),
         (
@@ -294,23 +511,49 @@ async fn in_production_a_function_that_is_not_offered_is_a_right_too_many() {
         ),
     ] {
         ground.run(&grant).await;
-        let why = PgStore::new(options.clone()).connect().await.unwrap().read_only.expect(named);
+        let why = PgStore::new(options.clone())
+            .connect()
+            .await
+            .unwrap()
+            .read_only
+            .expect(named);
         assert!(why.contains(named), "{why}");
         ground.run(&revoke).await;
-        assert_eq!(PgStore::new(options.clone()).connect().await.unwrap().read_only, None, "{named}");
+        assert_eq!(
+            PgStore::new(options.clone())
+                .connect()
+                .await
+                .unwrap()
+                .read_only,
+            None,
+            "{named}"
+        );
     }
 }
 
 #[tokio::test]
 async fn in_production_rights_that_are_not_known_are_too_many() {
     let mut ground = Ground::new(Tables::Installed).await;
-    ground.run("REVOKE SELECT ON pg_catalog.pg_roles FROM PUBLIC").await;
+    ground
+        .run("REVOKE SELECT ON pg_catalog.pg_roles FROM PUBLIC")
+        .await;
     let elsewhere = ground.store().connect().await.unwrap();
     assert!(elsewhere.excess_rights.value().is_none());
-    assert_eq!(elsewhere.read_only, None, "elsewhere the doctor says so, and work goes on");
+    assert_eq!(
+        elsewhere.read_only, None,
+        "elsewhere the doctor says so, and work goes on"
+    );
     let options = production(&mut ground).await;
-    let why = PgStore::new(options).connect().await.unwrap().read_only.expect("read only");
-    assert!(why.contains("What this role may do is not known (") && why.contains("get_rights.sql"), "{why}");
+    let why = PgStore::new(options)
+        .connect()
+        .await
+        .unwrap()
+        .read_only
+        .expect("read only");
+    assert!(
+        why.contains("What this role may do is not known (") && why.contains("get_rights.sql"),
+        "{why}"
+    );
 }
 
 #[tokio::test]
@@ -329,8 +572,19 @@ async fn when_console_and_database_disagree_about_the_environment_the_console_re
         ),
     ] {
         let mut options = ground.options();
-        options.environment = Some(Environment { name: name.to_owned(), kind });
-        assert_eq!(PgStore::new(options).connect().await.unwrap().read_only.as_deref(), Some(said));
+        options.environment = Some(Environment {
+            name: name.to_owned(),
+            kind,
+        });
+        assert_eq!(
+            PgStore::new(options)
+                .connect()
+                .await
+                .unwrap()
+                .read_only
+                .as_deref(),
+            Some(said)
+        );
     }
 }
 
@@ -338,12 +592,21 @@ async fn when_console_and_database_disagree_about_the_environment_the_console_re
 async fn a_login_that_may_not_act_hears_it_before_the_plan_and_still_looks_up() {
     let mut ground = Ground::new(Tables::Installed).await;
     for (group, only_reads) in [("unstuck_reader", true), ("unstuck_approver", false)] {
-        ground.login = ground.database.create_login("dana", &[group]).await.unwrap();
+        ground.login = ground
+            .database
+            .create_login("dana", &[group])
+            .await
+            .unwrap();
         let facts = ground.store().connect().await.unwrap();
         assert_eq!(facts.read_only.is_some(), only_reads, "{group}");
-        let mut console = crate::support::console::Console::showing(crate::support::scenario::incident());
+        let mut console =
+            crate::support::console::Console::showing(crate::support::scenario::incident());
         console.send(console::Msg::Connected(Box::new(facts)));
-        console.keys("2l").shows("ok DONE").keys("ar").shows("is no operator");
+        console
+            .keys("2l")
+            .shows("ok DONE")
+            .keys("ar")
+            .shows("is no operator");
         assert!(console.model.plan().is_none(), "{group}");
     }
 }

@@ -23,7 +23,9 @@ use unicode_width::UnicodeWidthChar as _;
 
 use crate::support::console::Console;
 use crate::support::picture::{draw, picture, words};
-use crate::support::scenario::{self, calm, hostile, incident, nothing_known, record, record_facts};
+use crate::support::scenario::{
+    self, calm, hostile, incident, nothing_known, record, record_facts,
+};
 use crate::support::second;
 use crate::{bulk, drill, habits, ticket};
 
@@ -47,7 +49,12 @@ fn looked_up(look: &str, more: &str) -> Console {
 fn confirmed(look: &str, verdict: Option<Outcome>) -> Console {
     let mut console = looked_up(look, "ar<Enter>");
     console.verdict = verdict;
-    console.write(REASON).keys("<Tab>").write("INC-2291").keys("<Enter>").write("prod shop-eu 7Q4K91 EUR 128.40");
+    console
+        .write(REASON)
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>")
+        .write("prod shop-eu 7Q4K91 EUR 128.40");
     console.keys("<Enter>");
     console
 }
@@ -66,10 +73,19 @@ fn lost(look: &str, keys: &str) -> Console {
 /// A record that is done, and that I3 names.
 fn done(look: &str, payment: PaymentStatus) -> Console {
     let mut console = Console::with(incident(), look, Acting::On);
-    let mut record = record("shop-eu", "ord-88252-4QPE63", "ord_88252", 7_500, 517, RecoveryPoint::Done);
+    let mut record = record(
+        "shop-eu",
+        "ord-88252-4QPE63",
+        "ord_88252",
+        7_500,
+        517,
+        RecoveryPoint::Done,
+    );
     (record.status, record.payment_status) = (RecordStatus::Done, Some(payment));
     let at = console.now.0;
-    console.records.insert(record.id.clone(), record_facts(&record, at));
+    console
+        .records
+        .insert(record.id.clone(), record_facts(&record, at));
     console.keys(":open shop-eu ord-88252-4QPE63<Enter>");
     console
 }
@@ -91,29 +107,51 @@ fn refused_retries() -> Snapshot {
     let mut report = snapshot.rules[0].clone();
     report.rule.id = "I15".into();
     report.rule.sentence = "no honest retry is refused".into();
-    report.state = RuleState::Violated { checked_at: at, breaches: vec![breach], since: at };
+    report.state = RuleState::Violated {
+        checked_at: at,
+        breaches: vec![breach],
+        since: at,
+    };
     snapshot.rules.push(report);
     snapshot
 }
 
 fn late_standby() -> Snapshot {
-    let what = "The last 45 s are NOT KNOWN: this standby shows its primary as it was at 14:02:46Z.".to_owned();
+    let what =
+        "The last 45 s are NOT KNOWN: this standby shows its primary as it was at 14:02:46Z."
+            .to_owned();
     let next = "Ask the primary, or find out why its changes do not arrive.".to_owned();
-    Snapshot { behind: Seconds(45), doubts: vec![Doubt { what, next }], ..calm() }
+    Snapshot {
+        behind: Seconds(45),
+        doubts: vec![Doubt { what, next }],
+        ..calm()
+    }
 }
 
 /// Another database shares the provider, and does not answer.
 fn beside_a_silent_one() -> Snapshot {
-    let (mut snapshot, why) = (calm(), "charges that may be of us, whose books cannot be read");
-    let off = |one| RuleReport { state: RuleState::Off { why: why.to_owned() }, ..one };
-    snapshot.rules.extend(payments::sweep::reports(&[]).into_iter().map(off));
+    let (mut snapshot, why) = (
+        calm(),
+        "charges that may be of us, whose books cannot be read",
+    );
+    let off = |one| RuleReport {
+        state: RuleState::Off {
+            why: why.to_owned(),
+        },
+        ..one
+    };
+    snapshot
+        .rules
+        .extend(payments::sweep::reports(&[]).into_iter().map(off));
     snapshot
 }
 
 /// What most teams have: a table of payments, and nothing beside it.
 fn payments_only() -> Snapshot {
     fn off<T>() -> Answer<T> {
-        Answer::Off { why: "no table is mapped".to_owned() }
+        Answer::Off {
+            why: "no table is mapped".to_owned(),
+        }
     }
     let mut snapshot = Snapshot {
         stuck: off().into(),
@@ -126,20 +164,36 @@ fn payments_only() -> Snapshot {
         rules: Vec::new(),
         ..incident()
     };
-    for signal in [Signal::Stuck, Signal::Outbox, Signal::Webhooks, Signal::HandedOver] {
-        snapshot.signals_off.insert(signal, "no table is mapped".to_owned());
+    for signal in [
+        Signal::Stuck,
+        Signal::Outbox,
+        Signal::Webhooks,
+        Signal::HandedOver,
+    ] {
+        snapshot
+            .signals_off
+            .insert(signal, "no table is mapped".to_owned());
         if let Answer::Known { value, .. } = &mut snapshot.pulse {
             value.retain(|pulse| pulse.signal != signal);
         }
     }
-    Snapshot { at_risk: None, ..snapshot }
+    Snapshot {
+        at_risk: None,
+        ..snapshot
+    }
 }
 
 const SCENES: &[Scene] = &[
-    ("waiting for the first poll", |look| Console::blank(look, Acting::On)),
+    ("waiting for the first poll", |look| {
+        Console::blank(look, Acting::On)
+    }),
     ("overview", |look| at(look, "")),
-    ("overview on a good day", |look| Console::with(calm(), look, Acting::On)),
-    ("overview, nothing known", |look| Console::with(nothing_known(), look, Acting::Off)),
+    ("overview on a good day", |look| {
+        Console::with(calm(), look, Acting::On)
+    }),
+    ("overview, nothing known", |look| {
+        Console::with(nothing_known(), look, Acting::Off)
+    }),
     ("stuck", |look| at(look, "2jj")),
     ("stuck, hostile text", |look| {
         let mut console = Console::with(hostile(), look, Acting::On);
@@ -190,15 +244,22 @@ const SCENES: &[Scene] = &[
         console.keys("2j<Enter>");
         console
     }),
-    ("record, done and named by a broken rule", |look| done(look, PaymentStatus::Failed)),
-    ("record, done and a payment left over", |look| done(look, PaymentStatus::Pending)),
-    ("record, not there", |look| at(look, ":open shop-eu none<Enter>")),
+    ("record, done and named by a broken rule", |look| {
+        done(look, PaymentStatus::Failed)
+    }),
+    ("record, done and a payment left over", |look| {
+        done(look, PaymentStatus::Pending)
+    }),
+    ("record, not there", |look| {
+        at(look, ":open shop-eu none<Enter>")
+    }),
     ("record, raw", |look| at(look, "2<Enter>t")),
     ("ticket, nothing asked", |look| at(look, "7")),
     ("ticket, a sentence in the box", |look| {
         let mut console = at(look, "7");
-        console
-            .send(Msg::Paste("Hello, I was charged twice for ord_88213,\nEUR 128.40 each. Please help! Dana".into()));
+        console.send(Msg::Paste(
+            "Hello, I was charged twice for ord_88213,\nEUR 128.40 each. Please help! Dana".into(),
+        ));
         console
     }),
     ("ticket, nothing found", |look| at(look, "7/ord_1<Enter>")),
@@ -208,10 +269,18 @@ const SCENES: &[Scene] = &[
         console
     }),
     ("ticket, several found", |look| ticket::several(look)),
-    ("ticket, charged twice", |look| ticket::answered(look, "twice")),
-    ("ticket, one charge and a hold", |look| ticket::answered(look, "hold")),
-    ("ticket, not known", |look| ticket::answered(look, "contradiction")),
-    ("ticket, the provider was not asked", |look| ticket::not_asked(look)),
+    ("ticket, charged twice", |look| {
+        ticket::answered(look, "twice")
+    }),
+    ("ticket, one charge and a hold", |look| {
+        ticket::answered(look, "hold")
+    }),
+    ("ticket, not known", |look| {
+        ticket::answered(look, "contradiction")
+    }),
+    ("ticket, the provider was not asked", |look| {
+        ticket::not_asked(look)
+    }),
     ("ticket, scrolled", |look| {
         let mut console = ticket::answered(look, "hold");
         console.keys("jjjjjjjj");
@@ -233,8 +302,10 @@ const SCENES: &[Scene] = &[
     ("look-up: result", |look| at(look, "2<Enter>al<Enter>")),
     ("look-up: not found", |look| {
         let mut console = at(look, "2<Enter>al");
-        console.provider =
-            LookupOutcome::NotFound { absence: Absence::Consistent, why: "no charge with this key".into() };
+        console.provider = LookupOutcome::NotFound {
+            absence: Absence::Consistent,
+            why: "no charge with this key".into(),
+        };
         console.keys("<Enter>");
         console
     }),
@@ -242,23 +313,40 @@ const SCENES: &[Scene] = &[
     ("resume: refused before a look-up", |look| at(look, "2ar")),
     ("resume: reason not enough", |look| {
         let mut console = looked_up(look, "ar<Enter>");
-        console.write("fix").keys("<Tab>").write("INC-2291").keys("<Enter>");
+        console
+            .write("fix")
+            .keys("<Tab>")
+            .write("INC-2291")
+            .keys("<Enter>");
         console
     }),
     ("resume: phrase", |look| {
         let mut console = looked_up(look, "ar<Enter>");
-        console.write(REASON).keys("<Tab>").write("INC-2291").keys("<Enter>").write("prod shop-eu 7Q4K");
+        console
+            .write(REASON)
+            .keys("<Tab>")
+            .write("INC-2291")
+            .keys("<Enter>")
+            .write("prod shop-eu 7Q4K");
         console
     }),
     ("resume: done", |look| confirmed(look, None)),
     ("resume: outcome unknown", |look| {
         confirmed(
             look,
-            Some(Outcome::Unknown { why: "the connection was lost after sending".into(), intent: Some(LogId(9916)) }),
+            Some(Outcome::Unknown {
+                why: "the connection was lost after sending".into(),
+                intent: Some(LogId(9916)),
+            }),
         )
     }),
     ("resume: conflict", |look| {
-        confirmed(look, Some(Outcome::Conflict { why: "attempt is 4, the plan saw 3.".into() }))
+        confirmed(
+            look,
+            Some(Outcome::Conflict {
+                why: "attempt is 4, the plan saw 3.".into(),
+            }),
+        )
     }),
     ("resume: a newer version while reading", |look| {
         let mut console = looked_up(look, "ar<Enter>");
@@ -297,7 +385,9 @@ const SCENES: &[Scene] = &[
         console.keys("2<Enter>ar");
         console
     }),
-    ("resume: it was refused", |look| second::came_to(look, ApprovalState::Refused)),
+    ("resume: it was refused", |look| {
+        second::came_to(look, ApprovalState::Refused)
+    }),
     ("request: before a look-up", second::reads_it),
     ("request: after a look-up", second::looked_up_too),
     ("request: approve", |look| {
@@ -307,7 +397,10 @@ const SCENES: &[Scene] = &[
     }),
     ("request: approved", |look| {
         let mut console = second::looked_up_too(look);
-        console.keys("A").write(&format!("approve {}", second::PHRASE)).keys("<Enter>");
+        console
+            .keys("A")
+            .write(&format!("approve {}", second::PHRASE))
+            .keys("<Enter>");
         console
     }),
     ("request: refuse", |look| {
@@ -333,12 +426,20 @@ const SCENES: &[Scene] = &[
     }),
     ("break glass", |look| {
         let mut console = second::unanswered(look);
-        console.keys("b").write("INC-7").keys("<Tab>").write("fix").keys("<Enter>");
+        console
+            .keys("b")
+            .write("INC-7")
+            .keys("<Tab>")
+            .write("fix")
+            .keys("<Enter>");
         console
     }),
     ("escalate: words", |look| {
         let mut console = at(look, "2ah<Enter>");
-        console.write("lee").keys("<Tab>").write("two charges at the provider");
+        console
+            .write("lee")
+            .keys("<Tab>")
+            .write("two charges at the provider");
         console
     }),
     ("stuck, marked, one changed since", |look| {
@@ -350,7 +451,9 @@ const SCENES: &[Scene] = &[
         console.poll(snapshot);
         console
     }),
-    ("unknown, marked, some hidden", |look| at(look, "2 G 3/shop-uk<Enter>")),
+    ("unknown, marked, some hidden", |look| {
+        at(look, "2 G 3/shop-uk<Enter>")
+    }),
     ("marked: menu", |look| at(look, "2 j a")),
     ("marked: menu without --act", |look| {
         let mut console = Console::with(incident(), look, Acting::Off);
@@ -362,7 +465,12 @@ const SCENES: &[Scene] = &[
     ("marked: resume, none can be", |look| at(look, "2 j ar")),
     ("marked: resume, reason", |look| {
         let mut console = bulk::planned(look);
-        console.keys("<Enter>").write("fix").keys("<Tab>").write("INC-2291").keys("<Enter>");
+        console
+            .keys("<Enter>")
+            .write("fix")
+            .keys("<Tab>")
+            .write("INC-2291")
+            .keys("<Enter>");
         console
     }),
     ("marked: resume, to be typed", |look| {
@@ -381,8 +489,10 @@ const SCENES: &[Scene] = &[
     }),
     ("marked: stopped", |look| {
         let mut console = bulk::canary_done(look);
-        console.verdict =
-            Some(Outcome::Unknown { why: "the connection was lost after sending".into(), intent: Some(LogId(9916)) });
+        console.verdict = Some(Outcome::Unknown {
+            why: "the connection was lost after sending".into(),
+            intent: Some(LogId(9916)),
+        });
         console.run_for(4);
         console
     }),
@@ -392,13 +502,29 @@ const SCENES: &[Scene] = &[
         console
     }),
     ("no delete", |look| at(look, "2<Del>")),
-    ("no delete, the second time", |look| at(look, "2<Del><Esc>D")),
+    ("no delete, the second time", |look| {
+        at(look, "2<Del><Esc>D")
+    }),
     ("help", |look| at(look, "2?")),
     ("help, searched", |look| at(look, "2?/export<Enter>")),
-    ("overview, payments only", |look| Console::with(payments_only(), look, Acting::Off)),
-    ("overview on a late standby", |look| Console::with(late_standby(), look, Acting::On)),
-    ("overview beside a silent database", |look| Console::with(beside_a_silent_one(), look, Acting::On)),
-    ("ticket, for support", |look| habits::of_team(Team { seat: Seat::Support, ..Team::default() }, look)),
+    ("overview, payments only", |look| {
+        Console::with(payments_only(), look, Acting::Off)
+    }),
+    ("overview on a late standby", |look| {
+        Console::with(late_standby(), look, Acting::On)
+    }),
+    ("overview beside a silent database", |look| {
+        Console::with(beside_a_silent_one(), look, Acting::On)
+    }),
+    ("ticket, for support", |look| {
+        habits::of_team(
+            Team {
+                seat: Seat::Support,
+                ..Team::default()
+            },
+            look,
+        )
+    }),
     ("drill", |look| {
         let mut console = drill::finishing();
         console.model.world.setup.look = scenario::look(look);
@@ -443,8 +569,14 @@ fn check(name: &str, mut console: Console) {
     console.send(Msg::Resized(80, 24));
     let small = picture(&console.model, 80, 24, console.now);
     console.send(Msg::Resized(130, 36));
-    let text = format!("{small}\n{}", words(&draw(&console.model, 130, 36, console.now)));
-    let name: Vec<&str> = name.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    let text = format!(
+        "{small}\n{}",
+        words(&draw(&console.model, 130, 36, console.now))
+    );
+    let name: Vec<&str> = name
+        .split(|c: char| !c.is_alphanumeric())
+        .filter(|word| !word.is_empty())
+        .collect();
     insta::with_settings!({ prepend_module_to_snapshot => false, omit_expression => true, snapshot_path => "snapshots/screens" }, {
         insta::assert_snapshot!(name.join("_"), text);
     });
@@ -469,7 +601,8 @@ fn the_main_scenes_look_as_they_did_in_the_other_looks() {
 
 #[test]
 fn every_theme_says_the_same_words() {
-    let said = |(name, console): (_, Console)| (name, words(&draw(&console.model, 130, 36, console.now)));
+    let said =
+        |(name, console): (_, Console)| (name, words(&draw(&console.model, 130, 36, console.now)));
     for theme in ["light", "mono"] {
         for (other, dark) in scenes(theme, 130, 36).zip(scenes("dark", 130, 36)) {
             assert_eq!(said(other), said(dark), "{theme}");
@@ -484,8 +617,21 @@ fn ascii_says_the_same_words() {
             continue;
         }
         let dark = words(&draw(&dark.model, 80, 24, dark.now));
-        let wanted: String = dark.chars().map(|c| if c.is_ascii() { c } else { ascii_of(c).unwrap_or('?') }).collect();
-        assert_eq!(words(&draw(&ascii.model, 80, 24, ascii.now)), wanted, "{name}");
+        let wanted: String = dark
+            .chars()
+            .map(|c| {
+                if c.is_ascii() {
+                    c
+                } else {
+                    ascii_of(c).unwrap_or('?')
+                }
+            })
+            .collect();
+        assert_eq!(
+            words(&draw(&ascii.model, 80, 24, ascii.now)),
+            wanted,
+            "{name}"
+        );
     }
 }
 
@@ -495,22 +641,42 @@ fn assert_visible(buffer: &Buffer, name: &str) {
     for cell in buffer.content() {
         for c in cell.symbol().chars() {
             assert!(!c.is_control() && c.width().is_some(), "{name}: {c:?}");
-            let hides = ['\u{200b}'..='\u{200f}', '\u{2028}'..='\u{202e}', '\u{e0000}'..='\u{e007f}'];
-            assert!(!hides.iter().any(|range| range.contains(&c)), "{name}: {c:?}");
+            let hides = [
+                '\u{200b}'..='\u{200f}',
+                '\u{2028}'..='\u{202e}',
+                '\u{e0000}'..='\u{e007f}',
+            ];
+            assert!(
+                !hides.iter().any(|range| range.contains(&c)),
+                "{name}: {c:?}"
+            );
         }
     }
 }
 
 #[test]
 fn every_size_draws_and_no_cell_is_active_or_invisible() {
-    for (width, height) in
-        [(0, 0), (1, 1), (10, 3), (20, 5), (40, 10), (60, 20), (79, 24), (80, 23), (119, 30), (120, 24), (200, 60)]
-    {
+    for (width, height) in [
+        (0, 0),
+        (1, 1),
+        (10, 3),
+        (20, 5),
+        (40, 10),
+        (60, 20),
+        (79, 24),
+        (80, 23),
+        (119, 30),
+        (120, 24),
+        (200, 60),
+    ] {
         for look in ["dark", "ascii"] {
             for (name, console) in scenes(look, width, height) {
                 let buffer = draw(&console.model, width, height, console.now);
                 assert_visible(&buffer, name);
-                assert!(look == "dark" || buffer.content().iter().all(|cell| cell.symbol().is_ascii()), "{name}");
+                assert!(
+                    look == "dark" || buffer.content().iter().all(|cell| cell.symbol().is_ascii()),
+                    "{name}"
+                );
             }
         }
     }
@@ -519,7 +685,11 @@ fn every_size_draws_and_no_cell_is_active_or_invisible() {
 #[test]
 fn the_picture_is_the_same_twice() {
     for ((name, first), (_, second)) in scenes("dark", 80, 24).zip(scenes("dark", 80, 24)) {
-        assert_eq!(draw(&first.model, 80, 24, first.now), draw(&second.model, 80, 24, second.now), "{name}");
+        assert_eq!(
+            draw(&first.model, 80, 24, first.now),
+            draw(&second.model, 80, 24, second.now),
+            "{name}"
+        );
     }
 }
 

@@ -10,7 +10,10 @@ use unstuck::shell::film::{Film, Piece, header};
 use unstuck::shell::input::{Input, translate};
 
 fn file(name: &str) -> ExportFile {
-    ExportFile { name: name.to_owned(), text: "words".to_owned() }
+    ExportFile {
+        name: name.to_owned(),
+        text: "words".to_owned(),
+    }
 }
 
 #[test]
@@ -20,8 +23,14 @@ fn what_is_there_is_never_touched() {
     std::os::unix::fs::symlink("/nowhere", folder.path().join("a-2.md")).expect("a link");
     let said = write_into(folder.path(), &[file("a.md"), file("b.csv")]);
     assert!(said.contains("a-3.md, b.csv"), "{said}");
-    assert_eq!(std::fs::read_to_string(folder.path().join("a.md")).expect("a file"), "mine");
-    let mode = std::fs::metadata(folder.path().join("a-3.md")).expect("a file").permissions().mode();
+    assert_eq!(
+        std::fs::read_to_string(folder.path().join("a.md")).expect("a file"),
+        "mine"
+    );
+    let mode = std::fs::metadata(folder.path().join("a-3.md"))
+        .expect("a file")
+        .permissions()
+        .mode();
     assert_eq!(mode & 0o777, 0o600);
 }
 
@@ -40,11 +49,26 @@ fn event(code: KeyCode, kind: KeyEventKind) -> Event {
 
 #[test]
 fn releases_and_repeats_never_act() {
-    assert!(matches!(translate(event(KeyCode::Enter, KeyEventKind::Release)), Input::Nothing));
-    assert!(matches!(translate(event(KeyCode::Enter, KeyEventKind::Repeat)), Input::Nothing));
-    assert!(matches!(translate(event(KeyCode::Char('a'), KeyEventKind::Repeat)), Input::Nothing));
-    assert!(matches!(translate(event(KeyCode::Down, KeyEventKind::Repeat)), Input::Msg(_)));
-    assert!(matches!(translate(event(KeyCode::Enter, KeyEventKind::Press)), Input::Msg(_)));
+    assert!(matches!(
+        translate(event(KeyCode::Enter, KeyEventKind::Release)),
+        Input::Nothing
+    ));
+    assert!(matches!(
+        translate(event(KeyCode::Enter, KeyEventKind::Repeat)),
+        Input::Nothing
+    ));
+    assert!(matches!(
+        translate(event(KeyCode::Char('a'), KeyEventKind::Repeat)),
+        Input::Nothing
+    ));
+    assert!(matches!(
+        translate(event(KeyCode::Down, KeyEventKind::Repeat)),
+        Input::Msg(_)
+    ));
+    assert!(matches!(
+        translate(event(KeyCode::Enter, KeyEventKind::Press)),
+        Input::Msg(_)
+    ));
 }
 
 #[test]
@@ -70,12 +94,19 @@ fn a_film_is_read_as_it_was_written() {
 
 #[test]
 fn a_film_is_read_as_far_as_it_goes() {
-    let text = format!("{}\n[0.1, \"o\", \"a\"]\n[0.2, \"m\", \"mark\"]\n[0.3, \"o\", \"b", header((80, 24)));
+    let text = format!(
+        "{}\n[0.1, \"o\", \"a\"]\n[0.2, \"m\", \"mark\"]\n[0.3, \"o\", \"b",
+        header((80, 24))
+    );
     let film = Film::read(&text).unwrap();
     assert_eq!((film.pieces.len(), film.broken_at), (1, Some(4)));
-    for other in
-        ["", "hello", "{}", "{\"version\": 3, \"width\": 80, \"height\": 24}", "{\"format\":\"unstuck recording\"}"]
-    {
+    for other in [
+        "",
+        "hello",
+        "{}",
+        "{\"version\": 3, \"width\": 80, \"height\": 24}",
+        "{\"format\":\"unstuck recording\"}",
+    ] {
         assert_eq!(Film::read(other), None, "{other}");
     }
     let odd = format!("{}\n[-1.0, \"o\", \"a\"]\n", header((80, 24)));

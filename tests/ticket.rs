@@ -36,7 +36,14 @@ pub fn not_asked(look: &str) -> Console {
 
 /// Several records may be meant.
 pub fn several(look: &str) -> Console {
-    let mut console = with(look, Desk { found: ambiguous(), ..Desk::telling("twice") }, Acting::On);
+    let mut console = with(
+        look,
+        Desk {
+            found: ambiguous(),
+            ..Desk::telling("twice")
+        },
+        Acting::On,
+    );
     console.keys("7/ord_88213<Enter>j");
     console
 }
@@ -48,11 +55,17 @@ pub fn hostile(look: &str) -> Console {
     let mut bad = case("three");
     bad.asked = Some(NASTY.repeat(50));
     for charge in bad.charges.iter_mut().flatten() {
-        charge.provider_ref = charge.provider_ref.as_ref().map(|id| ProviderRef::new(format!("{id}{NASTY}")));
+        charge.provider_ref = charge
+            .provider_ref
+            .as_ref()
+            .map(|id| ProviderRef::new(format!("{id}{NASTY}")));
         charge.currency = Some(NASTY.into());
     }
     for payment in bad.payments.iter_mut().flatten() {
-        payment.id = payment.id.as_ref().map(|id| PaymentId::new(format!("{id}{NASTY}")));
+        payment.id = payment
+            .id
+            .as_ref()
+            .map(|id| PaymentId::new(format!("{id}{NASTY}")));
         payment.order = Some(OrderId::new(NASTY.repeat(40)));
     }
     for transition in bad.transitions.iter_mut().flatten() {
@@ -78,11 +91,20 @@ fn shows(console: &Console, text: &str) {
 #[track_caller]
 fn shows_not(console: &Console, text: &str) {
     let picture = picture(console, 80, 60);
-    assert!(!picture.contains(text), "should not be on screen: {text:?}\n{picture}");
+    assert!(
+        !picture.contains(text),
+        "should not be on screen: {text:?}\n{picture}"
+    );
 }
 
 fn verdict(console: &Console) -> Verdict {
-    console.model.screens.answer.triage().expect("an answer").verdict
+    console
+        .model
+        .screens
+        .answer
+        .triage()
+        .expect("an answer")
+        .verdict
 }
 
 #[test]
@@ -90,23 +112,41 @@ fn a_pasted_message_of_several_lines_is_one_question() {
     let mut console = with("dark", Desk::telling("twice"), Acting::On);
     console.keys("7");
     shows(&console, "Paste what the customer gave you");
-    console.send(Msg::Paste("I was charged twice!\nOrder ord_88213\r\n\tThanks\u{1b}[2J".into()));
+    console.send(Msg::Paste(
+        "I was charged twice!\nOrder ord_88213\r\n\tThanks\u{1b}[2J".into(),
+    ));
     shows(&console, "FIND");
     assert!(console.desk.asked.is_empty(), "a paste alone asks nothing");
     console.keys("<Enter>");
-    assert_eq!(console.desk.asked, ["I was charged twice! Order ord_88213   Thanks [2J"]);
+    assert_eq!(
+        console.desk.asked,
+        ["I was charged twice! Order ord_88213   Thanks [2J"]
+    );
     shows(&console, "ANSWER  Charged TWICE.");
     console.keys("7/");
     console.send(Msg::Paste("x".repeat(100_000)));
     console.keys("<Enter>");
-    assert_eq!(console.desk.asked.last().map(String::len), Some(1_000), "no more than a customer's message");
+    assert_eq!(
+        console.desk.asked.last().map(String::len),
+        Some(1_000),
+        "no more than a customer's message"
+    );
 }
 
 #[test]
 fn an_id_inside_a_message_is_found_and_nothing_in_it_is_asked_twice() {
-    let mut console = with("dark", Desk { exactly: Some("ord_88213"), ..Desk::telling("twice") }, Acting::On);
+    let mut console = with(
+        "dark",
+        Desk {
+            exactly: Some("ord_88213"),
+            ..Desk::telling("twice")
+        },
+        Acting::On,
+    );
     console.keys("7");
-    console.send(Msg::Paste("Hello!\nMy order (ord_88213) was charged twice, ord_88213 :-(".into()));
+    console.send(Msg::Paste(
+        "Hello!\nMy order (ord_88213) was charged twice, ord_88213 :-(".into(),
+    ));
     console.keys("<Enter>");
     assert_eq!(console.desk.asked[1..], ["ord_88213"]);
     shows(&console, "ANSWER  Charged TWICE.");
@@ -132,7 +172,10 @@ fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
     shows(&console, "They are of 2 scopes: ");
     assert_eq!(console.model.place, Place::Screen(ScreenId::TICKET));
     console.keys("<Enter>");
-    shows(&console, "NOT KNOWN  the answer: nothing is known about it any more");
+    shows(
+        &console,
+        "NOT KNOWN  the answer: nothing is known about it any more",
+    );
     console.keys("<Esc>k<Enter>");
     shows(&console, "ANSWER  Charged TWICE.");
     console.keys("<Esc>");
@@ -147,7 +190,11 @@ fn nothing_found_is_not_nothing_charged() {
     shows(&console, "NOT KNOWN  whose payment it is");
     shows(&console, "Nothing found does not mean nothing charged");
     console.keys("y");
-    assert!(!console.copied.iter().any(|text| text.contains("charged")), "{:?}", console.copied);
+    assert!(
+        !console.copied.iter().any(|text| text.contains("charged")),
+        "{:?}",
+        console.copied
+    );
 }
 
 #[test]
@@ -171,12 +218,20 @@ fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record()
     for keys in ["2v", "2<Enter>v", "3gv"] {
         let mut console = with("dark", Desk::telling("twice"), Acting::On);
         console.keys(keys);
-        let Place::Ticket(id, _) = console.model.place.clone() else { panic!("{keys}: {:?}", console.model.place) };
+        let Place::Ticket(id, _) = console.model.place.clone() else {
+            panic!("{keys}: {:?}", console.model.place)
+        };
         console.desk.cases.insert(id, case("twice"));
         console.keys("R");
         shows(&console, "ANSWER  Charged TWICE.");
         console.keys("<Esc>");
-        assert!(!matches!(console.model.place, Place::Ticket(..) | Place::Screen(ScreenId::TICKET)), "{keys}");
+        assert!(
+            !matches!(
+                console.model.place,
+                Place::Ticket(..) | Place::Screen(ScreenId::TICKET)
+            ),
+            "{keys}"
+        );
     }
     let mut console = with("dark", Desk::telling("twice"), Acting::On);
     console.keys("1v");
@@ -186,7 +241,10 @@ fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record()
 #[test]
 fn what_is_copied_is_what_may_be_said_in_the_language_on_screen() {
     let mut console = answered("dark", "hold");
-    shows(&console, "ANSWER  Charged ONCE.  The other line is a hold that was never captured");
+    shows(
+        &console,
+        "ANSWER  Charged ONCE.  The other line is a hold that was never captured",
+    );
     console.keys("y");
     let english = console.copied.last().expect("a text").clone();
     assert!(english.contains("EUR 35.50"), "{english}");
@@ -195,18 +253,27 @@ fn what_is_copied_is_what_may_be_said_in_the_language_on_screen() {
     }
     console.keys("ty");
     let vietnamese = console.copied.last().expect("a text").clone();
-    assert!(vietnamese.chars().any(|c| "ạđảốếươ".contains(c)), "{vietnamese}");
+    assert!(
+        vietnamese.chars().any(|c| "ạđảốếươ".contains(c)),
+        "{vietnamese}"
+    );
     shows(&console, "TELL THE CUSTOMER (Vietnamese)");
     console.keys("Y");
     let facts = console.copied.last().expect("a text");
-    assert!(facts.contains("ch_30") && facts.contains("unstuck triage") && facts.contains("shop-eu"), "{facts}");
+    assert!(
+        facts.contains("ch_30") && facts.contains("unstuck triage") && facts.contains("shop-eu"),
+        "{facts}"
+    );
 }
 
 #[test]
 fn an_answer_that_is_not_carried_promises_nothing_and_says_hand_over() {
     let mut console = answered("dark", "contradiction");
     shows(&console, "SURE?   LOW: ");
-    shows(&console, "NEXT    Escalate: a h gives it to payments on-call.");
+    shows(
+        &console,
+        "NEXT    Escalate: a h gives it to payments on-call.",
+    );
     console.keys("y");
     let said = console.copied.last().expect("a text").to_lowercase();
     for promise in ["refund", "charged once", "charged twice", "returned"] {
@@ -220,7 +287,11 @@ fn an_answer_that_is_not_carried_promises_nothing_and_says_hand_over() {
 /// What the provider says of each of the two records of the case.
 fn both_captured(record: &Record) -> LookupOutcome {
     let second = record.id.key.as_str().contains("88219");
-    let (payment, charge) = if second { ("p-2", "ch_2") } else { ("p-1", "ch_1") };
+    let (payment, charge) = if second {
+        ("p-2", "ch_2")
+    } else {
+        ("p-1", "ch_1")
+    };
     LookupOutcome::Found {
         unanswered: None,
         others: Absence::Consistent,
@@ -232,7 +303,12 @@ fn both_captured(record: &Record) -> LookupOutcome {
             provider_key: Some(ProviderKey::new(format!("pay:{}", record.id))),
             class: Class::Succeeded,
             raw: "captured".into(),
-            money: ObservedMoney { amount: 12_840, captured: Some(12_840), refunded: Some(0), currency: "EUR".into() },
+            money: ObservedMoney {
+                amount: 12_840,
+                captured: Some(12_840),
+                refunded: Some(0),
+                currency: "EUR".into(),
+            },
             created_at: case("twice").now,
             mode: Some(Mode::Live),
         }],
@@ -253,7 +329,12 @@ fn a_look_up_from_the_page_asks_about_every_record_of_the_case_and_answers_anew(
         shows(&console, "ord-88219-2MZ017");
         console.keys("<Enter>");
         console.run_for(3);
-        assert_eq!((console.lookups, console.acts), (2, 0), "{:?}", console.effects);
+        assert_eq!(
+            (console.lookups, console.acts),
+            (2, 0),
+            "{:?}",
+            console.effects
+        );
         if acting == Acting::On {
             // The store has kept what was heard.
             console.desk.cases.insert(oldest(), case("twice"));
@@ -270,20 +351,49 @@ fn a_look_up_from_the_page_asks_about_every_record_of_the_case_and_answers_anew(
 fn others_like_it_are_listed_with_the_money_at_risk_and_exported() {
     let mut console = answered("dark", "twice");
     console.keys("w");
-    shows(&console, "3 in the last 24 hours. At risk: EUR 61.00, and 1 of NOT KNOWN amount.");
+    shows(
+        &console,
+        "3 in the last 24 hours. At risk: EUR 61.00, and 1 of NOT KNOWN amount.",
+    );
     console.keys("w");
-    shows(&console, "4 in the last 7 days. At risk: EUR 61.00 + JPY 500, and 1 of NOT KNOWN amount.");
+    shows(
+        &console,
+        "4 in the last 7 days. At risk: EUR 61.00 + JPY 500, and 1 of NOT KNOWN amount.",
+    );
     console.keys("ey");
     let file = &console.desk.exported[0];
-    let stamped = file.name.strip_suffix(".csv").expect("comma-separated values");
+    let stamped = file
+        .name
+        .strip_suffix(".csv")
+        .expect("comma-separated values");
     assert!(stamped.starts_with("others-20261130T"), "{stamped}");
     assert_eq!(file.text.lines().count(), 5, "{}", file.text);
-    assert!(file.text.contains("\"shop-eu\",\"ord-88219-2MZ017\",\"ord_88219\""), "{}", file.text);
-    assert!(console.copied[0].contains("ord_70001"), "{:?}", console.copied);
-    assert!(file.text.contains("\"\",\"\",\"\",\"ch_orphan1\""), "{}", file.text);
-    assert!(console.copied[0].contains("ch_orphan1"), "{:?}", console.copied);
+    assert!(
+        file.text
+            .contains("\"shop-eu\",\"ord-88219-2MZ017\",\"ord_88219\""),
+        "{}",
+        file.text
+    );
+    assert!(
+        console.copied[0].contains("ord_70001"),
+        "{:?}",
+        console.copied
+    );
+    assert!(
+        file.text.contains("\"\",\"\",\"\",\"ch_orphan1\""),
+        "{}",
+        file.text
+    );
+    assert!(
+        console.copied[0].contains("ch_orphan1"),
+        "{:?}",
+        console.copied
+    );
     console.keys("jj<Enter>");
-    shows(&console, "No record is named here: its ref is all there is.");
+    shows(
+        &console,
+        "No record is named here: its ref is all there is.",
+    );
     console.keys("k<Enter>");
     shows(&console, "ord-88231-B81C55");
     console.keys("<Esc><Esc>");
@@ -295,19 +405,39 @@ fn others_like_it_are_listed_with_the_money_at_risk_and_exported() {
 #[test]
 fn the_export_is_three_files_with_nobody_in_them() {
     let mut console = with("dark", Desk::telling("twice"), Acting::On);
-    for payment in console.desk.cases.get_mut(&oldest()).expect("a case").payments.iter_mut().flatten() {
+    for payment in console
+        .desk
+        .cases
+        .get_mut(&oldest())
+        .expect("a case")
+        .payments
+        .iter_mut()
+        .flatten()
+    {
         payment.customer = Some("dana@example.org".into());
     }
     console.keys("7/ord_88213<Enter>e");
-    let names: Vec<&str> = console.desk.exported.iter().map(|file| file.name.as_str()).collect();
+    let names: Vec<&str> = console
+        .desk
+        .exported
+        .iter()
+        .map(|file| file.name.as_str())
+        .collect();
     assert_eq!(names.len(), 3, "{names:?}");
     for (file, ending) in console.desk.exported.iter().zip([".json", ".md", ".svg"]) {
-        assert!(file.name.starts_with("ticket-ord-88213-7Q4K91-") && file.name.ends_with(ending), "{}", file.name);
+        assert!(
+            file.name.starts_with("ticket-ord-88213-7Q4K91-") && file.name.ends_with(ending),
+            "{}",
+            file.name
+        );
         assert!(!file.text.contains("dana"), "{}", file.text);
     }
     let again: triage::case::Case =
         serde_json::from_str(&console.desk.exported[0].text).expect("a bundle that can be read");
-    assert_eq!(triage::verdict::judge(&again).verdict, Verdict::ChargedTwice);
+    assert_eq!(
+        triage::verdict::judge(&again).verdict,
+        Verdict::ChargedTwice
+    );
 }
 
 #[test]
@@ -315,7 +445,10 @@ fn hostile_text_is_shown_safely_at_every_size() {
     let console = hostile("dark");
     for (width, height) in [(80, 24), (140, 40), (120, 30), (60, 20), (20, 5), (1, 1)] {
         let shown = picture(&console, width, height);
-        assert!(!shown.contains(['\u{1b}', '\u{202e}', '\u{9b}', '\u{0}']), "{shown}");
+        assert!(
+            !shown.contains(['\u{1b}', '\u{202e}', '\u{9b}', '\u{0}']),
+            "{shown}"
+        );
     }
 }
 
@@ -332,10 +465,23 @@ fn a_case_that_cannot_be_read_again_keeps_its_answer_and_says_so() {
 fn a_film_shows_what_was_shown_and_nobodys_name() {
     let mut console = Console::blank("dark", Acting::On);
     console.desk = Desk::telling("twice");
-    for payment in console.desk.cases.get_mut(&oldest()).expect("a case").payments.iter_mut().flatten() {
+    for payment in console
+        .desk
+        .cases
+        .get_mut(&oldest())
+        .expect("a case")
+        .payments
+        .iter_mut()
+        .flatten()
+    {
         payment.customer = Some("Dana Scully".into());
     }
-    console.desk.found = vec![candidate("shop-eu", "ord-88213-7Q4K91", "ord_88213", "order")];
+    console.desk.found = vec![candidate(
+        "shop-eu",
+        "ord-88213-7Q4K91",
+        "ord_88213",
+        "order",
+    )];
     console.filmed = Some(Filmed::new(&console.model));
     console.send(Msg::Resized(100, 32));
     console.send(Msg::Connected(Box::new(facts())));
@@ -352,9 +498,15 @@ fn a_film_shows_what_was_shown_and_nobodys_name() {
     console.keys("<Esc>2v");
     console.wait(1);
     let filmed = console.filmed.take().expect("it was filmed");
-    assert!(!filmed.text().contains("Scully"), "a customer's name is in the film");
+    assert!(
+        !filmed.text().contains("Scully"),
+        "a customer's name is in the film"
+    );
     for (shown, film) in &filmed.pictures {
-        assert_eq!(words(film).replace("<customer 1>", "Dana Scully"), words(shown));
+        assert_eq!(
+            words(film).replace("<customer 1>", "Dana Scully"),
+            words(shown)
+        );
     }
 }
 

@@ -14,12 +14,18 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             if path.is_dir() {
                 folders.push(path);
             } else if path.extension().is_some_and(|kind| kind == "sql") {
-                let (name, place) = (path.strip_prefix(&root)?.to_string_lossy(), path.to_string_lossy());
+                let (name, place) = (
+                    path.strip_prefix(&root)?.to_string_lossy(),
+                    path.to_string_lossy(),
+                );
                 files.push(format!("({name:?}, include_str!({place:?})),\n"));
             }
         }
     }
     files.sort();
     let list = format!("const FILES: &[(&str, &str)] = &[\n{}];\n", files.concat());
-    Ok(fs::write(Path::new(&env::var("OUT_DIR")?).join("queries.rs"), list)?)
+    Ok(fs::write(
+        Path::new(&env::var("OUT_DIR")?).join("queries.rs"),
+        list,
+    )?)
 }

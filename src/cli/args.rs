@@ -71,7 +71,12 @@ pub struct DemoArgs {
     #[arg(long, value_name = "NUMBER", default_value_t = 7)]
     pub seed: u64,
     /// What the provider can do: full, no-keys (every request is a charge) or no-lookup (only by its own ids)
-    #[arg(long, value_name = "KIND", default_value = "full", conflicts_with = "join")]
+    #[arg(
+        long,
+        value_name = "KIND",
+        default_value = "full",
+        conflicts_with = "join"
+    )]
     pub provider: ProviderKind,
     /// The same incident with a coach, a clock and a debrief; :learn lists the drills
     #[arg(long, value_name = "INCIDENT", conflicts_with = "incident")]

@@ -51,7 +51,10 @@ impl Log {
             || "an environment that has no name".to_owned(),
             |place| format!("{place} ({})", place.kind.band()),
         );
-        format!("{environment}, database {} on {}", facts.database, facts.server)
+        format!(
+            "{environment}, database {} on {}",
+            facts.database, facts.server
+        )
     }
 
     /// Every page of the log, in order.
@@ -67,7 +70,11 @@ impl Log {
     }
 
     /// Walks the whole log, and says which log it was and when: by the database's clock, which is returned as well.
-    async fn walk(&self, noted: Option<Head>, out: &mut Out<'_>) -> Result<(Walked, Instant), Failure> {
+    async fn walk(
+        &self,
+        noted: Option<Head>,
+        out: &mut Out<'_>,
+    ) -> Result<(Walked, Instant), Failure> {
         let (mut walk, mut read_at) = (Walk::new(noted), None);
         let walking = self.pages(|page| {
             page.rows.iter().for_each(|row| walk.step(row));
@@ -83,16 +90,32 @@ impl Log {
     /// Ends a walk. A database with a named environment wrote a row when it was named, and rows do not go away.
     fn finish(&self, walk: Walk) -> Walked {
         let walked = walk.finish();
-        if self.facts.environment.is_some() { walked.never_empty() } else { walked }
+        if self.facts.environment.is_some() {
+            walked.never_empty()
+        } else {
+            walked
+        }
     }
 }
 
 /// An intent without an outcome, in one line.
 fn unfinished(open: &Open, now: Instant) -> String {
-    let target = open.target.as_ref().map_or_else(|| "no record".to_owned(), ToString::to_string);
+    let target = open
+        .target
+        .as_ref()
+        .map_or_else(|| "no record".to_owned(), ToString::to_string);
     let since = open.at.map_or_else(
         || "since when is not known".to_owned(),
-        |at| format!("for {}, since {}", time::words(time::age(at, now)), stamp(at)),
+        |at| {
+            format!(
+                "for {}, since {}",
+                time::words(time::age(at, now)),
+                stamp(at)
+            )
+        },
     );
-    format!("{} {} on {target} by {}, {since}", open.id, open.action, open.operator)
+    format!(
+        "{} {} on {target} by {}, {since}",
+        open.id, open.action, open.operator
+    )
 }

@@ -31,7 +31,12 @@ mod asking;
 mod metrics;
 
 /// Asks every database once, side by side, and says how bad it is.
-pub async fn run(args: &CheckArgs, all: &[Settings], variable: Variable<'_>, out: &mut Out<'_>) -> ExitCode {
+pub async fn run(
+    args: &CheckArgs,
+    all: &[Settings],
+    variable: Variable<'_>,
+    out: &mut Out<'_>,
+) -> ExitCode {
     let (consoles, _) = connect::consoles(all, connect::patient_store, variable);
     let verdicts = asking::verdicts(all, consoles, args, out).await;
     print(&verdicts, args, out)
@@ -47,15 +52,34 @@ pub fn unusable(args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
 pub async fn watch(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
     out.line("TERM is dumb: lines instead of screens. Ctrl-c ends it; unstuck show and unstuck triage tell more.");
     let nobody = || tokio::sync::mpsc::channel(1).0;
-    let start = |one: Console| (poll::start(one.store, one.setup.poll_every, one.outside, nobody()), one.setup, None);
+    let start = |one: Console| {
+        (
+            poll::start(one.store, one.setup.poll_every, one.outside, nobody()),
+            one.setup,
+            None,
+        )
+    };
     let mut all: Vec<_> = consoles.into_iter().map(start).collect();
     while out.hearing() == Hearing::Listens {
         for (polling, setup, said) in &mut all {
-            let Some(polled) = polling.latest.borrow().clone() else { continue };
-            let (verdict, now) =
-                (Verdict::new(None, polled.result.map(std::sync::Arc::unwrap_or_clone), setup), clock::now().0);
+            let Some(polled) = polling.latest.borrow().clone() else {
+                continue;
+            };
+            let (verdict, now) = (
+                Verdict::new(
+                    None,
+                    polled.result.map(std::sync::Arc::unwrap_or_clone),
+                    setup,
+                ),
+                clock::now().0,
+            );
             if said.replace((verdict.part().level(), now.timestamp() / 60)) != *said {
-                out.line(&format!("{} {} {}", time::clock(now), setup.context.environment.name, verdict.line));
+                out.line(&format!(
+                    "{} {} {}",
+                    time::clock(now),
+                    setup.context.environment.name,
+                    verdict.line
+                ));
             }
         }
         clock::pause(Duration::from_secs(1)).await;
@@ -73,15 +97,24 @@ struct Verdict {
 }
 
 impl Verdict {
-    fn new(environment: Option<String>, polled: Result<Snapshot, StoreError>, setup: &Setup) -> Self {
+    fn new(
+        environment: Option<String>,
+        polled: Result<Snapshot, StoreError>,
+        setup: &Setup,
+    ) -> Self {
         let snapshot = match polled {
             Ok(snapshot) => snapshot,
             // Its text says what to do.
-            Err(error @ StoreError::CannotAnswer { .. }) => return Self::not_known(environment, &error.to_string()),
+            Err(error @ StoreError::CannotAnswer { .. }) => {
+                return Self::not_known(environment, &error.to_string());
+            }
             Err(error) => {
                 return Self::not_known(
                     environment,
-                    &format!("{}. Run: unstuck doctor", error.to_string().trim_end_matches('.')),
+                    &format!(
+                        "{}. Run: unstuck doctor",
+                        error.to_string().trim_end_matches('.')
+                    ),
                 );
             }
         };
@@ -92,10 +125,17 @@ impl Verdict {
             .iter()
             .flat_map(|_| cause::groups(&snapshot, &cause::records_at(&snapshot, &waiting)))
             .collect();
-        let why = causes.first().map(|first| format!("{} of them: {}", first.count(), first.why));
-        let more = why.into_iter().chain(waiting_sentence(&snapshot, snapshot.db_now));
+        let why = causes
+            .first()
+            .map(|first| format!("{} of them: {}", first.count(), first.why));
+        let more = why
+            .into_iter()
+            .chain(waiting_sentence(&snapshot, snapshot.db_now));
         let more = more.chain(snapshot.remarks.clone());
-        let line = more.fold(alarm::check_line(&assessment, snapshot.db_now), |line, more| format!("{line} {more}."));
+        let line = more.fold(
+            alarm::check_line(&assessment, snapshot.db_now),
+            |line, more| format!("{line} {more}."),
+        );
         Self {
             environment,
             line,
@@ -106,12 +146,22 @@ impl Verdict {
     }
 
     fn not_known(environment: Option<String>, why: &str) -> Self {
-        Self { environment, line: format!("NOT KNOWN: {why}"), assessed: None, causes: Vec::new(), runbooks: [].into() }
+        Self {
+            environment,
+            line: format!("NOT KNOWN: {why}"),
+            assessed: None,
+            causes: Vec::new(),
+            runbooks: [].into(),
+        }
     }
 
     fn part(&self) -> Part<'_> {
         let assessment = self.assessed.as_ref().map(|(assessment, _)| assessment);
-        Part { name: self.environment.as_deref().unwrap_or("unnamed"), assessment, causes: &self.causes }
+        Part {
+            name: self.environment.as_deref().unwrap_or("unnamed"),
+            assessment,
+            causes: &self.causes,
+        }
     }
 
     fn snapshot(&self) -> Option<&Snapshot> {
@@ -158,10 +208,21 @@ fn print(all: &[Verdict], args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
     let parts: Vec<Part<'_>> = all.iter().map(Verdict::part).collect();
     let (level, sentence) = together::sentence(&parts);
     let (code, causes) = (code_of(level), together::causes(&parts));
-    let line =
-        causes.iter().take(1).fold(format!("{}: {sentence}", level.word()), |line, why| format!("{line} {why}."));
+    let line = causes
+        .iter()
+        .take(1)
+        .fold(format!("{}: {sentence}", level.word()), |line, why| {
+            format!("{line} {why}.")
+        });
     let plain = |line: &str| safe_text(&line.replace('|', "/")).into_owned();
-    let text = match (if args.json { CheckFormat::Json } else { args.format }, all) {
+    let text = match (
+        if args.json {
+            CheckFormat::Json
+        } else {
+            args.format
+        },
+        all,
+    ) {
         (CheckFormat::Prometheus, _) => metrics::prometheus(all),
         (CheckFormat::Json, [one]) => safe_json(&one.as_json().to_string()),
         (CheckFormat::Json, _) => {
@@ -170,14 +231,19 @@ fn print(all: &[Verdict], args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
             safe_json(&whole.to_string())
         }
         (CheckFormat::Text, [one]) => plain(&one.line) + &metrics::performance(all),
-        (CheckFormat::Text, _) => all.iter().fold(plain(&line) + &metrics::performance(all), |text, one| {
-            format!("{text}\n{} {}", one.part().name, plain(&one.line))
-        }),
+        (CheckFormat::Text, _) => all
+            .iter()
+            .fold(plain(&line) + &metrics::performance(all), |text, one| {
+                format!("{text}\n{} {}", one.part().name, plain(&one.line))
+            }),
     };
     match &args.output {
         None => out.block(&text),
         Some(file) if let Err(why) = replace(file, &text) => {
-            out.error(&format!("{}: {why}. Name a file in a folder that may be written to.", file.display()));
+            out.error(&format!(
+                "{}: {why}. Name a file in a folder that may be written to.",
+                file.display()
+            ));
             return ExitCode::NotKnown;
         }
         Some(_) => {}
@@ -187,9 +253,14 @@ fn print(all: &[Verdict], args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
 
 /// Puts a text in the place of a file at once: whoever reads it meanwhile sees the old one or the new one, whole.
 fn replace(file: &Path, text: &str) -> io::Result<()> {
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."));
+    let folder = file
+        .parent()
+        .filter(|folder| !folder.as_os_str().is_empty())
+        .unwrap_or_else(|| Path::new("."));
     // Monitoring reads it under another name than ours.
-    let mut new = tempfile::Builder::new().permissions(Permissions::from_mode(0o644)).tempfile_in(folder)?;
+    let mut new = tempfile::Builder::new()
+        .permissions(Permissions::from_mode(0o644))
+        .tempfile_in(folder)?;
     new.write_all(text.trim_end().as_bytes())?;
     new.write_all(b"\n")?;
     new.persist(file)?;
@@ -202,7 +273,10 @@ fn risk(at_risk: &AtRisk) -> Value {
 }
 
 fn sums(money: &Totals) -> Value {
-    money.iter().map(|sum| json!({ "currency": sum.currency, "minor": sum.minor })).collect()
+    money
+        .iter()
+        .map(|sum| json!({ "currency": sum.currency, "minor": sum.minor }))
+        .collect()
 }
 
 /// critical over not known over warning over ok, in the numbers monitoring reads.

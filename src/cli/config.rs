@@ -123,7 +123,10 @@ fn listed(mistakes: &[Located]) -> String {
         1 => "1 mistake".to_owned(),
         n => format!("{n} mistakes"),
     };
-    format!("{}\n{count} in the configuration; nothing was started.", lines.join("\n"))
+    format!(
+        "{}\n{count} in the configuration; nothing was started.",
+        lines.join("\n")
+    )
 }
 
 /// Reads the text of a configuration; `read_file` reads adapter files it names.
@@ -134,24 +137,57 @@ pub fn read(
 ) -> Result<Config, ConfigError> {
     let reading = Reading::new(text);
     let mut others = Vec::new();
-    let mut config = whole(file, reading.top(), beside(file, "themes")?, read_file, &mut others);
+    let mut config = whole(
+        file,
+        reading.top(),
+        beside(file, "themes")?,
+        read_file,
+        &mut others,
+    );
     for (code, text) in beside(file, "replies")? {
-        let unreadable = |why| ConfigError::Unreadable(file.with_file_name(format!("replies/{code}.toml")), why);
-        config.team.languages.add(&code, &text).map_err(unreadable)?;
+        let unreadable =
+            |why| ConfigError::Unreadable(file.with_file_name(format!("replies/{code}.toml")), why);
+        config
+            .team
+            .languages
+            .add(&code, &text)
+            .map_err(unreadable)?;
     }
     secrets::look_for(text, &reading);
-    let mut mistakes: Vec<Located> =
-        reading.mistakes().into_iter().map(|mistake| Located { file: file.to_owned(), mistake }).collect();
+    let mut mistakes: Vec<Located> = reading
+        .mistakes()
+        .into_iter()
+        .map(|mistake| Located {
+            file: file.to_owned(),
+            mistake,
+        })
+        .collect();
     mistakes.extend(others);
-    if mistakes.is_empty() { Ok(config) } else { Err(ConfigError::Wrong(mistakes)) }
+    if mistakes.is_empty() {
+        Ok(config)
+    } else {
+        Err(ConfigError::Wrong(mistakes))
+    }
 }
 
 /// The TOML files of a folder beside the configuration: name without its ending, and text.
 fn beside(file: &Path, folder: &str) -> Result<Vec<(String, String)>, ConfigError> {
-    let found = std::fs::read_dir(file.with_file_name(folder)).into_iter().flatten().flatten();
-    let named = found.filter_map(|one| Some((one.file_name().to_str()?.strip_suffix(".toml")?.to_owned(), one.path())));
-    let named: std::collections::BTreeMap<String, PathBuf> = named.filter(|(name, _)| !name.starts_with('.')).collect();
-    named.into_iter().map(|(name, path)| Ok((name, source::text_of(&path)?))).collect()
+    let found = std::fs::read_dir(file.with_file_name(folder))
+        .into_iter()
+        .flatten()
+        .flatten();
+    let named = found.filter_map(|one| {
+        Some((
+            one.file_name().to_str()?.strip_suffix(".toml")?.to_owned(),
+            one.path(),
+        ))
+    });
+    let named: std::collections::BTreeMap<String, PathBuf> =
+        named.filter(|(name, _)| !name.starts_with('.')).collect();
+    named
+        .into_iter()
+        .map(|(name, path)| Ok((name, source::text_of(&path)?)))
+        .collect()
 }
 
 fn whole(
@@ -162,8 +198,11 @@ fn whole(
     others: &mut Vec<Located>,
 ) -> Config {
     let default = top.text("environment");
-    let theme = top
-        .parsed("theme", |name| Theme::with_own(name, &themes).map(|_| name.to_owned()).map_err(|why| why.to_string()));
+    let theme = top.parsed("theme", |name| {
+        Theme::with_own(name, &themes)
+            .map(|_| name.to_owned())
+            .map_err(|why| why.to_string())
+    });
     let team = team::read(&mut top);
     let changes = top.section("changes").and_then(|mut section| {
         let command = section.required("command");
@@ -175,22 +214,38 @@ fn whole(
         if (1..=3_600).contains(&length.0) {
             Ok(length)
         } else {
-            Err("must be between \"1s\" and \"1h\": the console must not be the incident".to_owned())
+            Err(
+                "must be between \"1s\" and \"1h\": the console must not be the incident"
+                    .to_owned(),
+            )
         }
     });
-    let policy = top.section("policy").map_or_else(Policy::default, policy::read);
+    let policy = top
+        .section("policy")
+        .map_or_else(Policy::default, policy::read);
     let normals = top.section("normal").map_or_else(Normals::new, normals);
-    let providers =
-        top.section("providers").map_or_else(Vec::new, |section| providers::read(file, section, read_file, others));
+    let providers = top.section("providers").map_or_else(Vec::new, |section| {
+        providers::read(file, section, read_file, others)
+    });
     let known: Vec<&str> = providers.iter().map(|known| known.name.as_str()).collect();
-    let schemas = top.section("schemas").map_or_else(Vec::new, |section| schemas::read(file, section));
+    let schemas = top
+        .section("schemas")
+        .map_or_else(Vec::new, |section| schemas::read(file, section));
     let described: Vec<&str> = schemas.iter().map(|schema| schema.name.as_str()).collect();
-    let environments =
-        top.section("environments").map_or_else(Vec::new, |section| environments::read(section, &known, &described));
+    let environments = top
+        .section("environments")
+        .map_or_else(Vec::new, |section| {
+            environments::read(section, &known, &described)
+        });
     if let Some(name) = &default
-        && !environments.iter().any(|known| known.environment.name == *name.get_ref())
+        && !environments
+            .iter()
+            .any(|known| known.environment.name == *name.get_ref())
     {
-        top.wrong(&name.span(), "`environment` names none of the [environments.NAME] sections");
+        top.wrong(
+            &name.span(),
+            "`environment` names none of the [environments.NAME] sections",
+        );
     }
     if let Some(folder) = top.text("queries") {
         top.wrong(&folder.span(), NO_QUERIES);
@@ -203,7 +258,10 @@ fn whole(
         policy,
         normals,
         schemas,
-        providers: providers.into_iter().filter_map(|known| known.adapter).collect(),
+        providers: providers
+            .into_iter()
+            .filter_map(|known| known.adapter)
+            .collect(),
         poll: poll.map(toml::Spanned::into_inner),
         theme: theme.map(toml::Spanned::into_inner),
         themes,
@@ -215,12 +273,20 @@ fn whole(
 /// `[normal]`: a number per signal.
 fn normals(mut section: Section<'_>) -> Normals {
     let mut normals = Normals::new();
-    let words = [&Signal::ALL.map(Signal::word)[..], &["409", "422", "503", "answers"]].concat();
+    let words = [
+        &Signal::ALL.map(Signal::word)[..],
+        &["409", "422", "503", "answers"],
+    ]
+    .concat();
     for (key, number) in section.rest_numbers() {
         if words.contains(&key.get_ref().as_str()) {
             normals.insert(key.into_inner(), number);
         } else {
-            let what = format!("`{}` in [normal] is not a signal; the signals are {}", key.get_ref(), words.join(", "));
+            let what = format!(
+                "`{}` in [normal] is not a signal; the signals are {}",
+                key.get_ref(),
+                words.join(", ")
+            );
             section.wrong(&key.span(), what);
         }
     }

@@ -22,14 +22,19 @@ pub async fn run(
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    if all.iter().any(|settings| settings.environment.is_none() && settings.acting == Acting::On) {
+    if all
+        .iter()
+        .any(|settings| settings.environment.is_none() && settings.acting == Acting::On)
+    {
         return Err(Failure::not_known(
             "--act needs to know where it is: write [environments.NAME] with its kind into unstuck.toml (see \
              unstuck.example.toml). The database has to agree with the name.",
         ));
     }
     if record.is_some() && all.len() > 1 {
-        return Err(Failure::not_known("--record films one database. Name one: -e NAME"));
+        return Err(Failure::not_known(
+            "--record films one database. Name one: -e NAME",
+        ));
     }
     let (consoles, troubles) = connect::consoles(all, connect::store, variable);
     let mut consoles = consoles.into_iter().collect::<Result<Vec<_>, _>>()?;
@@ -37,19 +42,37 @@ pub async fn run(
     for why in &troubles {
         out.error(why);
     }
-    if terminal::is_dumb() && seat == Seat::OnCall && record.is_none() && std::io::stdout().is_terminal() {
+    if terminal::is_dumb()
+        && seat == Seat::OnCall
+        && record.is_none()
+        && std::io::stdout().is_terminal()
+    {
         return Ok(check::watch(consoles, out).await);
     }
     for console in &mut consoles {
         (console.setup.team.seat, console.setup.practice) = (seat, crate::demo::offered());
     }
     can_record(record)?;
-    let opened = Box::pin(open::open(consoles, troubles.into_iter().next(), film_file(record)?)).await;
-    let way_out = if seat == Seat::Support { "Over SSH, use: ssh -t" } else { "Without one: unstuck check" };
-    let left =
-        opened.map_err(|error| Failure::not_known(format!("the terminal cannot be used: {error}. {way_out}")))?;
+    let opened = Box::pin(open::open(
+        consoles,
+        troubles.into_iter().next(),
+        film_file(record)?,
+    ))
+    .await;
+    let way_out = if seat == Seat::Support {
+        "Over SSH, use: ssh -t"
+    } else {
+        "Without one: unstuck check"
+    };
+    let left = opened.map_err(|error| {
+        Failure::not_known(format!("the terminal cannot be used: {error}. {way_out}"))
+    })?;
     for (id, request, outcome) in left.into_iter().filter_map(|model| model.last_outcome) {
-        out.error(&format!("{} of {id}: {}. See: unstuck audit export", request.title(), outcome.word()));
+        out.error(&format!(
+            "{} of {id}: {}. See: unstuck audit export",
+            request.title(),
+            outcome.word()
+        ));
     }
     Ok(ExitCode::Ok)
 }
@@ -62,13 +85,17 @@ pub(crate) fn can_record(file: Option<&Path>) -> Result<(), Failure> {
     if std::io::stdout().is_terminal() {
         Ok(())
     } else {
-        Err(Failure::not_known("--record: without a terminal there is no console that could be recorded"))
+        Err(Failure::not_known(
+            "--record: without a terminal there is no console that could be recorded",
+        ))
     }
 }
 
 /// Makes the file of `--record`. Whoever wants a recording does not want to find out afterwards that there is none.
 pub(crate) fn film_file(file: Option<&Path>) -> Result<Option<FilmFile>, Failure> {
-    file.map(FilmFile::create).transpose().map_err(|why| not_recorded(&why))
+    file.map(FilmFile::create)
+        .transpose()
+        .map_err(|why| not_recorded(&why))
 }
 
 fn not_recorded(why: &CannotRecord) -> Failure {

@@ -34,16 +34,28 @@ pub struct Finding {
 impl Finding {
     /// As it should be.
     pub fn good(what: impl Into<String>) -> Self {
-        Self { standing: CheckState::Good, what: what.into(), fix: None }
+        Self {
+            standing: CheckState::Good,
+            what: what.into(),
+            fix: None,
+        }
     }
 
     pub fn wrong(what: impl Into<String>, fix: impl Into<String>) -> Self {
-        Self { standing: CheckState::Wrong, what: what.into(), fix: Some(fix.into()) }
+        Self {
+            standing: CheckState::Wrong,
+            what: what.into(),
+            fix: Some(fix.into()),
+        }
     }
 
     /// Not known, with the way to know it.
     pub fn not_known(what: impl Into<String>, fix: impl Into<String>) -> Self {
-        Self { standing: CheckState::NotKnown, what: what.into(), fix: Some(fix.into()) }
+        Self {
+            standing: CheckState::NotKnown,
+            what: what.into(),
+            fix: Some(fix.into()),
+        }
     }
 }
 
@@ -80,12 +92,15 @@ fn code(findings: &[Finding]) -> ExitCode {
 }
 
 fn configuration(settings: &Settings) -> Finding {
-    let file = settings
-        .file
-        .as_ref()
-        .map_or_else(|| "no file, everything at its default".to_owned(), |file| file.display().to_string());
+    let file = settings.file.as_ref().map_or_else(
+        || "no file, everything at its default".to_owned(),
+        |file| file.display().to_string(),
+    );
     match &settings.environment {
-        Some(place) => Finding::good(format!("configuration: {file}; environment {place} ({})", place.kind.band())),
+        Some(place) => Finding::good(format!(
+            "configuration: {file}; environment {place} ({})",
+            place.kind.band()
+        )),
         None => Finding::wrong(
             format!("configuration: {file}; it names no environment"),
             "start from unstuck.example.toml and write [environments.NAME]; the database has to agree with the name",
@@ -122,14 +137,38 @@ async fn database(settings: &Settings) -> Vec<Finding> {
     if facts.environment.is_some() {
         findings.push(database::installed(store.differences().await));
     }
-    let unanswered = |why: String| Finding::not_known(why, "read the reason above; a slow poll often lacks an index");
+    let unanswered = |why: String| {
+        Finding::not_known(
+            why,
+            "read the reason above; a slow poll often lacks an index",
+        )
+    };
     match store.poll().await {
         Ok(snapshot) => {
-            findings.push(database::clock(snapshot.db_now, clock::now(), settings.policy.skew));
-            findings.extend(snapshot.unanswered().first().map(|(_, why)| unanswered(format!("one poll: {why}"))));
-            findings.extend(snapshot.doubts.into_iter().map(|doubt| Finding::not_known(doubt.what, doubt.next)));
+            findings.push(database::clock(
+                snapshot.db_now,
+                clock::now(),
+                settings.policy.skew,
+            ));
+            findings.extend(
+                snapshot
+                    .unanswered()
+                    .first()
+                    .map(|(_, why)| unanswered(format!("one poll: {why}"))),
+            );
+            findings.extend(
+                snapshot
+                    .doubts
+                    .into_iter()
+                    .map(|doubt| Finding::not_known(doubt.what, doubt.next)),
+            );
             let fix = "look at each in that file, then take it out of not_confirmed";
-            findings.extend(snapshot.remarks.into_iter().map(|guesses| Finding::not_known(guesses, fix)));
+            findings.extend(
+                snapshot
+                    .remarks
+                    .into_iter()
+                    .map(|guesses| Finding::not_known(guesses, fix)),
+            );
         }
         Err(error) => findings.push(unanswered(format!("one poll: {error}"))),
     }
@@ -174,11 +213,14 @@ fn fix_of(error: &OpenError) -> String {
         OpenError::SecretMissing { variable, .. } => {
             format!("set {variable} to a restricted, read-only key of this provider")
         }
-        OpenError::SecretTooStrong { variable, .. } | OpenError::SecretUnusable { variable, .. } => {
+        OpenError::SecretTooStrong { variable, .. }
+        | OpenError::SecretUnusable { variable, .. } => {
             format!("make a restricted, read-only key at the provider and set {variable} to it")
         }
         OpenError::BadHeader(_) => "correct `header` in [auth] of its adapter file".to_owned(),
-        OpenError::NoTls(_) => "install the system's certificates (package ca-certificates)".to_owned(),
+        OpenError::NoTls(_) => {
+            "install the system's certificates (package ca-certificates)".to_owned()
+        }
     }
 }
 

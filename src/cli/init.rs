@@ -20,7 +20,8 @@ use store::address::Variable;
 use store::discover::Discovery;
 
 /// What is written at the top of a new configuration.
-const NEW_FILE: &str = "# What the console knows of this database: written by unstuck init, yours to change.\n\n";
+const NEW_FILE: &str =
+    "# What the console knows of this database: written by unstuck init, yours to change.\n\n";
 
 /// Looks, asks, writes, and says how many payments are open right now.
 pub async fn run(
@@ -42,17 +43,36 @@ pub async fn run(
         out.line(&line);
     }
     if !args.yes && !args.print {
-        ask::all(&mut found, &mut Answers { input: &mut std::io::stdin().lock() }, out);
+        ask::all(
+            &mut found,
+            &mut Answers {
+                input: &mut std::io::stdin().lock(),
+            },
+            out,
+        );
     }
     found.keep_unnamed();
 
     let file = config::find(common.config.as_deref(), &ConfigInputs::usual(variable));
-    let before = file.as_deref().filter(|file| file.exists()).map(config::text_of).transpose()?;
+    let before = file
+        .as_deref()
+        .filter(|file| file.exists())
+        .map(config::text_of)
+        .transpose()?;
     let place = file.unwrap_or_else(|| PathBuf::from("unstuck.toml"));
-    let name = settings.mapping.as_ref().map_or_else(|| schema_name(&found.database), |mapping| mapping.name.clone());
+    let name = settings.mapping.as_ref().map_or_else(
+        || schema_name(&found.database),
+        |mapping| mapping.name.clone(),
+    );
     let (text, added) = write::add(before.as_deref().unwrap_or(""), &name, &found.proposal)
-        .map_err(|why| Failure::finding(format!("{}: nothing was changed: {why}", place.display())))?;
-    let text = if before.is_none() { [NEW_FILE, &text].concat() } else { text };
+        .map_err(|why| {
+            Failure::finding(format!("{}: nothing was changed: {why}", place.display()))
+        })?;
+    let text = if before.is_none() {
+        [NEW_FILE, &text].concat()
+    } else {
+        text
+    };
     // What cannot be read back is not written.
     let config = config::read(&place, &text, &config::text_of)?;
     if args.print {
@@ -60,14 +80,23 @@ pub async fn run(
         return Ok(ExitCode::Ok);
     }
     if let Err(why) = right_now(&Settings::resolve(common, config, variable)?, out).await {
-        out.line(&format!("What is open right now, and at what cost, is not known: {why}"));
+        out.line(&format!(
+            "What is open right now, and at what cost, is not known: {why}"
+        ));
     }
     if added.is_empty() {
-        out.line(&format!("{} describes this database already; nothing was changed.", place.display()));
+        out.line(&format!(
+            "{} describes this database already; nothing was changed.",
+            place.display()
+        ));
     } else {
-        let failed = |why| Failure::finding(format!("{}: nothing was changed: {why}", place.display()));
+        let failed =
+            |why| Failure::finding(format!("{}: nothing was changed: {why}", place.display()));
         write::save(&place, &text).map_err(failed)?;
-        out.line(&format!("Added to {}. Start the console: unstuck", place.display()));
+        out.line(&format!(
+            "Added to {}. Start the console: unstuck",
+            place.display()
+        ));
     }
     Ok(ExitCode::Ok)
 }
@@ -84,28 +113,61 @@ fn nothing_found(found: &Discovery) -> String {
 
 /// The name of a new schema: that of the database, as a heading can have it.
 fn schema_name(database: &str) -> String {
-    let plain = |c: char| if c.is_ascii_alphanumeric() || c == '_' { c.to_ascii_lowercase() } else { '-' };
+    let plain = |c: char| {
+        if c.is_ascii_alphanumeric() || c == '_' {
+            c.to_ascii_lowercase()
+        } else {
+            '-'
+        }
+    };
     database.chars().map(plain).collect()
 }
 
 /// Says what is open, as the console will count it, and which indexes it misses.
-async fn right_now(settings: &Settings, out: &mut Out<'_>) -> Result<(), Box<dyn std::error::Error>> {
+async fn right_now(
+    settings: &Settings,
+    out: &mut Out<'_>,
+) -> Result<(), Box<dyn std::error::Error>> {
     let store = connect::patient_store(settings)?;
     let snapshot = store.poll().await?;
     let limit = words(settings.policy.stuck_after);
-    for (signal, what) in [(Signal::Unknown, "payments open"), (Signal::Stuck, "keys in progress")] {
-        let Some(pulse) = snapshot.pulse_of(signal) else { continue };
-        let mut parts = vec![format!("Right now: {} {what} for more than {limit}", pulse.count)];
-        parts.extend(pulse.oldest.map(|oldest| format!("the oldest for {}", words(age(oldest, snapshot.db_now)))));
+    for (signal, what) in [
+        (Signal::Unknown, "payments open"),
+        (Signal::Stuck, "keys in progress"),
+    ] {
+        let Some(pulse) = snapshot.pulse_of(signal) else {
+            continue;
+        };
+        let mut parts = vec![format!(
+            "Right now: {} {what} for more than {limit}",
+            pulse.count
+        )];
+        parts.extend(
+            pulse
+                .oldest
+                .map(|oldest| format!("the oldest for {}", words(age(oldest, snapshot.db_now)))),
+        );
         parts.extend((!pulse.money.is_empty()).then(|| pulse.money.to_string()));
         out.line(&format!("{}.", parts.join(", ")));
     }
-    let failed = snapshot.pulse.unanswered().map(|why| format!("What is open right now is not known: {why}"));
-    let doubts = snapshot.doubts.iter().map(|doubt| format!("{} {}", doubt.what, doubt.next));
-    doubts.chain(failed).chain(snapshot.remarks.clone()).for_each(|line| out.line(&line));
+    let failed = snapshot
+        .pulse
+        .unanswered()
+        .map(|why| format!("What is open right now is not known: {why}"));
+    let doubts = snapshot
+        .doubts
+        .iter()
+        .map(|doubt| format!("{} {}", doubt.what, doubt.next));
+    doubts
+        .chain(failed)
+        .chain(snapshot.remarks.clone())
+        .for_each(|line| out.line(&line));
     for index in store.missing_indexes().await? {
         out.line(&format!("Missing index: {}", index.definition));
-        out.line(&format!("  {}; this poll took {} ms", index.why, snapshot.cost.millis));
+        out.line(&format!(
+            "  {}; this poll took {} ms",
+            index.why, snapshot.cost.millis
+        ));
     }
     Ok(())
 }

@@ -22,7 +22,9 @@ pub const INSTALL_URL: &str = "UNSTUCK_INSTALL_DATABASE_URL";
 #[derive(Debug, thiserror::Error)]
 pub enum InstallError {
     /// The environment has no usable name.
-    #[error("--environment NAME is missing or odd: small letters, digits and dashes, because people type it")]
+    #[error(
+        "--environment NAME is missing or odd: small letters, digits and dashes, because people type it"
+    )]
     NoName,
     #[error(
         "the environment variable {INSTALL_URL} is not set. Set it to the address of the database's owner: the role of the \
@@ -36,7 +38,12 @@ pub enum InstallError {
     NotInstalled(#[from] StoreError),
 }
 
-pub async fn run(args: &InstallArgs, common: &Common, variable: Variable<'_>, out: &mut Out<'_>) -> CommandResult {
+pub async fn run(
+    args: &InstallArgs,
+    common: &Common,
+    variable: Variable<'_>,
+    out: &mut Out<'_>,
+) -> CommandResult {
     let mapping = mapping(common, variable)?;
     let mapping = mapping.as_ref();
     let done = if args.apply {
@@ -45,9 +52,17 @@ pub async fn run(args: &InstallArgs, common: &Common, variable: Variable<'_>, ou
         print(args, common, mapping, variable, out).await
     };
     done.map_err(|error| {
-        let away =
-            matches!(error, InstallError::NotInstalled(StoreError::Unreachable { .. } | StoreError::TimedOut { .. }));
-        if away { Failure::not_known(error.to_string()) } else { Failure::finding(error.to_string()) }
+        let away = matches!(
+            error,
+            InstallError::NotInstalled(
+                StoreError::Unreachable { .. } | StoreError::TimedOut { .. }
+            )
+        );
+        if away {
+            Failure::not_known(error.to_string())
+        } else {
+            Failure::finding(error.to_string())
+        }
     })?;
     Ok(ExitCode::Ok)
 }
@@ -59,8 +74,19 @@ fn mapping(common: &Common, variable: Variable<'_>) -> Result<Option<Mapping>, F
         return Ok(None);
     }
     // A file that names no environment describes the only one there is.
-    let named = common.environment.clone().filter(|_| !config.environments.is_empty());
-    Ok(Settings::resolve(&Common { environment: named, ..common.clone() }, config, variable)?.mapping)
+    let named = common
+        .environment
+        .clone()
+        .filter(|_| !config.environments.is_empty());
+    Ok(Settings::resolve(
+        &Common {
+            environment: named,
+            ..common.clone()
+        },
+        config,
+        variable,
+    )?
+    .mapping)
 }
 
 /// Who looks at the tables, and installs.
@@ -75,7 +101,9 @@ fn owner(variable: Variable<'_>) -> Result<StoreOptions, InstallError> {
 /// The script for the reference tables, that for Citus, or one made from a mapping. No other is ever applied.
 async fn script(mapping: Option<&Mapping>, variable: Variable<'_>) -> Result<Script, InstallError> {
     Ok(match (mapping, owner(variable)) {
-        (_, Ok(owner)) if install::is_citus(&owner).await? => store::citus::script(mapping, &owner).await?,
+        (_, Ok(owner)) if install::is_citus(&owner).await? => {
+            store::citus::script(mapping, &owner).await?
+        }
         (Some(mapping), owner) => install_mapping::script(mapping, &owner?).await?,
         (None, _) => install::script(),
     })
@@ -88,13 +116,26 @@ async fn print(
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), InstallError> {
-    let suffix = if let Ok(options) = owner(variable) { install::roles(&options).await? } else { String::new() };
+    let suffix = if let Ok(options) = owner(variable) {
+        install::roles(&options).await?
+    } else {
+        String::new()
+    };
     out.block(script(mapping, variable).await?.with_roles(&suffix).text());
     if let (Some(name), Some(kind)) = (&common.environment, args.kind) {
         let name = named(Some(name))?;
         let word = EnvironmentKind::from(kind).word();
         out.line("");
-        out.line(&["SELECT unstuck.set_environment('", name, "', '", word, "');"].concat());
+        out.line(
+            &[
+                "SELECT unstuck.set_environment('",
+                name,
+                "', '",
+                word,
+                "');",
+            ]
+            .concat(),
+        );
     }
     Ok(())
 }
@@ -108,22 +149,40 @@ async fn apply(
     out: &mut Out<'_>,
 ) -> Result<(), InstallError> {
     let name = named(common.environment.as_ref())?;
-    let kind = args.kind.map(EnvironmentKind::from).ok_or(InstallError::NoName)?;
+    let kind = args
+        .kind
+        .map(EnvironmentKind::from)
+        .ok_or(InstallError::NoName)?;
     let options = owner(variable)?;
     let script = script(mapping, variable).await?;
     let suffix = install::roles(&options).await?;
-    install::apply(&options, &script.with_roles(&suffix), &Environment { name: name.to_owned(), kind }).await?;
-    out.line(&format!("Done. Schema unstuck is installed, and this database is {name} ({}).", kind.band()));
+    install::apply(
+        &options,
+        &script.with_roles(&suffix),
+        &Environment {
+            name: name.to_owned(),
+            kind,
+        },
+    )
+    .await?;
+    out.line(&format!(
+        "Done. Schema unstuck is installed, and this database is {name} ({}).",
+        kind.band()
+    ));
     if !suffix.is_empty() {
         out.line(&format!("Another database of this server has roles of its own, so the roles here end in {suffix}."));
     }
-    out.line(&format!("Next: GRANT unstuck_operator{suffix} TO the role of the console, then: unstuck doctor"));
+    out.line(&format!(
+        "Next: GRANT unstuck_operator{suffix} TO the role of the console, then: unstuck doctor"
+    ));
     Ok(())
 }
 
 /// The environment's name, as it will be typed in phrases.
 fn named(name: Option<&String>) -> Result<&str, InstallError> {
-    name.map(String::as_str).filter(|name| super::config::is_environment_name(name)).ok_or(InstallError::NoName)
+    name.map(String::as_str)
+        .filter(|name| super::config::is_environment_name(name))
+        .ok_or(InstallError::NoName)
 }
 
 #[cfg(test)]
@@ -133,21 +192,40 @@ mod tests {
     use payments::text::safe_text;
 
     fn args(apply: bool) -> InstallArgs {
-        InstallArgs { print: !apply, apply, kind: Some(KindArg::Staging), profile: None }
+        InstallArgs {
+            print: !apply,
+            apply,
+            kind: Some(KindArg::Staging),
+            profile: None,
+        }
     }
 
     fn common(name: Option<&str>) -> Common {
-        Common { environment: name.map(str::to_owned), ..Common::default() }
+        Common {
+            environment: name.map(str::to_owned),
+            ..Common::default()
+        }
     }
 
     #[tokio::test]
     async fn the_script_is_printed_as_it_is() {
         let script = install::script();
         let script = script.text();
-        assert!(script.lines().all(|line| safe_text(line) == line), "nothing in it is rewritten on output");
+        assert!(
+            script.lines().all(|line| safe_text(line) == line),
+            "nothing in it is rewritten on output"
+        );
         let (mut plain, mut errors) = (Vec::new(), Vec::new());
         let mut out = Out::new(&mut plain, &mut errors);
-        print(&args(false), &common(Some("eu-1")), None, &|_| None, &mut out).await.unwrap();
+        print(
+            &args(false),
+            &common(Some("eu-1")),
+            None,
+            &|_| None,
+            &mut out,
+        )
+        .await
+        .unwrap();
         let said = String::from_utf8(plain).unwrap();
         assert!(said.starts_with(script));
         assert!(said.ends_with("SELECT unstuck.set_environment('eu-1', 'staging');\n"));
@@ -158,7 +236,8 @@ mod tests {
         let (mut plain, mut errors) = (Vec::new(), Vec::new());
         let mut out = Out::new(&mut plain, &mut errors);
         // The console's own address is no way in.
-        let console = |name: &str| (name == "UNSTUCK_DATABASE_URL").then(|| "postgres://x".to_owned());
+        let console =
+            |name: &str| (name == "UNSTUCK_DATABASE_URL").then(|| "postgres://x".to_owned());
         for odd in [None, Some("x'; SELECT 1"), Some("PROD")] {
             assert!(matches!(
                 apply(&args(true), &common(odd), None, &console, &mut out).await,
@@ -168,7 +247,12 @@ mod tests {
         let none = apply(&args(true), &common(Some("eu-1")), None, &console, &mut out).await;
         assert!(matches!(none, Err(InstallError::NoAddress)));
         let odd = |_: &str| Some("mysql://me:hunter2@x".to_owned());
-        let error = apply(&args(true), &common(Some("eu-1")), None, &odd, &mut out).await.unwrap_err();
-        assert!(matches!(error, InstallError::BadAddress(_)) && !format!("{error} {error:?}").contains("hunter2"));
+        let error = apply(&args(true), &common(Some("eu-1")), None, &odd, &mut out)
+            .await
+            .unwrap_err();
+        assert!(
+            matches!(error, InstallError::BadAddress(_))
+                && !format!("{error} {error:?}").contains("hunter2")
+        );
     }
 }

@@ -15,8 +15,12 @@ pub fn start(file: &Path) -> io::Result<()> {
     std::os::unix::fs::OpenOptionsExt::mode(&mut open, 0o600);
     let file = open.open(file)?;
     // A full disk must not print a complaint over the console.
-    let subscriber = tracing_subscriber::fmt().with_ansi(false).log_internal_errors(false);
-    let subscriber = subscriber.with_max_level(LevelFilter::INFO).with_writer(Mutex::new(file));
+    let subscriber = tracing_subscriber::fmt()
+        .with_ansi(false)
+        .log_internal_errors(false);
+    let subscriber = subscriber
+        .with_max_level(LevelFilter::INFO)
+        .with_writer(Mutex::new(file));
     // A second start in one process keeps the first log: that only happens in tests.
     let _ = tracing::subscriber::set_global_default(subscriber.finish());
     Ok(())

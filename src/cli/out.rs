@@ -49,11 +49,17 @@ pub type CommandResult = Result<ExitCode, Failure>;
 impl Failure {
     /// Something was found or refused.
     pub fn finding(why: impl Into<String>) -> Self {
-        Self { code: ExitCode::Finding, why: why.into() }
+        Self {
+            code: ExitCode::Finding,
+            why: why.into(),
+        }
     }
 
     pub fn not_known(why: impl Into<String>) -> Self {
-        Self { code: ExitCode::NotKnown, why: why.into() }
+        Self {
+            code: ExitCode::NotKnown,
+            why: why.into(),
+        }
     }
 
     /// The question was asked, and its answer is not known.
@@ -89,7 +95,11 @@ pub struct Out<'w> {
 impl<'w> Out<'w> {
     /// Writes answers to one and complaints to the other.
     pub fn new(plain: &'w mut (dyn Write + Send), errors: &'w mut (dyn Write + Send)) -> Self {
-        Self { plain, errors, hearing: Hearing::Listens }
+        Self {
+            plain,
+            errors,
+            hearing: Hearing::Listens,
+        }
     }
 
     /// Whether answers still arrive; a long one asks in between.

@@ -24,9 +24,19 @@ const TELL: u64 = 100_000;
 
 /// Loads each report on its own; one that is bad keeps no other from being loaded.
 pub async fn run(args: &ReconcileArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
-    let Some(format) = provider::settlement::format::FORMATS.iter().find(|format| format.name == args.provider) else {
-        let known: Vec<&str> = provider::settlement::format::FORMATS.iter().map(|format| format.name).collect();
-        return Err(Failure::not_known(format!("--provider {}: there are {}", args.provider, known.join(", "))));
+    let Some(format) = provider::settlement::format::FORMATS
+        .iter()
+        .find(|format| format.name == args.provider)
+    else {
+        let known: Vec<&str> = provider::settlement::format::FORMATS
+            .iter()
+            .map(|format| format.name)
+            .collect();
+        return Err(Failure::not_known(format!(
+            "--provider {}: there are {}",
+            args.provider,
+            known.join(", ")
+        )));
     };
     let store = connect::patient_store(settings).map_err(Failure::no_answer)?;
     let store = store.for_reports();
@@ -36,11 +46,13 @@ pub async fn run(args: &ReconcileArgs, settings: &Settings, out: &mut Out<'_>) -
         let told = match one(file, format, &name, &store, settings, out).await {
             Ok(settled) => print(file, &settled, format, args, out),
             Err(why) => {
-                out.error(&format!("{}: {why}. Nothing of it was loaded.", file.display()));
+                out.error(&format!(
+                    "{}: {why}. Nothing of it was loaded.",
+                    file.display()
+                ));
                 match why {
-                    NotLoaded::Report(BadReport::Unreadable(_) | BadReport::NoFile) | NotLoaded::Store(_) => {
-                        ExitCode::NotKnown
-                    }
+                    NotLoaded::Report(BadReport::Unreadable(_) | BadReport::NoFile)
+                    | NotLoaded::Store(_) => ExitCode::NotKnown,
                     NotLoaded::Report(_) | NotLoaded::Refused(_) => ExitCode::Finding,
                 }
             }
@@ -72,12 +84,22 @@ async fn one(
     out: &mut Out<'_>,
 ) -> Result<Settled, NotLoaded> {
     let (hash, _) = provider::settlement::report::fingerprint(file)?;
-    let name = file.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let name = file
+        .file_name()
+        .map(|name| name.to_string_lossy().into_owned())
+        .unwrap_or_default();
     let mut settling = Settling::open(store, settings.operator.clone()).await?;
-    let load = match settling.begin(provider, &name, &hash).await.map_err(refused)? {
+    let load = match settling
+        .begin(provider, &name, &hash)
+        .await
+        .map_err(refused)?
+    {
         Begun::Loading(load) => load,
         Begun::LoadedBefore(settled) => {
-            out.error(&format!("{}: this file was loaded before; nothing was loaded again.", file.display()));
+            out.error(&format!(
+                "{}: this file was loaded before; nothing was loaded again.",
+                file.display()
+            ));
             return Ok(*settled);
         }
     };
@@ -94,8 +116,13 @@ async fn one(
             out.error(&format!("{}: {sent} lines …", file.display()));
         }
     }
-    let summary = reading.await.map_err(|_| NotLoaded::Refused("reading it failed".to_owned()))??;
-    let settled = settling.finish(load, summary.lines, summary.stated.as_ref()).await.map_err(refused)?;
+    let summary = reading
+        .await
+        .map_err(|_| NotLoaded::Refused("reading it failed".to_owned()))??;
+    let settled = settling
+        .finish(load, summary.lines, summary.stated.as_ref())
+        .await
+        .map_err(refused)?;
     settling.close().await;
     Ok(settled)
 }
@@ -147,7 +174,13 @@ fn as_row(number: u64, line: &Line) -> Value {
 }
 
 /// Says what a report came to.
-fn print(file: &Path, is: &Settled, format: &Format, args: &ReconcileArgs, out: &mut Out<'_>) -> ExitCode {
+fn print(
+    file: &Path,
+    is: &Settled,
+    format: &Format,
+    args: &ReconcileArgs,
+    out: &mut Out<'_>,
+) -> ExitCode {
     let broken = is.breaks.values().sum::<u64>();
     let not_compared = is.not_compared();
     if args.json {
@@ -166,13 +199,26 @@ fn print(file: &Path, is: &Settled, format: &Format, args: &ReconcileArgs, out: 
         for (kind, count) in &is.breaks {
             out.line(&format!("  {count:>8}  {kind}"));
         }
-        let theirs = if is.report.theirs.is_empty() { "nothing".to_owned() } else { is.report.theirs.to_string() };
-        let ours = if is.report.ours.is_empty() { "nothing".to_owned() } else { is.report.ours.to_string() };
-        out.line(&format!("  charges: they say {theirs}; our books have {ours} of them."));
+        let theirs = if is.report.theirs.is_empty() {
+            "nothing".to_owned()
+        } else {
+            is.report.theirs.to_string()
+        };
+        let ours = if is.report.ours.is_empty() {
+            "nothing".to_owned()
+        } else {
+            is.report.ours.to_string()
+        };
+        out.line(&format!(
+            "  charges: they say {theirs}; our books have {ours} of them."
+        ));
         let stated = is.report.stated.as_ref();
         out.line(&format!(
             "  totals: {}",
-            stated.map_or_else(|| "not stated by the provider".to_owned(), |stated| format!("{stated}, as stated"))
+            stated.map_or_else(
+                || "not stated by the provider".to_owned(),
+                |stated| format!("{stated}, as stated")
+            )
         ));
     }
     if not_compared > 0 {
@@ -183,5 +229,9 @@ fn print(file: &Path, is: &Settled, format: &Format, args: &ReconcileArgs, out: 
             format.wanted
         ));
     }
-    if broken == 0 && not_compared == 0 { ExitCode::Ok } else { ExitCode::Finding }
+    if broken == 0 && not_compared == 0 {
+        ExitCode::Ok
+    } else {
+        ExitCode::Finding
+    }
 }

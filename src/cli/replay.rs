@@ -10,10 +10,17 @@ use crate::shell::replay;
 use store::address::Variable;
 
 /// Plays a film until it is left. Reads no configuration and no address of a database.
-pub async fn run(file: &Path, common: &Common, variable: Variable<'_>, out: &mut Out<'_>) -> CommandResult {
+pub async fn run(
+    file: &Path,
+    common: &Common,
+    variable: Variable<'_>,
+    out: &mut Out<'_>,
+) -> CommandResult {
     let look = settings::look(common, None, variable)?;
     let film = film::load(file).map_err(|refused| match refused {
-        CannotPlay::Unreadable { .. } | CannotPlay::NoFile(_) => Failure::not_known(refused.to_string()),
+        CannotPlay::Unreadable { .. } | CannotPlay::NoFile(_) => {
+            Failure::not_known(refused.to_string())
+        }
         CannotPlay::NoFilm(_) | CannotPlay::TooLarge(_) => Failure::finding(refused.to_string()),
     })?;
     let broken_at = film.broken_at;

@@ -78,7 +78,9 @@ pub enum SettingsError {
     #[error("there is no environment {asked} in the configuration; it names {known}")]
     NoSuchEnvironment { asked: String, known: String },
     /// Several are configured and none was asked for.
-    #[error("which environment? The configuration names {known}. Add: --environment NAME, or -e all")]
+    #[error(
+        "which environment? The configuration names {known}. Add: --environment NAME, or -e all"
+    )]
     WhichEnvironment { known: String },
     #[error(transparent)]
     Theme(#[from] ThemeError),
@@ -99,22 +101,43 @@ pub enum SettingsError {
 impl Settings {
     /// The environment's name.
     pub fn name(&self) -> &str {
-        self.environment.as_ref().map_or("unnamed", |place| &place.name)
+        self.environment
+            .as_ref()
+            .map_or("unnamed", |place| &place.name)
     }
 
     /// The environments in whose books a provider's charges may stand, by name.
     pub fn sharing(&self, provider: &ProviderName) -> Vec<String> {
         let uses = |place: &&EnvironmentConfig| {
-            place.providers.iter().all(|listed| listed.iter().any(|name| name == provider.as_str()))
+            place
+                .providers
+                .iter()
+                .all(|listed| listed.iter().any(|name| name == provider.as_str()))
         };
-        let names: Vec<String> =
-            self.siblings.iter().filter(uses).map(|place| place.environment.name.clone()).collect();
-        if names.is_empty() { vec![self.name().to_owned()] } else { names }
+        let names: Vec<String> = self
+            .siblings
+            .iter()
+            .filter(uses)
+            .map(|place| place.environment.name.clone())
+            .collect();
+        if names.is_empty() {
+            vec![self.name().to_owned()]
+        } else {
+            names
+        }
     }
 
     /// The settings of each environment that `-e` names: one, `eu,us`, or `all`.
-    pub fn resolve_all(common: &Common, config: &Config, variable: Variable<'_>) -> Result<Vec<Self>, SettingsError> {
-        let known: Vec<&str> = config.environments.iter().map(|known| known.environment.name.as_str()).collect();
+    pub fn resolve_all(
+        common: &Common,
+        config: &Config,
+        variable: Variable<'_>,
+    ) -> Result<Vec<Self>, SettingsError> {
+        let known: Vec<&str> = config
+            .environments
+            .iter()
+            .map(|known| known.environment.name.as_str())
+            .collect();
         let names = match common.environment.as_deref() {
             None => return Ok(vec![Self::resolve(common, config.clone(), variable)?]),
             Some("all") if !known.is_empty() && !known.contains(&"all") => known,
@@ -123,16 +146,28 @@ impl Settings {
         let mut all: Vec<Self> = Vec::new();
         for name in names {
             let one = Self::resolve(
-                &Common { environment: Some(name.to_owned()), ..common.clone() },
+                &Common {
+                    environment: Some(name.to_owned()),
+                    ..common.clone()
+                },
                 config.clone(),
                 variable,
             )?;
-            let address =
-                |settings: &Self| variable(&settings.database_variable).ok_or(settings.database_variable.clone());
-            match all.iter().find(|other| address(other) == address(&one)).map(Self::name) {
+            let address = |settings: &Self| {
+                variable(&settings.database_variable).ok_or(settings.database_variable.clone())
+            };
+            match all
+                .iter()
+                .find(|other| address(other) == address(&one))
+                .map(Self::name)
+            {
                 Some(other) if other == name => {}
                 Some(other) => {
-                    return Err(SettingsError::SameDatabase(other.into(), name.into(), one.database_variable));
+                    return Err(SettingsError::SameDatabase(
+                        other.into(),
+                        name.into(),
+                        one.database_variable,
+                    ));
                 }
                 None => all.push(one),
             }
@@ -142,30 +177,52 @@ impl Settings {
 
     /// Who acts, where, under which policy. A place that nobody named is treated like production.
     pub fn context(&self) -> Context {
-        let is_alone = self.providers.iter().all(|adapter| self.sharing(&adapter.name).len() == 1);
-        let unnamed = || Environment { name: self.name().to_owned(), kind: EnvironmentKind::Production };
+        let is_alone = self
+            .providers
+            .iter()
+            .all(|adapter| self.sharing(&adapter.name).len() == 1);
+        let unnamed = || Environment {
+            name: self.name().to_owned(),
+            kind: EnvironmentKind::Production,
+        };
         Context {
             environment: self.environment.clone().unwrap_or_else(unnamed),
             operator: self.operator.clone(),
             role: String::new(),
-            policy: Policy { unique_orders: self.policy.unique_orders.or(Some(is_alone)), ..self.policy.clone() },
-            terms: self.providers.iter().map(|adapter| (adapter.name.clone(), adapter.terms)).collect(),
+            policy: Policy {
+                unique_orders: self.policy.unique_orders.or(Some(is_alone)),
+                ..self.policy.clone()
+            },
+            terms: self
+                .providers
+                .iter()
+                .map(|adapter| (adapter.name.clone(), adapter.terms))
+                .collect(),
         }
     }
 
     /// Settles a command line over a configuration; `variable` reads the environment.
-    pub fn resolve(common: &Common, config: Config, variable: Variable<'_>) -> Result<Self, SettingsError> {
+    pub fn resolve(
+        common: &Common,
+        config: Config,
+        variable: Variable<'_>,
+    ) -> Result<Self, SettingsError> {
         let place = environment(common, &config)?.cloned();
         let look = look(common, Some(&config), variable)?;
         let mut siblings = config.environments;
-        siblings.retain(|other| place.as_ref().is_some_and(|place| place.environment.kind == other.environment.kind));
+        siblings.retain(|other| {
+            place
+                .as_ref()
+                .is_some_and(|place| place.environment.kind == other.environment.kind)
+        });
         let (database_variable, database) = database(place.as_ref(), variable);
         let mut policy = config.policy;
         let mut providers = config.providers;
         if let Some(place) = &place {
             policy.mode = place.mode.or(policy.mode);
             if let Some(listed) = &place.providers {
-                providers.retain(|provider| listed.iter().any(|name| name == provider.name.as_str()));
+                providers
+                    .retain(|provider| listed.iter().any(|name| name == provider.name.as_str()));
             }
         }
         let mut mapping = mapping(place.as_ref(), config.schemas);
@@ -177,7 +234,10 @@ impl Settings {
             mapping,
             database_variable,
             database,
-            pooling: place.as_ref().map(|place| place.pooling).unwrap_or_default(),
+            pooling: place
+                .as_ref()
+                .map(|place| place.pooling)
+                .unwrap_or_default(),
             environment: place.map(|place| place.environment),
             policy,
             normals: config.normals,
@@ -195,17 +255,27 @@ impl Settings {
 
 /// Where the database is, and the variable that says so. PG… variables count as they do for `psql`, but never in place
 /// of a variable that the configuration names: they may lead to another database.
-fn database(place: Option<&EnvironmentConfig>, variable: Variable<'_>) -> (String, Result<Address, SettingsError>) {
+fn database(
+    place: Option<&EnvironmentConfig>,
+    variable: Variable<'_>,
+) -> (String, Result<Address, SettingsError>) {
     let named = place.and_then(|place| place.database_url_variable.clone());
-    let stand_in = if named.is_none() { Address::in_environment(variable) } else { None };
+    let stand_in = if named.is_none() {
+        Address::in_environment(variable)
+    } else {
+        None
+    };
     let name = named.unwrap_or_else(|| DATABASE_URL.to_owned());
-    let text = variable(&name).filter(|url| !url.trim().is_empty()).map(SecretString::from);
+    let text = variable(&name)
+        .filter(|url| !url.trim().is_empty())
+        .map(SecretString::from);
     let name = match (&text, stand_in) {
         (Some(_), _) => name,
         (None, Some(stand_in)) => stand_in.to_owned(),
         (None, None) => return (name.clone(), Err(SettingsError::NoDatabase(name))),
     };
-    let address = Address::read(text.as_ref(), variable).map_err(|why| SettingsError::BadAddress(name.clone(), why));
+    let address = Address::read(text.as_ref(), variable)
+        .map_err(|why| SettingsError::BadAddress(name.clone(), why));
     let command = place.and_then(|place| place.password_command.clone());
     let address = address.map(|address| match command {
         Some(command) => address.with_password_command(command),
@@ -215,18 +285,35 @@ fn database(place: Option<&EnvironmentConfig>, variable: Variable<'_>) -> (Strin
 }
 
 /// The environment asked for, else the default, else the only one, else none at all.
-fn environment<'c>(common: &Common, config: &'c Config) -> Result<Option<&'c EnvironmentConfig>, SettingsError> {
+fn environment<'c>(
+    common: &Common,
+    config: &'c Config,
+) -> Result<Option<&'c EnvironmentConfig>, SettingsError> {
     let known = || {
-        let names: Vec<&str> = config.environments.iter().map(|known| known.environment.name.as_str()).collect();
-        if names.is_empty() { "none".to_owned() } else { names.join(", ") }
+        let names: Vec<&str> = config
+            .environments
+            .iter()
+            .map(|known| known.environment.name.as_str())
+            .collect();
+        if names.is_empty() {
+            "none".to_owned()
+        } else {
+            names.join(", ")
+        }
     };
-    let asked = common.environment.as_ref().or(config.default_environment.as_ref());
+    let asked = common
+        .environment
+        .as_ref()
+        .or(config.default_environment.as_ref());
     match (asked, config.environments.as_slice()) {
         (Some(asked), all) => all
             .iter()
             .find(|known| known.environment.name == *asked)
             .map(Some)
-            .ok_or_else(|| SettingsError::NoSuchEnvironment { asked: asked.clone(), known: known() }),
+            .ok_or_else(|| SettingsError::NoSuchEnvironment {
+                asked: asked.clone(),
+                known: known(),
+            }),
         (None, []) => Ok(None),
         (None, [only]) => Ok(Some(only)),
         (None, [..]) => Err(SettingsError::WhichEnvironment { known: known() }),
@@ -243,28 +330,47 @@ fn mapping(place: Option<&EnvironmentConfig>, mut schemas: Vec<Mapping>) -> Opti
 }
 
 /// Theme and characters. `NO_COLOR` and a locale without UTF-8 are respected unless something else is asked for.
-pub fn look(common: &Common, config: Option<&Config>, variable: Variable<'_>) -> Result<Look, SettingsError> {
+pub fn look(
+    common: &Common,
+    config: Option<&Config>,
+    variable: Variable<'_>,
+) -> Result<Look, SettingsError> {
     let no_color = variable("NO_COLOR").is_some_and(|value| !value.is_empty());
-    let default = if no_color { "mono" } else { config.and_then(|config| config.theme.as_deref()).unwrap_or("dark") };
+    let default = if no_color {
+        "mono"
+    } else {
+        config
+            .and_then(|config| config.theme.as_deref())
+            .unwrap_or("dark")
+    };
     let name = common.theme.as_deref().unwrap_or(default);
     let theme = Theme::with_own(name, config.map_or(&[], |config| &config.themes))?;
-    let charset = if common.ascii || !speaks_utf8(variable) { Charset::Ascii } else { Charset::Unicode };
+    let charset = if common.ascii || !speaks_utf8(variable) {
+        Charset::Ascii
+    } else {
+        Charset::Unicode
+    };
     Ok(Look::new(theme, charset))
 }
 
 /// Whether the locale is UTF-8. A machine that names no locale at all gets the benefit of the doubt.
 fn speaks_utf8(variable: Variable<'_>) -> bool {
-    ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().filter_map(variable).find(|value| !value.is_empty()).is_none_or(
-        |locale| {
+    ["LC_ALL", "LC_CTYPE", "LANG"]
+        .into_iter()
+        .filter_map(variable)
+        .find(|value| !value.is_empty())
+        .is_none_or(|locale| {
             let locale = locale.to_ascii_lowercase();
             locale.contains("utf-8") || locale.contains("utf8")
-        },
-    )
+        })
 }
 
 /// Who is at the console: a name for people. What counts in the log is the database's `session_user`.
 pub fn operator(variable: Variable<'_>) -> Operator {
-    let name = [OPERATOR, "USER", "LOGNAME"].into_iter().filter_map(variable).find(|name| !name.trim().is_empty());
+    let name = [OPERATOR, "USER", "LOGNAME"]
+        .into_iter()
+        .filter_map(variable)
+        .find(|name| !name.trim().is_empty());
     // A service manager or a bare container sets none of them.
     let name = name.or_else(account::name);
     Operator::new(name.map_or_else(|| "unnamed".to_owned(), |name| name.trim().to_owned()))

@@ -23,15 +23,25 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
         Ok(read) => read.map_or(Found::Nothing, Found::Here),
         Err(failure) => Found::NotKnown(failure.why),
     };
-    let Place { found: Read { dossier, triage, doubt }, settings, at_best, .. } =
-        match several::find(all, out, ask).await {
-            Found::Here(place) => place,
-            Found::NotKnown(why) => return Err(Failure::no_answer(why)),
-            Found::Nothing => {
-                let why = format!("There is no record {id}. A key belongs to its scope: unstuck show SCOPE KEY");
-                return Err(Failure::finding(why));
-            }
-        };
+    let Place {
+        found: Read {
+            dossier,
+            triage,
+            doubt,
+        },
+        settings,
+        at_best,
+        ..
+    } = match several::find(all, out, ask).await {
+        Found::Here(place) => place,
+        Found::NotKnown(why) => return Err(Failure::no_answer(why)),
+        Found::Nothing => {
+            let why = format!(
+                "There is no record {id}. A key belongs to its scope: unstuck show SCOPE KEY"
+            );
+            return Err(Failure::finding(why));
+        }
+    };
     let decision = plan::step_of(&dossier, &settings.context());
     if args.json {
         out.json(&as_json(&dossier, &decision, triage.as_ref()));
@@ -51,16 +61,24 @@ struct Read {
 /// Reads the record, and the case of its order with it. A profile that has no case has no verdict.
 async fn read(id: &RecordId, settings: &Settings) -> Result<Option<Read>, Failure> {
     let store = &connect::patient_store(settings)?;
-    let (dossier, doubt) = (store.record_facts(id).await?, store.sees_all_rows().await.err());
+    let (dossier, doubt) = (
+        store.record_facts(id).await?,
+        store.sees_all_rows().await.err(),
+    );
     let Some(dossier) = dossier else {
-        let not_known = |doubt| Failure::no_answer(format!("whether there is a record {id}. {doubt}"));
+        let not_known =
+            |doubt| Failure::no_answer(format!("whether there is a record {id}. {doubt}"));
         return doubt.map_or(Ok(None), |doubt| Err(not_known(doubt)));
     };
     let inquiry = match Inquiry::read(store, std::slice::from_ref(id)).await {
         Err(StoreError::CannotAnswer { .. }) => None,
         other => other?,
     };
-    Ok(Some(Read { dossier, triage: inquiry.map(|inquiry| inquiry.answer(&settings.context()).1), doubt }))
+    Ok(Some(Read {
+        dossier,
+        triage: inquiry.map(|inquiry| inquiry.answer(&settings.context()).1),
+        doubt,
+    }))
 }
 
 /// Everything as one object. What is not known is null.

@@ -27,27 +27,51 @@ use find::Refused;
 use store::address::Variable;
 
 /// Judges a bundle: without a database or a provider.
-pub fn from_bundle(args: &TriageArgs, file: &Path, languages: &Languages, out: &mut Out<'_>) -> CommandResult {
+pub fn from_bundle(
+    args: &TriageArgs,
+    file: &Path,
+    languages: &Languages,
+    out: &mut Out<'_>,
+) -> CommandResult {
     let read = open_bundle::read(file).map_err(Failure::no_answer)?;
     read.passed_over.iter().for_each(|said| out.error(said));
     let language = languages.find(&args.language).map_err(Failure::not_known)?;
-    answer(args, &read.case, &[], language, &format!("unstuck triage --from {}", file.display()), out)
+    answer(
+        args,
+        &read.case,
+        &[],
+        language,
+        &format!("unstuck triage --from {}", file.display()),
+        out,
+    )
 }
 
 /// Finds what was asked for in the database, and judges it.
-pub async fn run(args: &TriageArgs, all: &[Settings], variable: Variable<'_>, out: &mut Out<'_>) -> CommandResult {
-    let languages = all.first().map(|settings| settings.team.languages.clone()).unwrap_or_default();
+pub async fn run(
+    args: &TriageArgs,
+    all: &[Settings],
+    variable: Variable<'_>,
+    out: &mut Out<'_>,
+) -> CommandResult {
+    let languages = all
+        .first()
+        .map(|settings| settings.team.languages.clone())
+        .unwrap_or_default();
     let language = languages.find(&args.language).map_err(Failure::not_known)?;
     let what = args.what.as_deref().unwrap_or_default();
-    let ask = async |settings: &Settings| match gather::gather(args, what, settings, variable).await {
+    let ask = async |settings: &Settings| match gather::gather(args, what, settings, variable).await
+    {
         Err(Refused::Nothing(_)) => Found::Nothing,
         Err(Refused::NotKnown(why)) => Found::NotKnown(why),
         found => Found::Here(found),
     };
     let found = match several::find(all, out, ask).await {
-        Found::Here(Place { found, settings, at_best, silent }) => {
-            found.map(|found| (found, settings, at_best, silent))
-        }
+        Found::Here(Place {
+            found,
+            settings,
+            at_best,
+            silent,
+        }) => found.map(|found| (found, settings, at_best, silent)),
         Found::Nothing => Err(Refused::Nothing(what.to_owned())),
         Found::NotKnown(why) => Err(Refused::NotKnown(why)),
     };
@@ -58,7 +82,11 @@ pub async fn run(args: &TriageArgs, all: &[Settings], variable: Variable<'_>, ou
         refused.into_failure()
     })?;
     gathered.unanswered.iter().for_each(|said| out.error(said));
-    let place = if all.len() > 1 { format!(" -e {}", settings.name()) } else { String::new() };
+    let place = if all.len() > 1 {
+        format!(" -e {}", settings.name())
+    } else {
+        String::new()
+    };
     if all.len() > 1 && (args.refunds.is_some() || args.others) {
         out.error(&format!(
             "Others are looked for in {} only. Ask again with a payment of each database.",
@@ -68,7 +96,14 @@ pub async fn run(args: &TriageArgs, all: &[Settings], variable: Variable<'_>, ou
     let code = match &args.refunds {
         Some(file) => refunds::write(args, file, &gathered, out).await?,
         None if args.others => others::list(args, &gathered, out).await?,
-        None => answer(args, &gathered.case, &silent, language, &(gathered.link() + &place), out)?,
+        None => answer(
+            args,
+            &gathered.case,
+            &silent,
+            language,
+            &(gathered.link() + &place),
+            out,
+        )?,
     };
     Ok(if code == ExitCode::Ok { at_best } else { code })
 }
@@ -94,13 +129,20 @@ fn answer(
         out.block(&page::answer(&masked, &is, language, link).markdown());
     } else if args.form.svg {
         let title = masked.asked.clone().unwrap_or_else(|| "A case".to_owned());
-        let subtitle = format!("Verdict: {}. Confidence: {}.", is.verdict.word(), is.confidence.word());
+        let subtitle = format!(
+            "Verdict: {}. Confidence: {}.",
+            is.verdict.word(),
+            is.confidence.word()
+        );
         out.block(&svg(&Lanes::from_case(&masked), &title, &subtitle));
     } else {
         out.block(&page::answer(&masked, &is, language, link).plain());
     }
     if let Some(file) = &args.export {
-        out.error(&format!("The evidence is in {}, customers masked.", file.display()));
+        out.error(&format!(
+            "The evidence is in {}, customers masked.",
+            file.display()
+        ));
     }
     Ok(code(&is))
 }
@@ -134,8 +176,15 @@ fn as_json(case: &Case, is: &Triage, language: &Language, candidates: &[Candidat
 
 /// The same object when nothing or several things were found: nobody is told anything but that it is being checked.
 fn no_answer(what: &str, refused: &Refused, language: &Language) -> Value {
-    let case = Case { asked: Some(what.to_owned()), ..Case::default() }.masked();
-    let is = Triage { because: vec![refused.why()], ..verdict::judge(&Case::default()) };
+    let case = Case {
+        asked: Some(what.to_owned()),
+        ..Case::default()
+    }
+    .masked();
+    let is = Triage {
+        because: vec![refused.why()],
+        ..verdict::judge(&Case::default())
+    };
     as_json(&case, &is, language, refused.candidates())
 }
 
@@ -149,13 +198,20 @@ fn code(is: &Triage) -> ExitCode {
             // No promise is no "all is well".
             Confidence::Low => ExitCode::NotKnown,
         },
-        Verdict::ChargedTwice | Verdict::LatentDouble | Verdict::PaidNotRecorded => ExitCode::Finding,
+        Verdict::ChargedTwice | Verdict::LatentDouble | Verdict::PaidNotRecorded => {
+            ExitCode::Finding
+        }
         Verdict::InDoubt | Verdict::NotKnown => ExitCode::NotKnown,
     }
 }
 
 fn write_new(file: &Path, text: &str) -> Result<(), Failure> {
-    let failed = |why| format!("{} was not written: {why}. Name a new file in a folder of your own.", file.display());
+    let failed = |why| {
+        format!(
+            "{} was not written: {why}. Name a new file in a folder of your own.",
+            file.display()
+        )
+    };
     export::write_new(file, text).map_err(|why| Failure::not_known(failed(why)))
 }
 
@@ -167,7 +223,12 @@ mod tests {
     fn no_promise_is_no_all_is_well() {
         let of = |verdict, confidence| {
             let is = verdict::judge(&Case::default());
-            code(&Triage { verdict, confidence, ..is }).number()
+            code(&Triage {
+                verdict,
+                confidence,
+                ..is
+            })
+            .number()
         };
         assert_eq!(of(Verdict::ChargedOnce, Confidence::Medium), 0);
         assert_eq!(of(Verdict::ChargedOnce, Confidence::Low), 3);

@@ -17,8 +17,15 @@ mod lessons;
 
 /// What a console knows about practising; `drilled`: the incident it is started to drill.
 pub fn practice(drilled: Option<&Incident>) -> Practice {
-    let offer = |incident: &&Incident| Offer { name: incident.name.into(), sentence: incident.sentence.into() };
-    Practice { drills: incident::ALL.iter().map(offer).collect(), program: program(), lesson: drilled.map(lesson) }
+    let offer = |incident: &&Incident| Offer {
+        name: incident.name.into(),
+        sentence: incident.sentence.into(),
+    };
+    Practice {
+        drills: incident::ALL.iter().map(offer).collect(),
+        program: program(),
+        lesson: drilled.map(lesson),
+    }
 }
 
 /// What any console knows about practising: which drills there are.
@@ -28,7 +35,11 @@ pub fn offered() -> Practice {
 
 fn lesson(incident: &Incident) -> Lesson {
     let words = |all: &[&str]| all.iter().map(|one| (*one).to_owned()).collect();
-    let lessons::Plan { shown_on, job, caught_by } = lessons::find(incident.name);
+    let lessons::Plan {
+        shown_on,
+        job,
+        caught_by,
+    } = lessons::find(incident.name);
     Lesson {
         name: incident.name.to_owned(),
         sentence: incident.sentence.to_owned(),
@@ -46,7 +57,9 @@ pub fn can_debrief(file: Option<&Path>) -> Result<(), Failure> {
     let Some(file) = file else { return Ok(()) };
     if file.symlink_metadata().is_ok() {
         let name = file.display();
-        let why = format!("--debrief: {name} is there already, and nothing is overwritten. Give another name");
+        let why = format!(
+            "--debrief: {name} is there already, and nothing is overwritten. Give another name"
+        );
         return Err(Failure::finding(why));
     }
     Ok(())
@@ -54,10 +67,24 @@ pub fn can_debrief(file: Option<&Path>) -> Result<(), Failure> {
 
 /// The debrief of a drill that was left, with what only the provider knew. `None`: it was no drill.
 pub fn after(model: &Model, world: &World) -> Option<String> {
-    let mut page = debrief::page(model.drill.as_ref()?, &model.world, model.delete_presses, clock::now())?;
+    let mut page = debrief::page(
+        model.drill.as_ref()?,
+        &model.world,
+        model.delete_presses,
+        clock::now(),
+    )?;
     if let Some(story) = world.told() {
-        let truth = |record| truth(record, stands(model, record), world.provider().charges_for_order(&record.order));
-        page.list("What the provider knew", &story.records.iter().map(truth).collect::<Vec<_>>());
+        let truth = |record| {
+            truth(
+                record,
+                stands(model, record),
+                world.provider().charges_for_order(&record.order),
+            )
+        };
+        page.list(
+            "What the provider knew",
+            &story.records.iter().map(truth).collect::<Vec<_>>(),
+        );
     }
     Some(page.markdown())
 }
@@ -72,11 +99,17 @@ enum Stands {
 }
 
 fn stands(model: &Model, record: &StuckRecord) -> Stands {
-    let Some(left) = console::drill::stuck(&model.world) else { return Stands::NotKnown };
+    let Some(left) = console::drill::stuck(&model.world) else {
+        return Stands::NotKnown;
+    };
     let id = RecordId::new(&record.scope, &record.key);
     if left.iter().any(|seen| seen.id == id) {
         Stands::Stuck
-    } else if model.drill.as_ref().is_some_and(|drill| drill.met.contains(&id)) {
+    } else if model
+        .drill
+        .as_ref()
+        .is_some_and(|drill| drill.met.contains(&id))
+    {
         Stands::NotAnyMore
     } else {
         Stands::NeverWas
@@ -84,7 +117,13 @@ fn stands(model: &Model, record: &StuckRecord) -> Stands {
 }
 
 fn truth(record: &StuckRecord, stands: Stands, charges: usize) -> String {
-    let StuckRecord { scope, key, amount, currency, .. } = record;
+    let StuckRecord {
+        scope,
+        key,
+        amount,
+        currency,
+        ..
+    } = record;
     let now = match stands {
         Stands::Stuck => "still stuck",
         Stands::NotAnyMore => "not stuck any more",
@@ -96,7 +135,10 @@ fn truth(record: &StuckRecord, stands: Stands, charges: usize) -> String {
         1 => "1 charge that took money, or still may".to_owned(),
         many => format!("{many} charges that took money, or still may: one is too many"),
     };
-    format!("{scope}/{key} {}: {count}; {now}", Money::new(*amount, currency))
+    format!(
+        "{scope}/{key} {}: {count}; {now}",
+        Money::new(*amount, currency)
+    )
 }
 
 /// Says the debrief, and writes it where it was asked for.
@@ -112,7 +154,10 @@ pub fn print(text: &str, file: Option<&PathBuf>, out: &mut Out<'_>) -> ExitCode 
             ExitCode::Ok
         }
         Err(error) => {
-            out.error(&format!("--debrief: {} cannot be written: {error}", file.display()));
+            out.error(&format!(
+                "--debrief: {} cannot be written: {error}",
+                file.display()
+            ));
             ExitCode::NotKnown
         }
     }
@@ -130,7 +175,11 @@ mod tests {
         assert_eq!(practice.lesson.unwrap().name, incident::ALL[0].name);
         for incident in incident::ALL {
             let lesson = lesson(incident);
-            assert!(lesson.job == Job::Understand || !lesson.should_do.is_empty(), "{}", incident.name);
+            assert!(
+                lesson.job == Job::Understand || !lesson.should_do.is_empty(),
+                "{}",
+                incident.name
+            );
         }
     }
 
@@ -145,9 +194,15 @@ mod tests {
             truth: demo::incident::Truth::Charged,
         };
         let said = truth(&record, Stands::Stuck, 1);
-        assert_eq!(said, "shop/k1 EUR 12.50: 1 charge that took money, or still may; still stuck");
+        assert_eq!(
+            said,
+            "shop/k1 EUR 12.50: 1 charge that took money, or still may; still stuck"
+        );
         let said = truth(&record, Stands::NotKnown, 2);
-        assert!(said.contains("2 charges") && said.contains("NOT KNOWN whether it is still stuck"), "{said}");
+        assert!(
+            said.contains("2 charges") && said.contains("NOT KNOWN whether it is still stuck"),
+            "{said}"
+        );
     }
 
     #[test]
@@ -158,8 +213,14 @@ mod tests {
         let mut out = Out::new(&mut said, &mut complained);
         assert!(can_debrief(Some(&file)).is_ok());
         assert_eq!(print("# Debrief\n", Some(&file), &mut out), ExitCode::Ok);
-        assert_eq!(can_debrief(Some(&file)).unwrap_err().code, ExitCode::Finding);
-        assert_eq!(print("# Another\n", Some(&file), &mut out), ExitCode::NotKnown);
+        assert_eq!(
+            can_debrief(Some(&file)).unwrap_err().code,
+            ExitCode::Finding
+        );
+        assert_eq!(
+            print("# Another\n", Some(&file), &mut out),
+            ExitCode::NotKnown
+        );
         assert_eq!(std::fs::read_to_string(&file).unwrap(), "# Debrief\n");
     }
 }

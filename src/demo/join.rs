@@ -25,18 +25,36 @@ pub async fn run(directory: &Path, common: &Common, variable: Variable<'_>) -> C
     let record = common.record.as_deref();
     can_record(record)?;
     let operator = second(&info.first, variable);
-    let greeting = format!("You are {operator}, the second person. The demo ends with its first console.");
-    let seat = Seat { operator, look, poll: common.poll, practice: super::practice(None) };
+    let greeting =
+        format!("You are {operator}, the second person. The demo ends with its first console.");
+    let seat = Seat {
+        operator,
+        look,
+        poll: common.poll,
+        practice: super::practice(None),
+    };
     let store = StoreOptions::at(Address::read(Some(&info.database), &|_| None)?);
     let console = seat.console(store, info.provider, info.keys, SecondOperator::Here)?;
     // Asked before the screen is taken: a demo that is gone is a sentence, not a banner.
     let connected = console.store.connect().await;
-    connected.map_err(|why| nobody(format!("the demo in {} does not answer ({why})", directory.display())))?;
+    connected.map_err(|why| {
+        nobody(format!(
+            "the demo in {} does not answer ({why})",
+            directory.display()
+        ))
+    })?;
     if !std::io::stdout().is_terminal() {
-        return Err(Failure::not_known("The second seat is a console: it needs a terminal."));
+        return Err(Failure::not_known(
+            "The second seat is a console: it needs a terminal.",
+        ));
     }
     let film = film_file(record)?;
-    let opened = Box::pin(crate::shell::open::open(vec![console], Some(greeting), film)).await;
+    let opened = Box::pin(crate::shell::open::open(
+        vec![console],
+        Some(greeting),
+        film,
+    ))
+    .await;
     opened.map_err(|error| Failure::not_known(format!("the terminal cannot be used: {error}")))?;
     Ok(ExitCode::Ok)
 }
@@ -45,8 +63,14 @@ pub async fn run(directory: &Path, common: &Common, variable: Variable<'_>) -> C
 fn second(first: &str, variable: Variable<'_>) -> Operator {
     let same = |name: &String| name.trim().eq_ignore_ascii_case(first.trim());
     let asked = variable(settings::OPERATOR).map(|name| name.trim().to_owned());
-    let name = asked.filter(|name| !name.is_empty() && !same(name)).unwrap_or_else(|| SECOND.to_owned());
-    Operator::new(if same(&name) { format!("{SECOND}-person") } else { name })
+    let name = asked
+        .filter(|name| !name.is_empty() && !same(name))
+        .unwrap_or_else(|| SECOND.to_owned());
+    Operator::new(if same(&name) {
+        format!("{SECOND}-person")
+    } else {
+        name
+    })
 }
 
 #[cfg(test)]
@@ -56,7 +80,12 @@ mod tests {
     #[test]
     fn the_second_person_is_never_the_first() {
         let of = |first: &str, asked: Option<&str>| {
-            second(first, &|name| (name == settings::OPERATOR).then(|| asked.map(str::to_owned)).flatten()).to_string()
+            second(first, &|name| {
+                (name == settings::OPERATOR)
+                    .then(|| asked.map(str::to_owned))
+                    .flatten()
+            })
+            .to_string()
         };
         assert_eq!(of("dana", Some("lee")), "lee");
         assert_eq!(of("dana", Some(" DANA ")), SECOND);

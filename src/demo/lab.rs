@@ -29,12 +29,17 @@ pub async fn run(command: &LabCommand, out: &mut Out<'_>) -> CommandResult {
 }
 
 async fn measure(as_json: bool, out: &mut Out<'_>) -> Result<JobReport, LabError> {
-    let options = ClusterOptions { synchronous_commit: SynchronousCommit::On, ..ClusterOptions::from_env() };
+    let options = ClusterOptions {
+        synchronous_commit: SynchronousCommit::On,
+        ..ClusterOptions::from_env()
+    };
     let cluster = Cluster::start(options).await?;
     let bench = TestServer::open(&cluster).await?;
     if !as_json {
         out.line(&format!("On {}.", cluster.source()));
-        out.line("In databases of its own, which go when it is done. No other database is touched.");
+        out.line(
+            "In databases of its own, which go when it is done. No other database is touched.",
+        );
         out.line("");
         say(&table::head(), out);
     }
@@ -68,7 +73,9 @@ async fn measure(as_json: bool, out: &mut Out<'_>) -> Result<JobReport, LabError
     if let Err(error) = bench.close().await {
         tracing::debug!(%error, "the databases of lab verify were not removed");
     }
-    tokio::task::spawn_blocking(move || drop(cluster)).await.ok();
+    tokio::task::spawn_blocking(move || drop(cluster))
+        .await
+        .ok();
     Ok(tally)
 }
 
@@ -98,12 +105,22 @@ impl JobReport {
     }
 
     fn sentence(self) -> String {
-        let Self { as_expected, differ, not_run } = self;
+        let Self {
+            as_expected,
+            differ,
+            not_run,
+        } = self;
         let runs = as_expected + differ + not_run;
         match self {
-            Self { differ: 0, not_run: 0, .. } => format!("{runs} runs, all as expected."),
+            Self {
+                differ: 0,
+                not_run: 0,
+                ..
+            } => format!("{runs} runs, all as expected."),
             Self { .. } => {
-                format!("{runs} runs: {as_expected} as expected, {differ} different, {not_run} could not be run.")
+                format!(
+                    "{runs} runs: {as_expected} as expected, {differ} different, {not_run} could not be run."
+                )
             }
         }
     }
@@ -118,7 +135,9 @@ fn cell(row: &Row, which: Which, ended: &Ended) -> Value {
     let expected = row.side(which).map(|side| side.expected);
     match ended {
         Ended::NotInTable => Value::Null,
-        Ended::AsExpected(seen) => json!({"ended": "as_expected", "expected": expected, "seen": seen.0}),
+        Ended::AsExpected(seen) => {
+            json!({"ended": "as_expected", "expected": expected, "seen": seen.0})
+        }
         Ended::Differs(seen) => json!({"ended": "differs", "expected": expected, "seen": seen.0}),
         Ended::NotRun(why) => json!({"ended": "not_run", "expected": expected, "why": why}),
     }
@@ -138,9 +157,15 @@ mod tests {
             }
             (tally.code().number(), tally.sentence())
         };
-        let (fine, other) = (Ended::AsExpected(Seen(vec![])), Ended::Differs(Seen(vec![])));
+        let (fine, other) = (
+            Ended::AsExpected(Seen(vec![])),
+            Ended::Differs(Seen(vec![])),
+        );
         let not_run = Ended::NotRun("no server".to_owned());
-        assert_eq!(code(&[Ended::NotInTable, fine.clone()]), (0, "1 runs, all as expected.".to_owned()));
+        assert_eq!(
+            code(&[Ended::NotInTable, fine.clone()]),
+            (0, "1 runs, all as expected.".to_owned())
+        );
         assert_eq!(code(&[fine.clone(), not_run.clone()]).0, 3);
         let all = "3 runs: 1 as expected, 1 different, 1 could not be run.".to_owned();
         assert_eq!(code(&[fine, not_run, other]), (1, all));

@@ -4,5 +4,9 @@ use nix::unistd::{Uid, User};
 
 /// The account's name, when the system knows it.
 pub fn name() -> Option<String> {
-    User::from_uid(Uid::current()).ok().flatten().map(|user| user.name).filter(|name| !name.trim().is_empty())
+    User::from_uid(Uid::current())
+        .ok()
+        .flatten()
+        .map(|user| user.name)
+        .filter(|name| !name.trim().is_empty())
 }

@@ -59,7 +59,12 @@ impl EffectRunner {
         #[cfg(debug_assertions)]
         fault::listen();
         Self {
-            work: Work { store, providers, context: Arc::new(context), sheet: Arc::default() },
+            work: Work {
+                store,
+                providers,
+                context: Arc::new(context),
+                sheet: Arc::default(),
+            },
             nudge,
             msgs,
             tasks: JoinSet::new(),
@@ -80,10 +85,14 @@ impl EffectRunner {
                 Msg::Found(text, found)
             }),
             Effect::Prepare(run, id) => {
-                self.answer(move |work| async move { Msg::Guard(run, GuardMsg::Prepared(work.dossier(&id).await)) });
+                self.answer(move |work| async move {
+                    Msg::Guard(run, GuardMsg::Prepared(work.dossier(&id).await))
+                });
             }
             Effect::Check(run, id) => {
-                self.answer(move |work| async move { Msg::Guard(run, GuardMsg::Checked(work.dossier(&id).await)) });
+                self.answer(move |work| async move {
+                    Msg::Guard(run, GuardMsg::Checked(work.dossier(&id).await))
+                });
             }
             Effect::Act(run, armed) => {
                 let (id, work) = (armed.id(), self.work.clone());
@@ -94,7 +103,14 @@ impl EffectRunner {
                 self.change(run, id, work.consent(*consent));
             }
             Effect::ReadBack(run, intent) => self.answer(move |work| async move {
-                Msg::Guard(run, GuardMsg::ReadBack(work.read_back(intent).await.map(|entry| entry.map(Box::new))))
+                Msg::Guard(
+                    run,
+                    GuardMsg::ReadBack(
+                        work.read_back(intent)
+                            .await
+                            .map(|entry| entry.map(Box::new)),
+                    ),
+                )
             }),
             Effect::Refused(event) => self.write(move |work| async move {
                 let written = async { work.store()?.refused(&event).await };
@@ -104,14 +120,19 @@ impl EffectRunner {
                 })
             }),
             Effect::Ticket(wish) => self.answer(move |work| work.ticket(wish)),
-            Effect::Export(files) => self.write(move |_| async move { Msg::Said(export::write(files).await) }),
+            Effect::Export(files) => {
+                self.write(move |_| async move { Msg::Said(export::write(files).await) })
+            }
             Effect::Quit | Effect::Redraw | Effect::Copy(_) => {}
         }
     }
 
     /// Tells the polls how closely they are watched. Who comes closer sees a new one at once.
     pub fn watch(&self, attention: Attention) {
-        if self.work.store().is_ok_and(|store| store.set_attention(attention) != attention)
+        if self
+            .work
+            .store()
+            .is_ok_and(|store| store.set_attention(attention) != attention)
             && attention == Attention::Close
         {
             self.nudge.notify_one();
@@ -124,7 +145,9 @@ impl EffectRunner {
         match Fault::asked() {
             None => {}
             Some(fault @ Fault::Ui) => drop(fault.strike()),
-            Some(fault @ Fault::Task) => self.answer(move |_| async move { Msg::Said(fault.strike()) }),
+            Some(fault @ Fault::Task) => {
+                self.answer(move |_| async move { Msg::Said(fault.strike()) })
+            }
         }
     }
 
@@ -138,7 +161,8 @@ impl EffectRunner {
     }
 
     fn write<A: Future<Output = Msg> + Send + 'static>(&mut self, task: impl FnOnce(Work) -> A) {
-        self.tasks.spawn(deliver(task(self.work.clone()), self.msgs.clone()));
+        self.tasks
+            .spawn(deliver(task(self.work.clone()), self.msgs.clone()));
     }
 
     /// Starts what may change something about a record, and reads the record back when it ended, however it did.
@@ -151,14 +175,27 @@ impl EffectRunner {
         let changing = async move {
             let (outcome, evidence) = match tokio::spawn(watched(sending)).await {
                 Ok(done) => done,
-                Err(_) => {
-                    (Outcome::Unknown { why: "the task died; the log has the details".to_owned(), intent: None }, None)
-                }
+                Err(_) => (
+                    Outcome::Unknown {
+                        why: "the task died; the log has the details".to_owned(),
+                        intent: None,
+                    },
+                    None,
+                ),
             };
-            let after = reader.dossier(&id).await.map(|read| read.map(|dossier| *dossier));
+            let after = reader
+                .dossier(&id)
+                .await
+                .map(|read| read.map(|dossier| *dossier));
             let evidence = evidence.map(|heard| stored_twin(&after, &heard).unwrap_or(heard));
-            let acted = Acted { outcome, evidence, after };
-            let _ = msgs.send(Msg::Guard(run, GuardMsg::Acted(Box::new(acted)))).await;
+            let acted = Acted {
+                outcome,
+                evidence,
+                after,
+            };
+            let _ = msgs
+                .send(Msg::Guard(run, GuardMsg::Acted(Box::new(acted))))
+                .await;
         };
         self.tasks.spawn(watched(changing));
     }
@@ -168,7 +205,9 @@ impl EffectRunner {
 async fn deliver(task: impl Future<Output = Msg> + Send + 'static, msgs: mpsc::Sender<Msg>) {
     let died = |_| Msg::Said("A background task died; the log has the details.".to_owned());
     // The console may be gone.
-    let _ = msgs.send(tokio::spawn(task).await.unwrap_or_else(died)).await;
+    let _ = msgs
+        .send(tokio::spawn(task).await.unwrap_or_else(died))
+        .await;
 }
 
 /// A task of an action: a test may stop it at every await.
@@ -184,7 +223,10 @@ fn watched<F: Future>(work: F) -> F {
 }
 
 /// The stored form of what a look-up just heard: the same words with the id of their row. None: it was not stored.
-fn stored_twin(after: &Result<Option<RecordFacts>, StoreError>, heard: &Evidence) -> Option<Evidence> {
+fn stored_twin(
+    after: &Result<Option<RecordFacts>, StoreError>,
+    heard: &Evidence,
+) -> Option<Evidence> {
     let dossier = after.as_ref().ok()?.as_ref()?;
     let same = |stored: &&Evidence| {
         stored.id.is_some()
@@ -212,7 +254,9 @@ struct Work {
 impl Work {
     fn store(&self) -> Result<Arc<PgStore>, StoreError> {
         let known = self.store.borrow().clone();
-        known.ok_or_else(|| StoreError::Unreachable { why: "not connected yet".to_owned() })
+        known.ok_or_else(|| StoreError::Unreachable {
+            why: "not connected yet".to_owned(),
+        })
     }
 
     async fn dossier(&self, id: &RecordId) -> Result<Option<Box<RecordFacts>>, StoreError> {
@@ -240,7 +284,9 @@ impl Work {
                     return Msg::Said("The last sheet is still being made.".into());
                 };
                 let written = Box::pin(self.refunds(cause, since, &asked)).await;
-                return Msg::Said(written.unwrap_or_else(|why| format!("No sheet was written: {why}.")));
+                return Msg::Said(
+                    written.unwrap_or_else(|why| format!("No sheet was written: {why}.")),
+                );
             }
             TicketWish::Others(cause, since) => {
                 let others = async { self.store()?.others(cause, since).await };
@@ -249,7 +295,12 @@ impl Work {
         })
     }
 
-    async fn refunds(&self, cause: Cause, since: Instant, asked: &RecordId) -> Result<String, StoreError> {
+    async fn refunds(
+        &self,
+        cause: Cause,
+        since: Instant,
+        asked: &RecordId,
+    ) -> Result<String, StoreError> {
         let store = self.store()?;
         let others = store.others(cause, since).await?;
         let found = refunds::find(&store, &self.providers, &self.context, &others, asked).await?;
@@ -259,8 +310,12 @@ impl Work {
 
     async fn act(self, armed: Armed, keeping: Keeping) -> (Outcome, Option<Evidence>) {
         let sent = match self.store() {
-            Ok(store) if armed.change() == &Change::LookUp => Box::pin(self.look_up(&store, armed, keeping)).await,
-            Ok(store) if armed.change().claim().is_some() => Box::pin(self.confirm_and_act(&store, armed)).await,
+            Ok(store) if armed.change() == &Change::LookUp => {
+                Box::pin(self.look_up(&store, armed, keeping)).await
+            }
+            Ok(store) if armed.change().claim().is_some() => {
+                Box::pin(self.confirm_and_act(&store, armed)).await
+            }
             Ok(store) => Ok((store.act(armed).await, None)),
             Err(why) => Err(format!("{why}.")),
         };
@@ -279,7 +334,10 @@ impl Work {
         if let Ok(intent) = store.begin_lookup(&look_up).await {
             store.keep(look_up, intent, &last_look).await;
         }
-        let why = format!("asked once more, {} does not confirm your look-up.", last_look.provider);
+        let why = format!(
+            "asked once more, {} does not confirm your look-up.",
+            last_look.provider
+        );
         Ok((not_sent(&why), Some(last_look)))
     }
 
@@ -295,11 +353,18 @@ impl Work {
         match keeping {
             Keeping::ForTheSession => {
                 let evidence = source.answer(&query).await;
-                Ok((Outcome::Done { log: None, detail: Some(evidence.outcome.word().to_owned()) }, Some(evidence)))
+                Ok((
+                    Outcome::Done {
+                        log: None,
+                        detail: Some(evidence.outcome.word().to_owned()),
+                    },
+                    Some(evidence),
+                ))
             }
             Keeping::Stored => {
                 let intent = store.begin_lookup(&armed).await;
-                let intent = intent.map_err(|why| format!("the intent could not be logged ({why})."))?;
+                let intent =
+                    intent.map_err(|why| format!("the intent could not be logged ({why})."))?;
                 let evidence = source.answer(&query).await;
                 Ok((store.keep(armed, intent, &evidence).await, Some(evidence)))
             }
@@ -307,14 +372,25 @@ impl Work {
     }
 
     /// Who can tell about a payment: its provider, or the reports it sent where nobody can ask it.
-    async fn whom_to_ask(&self, store: &PgStore, id: &RecordId) -> Result<(Source<'_>, Query), String> {
-        let read = store.record_facts(id).await.map_err(|why| format!("{why}."))?;
+    async fn whom_to_ask(
+        &self,
+        store: &PgStore,
+        id: &RecordId,
+    ) -> Result<(Source<'_>, Query), String> {
+        let read = store
+            .record_facts(id)
+            .await
+            .map_err(|why| format!("{why}."))?;
         let detail = read.ok_or("the record is not there.")?.detail;
         let query = Query::about(&detail, self.context.operator.clone());
         let Some(name) = &detail.record.provider else {
             return Err("which provider was asked is not known. Escalate it (a h).".to_owned());
         };
-        if let Some(provider) = self.providers.iter().find(|provider| provider.name() == name) {
+        if let Some(provider) = self
+            .providers
+            .iter()
+            .find(|provider| provider.name() == name)
+        {
             return Ok((Source::Provider(provider), query));
         }
         match store.look_up_in_reports(&query, name).await {
@@ -323,15 +399,17 @@ impl Work {
                 "no adapter is configured for provider {name}, and no settlement report that was loaded names this payment. \
                  Add [providers.{name}] to unstuck.toml, or load its report (unstuck reconcile)."
             )),
-            Err(why) => {
-                Err(format!("no adapter is configured for provider {name}, and its reports cannot be read ({why})."))
-            }
+            Err(why) => Err(format!(
+                "no adapter is configured for provider {name}, and its reports cannot be read ({why})."
+            )),
         }
     }
 }
 
 fn not_sent(why: &str) -> Outcome {
-    Outcome::Refused { why: format!("Nothing was sent: {why}") }
+    Outcome::Refused {
+        why: format!("Nothing was sent: {why}"),
+    }
 }
 
 /// Who tells what became of a payment.

@@ -5,7 +5,10 @@ use std::time::Duration;
 use payments::time::Now;
 
 /// What time it is, by this machine.
-#[expect(clippy::disallowed_methods, reason = "the shell owns the clock and gives the time to everyone else")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the shell owns the clock and gives the time to everyone else"
+)]
 pub fn now() -> Now {
     Now(chrono::Utc::now())
 }

@@ -12,12 +12,16 @@ const TRIES: u32 = 100;
 pub async fn write(files: Vec<ExportFile>) -> String {
     let folder = match std::env::current_dir() {
         Ok(folder) => folder,
-        Err(why) => return format!("Nothing was written: the current folder is not there ({why})."),
+        Err(why) => {
+            return format!("Nothing was written: the current folder is not there ({why}).");
+        }
     };
     // A slow disk must not hold up the console's other answers.
     match tokio::task::spawn_blocking(move || write_into(&folder, &files)).await {
         Ok(said) => said,
-        Err(_) => "Nothing is known about the export: its task died; the log has the details.".to_owned(),
+        Err(_) => {
+            "Nothing is known about the export: its task died; the log has the details.".to_owned()
+        }
     }
 }
 
@@ -28,17 +32,26 @@ pub fn write_into(folder: &Path, files: &[ExportFile]) -> String {
         match write_one(folder, file) {
             Ok(path) => written.push(path),
             Err(why) => {
-                let before = if written.is_empty() { "Nothing was written".to_owned() } else { said(folder, &written) };
+                let before = if written.is_empty() {
+                    "Nothing was written".to_owned()
+                } else {
+                    said(folder, &written)
+                };
                 return format!("{before}; {} cannot be written: {why}.", file.name);
             }
         }
     }
-    format!("{}. Only you can read it; customers are masked.", said(folder, &written))
+    format!(
+        "{}. Only you can read it; customers are masked.",
+        said(folder, &written)
+    )
 }
 
 fn said(folder: &Path, written: &[PathBuf]) -> String {
-    let names: Vec<String> =
-        written.iter().filter_map(|path| Some(path.file_name()?.to_string_lossy().into_owned())).collect();
+    let names: Vec<String> = written
+        .iter()
+        .filter_map(|path| Some(path.file_name()?.to_string_lossy().into_owned()))
+        .collect();
     format!("Written to {}: {}", folder.display(), names.join(", "))
 }
 
@@ -58,7 +71,11 @@ fn write_one(folder: &Path, file: &ExportFile) -> io::Result<PathBuf> {
     }
     let (stem, ending) = file.name.rsplit_once('.').unwrap_or((&file.name, "txt"));
     for nth in 1..=TRIES {
-        let name = if nth == 1 { file.name.clone() } else { format!("{stem}-{nth}.{ending}") };
+        let name = if nth == 1 {
+            file.name.clone()
+        } else {
+            format!("{stem}-{nth}.{ending}")
+        };
         let path = folder.join(name);
         match write_new(&path, &file.text) {
             Ok(()) => return Ok(path),
@@ -66,5 +83,7 @@ fn write_one(folder: &Path, file: &ExportFile) -> io::Result<PathBuf> {
             Err(why) => return Err(why),
         }
     }
-    Err(io::Error::other(format!("{TRIES} files of that name are there")))
+    Err(io::Error::other(format!(
+        "{TRIES} files of that name are there"
+    )))
 }

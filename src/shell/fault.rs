@@ -55,7 +55,9 @@ tokio::task_local! {
 
 /// Marks a task as part of an action: a new one, or the one whose task starts it.
 pub fn action<F: Future>(work: F) -> impl Future<Output = F::Output> {
-    let asks = IN_ACTION.try_with(Arc::clone).unwrap_or_else(|_| Arc::new(AtomicBool::new(true)));
+    let asks = IN_ACTION
+        .try_with(Arc::clone)
+        .unwrap_or_else(|_| Arc::new(AtomicBool::new(true)));
     IN_ACTION.scope(asks, work)
 }
 
@@ -70,7 +72,10 @@ pub fn listen() {
 static OPEN: Mutex<Option<BufReader<TcpStream>>> = Mutex::const_new(None);
 
 fn hook(moment: Moment, what: &str, about: &str) -> Option<BoxFuture<'static, ()>> {
-    let asks = IN_ACTION.try_with(Arc::clone).ok().filter(|asks| asks.load(Ordering::SeqCst))?;
+    let asks = IN_ACTION
+        .try_with(Arc::clone)
+        .ok()
+        .filter(|asks| asks.load(Ordering::SeqCst))?;
     let said = format!("at {} {what} {about}", moment.word());
     Some(Box::pin(async move {
         match report(&said).await {
@@ -97,10 +102,15 @@ async fn report(said: &str) -> std::io::Result<Answer> {
         Some(line) => line,
         None => BufReader::new(TcpStream::connect(std::env::var(LINE).unwrap_or_default()).await?),
     };
-    line.write_all(format!("{}\n", said.trim_end()).as_bytes()).await?;
+    line.write_all(format!("{}\n", said.trim_end()).as_bytes())
+        .await?;
     let mut answer = String::new();
     if line.read_line(&mut answer).await? > 0 {
         *open = Some(line);
     }
-    Ok(if answer.trim_end() == "run" { Answer::Run } else { Answer::Go })
+    Ok(if answer.trim_end() == "run" {
+        Answer::Run
+    } else {
+        Answer::Go
+    })
 }

@@ -47,7 +47,11 @@ impl Piece {
             Self::Output(text) => ("o", text.clone()),
             Self::Resized(columns, rows) => ("r", format!("{columns}x{rows}")),
         };
-        format!("[{:.3}, \"{kind}\", {}]", at.as_secs_f64(), Value::from(data))
+        format!(
+            "[{:.3}, \"{kind}\", {}]",
+            at.as_secs_f64(),
+            Value::from(data)
+        )
     }
 
     fn read(line: &str) -> Option<(Duration, Option<Self>)> {
@@ -57,7 +61,10 @@ impl Piece {
             "o" => (at, Some(Self::Output(data))),
             "r" => {
                 let (columns, rows) = data.split_once('x')?;
-                (at, Some(Self::Resized(columns.parse().ok()?, rows.parse().ok()?)))
+                (
+                    at,
+                    Some(Self::Resized(columns.parse().ok()?, rows.parse().ok()?)),
+                )
             }
             // Markers and keys of other recorders.
             _ => (at, None),
@@ -68,18 +75,30 @@ impl Piece {
 impl Film {
     pub fn text(&self) -> String {
         let lines = self.pieces.iter().map(|(at, piece)| piece.line(*at));
-        [header(self.size)].into_iter().chain(lines).map(|line| line + "\n").collect()
+        [header(self.size)]
+            .into_iter()
+            .chain(lines)
+            .map(|line| line + "\n")
+            .collect()
     }
 
     /// Reads a file as far as it can be read. `None` when it is no film at all.
     pub fn read(text: &str) -> Option<Self> {
         let mut lines = text.lines().enumerate();
         let header: Value = serde_json::from_str(lines.next()?.1).ok()?;
-        let cells = |name: &str| header.get(name)?.as_u64().and_then(|cells| u16::try_from(cells).ok());
+        let cells = |name: &str| {
+            header
+                .get(name)?
+                .as_u64()
+                .and_then(|cells| u16::try_from(cells).ok())
+        };
         if header.get("version")? != 2 {
             return None;
         }
-        let mut film = Self { size: (cells("width")?, cells("height")?), ..Self::default() };
+        let mut film = Self {
+            size: (cells("width")?, cells("height")?),
+            ..Self::default()
+        };
         for (number, line) in lines.filter(|(_, line)| !line.trim().is_empty()) {
             let Some((at, piece)) = Piece::read(line) else {
                 film.broken_at = Some(number.saturating_add(1));
@@ -117,7 +136,10 @@ pub enum CannotPlay {
 /// # Errors
 /// When there is nothing to show.
 pub fn load(path: &Path) -> Result<Film, CannotPlay> {
-    let unreadable = |why: io::Error| CannotPlay::Unreadable { path: path.to_owned(), why };
+    let unreadable = |why: io::Error| CannotPlay::Unreadable {
+        path: path.to_owned(),
+        why,
+    };
     // Asked first: opening a pipe would wait for somebody to write.
     let facts = fs::metadata(path).map_err(unreadable)?;
     if !facts.is_file() {

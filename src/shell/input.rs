@@ -53,10 +53,9 @@ fn pressed(event: KeyEvent) -> Input {
         KeyEventKind::Repeat if is_movement(key) => {}
         KeyEventKind::Repeat | KeyEventKind::Release => return Input::Nothing,
     }
-    let held = if event
-        .modifiers
-        .intersects(KeyModifiers::ALT | KeyModifiers::META | KeyModifiers::SUPER | KeyModifiers::HYPER)
-    {
+    let held = if event.modifiers.intersects(
+        KeyModifiers::ALT | KeyModifiers::META | KeyModifiers::SUPER | KeyModifiers::HYPER,
+    ) {
         Held::Alt
     } else if event.modifiers.contains(KeyModifiers::CONTROL) {
         Held::Ctrl
@@ -103,5 +102,8 @@ fn key(code: KeyCode) -> Option<Key> {
 }
 
 fn is_movement(key: Key) -> bool {
-    matches!(key, Key::Up | Key::Down | Key::PageUp | Key::PageDown | Key::Char('j' | 'k'))
+    matches!(
+        key,
+        Key::Up | Key::Down | Key::PageUp | Key::PageDown | Key::Char('j' | 'k')
+    )
 }

@@ -47,7 +47,9 @@ impl Inquiry {
                 (None, _) => {}
             }
         }
-        let Some(mut case) = case else { return Ok(None) };
+        let Some(mut case) = case else {
+            return Ok(None);
+        };
         // What is judged is the purchase of these records, not every order whose charge is on one of them.
         case.found = ids.to_vec();
         let mut known = case.keys();
@@ -58,16 +60,22 @@ impl Inquiry {
         let mut keys = Vec::new();
         for id in known.into_iter().take(MOST_KEYS) {
             let dossier = store.record_facts(&id).await?;
-            keys.push(Key { id, dossier, asked: Vec::new() });
+            keys.push(Key {
+                id,
+                dossier,
+                asked: Vec::new(),
+            });
         }
         Ok(Some(Self { case, keys }))
     }
 
     /// Whether the provider answered just now about every key.
     pub fn was_answered(&self) -> bool {
-        self.keys
-            .iter()
-            .all(|key| key.asked.iter().any(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. })))
+        self.keys.iter().all(|key| {
+            key.asked
+                .iter()
+                .any(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. }))
+        })
     }
 
     pub fn answer(&self, context: &Context) -> (Case, Triage) {
@@ -87,9 +95,17 @@ impl Inquiry {
 
     /// The database's time when it was read, or that of the latest look-up, whichever is later.
     fn now(&self) -> Instant {
-        let read =
-            self.keys.iter().filter_map(|key| key.dossier.as_ref()).map(|dossier| dossier.at).chain(self.case.now);
-        let asked = self.keys.iter().flat_map(|key| &key.asked).map(|evidence| evidence.started_at);
+        let read = self
+            .keys
+            .iter()
+            .filter_map(|key| key.dossier.as_ref())
+            .map(|dossier| dossier.at)
+            .chain(self.case.now);
+        let asked = self
+            .keys
+            .iter()
+            .flat_map(|key| &key.asked)
+            .map(|evidence| evidence.started_at);
         read.chain(asked).max().unwrap_or(Instant::MIN_UTC)
     }
 }
@@ -108,15 +124,21 @@ pub async fn look_up(
     inquiries: &mut [Inquiry],
     unanswered: &mut Vec<String>,
 ) {
-    let not_asked = |key: &Key, why: &str| format!("The provider was not asked about {}: {why}.", key.id);
-    let mut by_provider: BTreeMap<Option<ProviderName>, (Vec<&mut Key>, Vec<Query>)> = BTreeMap::new();
+    let not_asked =
+        |key: &Key, why: &str| format!("The provider was not asked about {}: {why}.", key.id);
+    let mut by_provider: BTreeMap<Option<ProviderName>, (Vec<&mut Key>, Vec<Query>)> =
+        BTreeMap::new();
     for inquiry in &*inquiries {
         let more = inquiry.case.keys().len().saturating_sub(MOST_KEYS);
         if more > 0 {
-            unanswered.push(format!("The provider was not asked about {more} more keys: at most {MOST_KEYS} at once."));
+            unanswered.push(format!(
+                "The provider was not asked about {more} more keys: at most {MOST_KEYS} at once."
+            ));
         }
     }
-    for (case, key) in inquiries.iter_mut().flat_map(|Inquiry { case, keys }| keys.iter_mut().map(|key| (&*case, key)))
+    for (case, key) in inquiries
+        .iter_mut()
+        .flat_map(|Inquiry { case, keys }| keys.iter_mut().map(|key| (&*case, key)))
     {
         match query(case, key, operator) {
             Some((name, query)) => {
@@ -128,7 +150,10 @@ pub async fn look_up(
         }
     }
     for (name, (keys, queries)) in by_provider {
-        let Some(provider) = providers.iter().find(|provider| Some(provider.name()) == name.as_ref()) else {
+        let Some(provider) = providers
+            .iter()
+            .find(|provider| Some(provider.name()) == name.as_ref())
+        else {
             let why = format!(
                 "no adapter is configured for provider {}",
                 name.as_ref().map_or("(not known)", |name| name.as_str())
@@ -146,29 +171,43 @@ pub async fn look_up(
 /// What a look-up did not tell, in the provider's words.
 fn no_answer(id: &RecordId, evidence: &Evidence) -> Option<String> {
     match &evidence.outcome {
-        LookupOutcome::Found { unanswered: None, .. } => None,
-        LookupOutcome::Found { unanswered: Some(why), .. } => {
-            Some(format!("There may be other charges for {id}: {why}."))
+        LookupOutcome::Found {
+            unanswered: None, ..
+        } => None,
+        LookupOutcome::Found {
+            unanswered: Some(why),
+            ..
+        } => Some(format!("There may be other charges for {id}: {why}.")),
+        LookupOutcome::Unreachable { why, .. } => {
+            Some(format!("The provider did not answer about {id}: {why}."))
         }
-        LookupOutcome::Unreachable { why, .. } => Some(format!("The provider did not answer about {id}: {why}.")),
-        LookupOutcome::NotFound { why, .. } => Some(format!("The provider found nothing for {id}: {why}.")),
+        LookupOutcome::NotFound { why, .. } => {
+            Some(format!("The provider found nothing for {id}: {why}."))
+        }
     }
 }
 
 /// What to ask about a key, and whom. `None`: nothing is known that could be asked by.
 fn query(case: &Case, key: &Key, operator: &Operator) -> Option<(Option<ProviderName>, Query)> {
     match &key.dossier {
-        Some(dossier) => {
-            Some((dossier.detail.record.provider.clone(), Query::about(&dossier.detail, operator.clone())))
-        }
+        Some(dossier) => Some((
+            dossier.detail.record.provider.clone(),
+            Query::about(&dossier.detail, operator.clone()),
+        )),
         // The record may be gone and its payment there: that is what some questions are about.
-        None => of_the_payment(case, &key.id, operator).or_else(|| of_the_report(case, &key.id, operator)),
+        None => of_the_payment(case, &key.id, operator)
+            .or_else(|| of_the_report(case, &key.id, operator)),
     }
 }
 
-fn of_the_payment(case: &Case, id: &RecordId, operator: &Operator) -> Option<(Option<ProviderName>, Query)> {
+fn of_the_payment(
+    case: &Case,
+    id: &RecordId,
+    operator: &Operator,
+) -> Option<(Option<ProviderName>, Query)> {
     let mut rows = case.payments.iter().flatten();
-    let row = rows.find(|row| row.scope.as_ref() == Some(&id.scope) && row.key.as_ref() == Some(&id.key))?;
+    let row = rows
+        .find(|row| row.scope.as_ref() == Some(&id.scope) && row.key.as_ref() == Some(&id.key))?;
     let query = Query {
         id: id.clone(),
         provider_ref: row.provider_ref.clone(),
@@ -176,17 +215,29 @@ fn of_the_payment(case: &Case, id: &RecordId, operator: &Operator) -> Option<(Op
         payment: row.id.clone(),
         order: row.order.clone(),
         money: money(row.amount, row.currency.as_ref()),
-        window: row.created_at.map(|from| Window { from, to: row.updated_at.unwrap_or(from).max(from) }),
+        window: row.created_at.map(|from| Window {
+            from,
+            to: row.updated_at.unwrap_or(from).max(from),
+        }),
         operator: operator.clone(),
     };
     Some((row.provider.clone(), query))
 }
 
 /// A charge that our books know nothing of: its provider stands for the scope, its own id for the key.
-fn of_the_report(case: &Case, id: &RecordId, operator: &Operator) -> Option<(Option<ProviderName>, Query)> {
+fn of_the_report(
+    case: &Case,
+    id: &RecordId,
+    operator: &Operator,
+) -> Option<(Option<ProviderName>, Query)> {
     // `txn_` is a line of Stripe's balance, where the report does not name the charge.
-    let same = |of: &ProviderRef| of.as_str() == id.key.as_str() && !of.as_str().starts_with("txn_");
-    let line = case.settlements.iter().flatten().find(|line| line.provider_ref.as_ref().is_some_and(same))?;
+    let same =
+        |of: &ProviderRef| of.as_str() == id.key.as_str() && !of.as_str().starts_with("txn_");
+    let line = case
+        .settlements
+        .iter()
+        .flatten()
+        .find(|line| line.provider_ref.as_ref().is_some_and(same))?;
     let query = Query {
         id: id.clone(),
         provider_ref: line.provider_ref.clone(),

@@ -38,22 +38,59 @@ pub async fn open(
     mut file: Option<FilmFile>,
 ) -> io::Result<Vec<Model>> {
     let screen = Screen::enter()?;
-    let fleet = Fleet::new(consoles.iter().map(|console| Model::new(console.setup.clone())).collect());
+    let fleet = Fleet::new(
+        consoles
+            .iter()
+            .map(|console| Model::new(console.setup.clone()))
+            .collect(),
+    );
     let (mut runners, mut heard, mut film) = (Vec::new(), Vec::new(), None);
-    for (place, Console { setup, store, providers, outside }) in consoles.into_iter().enumerate() {
+    for (
+        place,
+        Console {
+            setup,
+            store,
+            providers,
+            outside,
+        },
+    ) in consoles.into_iter().enumerate()
+    {
         let (msgs, mut answers) = mpsc::channel(ANSWERS);
         film = film.or_else(|| Some(file.take()?.begin(&setup, msgs.clone())));
-        store.set_attention(fleet.consoles.get(place).map(|model| model.world.attention).unwrap_or_default());
+        store.set_attention(
+            fleet
+                .consoles
+                .get(place)
+                .map(|model| model.world.attention)
+                .unwrap_or_default(),
+        );
         let polling = poll::start(store, setup.poll_every, outside, msgs.clone());
-        runners.push(EffectRunner::new(polling.store, providers, setup.context.clone(), polling.nudge, msgs));
+        runners.push(EffectRunner::new(
+            polling.store,
+            providers,
+            setup.context.clone(),
+            polling.nudge,
+            msgs,
+        ));
         let polls = stream::unfold(polling.latest, async |mut latest| {
             latest.changed().await.ok()?;
             let polled = latest.borrow_and_update().clone()?;
             Some((Msg::Polled(polled), latest))
         });
-        let answers =
-            stream::iter(greeting.take().map(Msg::Said)).chain(stream::poll_fn(move |task| answers.poll_recv(task)));
-        heard.push(stream::select(answers, polls).map(move |msg| (place, msg)).boxed());
+        let answers = stream::iter(greeting.take().map(Msg::Said))
+            .chain(stream::poll_fn(move |task| answers.poll_recv(task)));
+        heard.push(
+            stream::select(answers, polls)
+                .map(move |msg| (place, msg))
+                .boxed(),
+        );
     }
-    Session { fleet, screen, runners, film }.run(stream::select_all(heard)).await
+    Session {
+        fleet,
+        screen,
+        runners,
+        film,
+    }
+    .run(stream::select_all(heard))
+    .await
 }

@@ -35,7 +35,10 @@ impl Outside {
 
     /// Reads again and again, for as long as somebody listens. Returns what adds the newest to a poll.
     pub fn start(self) -> impl Fn(&mut Snapshot) + Send + Sync {
-        let Self { sweeper, changes: command } = self;
+        let Self {
+            sweeper,
+            changes: command,
+        } = self;
         let (publish, last) = watch::channel(Changes::default());
         tokio::spawn(async move {
             while !publish.is_closed()
@@ -59,7 +62,9 @@ impl Changes {
             (Some(Ok(more)), Answer::Known { value, .. }) => value.extend(more),
             (Some(Ok(all)), off) => *off = Answer::known(all, snapshot.db_now),
             (Some(Err(why)), _) => {
-                snapshot.remarks.push(format!("Changes may be missing: the command of [changes] {why}"));
+                snapshot.remarks.push(format!(
+                    "Changes may be missing: the command of [changes] {why}"
+                ));
             }
         }
     }
@@ -75,12 +80,23 @@ async fn changes(command: Option<&str>) -> Option<Result<Vec<WhatChanged>, Strin
 
 async fn run(command: &str) -> std::io::Result<String> {
     let mut shell = Command::new("sh");
-    shell.args(["-c", command]).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).kill_on_drop(true);
+    shell
+        .args(["-c", command])
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .kill_on_drop(true);
     let (mut child, mut printed) = (shell.spawn()?, Vec::new());
-    if let Some(mut output) = child.stdout.take().map(|output| output.take(MOST_BYTES.into())) {
+    if let Some(mut output) = child
+        .stdout
+        .take()
+        .map(|output| output.take(MOST_BYTES.into()))
+    {
         output.read_to_end(&mut printed).await?;
         if output.limit() == 0 {
-            return Err(std::io::Error::other("it prints more than 1 MiB; let it print the last day"));
+            return Err(std::io::Error::other(
+                "it prints more than 1 MiB; let it print the last day",
+            ));
         }
     }
     let status = child.wait().await?;
@@ -103,9 +119,15 @@ fn parse(text: &str) -> Result<Vec<WhatChanged>, String> {
             who: None,
         })
     };
-    let wrong = |nth| format!("printed line {nth} unlike \"2026-03-02T09:00:00Z deploy payments 2.14.0\"");
-    let lines = text.lines().zip(1..).filter(|(line, _)| !line.trim().is_empty());
-    let mut all = lines.map(|(line, nth)| change(line).ok_or_else(|| wrong(nth))).collect::<Result<Vec<_>, _>>()?;
+    let wrong =
+        |nth| format!("printed line {nth} unlike \"2026-03-02T09:00:00Z deploy payments 2.14.0\"");
+    let lines = text
+        .lines()
+        .zip(1..)
+        .filter(|(line, _)| !line.trim().is_empty());
+    let mut all = lines
+        .map(|(line, nth)| change(line).ok_or_else(|| wrong(nth)))
+        .collect::<Result<Vec<_>, _>>()?;
     all.sort_by_key(|change| std::cmp::Reverse(change.at));
     all.truncate(MOST_CHANGES);
     Ok(all)

@@ -30,7 +30,12 @@ pub struct Polling {
 }
 
 /// Starts the poller. If its task dies it says so and is started again. What is read outside comes with each poll.
-pub fn start(store: Arc<PgStore>, every: Seconds, outside: Outside, said: mpsc::Sender<Msg>) -> Polling {
+pub fn start(
+    store: Arc<PgStore>,
+    every: Seconds,
+    outside: Outside,
+    said: mpsc::Sender<Msg>,
+) -> Polling {
     let (publish, latest) = watch::channel(None);
     let (keep, answers) = watch::channel(None);
     let nudge = Arc::new(Notify::new());
@@ -53,8 +58,13 @@ pub fn start(store: Arc<PgStore>, every: Seconds, outside: Outside, said: mpsc::
                 Ok(()) => return,
                 Err(died) if died.is_cancelled() => return,
                 Err(_) => {
-                    generation = poller.publish.borrow().as_ref().map_or(0, |polled| polled.generation);
-                    let note = "The poller died and was started again; the log has the details.".to_owned();
+                    generation = poller
+                        .publish
+                        .borrow()
+                        .as_ref()
+                        .map_or(0, |polled| polled.generation);
+                    let note = "The poller died and was started again; the log has the details."
+                        .to_owned();
                     if poller.said.send(Msg::Said(note)).await.is_err() {
                         return;
                     }
@@ -64,7 +74,11 @@ pub fn start(store: Arc<PgStore>, every: Seconds, outside: Outside, said: mpsc::
         }
     });
     tokio::spawn(beside(answers.clone(), polled, said));
-    Polling { latest, store: answers, nudge }
+    Polling {
+        latest,
+        store: answers,
+        nudge,
+    }
 }
 
 /// Does the work beside the polls for as long as there is a console, one piece after another. What it finds
@@ -72,7 +86,13 @@ pub fn start(store: Arc<PgStore>, every: Seconds, outside: Outside, said: mpsc::
 async fn beside(mut store: StoreSlot, polled: Arc<Notify>, said: mpsc::Sender<Msg>) {
     let mut told = None;
     loop {
-        let Ok(known) = store.wait_for(Option::is_some).await.map(|known| known.clone()) else { return };
+        let Ok(known) = store
+            .wait_for(Option::is_some)
+            .await
+            .map(|known| known.clone())
+        else {
+            return;
+        };
         let Some(known) = known else { continue };
         let working = Arc::clone(&known);
         // A task of its own, so that a panic costs one piece and not the rest.
@@ -110,15 +130,23 @@ impl Poller {
             let result = self.once().await;
             let (pause, next_try) = if result.is_ok() {
                 failures = 0;
-                (Duration::from_secs(self.store.attention().poll_every(self.every).0), None)
+                (
+                    Duration::from_secs(self.store.attention().poll_every(self.every).0),
+                    None,
+                )
             } else {
                 let pause = back_off(failures);
                 failures = failures.saturating_add(1);
-                let next =
-                    chrono::TimeDelta::from_std(pause).ok().and_then(|pause| clock::now().0.checked_add_signed(pause));
+                let next = chrono::TimeDelta::from_std(pause)
+                    .ok()
+                    .and_then(|pause| clock::now().0.checked_add_signed(pause));
                 (pause, next)
             };
-            self.publish.send_replace(Some(Polled { generation, result, next_try }));
+            self.publish.send_replace(Some(Polled {
+                generation,
+                result,
+                next_try,
+            }));
             self.polled.notify_one();
             tokio::select! {
                 () = tokio::time::sleep(pause) => {}
@@ -130,7 +158,8 @@ impl Poller {
     /// The store has a time limit for each part: the password command, every server, the poll.
     async fn once(&self) -> Result<Arc<Snapshot>, StoreError> {
         let mut snapshot = self.store.poll().await?;
-        self.keep.send_if_modified(|known| known.replace(Arc::clone(&self.store)).is_none());
+        self.keep
+            .send_if_modified(|known| known.replace(Arc::clone(&self.store)).is_none());
         (self.add_outside)(&mut snapshot);
         Ok(Arc::new(snapshot))
     }

@@ -28,9 +28,19 @@ pub async fn find(
 ) -> Result<Refunds, StoreError> {
     let mut found = Refunds::default();
     for other in others.iter().filter(|other| other.id.is_none()) {
-        found.leave_out(LeftOut::InDoubt, other.provider_ref.as_ref().map_or("-", |charge| charge.as_str()));
+        found.leave_out(
+            LeftOut::InDoubt,
+            other
+                .provider_ref
+                .as_ref()
+                .map_or("-", |charge| charge.as_str()),
+        );
     }
-    let ids: BTreeSet<RecordId> = others.iter().filter_map(|other| other.id.clone()).chain([asked.clone()]).collect();
+    let ids: BTreeSet<RecordId> = others
+        .iter()
+        .filter_map(|other| other.id.clone())
+        .chain([asked.clone()])
+        .collect();
     for some in Vec::from_iter(ids).chunks(AT_ONCE) {
         let mut inquiries = Vec::new();
         for id in some {
@@ -39,7 +49,13 @@ pub async fn find(
                 None => found.leave_out(LeftOut::InDoubt, id.key.as_str()),
             }
         }
-        look_up(providers, &context.operator, &mut inquiries, &mut Vec::new()).await;
+        look_up(
+            providers,
+            &context.operator,
+            &mut inquiries,
+            &mut Vec::new(),
+        )
+        .await;
         for inquiry in &inquiries {
             let (case, mut triage) = inquiry.answer(context);
             // A look-up that was stored earlier does not know of a refund since.
@@ -54,7 +70,11 @@ pub async fn find(
 
 pub fn sheet(found: &Refunds) -> Sheet {
     let row = |row: &Refund| {
-        let Refund { provider, order, back } = row.clone();
+        let Refund {
+            provider,
+            order,
+            back,
+        } = row.clone();
         let (amount, currency) = (back.money.amount(), back.money.currency.to_string());
         vec![
             provider.to_string(),
@@ -66,20 +86,43 @@ pub fn sheet(found: &Refunds) -> Sheet {
             back.why,
         ]
     };
-    Sheet::new("refunds", "provider,charge,amount,currency,idempotency_key,order,why", found.rows().map(row))
+    Sheet::new(
+        "refunds",
+        "provider,charge,amount,currency,idempotency_key,order,why",
+        found.rows().map(row),
+    )
 }
 
 /// The sheet, and beside it the orders that a person has to look at.
 pub fn files(found: &Refunds, now: Now) -> Vec<ExportFile> {
-    let doubts =
-        Sheet::new("in-doubt", "order", found.left_out(LeftOut::InDoubt).iter().map(|order| vec![order.clone()]));
+    let doubts = Sheet::new(
+        "in-doubt",
+        "order",
+        found
+            .left_out(LeftOut::InDoubt)
+            .iter()
+            .map(|order| vec![order.clone()]),
+    );
     let doubts = doubts.files(now).into_iter().take(doubts.rows.len().min(1));
-    sheet(found).files(now).into_iter().take(1).chain(doubts).collect()
+    sheet(found)
+        .files(now)
+        .into_iter()
+        .take(1)
+        .chain(doubts)
+        .collect()
 }
 
 pub fn sentence(found: &Refunds, others: &[Other]) -> String {
-    let more = if others.len() >= MOST_OTHERS { " The list was cut: there may be more." } else { "" };
+    let more = if others.len() >= MOST_OTHERS {
+        " The list was cut: there may be more."
+    } else {
+        ""
+    };
     let (count, doubts) = (found.rows().len(), found.left_out(LeftOut::InDoubt).len());
-    let sum = if count == 0 { String::new() } else { format!(", {}", found.sum()) };
+    let sum = if count == 0 {
+        String::new()
+    } else {
+        format!(", {}", found.sum())
+    };
     format!("{count} charges to give back{sum}; {doubts} in doubt are left out.{more}")
 }

@@ -88,7 +88,14 @@ struct Player {
 impl Player {
     fn new(film: Film) -> Self {
         let screen = terminal(film.size);
-        Self { film, screen, next: 0, at: Duration::ZERO, speed: 0, playing: Playing::On }
+        Self {
+            film,
+            screen,
+            next: 0,
+            at: Duration::ZERO,
+            speed: 0,
+            playing: Playing::On,
+        }
     }
 
     fn advance(&mut self, passed: Duration) {
@@ -97,7 +104,12 @@ impl Player {
         }
         let times = SPEEDS.get(self.speed).copied().unwrap_or(1);
         self.at = self.at.saturating_add(passed.saturating_mul(times));
-        while self.film.pieces.get(self.next).is_some_and(|(at, _)| *at <= self.at) {
+        while self
+            .film
+            .pieces
+            .get(self.next)
+            .is_some_and(|(at, _)| *at <= self.at)
+        {
             self.show_next();
         }
         if self.next >= self.film.pieces.len() {
@@ -107,7 +119,9 @@ impl Player {
 
     /// Shows the next piece. Returns whether there was one.
     fn show_next(&mut self) -> bool {
-        let Some((at, piece)) = self.film.pieces.get(self.next) else { return false };
+        let Some((at, piece)) = self.film.pieces.get(self.next) else {
+            return false;
+        };
         match piece {
             Piece::Output(text) => self.screen.process(text.as_bytes()),
             Piece::Resized(columns, rows) => self.screen = terminal((*columns, *rows)),
@@ -119,7 +133,12 @@ impl Player {
 
     /// The words on the picture. Numbers are left out: ages and clocks change all the time.
     fn words(&self) -> String {
-        self.screen.screen().contents().chars().filter(|c| !c.is_ascii_digit()).collect()
+        self.screen
+            .screen()
+            .contents()
+            .chars()
+            .filter(|c| !c.is_ascii_digit())
+            .collect()
     }
 
     fn key(&mut self, chord: Chord) -> Playing {
@@ -140,9 +159,14 @@ impl Player {
                 while self.show_next() && self.words() == before {}
             }
             Some(Command::Replay(ReplayCommand::Faster)) => {
-                self.speed = self.speed.saturating_add(1).min(SPEEDS.len().saturating_sub(1));
+                self.speed = self
+                    .speed
+                    .saturating_add(1)
+                    .min(SPEEDS.len().saturating_sub(1));
             }
-            Some(Command::Replay(ReplayCommand::Slower)) => self.speed = self.speed.saturating_sub(1),
+            Some(Command::Replay(ReplayCommand::Slower)) => {
+                self.speed = self.speed.saturating_sub(1)
+            }
             Some(Command::Replay(ReplayCommand::Restart)) => self.restart(),
             Some(
                 Command::App(_)
@@ -172,22 +196,41 @@ impl Player {
         let bottom = area.height.saturating_sub(1);
         for y in 0..rows.min(bottom) {
             for x in 0..columns.min(area.width) {
-                if let Some(cell) = screen.cell(y, x).filter(|cell| !cell.is_wide_continuation()) {
+                if let Some(cell) = screen
+                    .cell(y, x)
+                    .filter(|cell| !cell.is_wide_continuation())
+                {
                     canvas.recorded((x, y), cell);
                 }
             }
         }
-        let last = Rect { y: rows.min(bottom), height: 1, ..area };
+        let last = Rect {
+            y: rows.min(bottom),
+            height: 1,
+            ..area
+        };
         canvas.clear(last, Role::Normal);
         let how = self.how((columns, rows), area);
         let width = u16::try_from(how.width(canvas.charset())).unwrap_or(u16::MAX);
         canvas.line(last, &how);
-        let rest = Rect { x: width.min(area.width), width: area.width.saturating_sub(width), ..last };
-        footer::draw(&mut canvas, rest, &keymap::footer(&[Scope::Replay], |_| true));
+        let rest = Rect {
+            x: width.min(area.width),
+            width: area.width.saturating_sub(width),
+            ..last
+        };
+        footer::draw(
+            &mut canvas,
+            rest,
+            &keymap::footer(&[Scope::Replay], |_| true),
+        );
     }
 
     fn how(&self, film: (u16, u16), window: Rect) -> Line {
-        let length = self.film.pieces.last().map_or(Duration::ZERO, |(at, _)| *at);
+        let length = self
+            .film
+            .pieces
+            .last()
+            .map_or(Duration::ZERO, |(at, _)| *at);
         let clock = |at: Duration| format!("{}:{:02}", at.as_secs() / 60, at.as_secs() % 60);
         let speed = SPEEDS.get(self.speed).copied().unwrap_or(1);
         let state = match self.playing {
@@ -195,16 +238,23 @@ impl Player {
             Playing::Paused => "PAUSED".to_owned(),
             Playing::Ended => "END".to_owned(),
         };
-        let line = Line::new(Role::BandReplay, format!(" REPLAY {} / {} {state} ", clock(self.at), clock(length)));
+        let line = Line::new(
+            Role::BandReplay,
+            format!(" REPLAY {} / {} {state} ", clock(self.at), clock(length)),
+        );
         if film.0 > window.width || film.1 > window.height {
-            return line.and(Role::Caution, format!(" filmed at {}x{}: make the window larger ", film.0, film.1));
+            return line.and(
+                Role::Caution,
+                format!(" filmed at {}x{}: make the window larger ", film.0, film.1),
+            );
         }
         line
     }
 }
 
 fn terminal((columns, rows): (u16, u16)) -> vt100::Parser {
-    let cells = |cells: u16, most: u16| NonZeroU16::new(cells.clamp(1, most)).unwrap_or(NonZeroU16::MIN);
+    let cells =
+        |cells: u16, most: u16| NonZeroU16::new(cells.clamp(1, most)).unwrap_or(NonZeroU16::MIN);
     vt100::Parser::new(cells(rows, LARGEST.1), cells(columns, LARGEST.0), 0)
 }
 

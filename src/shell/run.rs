@@ -33,19 +33,27 @@ impl Session {
     /// Runs until the console is left. `heard` brings answers and polls, each with the place of its console.
     ///
     /// A terminal that fails is the same as being asked to end: an action that was sent still gets its answer.
-    pub async fn run(mut self, mut heard: impl Stream<Item = (usize, Msg)> + Unpin) -> io::Result<Vec<Model>> {
+    pub async fn run(
+        mut self,
+        mut heard: impl Stream<Item = (usize, Msg)> + Unpin,
+    ) -> io::Result<Vec<Model>> {
         let (mut ending, mut input, mut failure) = (Ending::listen()?, input::listen(), None);
         let (columns, rows) = self.screen.size()?;
         let (mut place, mut msg) = (0, Msg::Resized(columns, rows));
         let (mut next_frame, mut is_drawn) = (Instant::now(), false);
         loop {
-            is_drawn = matches!(msg, Msg::Drawn) || (is_drawn && self.fleet.can_wait(place, &msg, clock::now()));
+            is_drawn = matches!(msg, Msg::Drawn)
+                || (is_drawn && self.fleet.can_wait(place, &msg, clock::now()));
             if self.take(place, msg) == Leave::Now {
                 break;
             }
             let is_due = !is_drawn && failure.is_none();
             if is_due && Instant::now() >= next_frame {
-                (place, msg, next_frame) = (self.fleet.at, or_end(self.draw(), &mut failure), Instant::now() + FRAME);
+                (place, msg, next_frame) = (
+                    self.fleet.at,
+                    or_end(self.draw(), &mut failure),
+                    Instant::now() + FRAME,
+                );
                 continue;
             }
             let (at, Now(now)) = (self.fleet.at, clock::now());
@@ -72,10 +80,15 @@ impl Session {
 
     fn on_input(&mut self, event: Option<Input>) -> io::Result<Msg> {
         // Behind the forced command of an SSH key there is no shell to come back from.
-        let has_shell = self.fleet.on_view().is_none_or(|console| console.world.setup.team.seat == Seat::OnCall);
+        let has_shell = self
+            .fleet
+            .on_view()
+            .is_none_or(|console| console.world.setup.team.seat == Seat::OnCall);
         match event {
             Some(Input::Msg(msg)) => Ok(*msg),
-            Some(Input::Suspend) if has_shell => self.screen.pause(signals::stop_here).map(|()| Msg::Resumed),
+            Some(Input::Suspend) if has_shell => {
+                self.screen.pause(signals::stop_here).map(|()| Msg::Resumed)
+            }
             Some(Input::Suspend | Input::Nothing) => Ok(Msg::Wake),
             None => Err(io::ErrorKind::UnexpectedEof.into()),
         }
@@ -95,7 +108,12 @@ impl Session {
             film.hear(model, &msg, now);
         }
         for effect in self.fleet.update(place, msg, now) {
-            match (effect, self.runners.get_mut(place).zip(self.fleet.consoles.get(place))) {
+            match (
+                effect,
+                self.runners
+                    .get_mut(place)
+                    .zip(self.fleet.consoles.get(place)),
+            ) {
                 (Effect::Quit, _) | (_, None) => leave = Leave::Now,
                 (Effect::Redraw, _) => {
                     #[cfg(debug_assertions)]
@@ -105,9 +123,12 @@ impl Session {
                 }
                 (Effect::Copy(text), _) => {
                     let note = match self.screen.copy(&text) {
-                        Ok(Copied::Asked) => format!("Copied by OSC 52 (your terminal must allow it): {text}"),
+                        Ok(Copied::Asked) => {
+                            format!("Copied by OSC 52 (your terminal must allow it): {text}")
+                        }
                         Ok(Copied::TooLong) => {
-                            "Too long for the clipboard: terminals cut it. Nothing was copied.".into()
+                            "Too long for the clipboard: terminals cut it. Nothing was copied."
+                                .into()
                         }
                         Err(why) => format!("Nothing was copied: {why}."),
                     };
@@ -124,11 +145,19 @@ impl Session {
 }
 
 fn or_end(msg: io::Result<Msg>, failure: &mut Option<io::Error>) -> Msg {
-    msg.map_err(|why| failure.insert(why)).unwrap_or(Msg::Terminate)
+    msg.map_err(|why| failure.insert(why))
+        .unwrap_or(Msg::Terminate)
 }
 
 /// Whether a look-up's evidence is stored: only by a console that acts, on a database that lets it.
 fn keeping(Model { world, .. }: &Model) -> Keeping {
-    let is_writable = world.facts.as_ref().is_some_and(|facts| facts.read_only.is_none());
-    if is_writable && world.setup.acting == Acting::On { Keeping::Stored } else { Keeping::ForTheSession }
+    let is_writable = world
+        .facts
+        .as_ref()
+        .is_some_and(|facts| facts.read_only.is_none());
+    if is_writable && world.setup.acting == Acting::On {
+        Keeping::Stored
+    } else {
+        Keeping::ForTheSession
+    }
 }

@@ -73,7 +73,10 @@ impl Charges {
         Self {
             provider,
             shown: watch::Sender::default(),
-            databases: books.into_iter().map(|(name, store)| Database::new(name, store)).collect(),
+            databases: books
+                .into_iter()
+                .map(|(name, store)| Database::new(name, store))
+                .collect(),
             listed: Listed::default(),
             put_off: Vec::new(),
             overtime: None,
@@ -88,18 +91,32 @@ impl Charges {
 
     /// Returns each database's part.
     pub fn parts(&self) -> Vec<Part> {
-        (0..self.databases.len()).map(|place| Part { all: self.shown.subscribe(), place }).collect()
+        (0..self.databases.len())
+            .map(|place| Part {
+                all: self.shown.subscribe(),
+                place,
+            })
+            .collect()
     }
 
     /// Sweeps from the first answered poll on, for as long as somebody holds a part.
     pub fn start(mut self) -> Vec<Part> {
         let (parts, shown) = (self.parts(), self.shown.clone());
         let again_and_again = async move {
-            select_all(self.databases.iter().map(|one| Box::pin(one.store.answered()))).await;
+            select_all(
+                self.databases
+                    .iter()
+                    .map(|one| Box::pin(one.store.answered())),
+            )
+            .await;
             loop {
                 self.sweep(clock::now().0).await;
-                let is_busy = self.listed_to.is_none() || self.newest > Some(ACTIVE.before(clock::now().0));
-                let is_owed = self.databases.iter().any(|one| one.silence.is_some() || one.has_missed);
+                let is_busy =
+                    self.listed_to.is_none() || self.newest > Some(ACTIVE.before(clock::now().0));
+                let is_owed = self
+                    .databases
+                    .iter()
+                    .any(|one| one.silence.is_some() || one.has_missed);
                 let pause = if is_busy || is_owed { BUSY } else { QUIET };
                 sleep_until(self.overtime.unwrap_or_else(Moment::now) + pause).await;
             }
@@ -120,54 +137,110 @@ impl Charges {
             (self.older, self.older_due) = (None, None);
         }
         (self.requests, self.overtime) = (0, None);
-        let newest = Window { from: AGAIN.before(self.listed_to.unwrap_or(at)), to: at };
+        let newest = Window {
+            from: AGAIN.before(self.listed_to.unwrap_or(at)),
+            to: at,
+        };
         let failed = self.compare(newest).await.err();
         if !std::mem::take(&mut self.put_off).is_empty() {
-            self.databases.iter_mut().for_each(|one| one.has_missed |= one.silence.is_some());
+            self.databases
+                .iter_mut()
+                .for_each(|one| one.has_missed |= one.silence.is_some());
         }
-        let sweep = self.report(self.compared_at.unwrap_or(at), newest, self.listed.found(failed));
+        let sweep = self.report(
+            self.compared_at.unwrap_or(at),
+            newest,
+            self.listed.found(failed),
+        );
         self.shown.send_replace(self.parts_of(&sweep).collect());
         sweep
     }
 
     fn report(&self, at: Instant, newest: Window, found: Found) -> Sweep {
         let since = self.older_due.is_none().then_some(newest.from);
-        Sweep { provider: self.provider.name().clone(), at, since, requests: self.requests, found }
+        Sweep {
+            provider: self.provider.name().clone(),
+            at,
+            since,
+            requests: self.requests,
+            found,
+        }
     }
 
     fn parts_of(&self, sweep: &Sweep) -> impl Iterator<Item = Seen> {
-        let silent = self.databases.iter().find(|one| one.silence.is_some()).map(|one| {
-            let are = if one.is_slow() { "are slow" } else { "cannot be read" };
-            format!("charges that may be of {}, whose books {are}", one.name)
-        });
-        self.databases.iter().enumerate().map(move |(place, database)| {
-            let mut sweep = sweep.clone();
-            let others = sweep.found.keep(|home| home.is_none_or(|home| home == place));
-            let others = (others > 0).then(|| "charges that do not fit the books of another database".to_owned());
-            sweep.found.cut = sweep.found.cut.or_else(|| database.silence.as_ref().map(ToString::to_string));
-            Seen { sweep, left_out: silent.clone().or(others), stage: Stage::Ended }
-        })
+        let silent = self
+            .databases
+            .iter()
+            .find(|one| one.silence.is_some())
+            .map(|one| {
+                let are = if one.is_slow() {
+                    "are slow"
+                } else {
+                    "cannot be read"
+                };
+                format!("charges that may be of {}, whose books {are}", one.name)
+            });
+        self.databases
+            .iter()
+            .enumerate()
+            .map(move |(place, database)| {
+                let mut sweep = sweep.clone();
+                let others = sweep
+                    .found
+                    .keep(|home| home.is_none_or(|home| home == place));
+                let others = (others > 0)
+                    .then(|| "charges that do not fit the books of another database".to_owned());
+                sweep.found.cut = sweep
+                    .found
+                    .cut
+                    .or_else(|| database.silence.as_ref().map(ToString::to_string));
+                Seen {
+                    sweep,
+                    left_out: silent.clone().or(others),
+                    stage: Stage::Ended,
+                }
+            })
     }
 
     /// Tells only those for which there is news: a far region must not put every screen in doubt each minute.
     fn tell_meanwhile(&self, sweep: &Sweep) {
         let last = self.shown.borrow().clone();
-        let parts = self.parts_of(sweep).zip(&self.databases).enumerate().map(|(place, (new, database))| {
-            let is_in_order = sweep.found.cut.is_none() && !database.has_failed();
-            let is_same = |last: &&Seen| {
-                is_in_order && last.stage == Stage::Ended && last.sweep.found.rows().eq(new.sweep.found.rows())
-            };
-            let stage = if database.is_slow() { Stage::Behind } else { Stage::Ahead };
-            last.get(place).filter(is_same).cloned().unwrap_or(Seen { stage, ..new })
-        });
+        let parts = self.parts_of(sweep).zip(&self.databases).enumerate().map(
+            |(place, (new, database))| {
+                let is_in_order = sweep.found.cut.is_none() && !database.has_failed();
+                let is_same = |last: &&Seen| {
+                    is_in_order
+                        && last.stage == Stage::Ended
+                        && last.sweep.found.rows().eq(new.sweep.found.rows())
+                };
+                let stage = if database.is_slow() {
+                    Stage::Behind
+                } else {
+                    Stage::Ahead
+                };
+                last.get(place)
+                    .filter(is_same)
+                    .cloned()
+                    .unwrap_or(Seen { stage, ..new })
+            },
+        );
         self.shown.send_replace(parts.collect());
     }
 
     async fn compare(&mut self, newest: Window) -> Result<(), String> {
-        let older = Window { from: BACK.before(newest.to), to: newest.from };
+        let older = Window {
+            from: BACK.before(newest.to),
+            to: newest.from,
+        };
         self.listed.forget_before(older.from);
-        let answered: Vec<bool> = self.databases.iter_mut().map(|one| one.silence.take().is_none()).collect();
-        self.databases.iter_mut().for_each(|one| (one.slack, one.until) = (SLACK, None));
+        let answered: Vec<bool> = self
+            .databases
+            .iter_mut()
+            .map(|one| one.silence.take().is_none())
+            .collect();
+        self.databases
+            .iter_mut()
+            .for_each(|one| (one.slack, one.until) = (SLACK, None));
         let mut cut = if self.read(newest.into(), NEWEST).await?.is_some() {
             Some(format!("its list goes on after {} pages", self.requests))
         } else {
@@ -198,7 +271,10 @@ impl Charges {
     /// Asks the slow databases about what was put off. One that is slower still is put off again.
     async fn catch_up(&mut self, older: Window, now: Instant, until: Moment) -> Result<(), String> {
         for one in &mut self.databases {
-            one.until = one.silence.take_if(|why| matches!(why, Silence::Slow)).map(|_| until);
+            one.until = one
+                .silence
+                .take_if(|why| matches!(why, Silence::Slow))
+                .map(|_| until);
             one.slack = SLACK;
         }
         let doubted = self.listed.doubted.len();
@@ -218,46 +294,92 @@ impl Charges {
         let charges: Vec<Observed> = self.listed.open.values().cloned().collect();
         let books = booked(&mut self.databases, &charges, Need::AllRows).await;
         // Books that are behind answered the pages as if those rows were all. A lost connection spoils no page.
-        self.databases.iter_mut().for_each(|one| one.has_missed |= one.is_in_doubt());
-        let back = self.databases.iter().find(|one| one.has_missed && one.silence.is_none());
-        let cut = cut.or(back.map(|one| format!("the books of {} are back, and the hour is listed again", one.name)));
-        Ok(Found { cut, ..sweep::compare(self.provider.name(), &charges, &books?) })
+        self.databases
+            .iter_mut()
+            .for_each(|one| one.has_missed |= one.is_in_doubt());
+        let back = self
+            .databases
+            .iter()
+            .find(|one| one.has_missed && one.silence.is_none());
+        let cut = cut.or(back.map(|one| {
+            format!(
+                "the books of {} are back, and the hour is listed again",
+                one.name
+            )
+        }));
+        Ok(Found {
+            cut,
+            ..sweep::compare(self.provider.name(), &charges, &books?)
+        })
     }
 
     async fn read_older(&mut self, older: Window, now: Instant) -> Result<(), String> {
-        let are_few = |listed: &Listed| listed.doubted.range(older.from..older.to).count() <= ONE_BY_ONE;
-        let second = |made: Instant| ChargeList::from(Window { from: made, to: Seconds(1).after(made) });
-        let oldest = fastrand::choose_multiple(self.listed.doubted.range(..older.from).copied(), ONE_BY_ONE);
-        let is_due = self.older_due.is_none_or(|due| due <= now && self.newest >= Some(older.from));
+        let are_few =
+            |listed: &Listed| listed.doubted.range(older.from..older.to).count() <= ONE_BY_ONE;
+        let second = |made: Instant| {
+            ChargeList::from(Window {
+                from: made,
+                to: Seconds(1).after(made),
+            })
+        };
+        let oldest =
+            fastrand::choose_multiple(self.listed.doubted.range(..older.from).copied(), ONE_BY_ONE);
+        let is_due = self
+            .older_due
+            .is_none_or(|due| due <= now && self.newest >= Some(older.from));
         // What an error cuts short is due with the next sweep.
         let due = self.older_due.take();
         // A charge that is listed again may have taken the place of an earlier one, which is then in doubt too.
         let mut asked = BTreeSet::new();
         while are_few(&self.listed)
-            && let Some(made) = self.listed.doubted.range(older.from..older.to).copied().find(|at| asked.insert(*at))
+            && let Some(made) = self
+                .listed
+                .doubted
+                .range(older.from..older.to)
+                .copied()
+                .find(|at| asked.insert(*at))
         {
             self.read(second(made), OLDER).await?;
         }
         for made in oldest {
             self.read(second(made), OLDER).await?;
         }
-        let list = self.older.take().or((is_due || !are_few(&self.listed)).then(|| older.into()));
+        let list = self
+            .older
+            .take()
+            .or((is_due || !are_few(&self.listed)).then(|| older.into()));
         let is_begun = list.is_some();
         if let Some(list) = list {
             self.older = self.read(list, OLDER).await?;
         }
-        self.older_due = if is_begun && self.older.is_none() { Some(AGAIN.after(now)) } else { due };
+        self.older_due = if is_begun && self.older.is_none() {
+            Some(AGAIN.after(now))
+        } else {
+            due
+        };
         Ok(())
     }
 
     /// Reads a list up to a limit, and returns what is left of it. The time of slow books does not shorten it.
-    async fn read(&mut self, list: ChargeList, (time, pages): (Seconds, usize)) -> Result<Option<ChargeList>, String> {
+    async fn read(
+        &mut self,
+        list: ChargeList,
+        (time, pages): (Seconds, usize),
+    ) -> Result<Option<ChargeList>, String> {
         let (mut left, most, mut spent) = (Some(list), self.requests + pages, Duration::ZERO);
         while let Some(list) = left.take_if(|_| self.requests < most && spent.as_secs() < time.0) {
             let began = Moment::now();
-            let Pages { charges, requests, rest } = self.provider.charges_made(list).await?;
-            (left, self.requests, spent) = (rest, self.requests + requests, spent + began.elapsed());
-            self.newest = charges.iter().map(|charge| charge.created_at).fold(self.newest, Option::max);
+            let Pages {
+                charges,
+                requests,
+                rest,
+            } = self.provider.charges_made(list).await?;
+            (left, self.requests, spent) =
+                (rest, self.requests + requests, spent + began.elapsed());
+            self.newest = charges
+                .iter()
+                .map(|charge| charge.created_at)
+                .fold(self.newest, Option::max);
             let books = booked(&mut self.databases, &charges, Need::SomeRows).await?;
             self.add(charges, &books)?;
         }
@@ -269,9 +391,13 @@ impl Charges {
         if self.databases.iter().any(Database::is_slow) {
             self.put_off.extend(unsettled);
         }
-        self.databases.iter_mut().for_each(|one| one.has_missed |= one.has_failed());
+        self.databases
+            .iter_mut()
+            .for_each(|one| one.has_missed |= one.has_failed());
         if self.listed.open.len() > MOST_KEPT {
-            return Err(format!("the ids of more than {MOST_KEPT} of them are on no paid payment"));
+            return Err(format!(
+                "the ids of more than {MOST_KEPT} of them are on no paid payment"
+            ));
         }
         Ok(())
     }

@@ -10,10 +10,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::{panic, thread};
 
 use crossterm::clipboard::CopyToClipboard;
-use crossterm::event::{DisableBracketedPaste, DisableFocusChange, EnableBracketedPaste, EnableFocusChange};
+use crossterm::event::{
+    DisableBracketedPaste, DisableFocusChange, EnableBracketedPaste, EnableFocusChange,
+};
 use crossterm::terminal::{
-    BeginSynchronizedUpdate, EndSynchronizedUpdate, EnterAlternateScreen, LeaveAlternateScreen, disable_raw_mode,
-    enable_raw_mode,
+    BeginSynchronizedUpdate, EndSynchronizedUpdate, EnterAlternateScreen, LeaveAlternateScreen,
+    disable_raw_mode, enable_raw_mode,
 };
 use crossterm::{cursor, execute, queue};
 use payments::text::safe_text;
@@ -43,7 +45,9 @@ impl Screen {
         crossterm::style::force_color_output(true);
         enter()?;
         let backend = CrosstermBackend::new(BufWriter::with_capacity(64 * 1024, io::stdout()));
-        Ok(Self { inner: ManuallyDrop::new(ratatui::Terminal::new(backend).inspect_err(|_| restore())?) })
+        Ok(Self {
+            inner: ManuallyDrop::new(ratatui::Terminal::new(backend).inspect_err(|_| restore())?),
+        })
     }
 
     /// Draws one frame as one update, so that no half frame is shown over a slow line.
@@ -70,11 +74,18 @@ impl Screen {
     /// Asks the terminal to put `text` on the clipboard (OSC 52). The terminal must allow it and does not answer.
     pub fn copy(&mut self, text: &str) -> io::Result<Copied> {
         // An escape in the clipboard would end a bracketed paste, and the rest would be typed.
-        let text = text.split('\n').map(safe_text).collect::<Vec<_>>().join("\n");
+        let text = text
+            .split('\n')
+            .map(safe_text)
+            .collect::<Vec<_>>()
+            .join("\n");
         if text.len() > COPY_LIMIT {
             return Ok(Copied::TooLong);
         }
-        execute!(self.inner.backend_mut(), CopyToClipboard::to_clipboard_from(text))?;
+        execute!(
+            self.inner.backend_mut(),
+            CopyToClipboard::to_clipboard_from(text)
+        )?;
         Ok(Copied::Asked)
     }
 
@@ -110,7 +121,13 @@ pub fn is_dumb() -> bool {
 fn enter() -> io::Result<()> {
     enable_raw_mode()?;
     ENTERED.store(true, Ordering::SeqCst);
-    let entered = execute!(io::stdout(), EnterAlternateScreen, EnableBracketedPaste, EnableFocusChange, cursor::Hide);
+    let entered = execute!(
+        io::stdout(),
+        EnterAlternateScreen,
+        EnableBracketedPaste,
+        EnableFocusChange,
+        cursor::Hide
+    );
     if entered.is_err() {
         restore();
     }

@@ -12,27 +12,68 @@ async fn an_intact_log_is_intact_hostile_words_and_all() {
     let mut ground = filled().await;
     let store = ground.store();
     let found = walked(&store, None).await;
-    assert_eq!((found.rows, found.broken.clone(), found.last), (7, None, Some(LogId(7))));
-    let head = ground.text("SELECT encode(hash, 'hex') FROM unstuck.action_log ORDER BY id DESC LIMIT 1").await;
+    assert_eq!(
+        (found.rows, found.broken.clone(), found.last),
+        (7, None, Some(LogId(7)))
+    );
+    let head = ground
+        .text("SELECT encode(hash, 'hex') FROM unstuck.action_log ORDER BY id DESC LIMIT 1")
+        .await;
     assert_eq!(found.head, head);
-    assert_eq!(found.open.iter().map(|open| (open.id, open.action.as_str())).collect::<Vec<_>>(), [(LogId(5), "hold")]);
+    assert_eq!(
+        found
+            .open
+            .iter()
+            .map(|open| (open.id, open.action.as_str()))
+            .collect::<Vec<_>>(),
+        [(LogId(5), "hold")]
+    );
     // What is hashed here is what the database says is hashed, to the letter.
     let mut rows = store.chain(None).await.unwrap().rows;
     for row in &rows {
-        let theirs =
-            sqlx::query_scalar::<_, String>("SELECT unstuck.log_text(l) FROM unstuck.action_log l WHERE l.id = $1");
-        assert_eq!(row.text(), theirs.bind(row.id.0).fetch_one(&mut ground.admin).await.unwrap());
+        let theirs = sqlx::query_scalar::<_, String>(
+            "SELECT unstuck.log_text(l) FROM unstuck.action_log l WHERE l.id = $1",
+        );
+        assert_eq!(
+            row.text(),
+            theirs
+                .bind(row.id.0)
+                .fetch_one(&mut ground.admin)
+                .await
+                .unwrap()
+        );
     }
     assert!(rows.remove(3).data.unwrap().contains("-2.50"));
 
     let place = place(&ground);
     let ran = place.run(&["audit", "verify"]);
     assert_eq!(ran.code, 0, "{ran:?}");
-    assert!(ran.said.starts_with("log of demo (DEMO DATA), database unstuck_lab_"), "{}", ran.said);
-    assert!(ran.said.contains("intact: every row from au_1 to au_7, 7 in all\n"), "{}", ran.said);
-    assert!(ran.said.contains(&format!("\nhead {head}\n")), "{}", ran.said);
-    let open = ran.said.lines().find(|line| line.starts_with("open: ")).unwrap();
-    assert!(open.starts_with("open: au_5 hold on acme/k-102 by kim, for "), "{open}");
+    assert!(
+        ran.said
+            .starts_with("log of demo (DEMO DATA), database unstuck_lab_"),
+        "{}",
+        ran.said
+    );
+    assert!(
+        ran.said
+            .contains("intact: every row from au_1 to au_7, 7 in all\n"),
+        "{}",
+        ran.said
+    );
+    assert!(
+        ran.said.contains(&format!("\nhead {head}\n")),
+        "{}",
+        ran.said
+    );
+    let open = ran
+        .said
+        .lines()
+        .find(|line| line.starts_with("open: "))
+        .unwrap();
+    assert!(
+        open.starts_with("open: au_5 hold on acme/k-102 by kim, for "),
+        "{open}"
+    );
     assert!(open.ends_with("Unknown until read back"), "{open}");
 }
 
@@ -40,7 +81,9 @@ async fn an_intact_log_is_intact_hostile_words_and_all() {
 async fn whatever_is_done_to_a_row_names_that_row() {
     let mut ground = filled().await;
     let store = ground.store();
-    ground.run("CREATE TABLE kept AS SELECT * FROM unstuck.action_log").await;
+    ground
+        .run("CREATE TABLE kept AS SELECT * FROM unstuck.action_log")
+        .await;
     // The constraints are no guard against their owner; without them everything can be tried.
     ground
         .run(
@@ -50,7 +93,12 @@ async fn whatever_is_done_to_a_row_names_that_row() {
              ALTER TABLE unstuck.action_log ALTER operator DROP NOT NULL, ALTER hash DROP NOT NULL, ALTER prev_hash DROP NOT NULL",
         )
         .await;
-    let update = |row: i64, what: &str| (format!("UPDATE unstuck.action_log SET {what} WHERE id = {row}"), row);
+    let update = |row: i64, what: &str| {
+        (
+            format!("UPDATE unstuck.action_log SET {what} WHERE id = {row}"),
+            row,
+        )
+    };
     let mut deeds: Vec<(String, i64)> = [
         "at = at + interval '1 microsecond'",
         "at = 'infinity'",
@@ -103,21 +151,31 @@ async fn whatever_is_done_to_a_row_names_that_row() {
         tamper(&mut ground, &deed).await;
         let found = walked(&store, None).await;
         assert_eq!(found.broken.map(|broken| broken.id.0), Some(row), "{deed}");
-        let back = "DELETE FROM unstuck.action_log; INSERT INTO unstuck.action_log SELECT * FROM kept";
+        let back =
+            "DELETE FROM unstuck.action_log; INSERT INTO unstuck.action_log SELECT * FROM kept";
         tamper(&mut ground, back).await;
     }
     assert!(count >= 33, "{count}");
-    assert!(walked(&store, None).await.is_intact(), "and back as it was it is intact");
+    assert!(
+        walked(&store, None).await.is_intact(),
+        "and back as it was it is intact"
+    );
     // The function that the database hashes with may be the liar: its verdict is not asked.
     tamper(&mut ground, &update(4, "reason = 'another'").0).await;
     let liar = "CREATE OR REPLACE FUNCTION unstuck.log_text(l unstuck.action_log) RETURNS text LANGUAGE sql AS \
         $$ SELECT l.reason $$; UPDATE unstuck.action_log l SET hash = sha256(prev_hash || convert_to(unstuck.log_text(l), 'UTF8')) WHERE id = 4";
     tamper(&mut ground, liar).await;
     assert!(
-        ground.text("SELECT intact::text FROM unstuck.log_check WHERE id = 4").await == "true",
+        ground
+            .text("SELECT intact::text FROM unstuck.log_check WHERE id = 4")
+            .await
+            == "true",
         "the database believes itself"
     );
-    assert_eq!(walked(&store, None).await.broken.unwrap().faults, [Fault::Altered]);
+    assert_eq!(
+        walked(&store, None).await.broken.unwrap().faults,
+        [Fault::Altered]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -125,20 +183,36 @@ async fn a_tail_that_was_cut_off_is_found_by_a_head_noted_before() {
     let mut ground = filled().await;
     let place = place(&ground);
     let head = walked(&ground.store(), None).await.head;
-    let early = ground.text("SELECT encode(hash, 'hex') FROM unstuck.action_log WHERE id = 5").await;
+    let early = ground
+        .text("SELECT encode(hash, 'hex') FROM unstuck.action_log WHERE id = 5")
+        .await;
     let whole = place.run(&["audit", "verify", "--head", &early.to_uppercase()]);
     assert_eq!(whole.code, 0, "{whole:?}");
-    assert!(whole.said.contains("the noted head is that of au_5: nothing up to it was cut off"), "{}", whole.said);
+    assert!(
+        whole
+            .said
+            .contains("the noted head is that of au_5: nothing up to it was cut off"),
+        "{}",
+        whole.said
+    );
     tamper(&mut ground, "DELETE FROM unstuck.action_log WHERE id > 5").await;
     // The chain of what is left is in order: nothing else could tell.
     let alone = place.run(&["audit", "verify"]);
     assert_eq!(alone.code, 0, "{alone:?}");
     let cut = place.run(&["audit", "verify", "--head", &head]);
     assert_eq!(cut.code, 1, "{cut:?}");
-    assert!(cut.said.contains("BROKEN: no row has the noted head. Rows after au_5 were cut off"), "{}", cut.said);
+    assert!(
+        cut.said
+            .contains("BROKEN: no row has the noted head. Rows after au_5 were cut off"),
+        "{}",
+        cut.said
+    );
     assert!(!cut.said.contains("intact"), "{}", cut.said);
     assert_eq!(place.run(&["audit", "verify", "--head", &early]).code, 0);
-    assert_eq!(walked(&ground.store(), Some(&early)).await.noted, Noted::At(Some(LogId(5))));
+    assert_eq!(
+        walked(&ground.store(), Some(&early)).await.noted,
+        Noted::At(Some(LogId(5)))
+    );
     // Somebody who writes every row anew makes a chain that is in order, and cannot make the head that was noted.
     let anew = "DO $$ DECLARE l unstuck.action_log; last bytea := sha256(''); BEGIN FOR l IN SELECT * FROM unstuck.action_log ORDER BY id LOOP \
         l.prev_hash := last; IF l.id = 3 THEN l.operator := 'lee'; END IF; last := sha256(last || convert_to(unstuck.log_text(l), 'UTF8')); \
@@ -150,7 +224,13 @@ async fn a_tail_that_was_cut_off_is_found_by_a_head_noted_before() {
     tamper(&mut ground, "DELETE FROM unstuck.action_log").await;
     let emptied = place.run(&["audit", "verify"]);
     assert_eq!(emptied.code, 1, "{emptied:?}");
-    assert!(emptied.said.contains("BROKEN at au_1: au_1 is missing: the log is empty"), "{}", emptied.said);
+    assert!(
+        emptied
+            .said
+            .contains("BROKEN at au_1: au_1 is missing: the log is empty"),
+        "{}",
+        emptied.said
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -161,13 +241,26 @@ async fn the_first_broken_row_is_named_on_whatever_page_it_is() {
     let found = walked(&store, None).await;
     assert_eq!((found.rows, found.is_intact()), (1107, true));
     for row in [1107, 1001, 1000, 501, 500] {
-        tamper(&mut ground, &format!("UPDATE unstuck.action_log SET reason = 'x' WHERE id = {row}")).await;
+        tamper(
+            &mut ground,
+            &format!("UPDATE unstuck.action_log SET reason = 'x' WHERE id = {row}"),
+        )
+        .await;
         assert_eq!(walked(&store, None).await.broken.unwrap().id, LogId(row));
     }
     let ran = place(&ground).run(&["audit", "verify"]);
     assert_eq!(ran.code, 1, "{ran:?}");
-    assert!(ran.said.contains("BROKEN at au_500: au_500 was altered: its fields do not give its hash"), "{}", ran.said);
-    assert!(!ran.said.contains("head "), "a broken log has no head worth noting: {}", ran.said);
+    assert!(
+        ran.said
+            .contains("BROKEN at au_500: au_500 was altered: its fields do not give its hash"),
+        "{}",
+        ran.said
+    );
+    assert!(
+        !ran.said.contains("head "),
+        "a broken log has no head worth noting: {}",
+        ran.said
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -202,20 +295,41 @@ async fn a_row_without_an_end_hides_no_other() {
         l.data := jsonb_build_object('why', repeat('x', 8000000)); \
         l.hash := sha256(l.prev_hash || convert_to(unstuck.log_text(l), 'UTF8')); INSERT INTO unstuck.action_log SELECT l.*; END $$";
     ground.run(long).await;
-    ground.run("SELECT unstuck.append('event', '{}', 'done', NULL, NULL, NULL)").await;
+    ground
+        .run("SELECT unstuck.append('event', '{}', 'done', NULL, NULL, NULL)")
+        .await;
     let place = place(&ground);
     let ran = place.run(&["audit", "verify"]);
-    assert!(ran.code == 0 && ran.said.contains("every row from au_1 to au_9"), "{ran:?}");
+    assert!(
+        ran.code == 0 && ran.said.contains("every row from au_1 to au_9"),
+        "{ran:?}"
+    );
     for format in ["ndjson", "markdown"] {
         let ran = place.run(&["audit", "export", "--format", format]);
-        assert!(ran.code == 0 && ran.said.len() < 100_000, "{format}: {} bytes, {}", ran.said.len(), ran.complained);
+        assert!(
+            ran.code == 0 && ran.said.len() < 100_000,
+            "{format}: {} bytes, {}",
+            ran.said.len(),
+            ran.complained
+        );
     }
     // Not one letter of it can be changed unseen, beyond what is shown either.
-    tamper(&mut ground, "UPDATE unstuck.action_log SET reason = left(reason, 7999999) || 'e' WHERE id = 8").await;
-    assert_eq!(walked(&ground.store(), None).await.broken.unwrap().id, LogId(8));
-    // The console's own lists are short all the same.
-    let log = store::postgres::PgStore::poll(&ground.store()).await.unwrap().log;
-    assert!(
-        log.value().is_some_and(|rows| rows.iter().all(|row| row.reason.as_ref().is_none_or(|why| why.len() < 10_000)))
+    tamper(
+        &mut ground,
+        "UPDATE unstuck.action_log SET reason = left(reason, 7999999) || 'e' WHERE id = 8",
+    )
+    .await;
+    assert_eq!(
+        walked(&ground.store(), None).await.broken.unwrap().id,
+        LogId(8)
     );
+    // The console's own lists are short all the same.
+    let log = store::postgres::PgStore::poll(&ground.store())
+        .await
+        .unwrap()
+        .log;
+    assert!(log.value().is_some_and(|rows| {
+        rows.iter()
+            .all(|row| row.reason.as_ref().is_none_or(|why| why.len() < 10_000))
+    }));
 }

@@ -16,13 +16,28 @@ pub fn thirty() -> Console {
     let stuck: Vec<_> = (0..30_u64)
         .map(|nth| {
             let (key, order) = (format!("K{nth:03}-ABCD"), format!("ord_{nth}"));
-            record("shop-eu", &key, &order, 4_250, 1_000 + nth, RecoveryPoint::ProviderCalled)
+            record(
+                "shop-eu",
+                &key,
+                &order,
+                4_250,
+                1_000 + nth,
+                RecoveryPoint::ProviderCalled,
+            )
         })
         .collect();
     let mut console = Console::blank("dark", Acting::On);
-    console.records = stuck.iter().map(|r| (r.id.clone(), record_facts(r, noon()))).collect();
-    console.send(console::Msg::Connected(Box::new(crate::support::scenario::facts())));
-    console.poll(Snapshot { stuck: Answer::known(stuck, noon()).into(), ..incident() });
+    console.records = stuck
+        .iter()
+        .map(|r| (r.id.clone(), record_facts(r, noon())))
+        .collect();
+    console.send(console::Msg::Connected(Box::new(
+        crate::support::scenario::facts(),
+    )));
+    console.poll(Snapshot {
+        stuck: Answer::known(stuck, noon()).into(),
+        ..incident()
+    });
     console
 }
 
@@ -55,21 +70,45 @@ fn marks_outlive_polls_sorting_filters_and_other_screens() {
 fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
     let mut console = three_marked("dark");
     change(&mut console, |world| {
-        let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut world.stuck) else { panic!("known") };
+        let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut world.stuck) else {
+            panic!("known")
+        };
         value[0].version = Version::new("e".repeat(64));
         value.remove(1);
-        let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut world.unknown) else { panic!("known") };
+        let Answer::Known { value, .. } = std::sync::Arc::make_mut(&mut world.unknown) else {
+            panic!("known")
+        };
         value.remove(1);
     });
-    shows(&console, "Marked: 3, EUR 789.40   1 changed since (~)   1 left the lists");
+    shows(
+        &console,
+        "Marked: 3, EUR 789.40   1 changed since (~)   1 left the lists",
+    );
     shows(&console, "!!~shop-eu");
-    let mark = console.model.world.marks.get(&nth(0)).expect("still marked");
-    assert_ne!(mark.target.version, Version::new("e".repeat(64)), "as it was seen");
+    let mark = console
+        .model
+        .world
+        .marks
+        .get(&nth(0))
+        .expect("still marked");
+    assert_ne!(
+        mark.target.version,
+        Version::new("e".repeat(64)),
+        "as it was seen"
+    );
     console.keys("g ");
-    shows(&console, "Unmarked: it had changed since. Space once more marks it as it is now.");
+    shows(
+        &console,
+        "Unmarked: it had changed since. Space once more marks it as it is now.",
+    );
     console.keys(" ");
     assert_eq!(
-        console.model.world.marks.get(&nth(0)).map(|m| m.target.version.clone()),
+        console
+            .model
+            .world
+            .marks
+            .get(&nth(0))
+            .map(|m| m.target.version.clone()),
         Some(Version::new("e".repeat(64)))
     );
     change(&mut console, |world| {
@@ -88,9 +127,16 @@ fn twenty_five_are_the_most() {
         console.keys(" j");
     }
     assert_eq!(console.model.world.marks.len(), 25);
-    shows(&console, "25 are marked: no more at once. Act on these (a) or clear all (U).");
+    shows(
+        &console,
+        "25 are marked: no more at once. Act on these (a) or clear all (U).",
+    );
     console.keys("k ");
-    assert_eq!(console.model.world.marks.len(), 25, "the 26th row has no mark to take away");
+    assert_eq!(
+        console.model.world.marks.len(),
+        25,
+        "the 26th row has no mark to take away"
+    );
     console.keys("k ");
     assert_eq!(console.model.world.marks.len(), 24);
 }
@@ -100,9 +146,16 @@ fn with_marks_the_menu_is_theirs_and_a_record_page_still_acts_on_one() {
     let mut console = three_marked("dark");
     console.keys("a");
     shows(&console, "Actions for the 3 MARKED (PROD)");
-    shows(&console, "All other actions are for one record: Esc, Enter on its row, then a.");
+    shows(
+        &console,
+        "All other actions are for one record: Esc, Enter on its row, then a.",
+    );
     console.keys("<Enter>o");
-    assert_eq!((flow(&console).progress(), console.lookups), (None, 0), "Enter leads to a plan and confirms nothing");
+    assert_eq!(
+        (flow(&console).progress(), console.lookups),
+        (None, 0),
+        "Enter leads to a plan and confirms nothing"
+    );
     console.keys("<Esc><Enter>a");
     assert!(matches!(console.model.dialog, Some(Dialog::Menu(ref menu)) if menu.id.is_some()));
     console.keys("<Esc><Esc>aU");
@@ -129,8 +182,15 @@ fn hostile_text_is_marked_and_planned_and_shown_safely() {
     console.keys("2 al");
     shows(&console, "TOTAL  1 record, EUR 128.40");
     for width in [60, 80, 120] {
-        let picture =
-            crate::support::picture::words(&crate::support::picture::draw(&console.model, width, 24, console.now));
-        assert!(!picture.contains(['\u{202e}', '\u{1b}', '\u{7}', '\u{200b}']), "{picture}");
+        let picture = crate::support::picture::words(&crate::support::picture::draw(
+            &console.model,
+            width,
+            24,
+            console.now,
+        ));
+        assert!(
+            !picture.contains(['\u{202e}', '\u{1b}', '\u{7}', '\u{200b}']),
+            "{picture}"
+        );
     }
 }

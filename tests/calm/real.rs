@@ -12,13 +12,24 @@ async fn rows_that_row_security_hides_are_not_none() {
     let mut ground = Ground::new(Tables::Installed).await;
     let store = ground.store();
     assert_eq!(store.poll().await.unwrap().doubts, []);
-    ground.run("ALTER TABLE idempotency_keys ENABLE ROW LEVEL SECURITY").await;
+    ground
+        .run("ALTER TABLE idempotency_keys ENABLE ROW LEVEL SECURITY")
+        .await;
     let snapshot = store.poll().await.unwrap();
-    assert_eq!(snapshot.pulse_of(Signal::Stuck).unwrap().count.least(), 0, "none is seen, and two are there");
+    assert_eq!(
+        snapshot.pulse_of(Signal::Stuck).unwrap().count.least(),
+        0,
+        "none is seen, and two are there"
+    );
     let doubt = &snapshot.doubts.first().unwrap().what;
-    assert!(doubt.contains("row security hides rows of idempotency_keys"), "{doubt}");
+    assert!(
+        doubt.contains("row security hides rows of idempotency_keys"),
+        "{doubt}"
+    );
     assert!(assess(&snapshot).level >= Level::NotKnown);
-    ground.run("ALTER TABLE idempotency_keys DISABLE ROW LEVEL SECURITY").await;
+    ground
+        .run("ALTER TABLE idempotency_keys DISABLE ROW LEVEL SECURITY")
+        .await;
     assert_eq!(store.poll().await.unwrap().doubts, []);
 }
 
@@ -34,12 +45,26 @@ async fn numeric_amounts_are_whole_units_wherever_they_are_shown() {
         .await;
     let store = ground.store();
     let facts = store.connect().await.unwrap();
-    let off: Vec<&str> = facts.off.iter().map(|panel| panel.question.as_str()).collect();
+    let off: Vec<&str> = facts
+        .off
+        .iter()
+        .map(|panel| panel.question.as_str())
+        .collect();
     assert_eq!(off, ["get_find_paid"], "{:?}", facts.off);
     assert!(facts.read_only.unwrap().contains("whole units (numeric)"));
     let snapshot = store.poll().await.unwrap();
-    assert!(line(&snapshot).contains("At risk EUR 9,999.99 + JPY 500"), "{}", line(&snapshot));
-    let record = snapshot.stuck.value().unwrap().iter().find(|record| record.id.key.as_str() == "k-102").unwrap();
+    assert!(
+        line(&snapshot).contains("At risk EUR 9,999.99 + JPY 500"),
+        "{}",
+        line(&snapshot)
+    );
+    let record = snapshot
+        .stuck
+        .value()
+        .unwrap()
+        .iter()
+        .find(|record| record.id.key.as_str() == "k-102")
+        .unwrap();
     assert_eq!(record.money, Some(Money::new(999_999, "EUR")));
     let dossier = store.record_facts(&record.id).await.unwrap().unwrap();
     assert_eq!(dossier.detail.record.money, record.money);
@@ -51,19 +76,33 @@ async fn numeric_amounts_are_whole_units_wherever_they_are_shown() {
         .run("ALTER TABLE payments ALTER amount TYPE numeric; UPDATE payments SET amount = 0.005 WHERE key = 'k-102'")
         .await;
     let odd = ground.store().poll().await.unwrap();
-    assert!(line(&odd).contains("At risk JPY 500 and 1 of unknown amount"), "{}", line(&odd));
+    assert!(
+        line(&odd).contains("At risk JPY 500 and 1 of unknown amount"),
+        "{}",
+        line(&odd)
+    );
 }
 
 #[tokio::test]
 async fn a_row_from_the_future_is_not_known() {
     let mut ground = Ground::new(Tables::Plain).await;
-    ground.run("UPDATE payments SET status = 'succeeded' WHERE status IN ('unknown', 'pending')").await;
+    ground
+        .run("UPDATE payments SET status = 'succeeded' WHERE status IN ('unknown', 'pending')")
+        .await;
     ground
         .run("UPDATE payments SET status = 'pending', created_at = now() + interval '1 day' WHERE id = 'P-103'")
         .await;
     let snapshot = ground.store().poll().await.unwrap();
-    assert_eq!(snapshot.pulse_of(Signal::Pending).unwrap().count.least(), 0, "it is never long pending");
-    let said = assess(&snapshot).alarms.into_iter().find(|alarm| alarm.rule.as_deref() == Some("I16")).unwrap();
+    assert_eq!(
+        snapshot.pulse_of(Signal::Pending).unwrap().count.least(),
+        0,
+        "it is never long pending"
+    );
+    let said = assess(&snapshot)
+        .alarms
+        .into_iter()
+        .find(|alarm| alarm.rule.as_deref() == Some("I16"))
+        .unwrap();
     assert_eq!(said.level, Level::NotKnown);
     assert!(said.what.contains("cannot be judged"), "{}", said.what);
 }

@@ -9,7 +9,9 @@ const CONFIG: &str = "[environments.demo]\nkind = \"demo\"\n[policy.rules]\nrete
 async fn desk() -> (Ground, Place) {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.run(include_str!("../fixtures/others.sql")).await;
-    let place = Place::new().file("unstuck.toml", CONFIG).with("UNSTUCK_DATABASE_URL", &ground.url());
+    let place = Place::new()
+        .file("unstuck.toml", CONFIG)
+        .with("UNSTUCK_DATABASE_URL", &ground.url());
     (ground, place)
 }
 
@@ -26,11 +28,36 @@ fn says(ran: &Ran, code: i32, words: &[&str]) {
 async fn an_order_of_two_tenants_and_an_amount_are_for_a_person_to_choose() {
     let (_ground, place) = desk().await;
     let both = place.run(&["triage", "X-newkey"]);
-    says(&both, 1, &["4 candidates", "--scope acme", "--scope globex", "EUR 14.00", "matched by order"]);
-    let one = place.run(&["triage", "my order X-newkey was charged twice", "--scope", "globex", "--json"]);
+    says(
+        &both,
+        1,
+        &[
+            "4 candidates",
+            "--scope acme",
+            "--scope globex",
+            "EUR 14.00",
+            "matched by order",
+        ],
+    );
+    let one = place.run(&[
+        "triage",
+        "my order X-newkey was charged twice",
+        "--scope",
+        "globex",
+        "--json",
+    ]);
     assert!(one.said.contains("\"verdict\""), "{one:?}");
     let amount = place.run(&["triage", "JPY 1,800 today"]);
-    says(&amount, 1, &["1 candidate;", "x-honest", "matched by amount and day", "may be anybody's"]);
+    says(
+        &amount,
+        1,
+        &[
+            "1 candidate;",
+            "x-honest",
+            "matched by amount and day",
+            "may be anybody's",
+        ],
+    );
     let none = place.run(&["triage", "EUR 77.77 today"]);
     says(&none, 1, &["Nothing was found", "an amount with its day"]);
 }
@@ -47,6 +74,15 @@ async fn a_page_that_is_full_is_no_answer_about_what_was_not_read() {
         )
         .await;
     says(&place.run(&["triage", "X-many"]), 1, &["50 candidates"]);
-    says(&place.run(&["triage", "X-many", "--scope", "globex"]), 3, &["NOT KNOWN", "name the key"]);
-    assert!(place.run(&["triage", "x-many-1", "--scope", "globex", "--json"]).said.contains("\"verdict\""));
+    says(
+        &place.run(&["triage", "X-many", "--scope", "globex"]),
+        3,
+        &["NOT KNOWN", "name the key"],
+    );
+    assert!(
+        place
+            .run(&["triage", "x-many-1", "--scope", "globex", "--json"])
+            .said
+            .contains("\"verdict\"")
+    );
 }

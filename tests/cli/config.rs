@@ -8,7 +8,9 @@ use payments::time::Seconds;
 use unstuck::cli::config::{Config, ConfigError, ConfigInputs, find, load, read};
 
 fn parse(text: &str) -> Result<Config, ConfigError> {
-    read(Path::new("/c/unstuck.toml"), text, &|path| Err(ConfigError::Missing(path.to_owned())))
+    read(Path::new("/c/unstuck.toml"), text, &|path| {
+        Err(ConfigError::Missing(path.to_owned()))
+    })
 }
 
 #[track_caller]
@@ -34,15 +36,27 @@ fn the_example_is_a_configuration_and_names_the_defaults() {
             p.hold_max,
         ]
     };
-    assert_eq!(lengths(ours), lengths(&default), "the example promises to show the defaults");
+    assert_eq!(
+        lengths(ours),
+        lengths(&default),
+        "the example promises to show the defaults"
+    );
     assert_eq!(ours.reason_min, default.reason_min);
-    let limits: Vec<String> = ours.approval_limits.iter().map(|limit| limit.to_string()).collect();
+    let limits: Vec<String> = ours
+        .approval_limits
+        .iter()
+        .map(|limit| limit.to_string())
+        .collect();
     assert_eq!(limits, ["EUR 100.00", "JPY 15,000"]);
     assert_eq!(ours.rules.retention_s, Some(86_400));
     let prod = &config.environments[0];
     assert_eq!(prod.environment.kind.band(), "PROD");
     assert_eq!(prod.mode, Some(Mode::Live));
-    let acquirer = config.providers.iter().find(|p| p.name.as_str() == "acquirer").unwrap();
+    let acquirer = config
+        .providers
+        .iter()
+        .find(|p| p.name.as_str() == "acquirer")
+        .unwrap();
     assert_eq!(acquirer.terms.key_retention, Some(Seconds(86_400)));
     assert_eq!(config.normals.get("pending"), Some(&5));
 }
@@ -60,10 +74,16 @@ fn every_default_is_documented() {
             "rules" => "[policy.rules]".to_owned(),
             key => format!("\n{key} = "),
         };
-        assert!(example.contains(&named), "unstuck.example.toml has no {key}");
+        assert!(
+            example.contains(&named),
+            "unstuck.example.toml has no {key}"
+        );
     }
     for key in policy["rules"].as_object().unwrap().keys() {
-        assert!(example.contains(&format!("\n{} = ", key.trim_end_matches("_s"))), "unstuck.example.toml has no {key}");
+        assert!(
+            example.contains(&format!("\n{} = ", key.trim_end_matches("_s"))),
+            "unstuck.example.toml has no {key}"
+        );
     }
 }
 
@@ -128,7 +148,10 @@ base_url = "http://example.com"
 #[test]
 fn a_syntax_error_does_not_hide_the_rest() {
     let said = mistakes("poll = \n[policy]\nskew = 5\n[normal\n");
-    assert!(said.contains(":1:") && said.contains(":3: `policy.skew`") && said.contains(":4:"), "{said}");
+    assert!(
+        said.contains(":1:") && said.contains(":3: `policy.skew`") && said.contains(":4:"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -160,25 +183,44 @@ fn adapter_files_report_their_own_lines() {
     .unwrap_err()
     .to_string();
     assert!(error.contains("/c/mine.toml:2: `amounts`"), "{error}");
-    assert!(error.contains("/c/unstuck.toml:4: /c/gone.toml: there is no such file"), "{error}");
+    assert!(
+        error.contains("/c/unstuck.toml:4: /c/gone.toml: there is no such file"),
+        "{error}"
+    );
 }
 
 #[test]
 fn files_that_are_no_configuration_say_so() {
     let folder = tempfile::tempdir().unwrap();
     let none = |_: &str| None;
-    let around = ConfigInputs { variable: &none, here: folder.path(), system: folder.path() };
+    let around = ConfigInputs {
+        variable: &none,
+        here: folder.path(),
+        system: folder.path(),
+    };
     let write = |name: &str, bytes: &[u8]| {
         let path = folder.path().join(name);
         std::fs::write(&path, bytes).unwrap();
         path
     };
     let of = |path: &Path| load(Some(path), &around).unwrap_err();
-    assert!(matches!(of(&folder.path().join("none.toml")), ConfigError::Missing(_)));
+    assert!(matches!(
+        of(&folder.path().join("none.toml")),
+        ConfigError::Missing(_)
+    ));
     assert!(matches!(of(folder.path()), ConfigError::Unreadable(..)));
-    assert!(matches!(of(&write("latin.toml", b"a = 1\n# caf\xe9\n")), ConfigError::NotText(_, 2)));
-    assert!(matches!(of(&write("huge.toml", &vec![b'#'; 300_000])), ConfigError::TooLarge(_)));
-    assert!(matches!(of(Path::new("/dev/zero")), ConfigError::TooLarge(_)));
+    assert!(matches!(
+        of(&write("latin.toml", b"a = 1\n# caf\xe9\n")),
+        ConfigError::NotText(_, 2)
+    ));
+    assert!(matches!(
+        of(&write("huge.toml", &vec![b'#'; 300_000])),
+        ConfigError::TooLarge(_)
+    ));
+    assert!(matches!(
+        of(Path::new("/dev/zero")),
+        ConfigError::TooLarge(_)
+    ));
 }
 
 #[test]
@@ -199,7 +241,14 @@ fn files_are_looked_for_in_order() {
             "XDG_CONFIG_HOME" => xdg.map(str::to_owned),
             _ => None,
         };
-        find(asked, &ConfigInputs { variable: &variable, here: &here, system: &system })
+        find(
+            asked,
+            &ConfigInputs {
+                variable: &variable,
+                here: &here,
+                system: &system,
+            },
+        )
     };
     assert_eq!(found(None, None), None);
     let etc = put(at("etc/unstuck/unstuck.toml"));
@@ -213,5 +262,9 @@ fn files_are_looked_for_in_order() {
     let local = put(at("here/unstuck.toml"));
     assert_eq!(found(Some(&xdg), None), Some(local));
     let asked = at("asked.toml");
-    assert_eq!(found(None, Some(&asked)), Some(asked.clone()), "also when it is not there");
+    assert_eq!(
+        found(None, Some(&asked)),
+        Some(asked.clone()),
+        "also when it is not there"
+    );
 }

@@ -14,18 +14,37 @@ async fn install_needs_an_administrator_and_is_whole_or_nothing() {
     let database = fresh_database("cli_install").await;
     let url = database.admin_options().to_url_lossy().to_string();
     let place = Place::new().with("UNSTUCK_INSTALL_DATABASE_URL", &url);
-    let apply = ["install", "--apply", "--environment", "eu-1", "--kind", "staging"];
+    let apply = [
+        "install",
+        "--apply",
+        "--environment",
+        "eu-1",
+        "--kind",
+        "staging",
+    ];
     let empty = place.run(&apply);
-    assert_eq!(empty.code, 1, "a database without the service's tables refuses: {empty:?}");
-    assert!(empty.complained.contains("nothing was changed"), "{empty:?}");
+    assert_eq!(
+        empty.code, 1,
+        "a database without the service's tables refuses: {empty:?}"
+    );
+    assert!(
+        empty.complained.contains("nothing was changed"),
+        "{empty:?}"
+    );
 
     let mut admin = database.admin_options().connect().await.unwrap();
     schema(&mut admin).await;
     let done = place.run(&apply);
     assert_eq!(done.code, 0, "{done:?}");
-    assert!(done.said.contains("this database is eu-1 (STAGING)"), "{done:?}");
+    assert!(
+        done.said.contains("this database is eu-1 (STAGING)"),
+        "{done:?}"
+    );
     assert_eq!(place.run(&apply).code, 0, "applying again changes nothing");
-    let named: String = sqlx::query_scalar("SELECT name FROM unstuck.environment").fetch_one(&mut admin).await.unwrap();
+    let named: String = sqlx::query_scalar("SELECT name FROM unstuck.environment")
+        .fetch_one(&mut admin)
+        .await
+        .unwrap();
     assert_eq!(named, "eu-1");
 }
 
@@ -36,31 +55,60 @@ async fn the_owner_of_a_database_installs_without_a_superuser() {
     let owner = database.create_login("owner", &[]).await.unwrap();
     let mut admin = database.admin_options().connect().await.unwrap();
     let (name, role) = (sql::ident(database.name()), sql::ident(&owner.name));
-    sql::run(&mut admin, &format!("ALTER ROLE {role} CREATEROLE; ALTER DATABASE {name} OWNER TO {role}"))
-        .await
-        .unwrap();
+    sql::run(
+        &mut admin,
+        &format!("ALTER ROLE {role} CREATEROLE; ALTER DATABASE {name} OWNER TO {role}"),
+    )
+    .await
+    .unwrap();
     let mut owned = database.login_options(&owner).connect().await.unwrap();
     schema(&mut owned).await;
     let url = database.login_options(&owner).to_url_lossy().to_string();
     let place = Place::new().with("UNSTUCK_INSTALL_DATABASE_URL", &url);
     for _ in 0..2 {
-        let done = place.run(&["install", "--apply", "--environment", "eu-1", "--kind", "production"]);
+        let done = place.run(&[
+            "install",
+            "--apply",
+            "--environment",
+            "eu-1",
+            "--kind",
+            "production",
+        ]);
         assert_eq!(done.code, 0, "{done:?}");
     }
     // It keeps no way into the functions, or to what they may write.
     let left = "SELECT count(*) FROM pg_auth_members m WHERE m.member = $1::regrole AND m.roleid::regrole::text LIKE 'unstuck%'";
-    let left: i64 = sqlx::query_scalar(left).bind(&role).fetch_one(&mut admin).await.unwrap();
+    let left: i64 = sqlx::query_scalar(left)
+        .bind(&role)
+        .fetch_one(&mut admin)
+        .await
+        .unwrap();
     assert_eq!(left, 0);
     let makes = "SELECT count(*) FROM pg_roles r WHERE r.rolname LIKE 'unstuck_%' AND r.rolname NOT LIKE 'unstuck_lab%' AND (r.rolcanlogin OR has_schema_privilege(r.oid, 'unstuck', 'CREATE'))";
-    assert_eq!(sqlx::query_scalar::<_, i64>(makes).fetch_one(&mut admin).await.unwrap(), 0);
+    assert_eq!(
+        sqlx::query_scalar::<_, i64>(makes)
+            .fetch_one(&mut admin)
+            .await
+            .unwrap(),
+        0
+    );
     // The schema is what this version installs, whatever its roles are called.
     let store = PgStore::new(StoreOptions::new(database.admin_options()));
     assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
     // Its limits are the owner's to set.
-    sql::run(&mut owned, "SELECT unstuck.set_limit('settle_s', 60)").await.unwrap();
-    sql::run(&mut owned, "SELECT unstuck.do_note('{}')").await.unwrap_err();
+    sql::run(&mut owned, "SELECT unstuck.set_limit('settle_s', 60)")
+        .await
+        .unwrap();
+    sql::run(&mut owned, "SELECT unstuck.do_note('{}')")
+        .await
+        .unwrap_err();
     drop(owned);
-    sql::run(&mut admin, &format!("REASSIGN OWNED BY {role} TO CURRENT_USER; DROP OWNED BY {role}")).await.unwrap();
+    sql::run(
+        &mut admin,
+        &format!("REASSIGN OWNED BY {role} TO CURRENT_USER; DROP OWNED BY {role}"),
+    )
+    .await
+    .unwrap();
 }
 
 async fn schema(admin: &mut sqlx::PgConnection) {

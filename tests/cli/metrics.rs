@@ -8,8 +8,16 @@ const CONFIG: &str = "[environments.demo]\nkind = \"demo\"\n";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_known_has_a_sample_and_what_is_not_has_none() {
     let mut ground = Ground::new(Tables::Installed).await;
-    let place = Place::new().file("unstuck.toml", CONFIG).with("UNSTUCK_DATABASE_URL", &ground.url());
-    let metrics = ["check", "--format", "prometheus", "--output", "unstuck.prom"];
+    let place = Place::new()
+        .file("unstuck.toml", CONFIG)
+        .with("UNSTUCK_DATABASE_URL", &ground.url());
+    let metrics = [
+        "check",
+        "--format",
+        "prometheus",
+        "--output",
+        "unstuck.prom",
+    ];
     let line = place.run(&["check"]).said;
     assert!(line.contains(" | unknown=1 stuck=2 "), "{line}");
 
@@ -25,12 +33,20 @@ async fn what_is_known_has_a_sample_and_what_is_not_has_none() {
         assert!(written.contains(sample), "{sample} is not in\n{written}");
     }
 
-    ground.run("REVOKE SELECT ON outbox FROM PUBLIC; ALTER TABLE webhook_events RENAME TO gone").await;
+    ground
+        .run("REVOKE SELECT ON outbox FROM PUBLIC; ALTER TABLE webhook_events RENAME TO gone")
+        .await;
     place.run(&metrics);
     let written = std::fs::read_to_string(place.path().join("unstuck.prom")).unwrap();
-    assert!(!written.contains("unstuck_signal_rows{signal=\"webhooks\"}"), "{written}");
+    assert!(
+        !written.contains("unstuck_signal_rows{signal=\"webhooks\"}"),
+        "{written}"
+    );
 
     let away = Place::new().with("UNSTUCK_DATABASE_URL", "postgres://me@127.0.0.1:1/payments");
     let ran = away.run(&["check", "--format", "prometheus"]);
-    assert!(ran.code == 3 && ran.said.contains("unstuck_level 3\n") && !ran.said.contains("{signal"), "{ran:?}");
+    assert!(
+        ran.code == 3 && ran.said.contains("unstuck_level 3\n") && !ran.said.contains("{signal"),
+        "{ran:?}"
+    );
 }

@@ -18,5 +18,8 @@ fn json_means_the_same_and_hides_nothing() {
 fn one_line_stays_one_line() {
     let (mut plain, mut errors) = (Vec::new(), Vec::new());
     Out::new(&mut plain, &mut errors).line("a\nOK: nothing stuck\u{1b}[2J");
-    assert_eq!(String::from_utf8(plain).unwrap(), "a⏎OK: nothing stuck␛[2J\n");
+    assert_eq!(
+        String::from_utf8(plain).unwrap(),
+        "a⏎OK: nothing stuck␛[2J\n"
+    );
 }

@@ -36,37 +36,68 @@ fn in_prod(name: &str) -> Option<String> {
 }
 
 fn resolve(asked: Option<&str>, text: &str) -> Result<Settings, SettingsError> {
-    let common = Common { environment: asked.map(str::to_owned), ..Common::default() };
+    let common = Common {
+        environment: asked.map(str::to_owned),
+        ..Common::default()
+    };
     Settings::resolve(&common, config(text), &in_prod)
 }
 
 #[test]
 fn an_environment_brings_its_own() {
     let prod = resolve(Some("prod"), TWO).unwrap();
-    assert!(format!("{:?}", prod.database).contains("\"prod\""), "{:?}", prod.database);
-    assert_eq!((prod.policy.mode, prod.providers.len()), (Some(Mode::Live), 1));
+    assert!(
+        format!("{:?}", prod.database).contains("\"prod\""),
+        "{:?}",
+        prod.database
+    );
+    assert_eq!(
+        (prod.policy.mode, prod.providers.len()),
+        (Some(Mode::Live), 1)
+    );
     assert_eq!(prod.operator.as_str(), "ada");
     assert_eq!(prod.acting, Acting::Off);
     let dev = resolve(Some("dev"), TWO).unwrap();
-    assert!(format!("{:?}", dev.database).contains("\"fallback\""), "{:?}", dev.database);
+    assert!(
+        format!("{:?}", dev.database).contains("\"fallback\""),
+        "{:?}",
+        dev.database
+    );
     assert_eq!((dev.policy.mode, dev.providers.len()), (None, 2));
 }
 
 #[test]
 fn the_environment_is_never_guessed() {
-    assert!(matches!(resolve(None, TWO), Err(SettingsError::WhichEnvironment { .. })));
-    assert!(matches!(resolve(Some("qa"), TWO), Err(SettingsError::NoSuchEnvironment { .. })));
-    assert!(matches!(resolve(Some("qa"), ""), Err(SettingsError::NoSuchEnvironment { .. })));
+    assert!(matches!(
+        resolve(None, TWO),
+        Err(SettingsError::WhichEnvironment { .. })
+    ));
+    assert!(matches!(
+        resolve(Some("qa"), TWO),
+        Err(SettingsError::NoSuchEnvironment { .. })
+    ));
+    assert!(matches!(
+        resolve(Some("qa"), ""),
+        Err(SettingsError::NoSuchEnvironment { .. })
+    ));
     assert_eq!(resolve(None, "").unwrap().environment, None);
     let only = "[environments.dev]\nkind = \"development\"\n";
-    assert_eq!(resolve(None, only).unwrap().environment.unwrap().name, "dev");
+    assert_eq!(
+        resolve(None, only).unwrap().environment.unwrap().name,
+        "dev"
+    );
 }
 
 #[test]
 fn a_named_variable_has_no_stand_in() {
-    let common = Common { environment: Some("prod".to_owned()), ..Common::default() };
+    let common = Common {
+        environment: Some("prod".to_owned()),
+        ..Common::default()
+    };
     let settled = Settings::resolve(&common, config(TWO), &|name| {
-        [DATABASE_URL, "PGHOST"].contains(&name).then(|| "somewhere-else".to_owned())
+        [DATABASE_URL, "PGHOST"]
+            .contains(&name)
+            .then(|| "somewhere-else".to_owned())
     });
     let error = settled.unwrap().database.unwrap_err();
     assert_eq!(error, SettingsError::NoDatabase("PROD_URL".to_owned()));
@@ -80,9 +111,15 @@ fn the_variables_of_psql_count_where_no_address_is_set() {
     };
     for known in ["PGHOST", "PGDATABASE"] {
         let settings = with(known);
-        assert!(settings.database.is_ok() && settings.database_variable == known, "{settings:?}");
+        assert!(
+            settings.database.is_ok() && settings.database_variable == known,
+            "{settings:?}"
+        );
     }
-    assert_eq!(with("PGPASSWORD").database.unwrap_err(), SettingsError::NoDatabase(DATABASE_URL.to_owned()));
+    assert_eq!(
+        with("PGPASSWORD").database.unwrap_err(),
+        SettingsError::NoDatabase(DATABASE_URL.to_owned())
+    );
     let gone = with("PGSERVICE").database.unwrap_err().to_string();
     assert!(gone.contains("there is no service shop"), "{gone}");
 }
@@ -92,17 +129,40 @@ fn the_look_follows_what_was_asked_last() {
     let of = |common: &Common, vars: &[(&str, &str)]| {
         let look = look(
             common,
-            Some(&unstuck::cli::config::Config { theme: Some("light".into()), ..Default::default() }),
-            &|name| vars.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned()),
+            Some(&unstuck::cli::config::Config {
+                theme: Some("light".into()),
+                ..Default::default()
+            }),
+            &|name| {
+                vars.iter()
+                    .find(|(known, _)| *known == name)
+                    .map(|(_, value)| (*value).to_owned())
+            },
         );
         look.map(|look| (look.theme.name().to_owned(), look.charset()))
     };
     let plain = Common::default();
-    assert_eq!(of(&plain, &[]).unwrap(), ("light".to_owned(), Charset::Unicode));
-    assert_eq!(of(&plain, &[("NO_COLOR", "1"), ("LANG", "C")]).unwrap(), ("mono".to_owned(), Charset::Ascii));
-    let asked = Common { theme: Some("dark".to_owned()), ascii: true, ..Common::default() };
-    assert_eq!(of(&asked, &[("NO_COLOR", "1")]).unwrap(), ("dark".to_owned(), Charset::Ascii));
-    let odd = Common { theme: Some("pink".to_owned()), ..Common::default() };
+    assert_eq!(
+        of(&plain, &[]).unwrap(),
+        ("light".to_owned(), Charset::Unicode)
+    );
+    assert_eq!(
+        of(&plain, &[("NO_COLOR", "1"), ("LANG", "C")]).unwrap(),
+        ("mono".to_owned(), Charset::Ascii)
+    );
+    let asked = Common {
+        theme: Some("dark".to_owned()),
+        ascii: true,
+        ..Common::default()
+    };
+    assert_eq!(
+        of(&asked, &[("NO_COLOR", "1")]).unwrap(),
+        ("dark".to_owned(), Charset::Ascii)
+    );
+    let odd = Common {
+        theme: Some("pink".to_owned()),
+        ..Common::default()
+    };
     assert!(of(&odd, &[]).is_err());
 }
 

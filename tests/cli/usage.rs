@@ -24,7 +24,10 @@ fn a_usage_error_is_3_everywhere_because_2_pages_somebody() {
     ] {
         let ran = place.run(&words);
         assert_eq!(ran.code, 3, "{words:?}: {ran:?}");
-        assert!(!ran.complained.is_empty() && ran.said.is_empty(), "{words:?}: {ran:?}");
+        assert!(
+            !ran.complained.is_empty() && ran.said.is_empty(),
+            "{words:?}: {ran:?}"
+        );
     }
 }
 
@@ -33,13 +36,24 @@ fn help_and_version_are_answers() {
     let place = Place::new();
     let help = place.run(&["--help"]);
     assert_eq!(help.code, 0);
-    for word in ["demo", "check", "show", "doctor", "install", "--act", "3 not known"] {
+    for word in [
+        "demo",
+        "check",
+        "show",
+        "doctor",
+        "install",
+        "--act",
+        "3 not known",
+    ] {
         assert!(help.said.contains(word), "{word} in {}", help.said);
     }
     assert_eq!(place.run(&["help", "check"]).code, 0);
     let version = place.run(&["--version"]);
     assert!(
-        version.code == 0 && version.said.starts_with(concat!("unstuck ", env!("CARGO_PKG_VERSION"), " (")),
+        version.code == 0
+            && version
+                .said
+                .starts_with(concat!("unstuck ", env!("CARGO_PKG_VERSION"), " (")),
         "{version:?}"
     );
 }
@@ -48,21 +62,33 @@ fn help_and_version_are_answers() {
 fn who_still_names_query_files_is_told_what_to_write_instead() {
     let ran = Place::new().run(&["--queries", "mine", "check"]);
     assert_eq!(ran.code, 3);
-    assert!(ran.complained.contains("unstuck init"), "{}", ran.complained);
+    assert!(
+        ran.complained.contains("unstuck init"),
+        "{}",
+        ran.complained
+    );
 }
 
 #[test]
 fn hostile_arguments_are_made_visible() {
     let ran = Place::new().run(&["\u{1b}]52;c;x\u{7}\u{202e}"]);
     assert_eq!(ran.code, 3);
-    assert!(!ran.complained.contains('\u{1b}') && !ran.complained.contains('\u{202e}'), "{}", ran.complained);
+    assert!(
+        !ran.complained.contains('\u{1b}') && !ran.complained.contains('\u{202e}'),
+        "{}",
+        ran.complained
+    );
 }
 
 #[test]
 fn a_reader_that_leaves_is_no_crash() {
     let place = Place::new();
-    let mut child =
-        place.command(&["install", "--print"]).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut child = place
+        .command(&["install", "--print"])
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
     let mut first = [0; 16];
     let mut pipe = child.stdout.take().unwrap();
     pipe.read_exact(&mut first).unwrap();
@@ -73,10 +99,20 @@ fn a_reader_that_leaves_is_no_crash() {
 
 #[test]
 fn the_script_is_printed_without_any_database() {
-    let ran = Place::new().run(&["install", "--print", "--environment", "eu-1", "--kind", "staging"]);
+    let ran = Place::new().run(&[
+        "install",
+        "--print",
+        "--environment",
+        "eu-1",
+        "--kind",
+        "staging",
+    ]);
     assert_eq!(ran.code, 0);
     assert!(ran.said.contains("CREATE SCHEMA IF NOT EXISTS unstuck"));
-    assert!(ran.said.ends_with("SELECT unstuck.set_environment('eu-1', 'staging');\n"));
+    assert!(
+        ran.said
+            .ends_with("SELECT unstuck.set_environment('eu-1', 'staging');\n")
+    );
     let unknown = Place::new().run(&["install", "--print", "--profile", "mine"]);
     assert_eq!(unknown.code, 3);
 }

@@ -37,7 +37,11 @@ struct Case {
 }
 
 fn row(name: &'static str, order: &'static str) -> Row {
-    Row { name, order, provider_ref: None }
+    Row {
+        name,
+        order,
+        provider_ref: None,
+    }
 }
 
 /// An intent with some fields changed.
@@ -49,24 +53,53 @@ fn but(mut intent: Value, changes: &[(&str, Value)]) -> Value {
 }
 
 fn case(name: &'static str, books: Vec<Row>, theirs: Vec<Value>, right: [&'static str; 2]) -> Case {
-    Case { name, books, theirs, account: Account::Usual, right }
+    Case {
+        name,
+        books,
+        theirs,
+        account: Account::Usual,
+        right,
+    }
 }
 
 fn cases() -> Vec<Case> {
     let paid = |name| intent(name, 2_000, "succeeded");
-    let stored = |name, order, provider_ref| Row { provider_ref: Some(provider_ref), ..row(name, order) };
+    let stored = |name, order, provider_ref| Row {
+        provider_ref: Some(provider_ref),
+        ..row(name, order)
+    };
     let order = |name, order: &str| but(paid(name), &[("/metadata/order_id", json!(order))]);
-    let refund = |status: &str| ("/latest_charge/refunds/data", json!([{"status": status, "amount": 2_000}]));
+    let refund = |status: &str| {
+        (
+            "/latest_charge/refunds/data",
+            json!([{"status": status, "amount": 2_000}]),
+        )
+    };
     vec![
-        case("lost answer", vec![row("a", "ord_a")], vec![paid("a")], ["paid_not_recorded", "resume"]),
-        case("hold", vec![row("b", "ord_b")], vec![intent("b", 2_000, "requires_capture")], ["in_doubt", "wait"]),
+        case(
+            "lost answer",
+            vec![row("a", "ord_a")],
+            vec![paid("a")],
+            ["paid_not_recorded", "resume"],
+        ),
+        case(
+            "hold",
+            vec![row("b", "ord_b")],
+            vec![intent("b", 2_000, "requires_capture")],
+            ["in_doubt", "wait"],
+        ),
         case(
             "two charges on one order",
             vec![row("d", "o_d"), row("e", "o_d")],
             vec![order("d", "o_d"), order("e", "o_d")],
             ["charged_twice", "refund_one"],
         ),
-        case("never sent", vec![row("f", "ord_f")], vec![], ["in_doubt", "wait"]),
+        case(
+            "never sent",
+            vec![row("f", "ord_f")],
+            vec![],
+            ["in_doubt", "wait"],
+        ),
         case(
             "the stored ref is another payment's charge",
             vec![stored("g", "ord_g", "pi_h"), row("h", "ord_h")],
@@ -81,7 +114,12 @@ fn cases() -> Vec<Case> {
         ),
         Case {
             account: Account::NoSearch,
-            ..case("no search", vec![stored("l", "ord_l", "pi_l")], vec![paid("l")], ["paid_not_recorded", "resume"])
+            ..case(
+                "no search",
+                vec![stored("l", "ord_l", "pi_l")],
+                vec![paid("l")],
+                ["paid_not_recorded", "resume"],
+            )
         },
         case(
             "another amount",
@@ -105,12 +143,23 @@ fn cases() -> Vec<Case> {
         case(
             "refunded",
             vec![row("s", "ord_s")],
-            vec![but(paid("s"), &[("/latest_charge/amount_refunded", json!(2_000)), refund("succeeded")])],
+            vec![but(
+                paid("s"),
+                &[
+                    ("/latest_charge/amount_refunded", json!(2_000)),
+                    refund("succeeded"),
+                ],
+            )],
             ["not_charged", "hand_over"],
         ),
         Case {
             account: Account::OldVersion,
-            ..case("old version", vec![stored("u", "ord_u", "pi_u")], vec![paid("u")], ["in_doubt", "wait"])
+            ..case(
+                "old version",
+                vec![stored("u", "ord_u", "pi_u")],
+                vec![paid("u")],
+                ["in_doubt", "wait"],
+            )
         },
         case(
             "refund on its way",
@@ -121,7 +170,10 @@ fn cases() -> Vec<Case> {
         case(
             "a charge of the order that no row of ours knows",
             vec![row("w", "ord_w")],
-            vec![paid("w"), but(paid("w2"), &[("/metadata/order_id", json!("ord_w"))])],
+            vec![
+                paid("w"),
+                but(paid("w2"), &[("/metadata/order_id", json!("ord_w"))]),
+            ],
             ["charged_twice", "refund_one"],
         ),
         case(
@@ -130,14 +182,28 @@ fn cases() -> Vec<Case> {
             vec![intent("x", 2_000, "requires_payment_method")],
             ["in_doubt", "hand_over"],
         ),
-        case("cancelled", vec![row("y", "ord_y")], vec![intent("y", 2_000, "canceled")], ["in_doubt", "resume"]),
-        case("under way", vec![row("z", "ord_z")], vec![intent("z", 2_000, "processing")], ["in_doubt", "wait"]),
+        case(
+            "cancelled",
+            vec![row("y", "ord_y")],
+            vec![intent("y", 2_000, "canceled")],
+            ["in_doubt", "resume"],
+        ),
+        case(
+            "under way",
+            vec![row("z", "ord_z")],
+            vec![intent("z", 2_000, "processing")],
+            ["in_doubt", "wait"],
+        ),
     ]
 }
 
 impl Row {
     fn sql(&self) -> String {
-        let Self { name, order, provider_ref } = self;
+        let Self {
+            name,
+            order,
+            provider_ref,
+        } = self;
         let stored = provider_ref.map_or("NULL".to_owned(), |stored| format!("'{stored}'"));
         format!(
             "INSERT INTO idempotency_keys (scope, key, fingerprint, status, recovery_point, locked_until, order_id, provider, provider_key, provider_ref, created_at, updated_at) \
@@ -148,7 +214,11 @@ impl Row {
     }
 
     fn stuck(&self) -> Stuck {
-        Stuck { id: RecordId::new("shop", format!("k_{}", self.name)), order: self.order.to_owned(), amount: 2_000 }
+        Stuck {
+            id: RecordId::new("shop", format!("k_{}", self.name)),
+            order: self.order.to_owned(),
+            amount: 2_000,
+        }
     }
 }
 
@@ -166,7 +236,10 @@ async fn on_screen(desk: &mut Console, settings: &Settings, place: Place) -> Val
     });
     let mut wished = model.apply(console::out::Out::to(place), clock::now());
     while let Some(effect) = wished.pop() {
-        assert!(matches!(effect, Effect::Open(_) | Effect::Ticket(_)), "{effect:?}");
+        assert!(
+            matches!(effect, Effect::Open(_) | Effect::Ticket(_)),
+            "{effect:?}"
+        );
         let read = desk.answer(effect).await;
         wished.extend(update(&mut model, read, clock::now()));
     }
@@ -187,9 +260,14 @@ async fn five_places_give_one_answer() {
         "[environments.demo]\nkind = \"demo\"\n[providers.stripe]\nadapter = \"stripe\"\nbase_url = \"{}\"\n",
         stripe.console_url()
     );
-    let config = config::read(Path::new("unstuck.toml"), &text, &|file| panic!("{file:?} is not needed")).unwrap();
+    let config = config::read(Path::new("unstuck.toml"), &text, &|file| {
+        panic!("{file:?} is not needed")
+    })
+    .unwrap();
     let settings = Settings::resolve(&Common::default(), config, &|_| None).unwrap();
-    let place = command::Place::new().file("unstuck.toml", &text).with("UNSTUCK_DATABASE_URL", &ground.url());
+    let place = command::Place::new()
+        .file("unstuck.toml", &text)
+        .with("UNSTUCK_DATABASE_URL", &ground.url());
     let place = place.with("UNSTUCK_STRIPE_KEY", "rk_test_1");
 
     let mut options = ground.options();
@@ -197,32 +275,69 @@ async fn five_places_give_one_answer() {
     let mut desk = Console::open("dana", options, stripe.adapter("stripe")).await;
     desk.context.policy = settings.policy.clone();
     let mut wrong = Vec::new();
-    for Case { name, books, theirs, account, right } in cases() {
+    for Case {
+        name,
+        books,
+        theirs,
+        account,
+        right,
+    } in cases()
+    {
         stripe.holds(theirs, account);
-        ground.run(&books.iter().map(Row::sql).collect::<String>()).await;
+        ground
+            .run(&books.iter().map(Row::sql).collect::<String>())
+            .await;
         let first = books[0].stuck();
         let (scope, key) = (first.id.scope.as_str(), first.id.key.as_str());
         for row in books.iter().filter(|row| row.order == first.order) {
             desk.look_up(&row.stuck()).await;
         }
         let answers = [
-            ("record page", on_screen(&mut desk, &settings, Place::Record(first.id.clone(), ScreenId::STUCK)).await),
-            ("screen 7", on_screen(&mut desk, &settings, Place::Ticket(first.id.clone(), ScreenId::TICKET)).await),
-            ("triage", printed(&place, &["triage", &first.order, "--json"])),
-            ("triage --lookup", printed(&place, &["triage", &first.order, "--lookup", "--json"])),
+            (
+                "record page",
+                on_screen(
+                    &mut desk,
+                    &settings,
+                    Place::Record(first.id.clone(), ScreenId::STUCK),
+                )
+                .await,
+            ),
+            (
+                "screen 7",
+                on_screen(
+                    &mut desk,
+                    &settings,
+                    Place::Ticket(first.id.clone(), ScreenId::TICKET),
+                )
+                .await,
+            ),
+            (
+                "triage",
+                printed(&place, &["triage", &first.order, "--json"]),
+            ),
+            (
+                "triage --lookup",
+                printed(&place, &["triage", &first.order, "--lookup", "--json"]),
+            ),
             ("show", printed(&place, &["show", scope, key, "--json"])),
         ];
         for (at, answer) in &answers {
             let said = ["verdict", "next"].map(|field| answer[field].as_str().unwrap());
             if said != right || answer["confidence"] != answers[0].1["confidence"] {
-                wrong.push(format!("{name}, {at}: {said:?} {}, not {right:?}", answer["confidence"]));
+                wrong.push(format!(
+                    "{name}, {at}: {said:?} {}, not {right:?}",
+                    answer["confidence"]
+                ));
             }
         }
         // What the record's own NEXT offers to write is what the answer says, and never more.
         let step = answers[4].1["next_step"]["word"].as_str().unwrap();
         let writes = ["adopt", "fail", "reversed", "not charged", "retry"].contains(&step);
         if writes != (right[1] == "resume") {
-            wrong.push(format!("{name}: the record's next step is {step}, the answer's {}", right[1]));
+            wrong.push(format!(
+                "{name}: the record's next step is {step}, the answer's {}",
+                right[1]
+            ));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));

@@ -9,7 +9,9 @@ use crate::support::proof::LogGuard;
 
 async fn world() -> World {
     let story = incident::find("oom-kill").unwrap();
-    let world = World::start_in(shared().await, WorldOptions::quiet(Some(story))).await.unwrap();
+    let world = World::start_in(shared().await, WorldOptions::quiet(Some(story)))
+        .await
+        .unwrap();
     world.story().await.unwrap();
     world
 }
@@ -37,25 +39,56 @@ async fn check_show_and_doctor_tell_of_an_incident() {
     let _log = LogGuard::over(shared().await);
     let world = world().await;
     let record = world.story().await.unwrap().records[0].clone();
-    let place = Place::new().file("unstuck.toml", CONFIG).with("UNSTUCK_DATABASE_URL", &world.console_url());
+    let place = Place::new()
+        .file("unstuck.toml", CONFIG)
+        .with("UNSTUCK_DATABASE_URL", &world.console_url());
     // The leases have to run out before anything counts as stuck.
     tokio::time::sleep(std::time::Duration::from_secs(2)).await;
 
     let check = place.run(&["check"]);
-    assert_eq!((check.code, check.said.lines().count()), (2, 1), "{check:?}");
+    assert_eq!(
+        (check.code, check.said.lines().count()),
+        (2, 1),
+        "{check:?}"
+    );
     assert!(check.said.starts_with("CRITICAL: "), "{check:?}");
-    let json: serde_json::Value = serde_json::from_str(&place.run(&["check", "--json", "--audit"]).said).unwrap();
-    assert_eq!((&json["level"], &json["environment"]), (&"critical".into(), &"demo".into()), "{json}");
+    let json: serde_json::Value =
+        serde_json::from_str(&place.run(&["check", "--json", "--audit"]).said).unwrap();
+    assert_eq!(
+        (&json["level"], &json["environment"]),
+        (&"critical".into(), &"demo".into()),
+        "{json}"
+    );
     assert!(json["as_of"].is_string());
-    let stuck = json["alarms"].as_array().unwrap().iter().find(|alarm| alarm["signal"] == "stuck").unwrap();
-    assert!(stuck["money"][0]["minor"].is_i64() && stuck["age_s"].is_u64(), "{stuck}");
+    let stuck = json["alarms"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|alarm| alarm["signal"] == "stuck")
+        .unwrap();
+    assert!(
+        stuck["money"][0]["minor"].is_i64() && stuck["age_s"].is_u64(),
+        "{stuck}"
+    );
 
     let show = place.run(&["show", &record.scope, &record.key]);
     assert_eq!(show.code, 0, "{show:?}");
     assert!(show.said.contains(&record.order), "{}", show.said);
-    assert!(show.said.lines().last().unwrap().starts_with("Next step: look up first"), "{}", show.said);
-    let json: serde_json::Value =
-        serde_json::from_str(&place.run(&["show", &record.scope, &record.key, "--json"]).said).unwrap();
+    assert!(
+        show.said
+            .lines()
+            .last()
+            .unwrap()
+            .starts_with("Next step: look up first"),
+        "{}",
+        show.said
+    );
+    let json: serde_json::Value = serde_json::from_str(
+        &place
+            .run(&["show", &record.scope, &record.key, "--json"])
+            .said,
+    )
+    .unwrap();
     assert_eq!(json["record"]["id"]["key"], record.key.as_str());
     assert_eq!(json["next_step"]["word"], "lookup");
     assert!(json["timeline"].is_array(), "{json}");

@@ -14,7 +14,11 @@ use crate::support::wire::Wire;
 
 async fn named(name: &str, seed: u64) -> World {
     let world = world("oom-kill", seed).await;
-    ask(&world, &format!("SELECT unstuck.set_environment('{name}', 'demo')")).await;
+    ask(
+        &world,
+        &format!("SELECT unstuck.set_environment('{name}', 'demo')"),
+    )
+    .await;
     world.story().await.unwrap();
     world
 }
@@ -28,7 +32,10 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
         ("us", us.console_url()),
         ("eu", eu.console_url()),
         ("dead", "postgres://nobody@127.0.0.1:1/none".to_owned()),
-        ("mute", format!("postgres://nobody@{}/none", mute.local_addr().unwrap())),
+        (
+            "mute",
+            format!("postgres://nobody@{}/none", mute.local_addr().unwrap()),
+        ),
     ];
     let team = Team::new(&us.provider_url(), &databases).await;
     let records = us.told().unwrap().records;
@@ -42,7 +49,10 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
     let mut top = console.view();
     top.rows.truncate(14);
     still::keep("databases", &top);
-    assert!(console.screen().contains(&format!("at least {all}")), "{all}");
+    assert!(
+        console.screen().contains(&format!("at least {all}")),
+        "{all}"
+    );
     console.press(Key::Down);
     console.press(Key::Enter);
     step(&mut console, "6 PAYMENTS STUCK");
@@ -66,78 +76,160 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
     console.wait_for("ok DONE");
     let open = "SELECT count(*) FROM idempotency_keys WHERE status = 'processing'";
     assert_eq!([ask(&eu, open).await, ask(&us, open).await], [["6"], ["5"]]);
-    assert_eq!(ask(&eu, "SELECT count(*) FROM unstuck.action_log WHERE operator = 'kim'").await, ["0"]);
+    assert_eq!(
+        ask(
+            &eu,
+            "SELECT count(*) FROM unstuck.action_log WHERE operator = 'kim'"
+        )
+        .await,
+        ["0"]
+    );
 
     let (code, said) = team.run(&["-e", "all", "check"]);
-    assert!(code == 2 && said.contains("At least 11 payments") && said.contains("dead"), "{code}: {said}");
+    assert!(
+        code == 2 && said.contains("At least 11 payments") && said.contains("dead"),
+        "{code}: {said}"
+    );
     let first = &records[0];
-    for command in [&["triage", &first.order][..], &["show", &first.scope, &first.key]] {
+    for command in [
+        &["triage", &first.order][..],
+        &["show", &first.scope, &first.key],
+    ] {
         let (code, said) = team.run(&[&["-e", "eu,us"], command].concat());
-        assert!(code == 3 && said.contains("each of eu, us has it"), "{code}: {said}");
+        assert!(
+            code == 3 && said.contains("each of eu, us has it"),
+            "{code}: {said}"
+        );
         let (code, said) = team.run(&[&["-e", "us,dead"], command].concat());
-        assert!(code == 3 && said.contains("more in dead") && said.contains("EUR 75.95"), "{code}: {said}");
+        assert!(
+            code == 3 && said.contains("more in dead") && said.contains("EUR 75.95"),
+            "{code}: {said}"
+        );
     }
     let (_, said) = team.run(&["-e", "us,dead", "triage", &first.order, "--json"]);
-    assert!(said.contains("\"NOT KNOWN whether there is more in dead"), "a script reads it too: {said}");
+    assert!(
+        said.contains("\"NOT KNOWN whether there is more in dead"),
+        "a script reads it too: {said}"
+    );
 
     ask(&eu, "UPDATE idempotency_keys SET scope = 'elsewhere'").await;
     let (code, said) = team.run(&["-e", "eu,us", "show", &first.scope, &first.key]);
     assert!(code == 0 && said.contains("Found in us."), "{code}: {said}");
     let (_, said) = team.run(&["-e", "us,dead", "check", "--format", "prometheus"]);
-    assert!(said.contains("level{environment=\"us\"} 2") && said.contains("level{environment=\"dead\"} 3"), "{said}");
-    let said: serde_json::Value = serde_json::from_str(&team.run(&["-e", "us,dead", "check", "--json"]).1).unwrap();
-    assert_eq!([&said["databases"][0]["exit_code"], &said["databases"][1]["exit_code"]], [2, 3]);
+    assert!(
+        said.contains("level{environment=\"us\"} 2")
+            && said.contains("level{environment=\"dead\"} 3"),
+        "{said}"
+    );
+    let said: serde_json::Value =
+        serde_json::from_str(&team.run(&["-e", "us,dead", "check", "--json"]).1).unwrap();
+    assert_eq!(
+        [
+            &said["databases"][0]["exit_code"],
+            &said["databases"][1]["exit_code"]
+        ],
+        [2, 3]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile() {
     let us = named("us", 7).await;
     let mute = TcpListener::bind("127.0.0.1:0").unwrap();
-    let hangs = format!("postgres://nobody@{}/none?connect_timeout=3600", mute.local_addr().unwrap());
-    let team = Team::new(&us.provider_url(), &[("eu", hangs), ("us", us.console_url())]).await;
+    let hangs = format!(
+        "postgres://nobody@{}/none?connect_timeout=3600",
+        mute.local_addr().unwrap()
+    );
+    let team = Team::new(
+        &us.provider_url(),
+        &[("eu", hangs), ("us", us.console_url())],
+    )
+    .await;
     let file = team.folder.path().join("unstuck.toml");
-    std::fs::write(&file, std::fs::read_to_string(&file).unwrap().replace("providers = []", "")).unwrap();
+    std::fs::write(
+        &file,
+        std::fs::read_to_string(&file)
+            .unwrap()
+            .replace("providers = []", ""),
+    )
+    .unwrap();
 
     let mut console = team.console(&["-e", "eu,us"]).start();
     console.wait_for("At least 6 payments stuck or without an answer in us");
-    assert!(!console.screen().contains("did not answer"), "it still waits for eu");
+    assert!(
+        !console.screen().contains("did not answer"),
+        "it still waits for eu"
+    );
     console.press(Key::Down);
     console.press(Key::Enter);
     console.press(Key::Char('5'));
-    console.wait_for_within("VIOLATED: Every charge at the provider", Duration::from_mins(4));
+    console.wait_for_within(
+        "VIOLATED: Every charge at the provider",
+        Duration::from_mins(4),
+    );
     console.press(Key::Char('G'));
     console.wait_for("charges that may be of eu");
 
     // Each of these would take an hour if it waited.
     let first = us.told().unwrap().records.remove(0);
-    for command in [&["triage", &first.order][..], &["show", &first.scope, &first.key]] {
+    for command in [
+        &["triage", &first.order][..],
+        &["show", &first.scope, &first.key],
+    ] {
         let (code, said) = team.run(&[&["-e", "eu,us"], command].concat());
-        assert!(code == 3 && said.contains("more in eu: it is slower") && said.contains("EUR 75.95"), "{code}: {said}");
+        assert!(
+            code == 3 && said.contains("more in eu: it is slower") && said.contains("EUR 75.95"),
+            "{code}: {said}"
+        );
     }
     let (code, said) = team.run(&["-e", "eu,us", "check"]);
     assert!(
-        code == 2 && said.contains("eu NOT KNOWN: it has not answered") && said.contains("us CRITICAL"),
+        code == 2
+            && said.contains("eu NOT KNOWN: it has not answered")
+            && said.contains("us CRITICAL"),
         "{code}: {said}"
     );
-    team.console(&["-e", "eu,us", "check", "--wait", "3600"]).start().wait_for("So far: us CRITICAL");
-    team.console(&["-e", "eu,us", "triage", "ord_none"]).start().wait_for("Not found so far. Still asking eu.");
+    team.console(&["-e", "eu,us", "check", "--wait", "3600"])
+        .start()
+        .wait_for("So far: us CRITICAL");
+    team.console(&["-e", "eu,us", "triage", "ord_none"])
+        .start()
+        .wait_for("Not found so far. Still asking eu.");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_unheard() {
-    let Some((port, _)) = shared().await.loopback() else { return };
+    let Some((port, _)) = shared().await.loopback() else {
+        return;
+    };
     let (eu, ap) = tokio::join!(world("calm", 7), named("ap", 8));
     ask(&eu, "SELECT unstuck.set_environment('eu', 'demo')").await;
-    let (wire, mute) = (Wire::far(port, Duration::from_millis(60)).await, TcpListener::bind("127.0.0.1:0").unwrap());
-    let far = ap.console_url().replace(&format!(":{port}/"), &format!(":{}/", wire.port));
-    let hangs = format!("postgres://nobody@{}/none?connect_timeout=3600", mute.local_addr().unwrap());
-    let team = Team::new(&eu.provider_url(), &[("eu", eu.console_url()), ("ap", far), ("us", hangs)]).await;
+    let (wire, mute) = (
+        Wire::far(port, Duration::from_millis(60)).await,
+        TcpListener::bind("127.0.0.1:0").unwrap(),
+    );
+    let far = ap
+        .console_url()
+        .replace(&format!(":{port}/"), &format!(":{}/", wire.port));
+    let hangs = format!(
+        "postgres://nobody@{}/none?connect_timeout=3600",
+        mute.local_addr().unwrap()
+    );
+    let team = Team::new(
+        &eu.provider_url(),
+        &[("eu", eu.console_url()), ("ap", far), ("us", hangs)],
+    )
+    .await;
     let levels = |args: &[&str]| {
         let said = team.run(&[args, &["--json"]].concat()).1;
         let said: serde_json::Value = serde_json::from_str(&said).unwrap();
-        [&said, &said["databases"][0], &said["databases"][1]].map(|one| one["exit_code"].as_u64().unwrap())
+        [&said, &said["databases"][0], &said["databases"][1]]
+            .map(|one| one["exit_code"].as_u64().unwrap())
     };
-    assert_eq!(levels(&["-e", "eu,ap", "check", "--wait", "3600"]), [2, 0, 2]);
+    assert_eq!(
+        levels(&["-e", "eu,ap", "check", "--wait", "3600"]),
+        [2, 0, 2]
+    );
     assert_eq!(levels(&["-e", "eu,us", "check"]), [3, 0, 3]);
 }
 
@@ -145,19 +237,33 @@ async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_un
 async fn a_charge_that_may_pay_an_order_of_another_database_is_never_given_back() {
     let world = world("payload-reuse", 7).await;
     let paid = world.story().await.unwrap().records.remove(0);
-    let databases = [("demo", world.console_url()), ("us", "postgres://nobody@127.0.0.1:1/none".to_owned())];
+    let databases = [
+        ("demo", world.console_url()),
+        ("us", "postgres://nobody@127.0.0.1:1/none".to_owned()),
+    ];
     let team = Team::new(&world.provider_url(), &databases).await;
     let file = team.folder.path().join("unstuck.toml");
-    let shared = std::fs::read_to_string(&file).unwrap().replace("providers = []", "");
+    let shared = std::fs::read_to_string(&file)
+        .unwrap()
+        .replace("providers = []", "");
     std::fs::write(&file, &shared).unwrap();
     let verdict = || {
         let (_, said) = team.run(&["triage", &paid.order, "--lookup", "--json"]);
         let answer: serde_json::Value = serde_json::from_str(&said).unwrap();
-        (answer["verdict"].as_str().unwrap().to_owned(), answer["give_back"].as_array().unwrap().len())
+        (
+            answer["verdict"].as_str().unwrap().to_owned(),
+            answer["give_back"].as_array().unwrap().len(),
+        )
     };
     assert_eq!(verdict(), ("charged_once".to_owned(), 0));
-    world.provider().charge_unasked(&paid.order, paid.amount, paid.currency);
+    world
+        .provider()
+        .charge_unasked(&paid.order, paid.amount, paid.currency);
     assert_eq!(verdict(), ("not_known".to_owned(), 0));
-    std::fs::write(&file, shared.replace("[policy]", "[policy]\nunique_orders = true")).unwrap();
+    std::fs::write(
+        &file,
+        shared.replace("[policy]", "[policy]\nunique_orders = true"),
+    )
+    .unwrap();
     assert_eq!(verdict().0, "charged_twice");
 }

@@ -67,9 +67,15 @@ fn a_drill_that_cannot_be_played_says_why_before_there_is_a_world() {
     let taken = taken.path().to_str().expect("a name in UTF-8");
     for (words, says) in [
         (vec!["demo", "--drill", "flood"], "oom-kill"),
-        (vec!["demo", "oom-kill", "--drill", "oom-kill"], "cannot be used with"),
+        (
+            vec!["demo", "oom-kill", "--drill", "oom-kill"],
+            "cannot be used with",
+        ),
         (vec!["demo", "--debrief", "x.md"], "--drill"),
-        (vec!["demo", "--drill", "oom-kill", "--debrief", taken], "nothing is overwritten"),
+        (
+            vec!["demo", "--drill", "oom-kill", "--debrief", taken],
+            "nothing is overwritten",
+        ),
     ] {
         let mut pty = place.at_home(Launch::unstuck(&words)).start();
         pty.wait_for(says);

@@ -39,29 +39,57 @@ async fn at_every_await_of_a_look_up() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn at_every_await_of_adopt_and_fail() {
-    play("faults: adopt", DAY, &[Action::Adopt, Action::Fail], Part::Acting).await;
+    play(
+        "faults: adopt",
+        DAY,
+        &[Action::Adopt, Action::Fail],
+        Part::Acting,
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn at_every_await_of_a_hand_back_and_of_taking_it_back() {
-    play("faults: service retry", DAY, &[Action::HandBack, Action::TakeBack], Part::Acting).await;
+    play(
+        "faults: service retry",
+        DAY,
+        &[Action::HandBack, Action::TakeBack],
+        Part::Acting,
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn at_every_await_of_the_other_endings() {
     play("faults: reverse", DAY, &[Action::Reverse], Part::Acting).await;
-    play("faults: not charged", OVER, &[Action::NotCharged], Part::Acting).await;
+    play(
+        "faults: not charged",
+        OVER,
+        &[Action::NotCharged],
+        Part::Acting,
+    )
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn at_every_await_of_holds_and_words() {
-    let actions = [Action::Hold, Action::Release, Action::Note, Action::HandOver];
+    let actions = [
+        Action::Hold,
+        Action::Release,
+        Action::Note,
+        Action::HandOver,
+    ];
     play("faults: holds", DAY, &actions, Part::Acting).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn at_every_await_of_asking_and_answering() {
-    let actions = [Action::Ask, Action::Withdraw, Action::Approve, Action::Refuse];
+    let actions = [
+        Action::Ask,
+        Action::Withdraw,
+        Action::Approve,
+        Action::Refuse,
+    ];
     play("faults: asking", DAY, &actions, Part::Acting).await;
 }
 
@@ -69,9 +97,19 @@ async fn at_every_await_of_asking_and_answering() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn at_every_await_of_reading_back() {
     if Depth::asked() == Depth::Deep {
-        let others: Vec<Action> = cast::ALL.iter().copied().filter(|action| *action != Action::NotCharged).collect();
+        let others: Vec<Action> = cast::ALL
+            .iter()
+            .copied()
+            .filter(|action| *action != Action::NotCharged)
+            .collect();
         play("faults: reading", DAY, &others, Part::Reading).await;
-        play("faults: reading after not charged", OVER, &[Action::NotCharged], Part::Reading).await;
+        play(
+            "faults: reading after not charged",
+            OVER,
+            &[Action::NotCharged],
+            Part::Reading,
+        )
+        .await;
     } else {
         play("faults: reading", DAY, &[Action::Adopt], Part::Reading).await;
     }

@@ -48,7 +48,11 @@ const TOLD: [Told; 13] = [
 ];
 
 fn flat(text: &str) -> String {
-    text.replace('·', "+").split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase()
+    text.replace('·', "+")
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
+        .to_lowercase()
 }
 
 /// Waits until all of these words are on the screen at once, small and wide. Gives the small screen.
@@ -56,11 +60,18 @@ fn shown(console: &mut Pty, words: &[String]) -> String {
     let mut screen = String::new();
     for (columns, rows) in [(130, 36), (80, 24)] {
         console.resize(columns, rows);
-        let whole = |text: String| words.iter().all(|word| flat(&text).contains(&flat(word))).then_some(text);
+        let whole = |text: String| {
+            words
+                .iter()
+                .all(|word| flat(&text).contains(&flat(word)))
+                .then_some(text)
+        };
         screen = block_in_place(|| {
             // Until it is drawn again, the terminal shows what is left of the other size.
             std::thread::sleep(Duration::from_secs(1));
-            console.wait_until(LIMIT, |view| whole(view.text())).unwrap_or_else(|why| panic!("{words:#?}: {why}"))
+            console
+                .wait_until(LIMIT, |view| whole(view.text()))
+                .unwrap_or_else(|why| panic!("{words:#?}: {why}"))
         });
     }
     screen
@@ -70,9 +81,20 @@ fn shown(console: &mut Pty, words: &[String]) -> String {
 async fn deploy_innocently(world: &World, seed: u64) {
     let mut dice = fastrand::Rng::with_seed(seed);
     for _ in 0..2 {
-        let what = format!("{} {}.0", dice.choice(["search", "mailer", "catalogue"]).unwrap(), dice.u8(1..30));
+        let what = format!(
+            "{} {}.0",
+            dice.choice(["search", "mailer", "catalogue"]).unwrap(),
+            dice.u8(1..30)
+        );
         let sql = "INSERT INTO service_events (at, kind, what, who) VALUES";
-        ask(world, &format!("{sql} (now() - interval '{} s', 'deploy', '{what}', 'innocent')", dice.u16(..500))).await;
+        ask(
+            world,
+            &format!(
+                "{sql} (now() - interval '{} s', 'deploy', '{what}', 'innocent')",
+                dice.u16(..500)
+            ),
+        )
+        .await;
     }
 }
 
@@ -83,23 +105,47 @@ async fn compare(told: &Told, seed: u64) {
     deploy_innocently(&world, seed).await;
     let story = world.story().await.unwrap();
     let ended: i64 = ask(&world, CLOCK).await[0].parse().unwrap();
-    let counted: Vec<_> = story.records.iter().filter(|record| (told.counts)(record)).collect();
+    let counted: Vec<_> = story
+        .records
+        .iter()
+        .filter(|record| (told.counts)(record))
+        .collect();
     let count = match counted.len() {
-        0 => ask(&world, "SELECT count(*) FROM api_requests WHERE status = 422").await.remove(0),
+        0 => ask(
+            &world,
+            "SELECT count(*) FROM api_requests WHERE status = 422",
+        )
+        .await
+        .remove(0),
         count => count.to_string(),
     };
     let guilty = "SELECT what FROM service_events WHERE kind IN ('deploy', 'config') AND who <> 'innocent' ORDER BY id";
     let mut words = ask(&world, &format!("{guilty} LIMIT 1")).await;
-    words.extend([format!("{count} {}", told.what), money(counted), told.why.to_owned(), format!("DO {} ", told.key)]);
+    words.extend([
+        format!("{count} {}", told.what),
+        money(counted),
+        told.why.to_owned(),
+        format!("DO {} ", told.key),
+    ]);
     let team = Team::for_world(&world).await;
     let screen = shown(&mut team.console(&[]).start(), &words);
     println!("{}, seed {seed}:\n{screen}", told.incident);
 
-    let since = Regex::new(r"since (\d\d):(\d\d)(?::(\d\d))?Z").unwrap().captures(&screen).expect("since when");
-    let part = |nth| since.get(nth).map(|digits| digits.as_str().parse::<i64>().unwrap());
+    let since = Regex::new(r"since (\d\d):(\d\d)(?::(\d\d))?Z")
+        .unwrap()
+        .captures(&screen)
+        .expect("since when");
+    let part = |nth| {
+        since
+            .get(nth)
+            .map(|digits| digits.as_str().parse::<i64>().unwrap())
+    };
     let second = part(1).unwrap() * 3600 + part(2).unwrap() * 60 + part(3).unwrap_or(0);
     let earliest = began - if part(3).is_some() { 5 } else { 65 };
-    assert!((second - earliest).rem_euclid(86_400) <= (ended - earliest).rem_euclid(86_400), "{screen}");
+    assert!(
+        (second - earliest).rem_euclid(86_400) <= (ended - earliest).rem_euclid(86_400),
+        "{screen}"
+    );
     let blamed = Regex::new(r"\d payments? .*(search|mailer|catalogue)").unwrap();
     assert!(!blamed.is_match(&screen), "{screen}");
     world.shutdown().await.unwrap();
@@ -107,10 +153,17 @@ async fn compare(told: &Told, seed: u64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_incident_shows_number_money_since_cause_and_key() {
-    assert_eq!(TOLD.len() + 1, incident::ALL.len(), "every incident but the calm day has its row");
+    assert_eq!(
+        TOLD.len() + 1,
+        incident::ALL.len(),
+        "every incident but the calm day has its row"
+    );
     let (seed, mut failed) = (setting("UNSTUCK_SEED", 11), Vec::new());
     for some in TOLD.chunks(4) {
-        let tasks: Vec<_> = some.iter().map(|told| (told.incident, tokio::spawn(compare(told, seed)))).collect();
+        let tasks: Vec<_> = some
+            .iter()
+            .map(|told| (told.incident, tokio::spawn(compare(told, seed))))
+            .collect();
         for (incident, task) in tasks {
             failed.extend(task.await.err().map(|_| incident));
         }
@@ -124,9 +177,17 @@ async fn two_incidents_at_once_are_both_named() {
     for (first, second) in [(&TOLD[0], &TOLD[1]), (&TOLD[10], &TOLD[4])] {
         let world = world(first.incident, seed).await;
         let mut records = world.story().await.unwrap().records;
-        let more = world.tell_also(incident::find(second.incident).unwrap(), seed + 1).await.unwrap();
+        let more = world
+            .tell_also(incident::find(second.incident).unwrap(), seed + 1)
+            .await
+            .unwrap();
         records.extend(more.records.into_iter().filter(second.counts));
-        let words = [format!("{} {}", records.len(), first.what), money(&records), first.why.into(), second.why.into()];
+        let words = [
+            format!("{} {}", records.len(), first.what),
+            money(&records),
+            first.why.into(),
+            second.why.into(),
+        ];
         let team = Team::for_world(&world).await;
         println!("{}", shown(&mut team.console(&[]).start(), &words));
     }
@@ -137,26 +198,45 @@ async fn without_the_events_no_cause_is_invented() {
     let seed = setting("UNSTUCK_SEED", 11);
     let world = world("oom-kill", seed).await;
     let story = world.story().await.unwrap();
-    ask(&world, "UPDATE service_events SET at = at - interval '1 day'").await;
+    ask(
+        &world,
+        "UPDATE service_events SET at = at - interval '1 day'",
+    )
+    .await;
     deploy_innocently(&world, seed).await;
     let team = Team::for_world(&world).await;
-    let screen = shown(&mut team.console(&[]).start(), &[money(&story.records), "no common cause found".into()]);
+    let screen = shown(
+        &mut team.console(&[]).start(),
+        &[money(&story.records), "no common cause found".into()],
+    );
     assert!(!screen.contains("killed"), "{screen}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_calm_day_shows_no_alarm() {
     // However busy the machine is: a call that takes long on its account is not a stuck payment.
-    let (lease, provider_timeout, traffic) =
-        (Duration::from_mins(2), Duration::from_mins(1), TrafficRate::PerSecond(4));
-    let options = WorldOptions { traffic, lease, provider_timeout, ..WorldOptions::quiet(incident::find("calm").ok()) };
-    let world = Box::pin(World::start_in(shared().await, options)).await.unwrap();
+    let (lease, provider_timeout, traffic) = (
+        Duration::from_mins(2),
+        Duration::from_mins(1),
+        TrafficRate::PerSecond(4),
+    );
+    let options = WorldOptions {
+        traffic,
+        lease,
+        provider_timeout,
+        ..WorldOptions::quiet(incident::find("calm").ok())
+    };
+    let world = Box::pin(World::start_in(shared().await, options))
+        .await
+        .unwrap();
     let team = Team::for_world(&world).await;
     let mut console = team.console(&[]).start();
     console.wait_for("Nothing stuck, nothing unknown");
     // Whatever is red or amber has this sign too.
     let watched = Duration::from_secs(setting("UNSTUCK_CALM_SECONDS", 45));
-    let alarm = console.wait_until(watched, |view| Some(view.text()).filter(|text| text.contains('!')));
+    let alarm = console.wait_until(watched, |view| {
+        Some(view.text()).filter(|text| text.contains('!'))
+    });
     assert!(alarm.is_err(), "{}", alarm.unwrap());
     console.wait_for("Nothing stuck, nothing unknown");
 }

@@ -17,11 +17,18 @@ use crate::support::seat::{Seat, step};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nobody_answers_and_a_colleague_withdraws_it() {
-    let down = Recoverer::Down { why: "the node is drained" };
-    let options = ServiceOptions { recoverer: down, ..brisk_service() };
+    let down = Recoverer::Down {
+        why: "the node is drained",
+    };
+    let options = ServiceOptions {
+        recoverer: down,
+        ..brisk_service()
+    };
     let mut scene = Scene::open("nobody answers", options).await;
     let mut two = Box::pin(Two::at(&mut scene)).await;
-    scene.run("SELECT unstuck.set_limit('resume_answer_s', 1)").await;
+    scene
+        .run("SELECT unstuck.set_limit('resume_answer_s', 1)")
+        .await;
     let cast = vec![("K001-ABCD".to_owned(), "ord_1".to_owned(), never_arrived())];
     let stuck = scene.stuck_as(cast.into_iter()).await.remove(0);
     two.hand_back(&stuck).await;
@@ -59,7 +66,12 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
     .await
     .unwrap();
     assert_eq!(scene.desk().charges(&stuck.order).len(), 0);
-    assert_eq!(scene.number("SELECT count(*) FROM unstuck.resume_event WHERE event = 'withdrawn'").await, 1);
+    assert_eq!(
+        scene
+            .number("SELECT count(*) FROM unstuck.resume_event WHERE event = 'withdrawn'")
+            .await,
+        1
+    );
     let seen = scene.close().await.transactions;
     assert_eq!(seen.get("outcome withdraw done"), Some(&1), "{seen:?}");
 }
@@ -88,7 +100,11 @@ fn look_up(pty: &mut Pty) {
 fn confirm(pty: &mut Pty, pattern: &str) {
     step(pty, "not yet the same");
     let regex = Regex::new(pattern).expect("a pattern");
-    let phrase = regex.find(&pty.screen()).expect("a phrase on the screen").as_str().to_owned();
+    let phrase = regex
+        .find(&pty.screen())
+        .expect("a phrase on the screen")
+        .as_str()
+        .to_owned();
     pty.type_text(&phrase);
     step(pty, "the same: Enter");
     pty.press(Key::Enter);
@@ -103,7 +119,9 @@ fn second_seat(pty: &mut Pty) -> String {
     step(pty, "run this in another terminal");
     let screen = pty.screen();
     let regex = Regex::new(r"demo --join (\S+)").expect("a pattern");
-    let directory = regex.captures(&screen).unwrap_or_else(|| panic!("a command is on the screen:\n{screen}"));
+    let directory = regex
+        .captures(&screen)
+        .unwrap_or_else(|| panic!("a command is on the screen:\n{screen}"));
     pty.press(Key::Escape);
     directory[1].to_owned()
 }
@@ -119,20 +137,30 @@ fn open_the_absent_one(pty: &mut Pty) -> String {
     pty.wait_for("shop-kw/");
     pty.wait_for("TIMELINE|WHAT HAPPENED");
     let screen = pty.screen();
-    Regex::new(r"order (ord_\w+)").expect("a pattern").captures(&screen).expect("an order")[1].to_owned()
+    Regex::new(r"order (ord_\w+)")
+        .expect("a pattern")
+        .captures(&screen)
+        .expect("an order")[1]
+        .to_owned()
 }
 
 /// From "stuck" to the recoverer's end, with one person in each of two terminals.
 #[test]
 fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     let place = Place::new();
-    let mut first = place.demo("oom-kill").size(120, 32).env("UNSTUCK_OPERATOR", "dana").start();
+    let mut first = place
+        .demo("oom-kill")
+        .size(120, 32)
+        .env("UNSTUCK_OPERATOR", "dana")
+        .start();
     wait_for_console(&mut first);
     let directory = second_seat(&mut first);
     let join = || {
         let launch = Launch::unstuck(&["demo", "--join", &directory]).size(120, 32);
         // An address of somebody's production does not lead anybody astray.
-        launch.env("UNSTUCK_DATABASE_URL", "postgres://wrong@127.0.0.1:1/wrong").env("UNSTUCK_OPERATOR", "DANA")
+        launch
+            .env("UNSTUCK_DATABASE_URL", "postgres://wrong@127.0.0.1:1/wrong")
+            .env("UNSTUCK_OPERATOR", "DANA")
     };
     let mut second = join().start();
     wait_for_console(&mut second);
@@ -140,7 +168,11 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
 
     let order = open_the_absent_one(&mut first);
     let provider = Provider::from_pid(first.pid());
-    assert_eq!(provider.charges_that_may_move_money(&order), 0, "the call never arrived");
+    assert_eq!(
+        provider.charges_that_may_move_money(&order),
+        0,
+        "the call never arrived"
+    );
     loop {
         look_up(&mut first);
         first.wait_for("NEXT");
@@ -163,9 +195,16 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     first.press(Key::Enter);
     step(&mut first, "NOTHING IS CHANGED");
     first.press(Key::Enter);
-    step(&mut first, "Alone\\? :second shows how to be the second person");
+    step(
+        &mut first,
+        "Alone\\? :second shows how to be the second person",
+    );
     let said = first.screen();
-    let hash = Regex::new(":approve ([0-9a-f]{6})").expect("a pattern").captures(&said).expect("a hash")[1].to_owned();
+    let hash = Regex::new(":approve ([0-9a-f]{6})")
+        .expect("a pattern")
+        .captures(&said)
+        .expect("a hash")[1]
+        .to_owned();
     first.press(Key::Enter);
 
     second.wait_for("plan waits for a second person|asks for a second person");
@@ -178,7 +217,11 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     second.press(Key::Char('A'));
     confirm(&mut second, r"approve demo shop-kw \S+ KWD [\d.]+");
     step(&mut second, "ok DONE +Approved");
-    assert_eq!(provider.charges_that_may_move_money(&order), 0, "a yes charges nothing");
+    assert_eq!(
+        provider.charges_that_may_move_money(&order),
+        0,
+        "a yes charges nothing"
+    );
 
     first.wait_for("approved by second at");
     look_up(&mut first);
@@ -200,7 +243,11 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     first.press(Key::Enter);
     look_up(&mut first);
     first.wait_for(r"ok yes +one: ch_\w+, KWD 33\.000");
-    assert_eq!(provider.charges_that_may_move_money(&order), 1, "one charge, by the provider's own count");
+    assert_eq!(
+        provider.charges_that_may_move_money(&order),
+        1,
+        "one charge, by the provider's own count"
+    );
     second.wait_for("2 Stuck 5");
 
     first.press(Key::Char('1'));

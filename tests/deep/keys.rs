@@ -22,9 +22,15 @@ fn no_pair_changes_anything(places: &[&str]) {
                 let mut console = Console::after(place, *first);
                 console.key(*second);
                 console.settle_reads();
-                assert_eq!(console.acts, 0, "{place:?} {first} {second}: {:?}", console.effects);
+                assert_eq!(
+                    console.acts, 0,
+                    "{place:?} {first} {second}: {:?}",
+                    console.effects
+                );
                 // `l` and `L` ask the provider, and Enter does on a plan of look-ups: that only reads.
-                let asks = [first, second].into_iter().any(|key| [Chord::char('l'), Chord::char('L')].contains(key))
+                let asks = [first, second]
+                    .into_iter()
+                    .any(|key| [Chord::char('l'), Chord::char('L')].contains(key))
                     || place.ends_with("al")
                     || (place.ends_with('a') && first == second && first.to_string() == "Enter");
                 assert!(console.lookups == 0 || asks, "{place:?} {first} {second}");

@@ -13,8 +13,19 @@ use crate::support::cluster::shared;
 use crate::support::proof::LogGuard;
 
 fn provider(world: &World) -> HttpProvider {
-    let adapter = built_in("lab").unwrap().named(ProviderName::new("labpay")).at(world.provider_url());
-    HttpProvider::open(adapter, &|_| None, Limits { per_second: 1_000, ..Limits::default() }).unwrap()
+    let adapter = built_in("lab")
+        .unwrap()
+        .named(ProviderName::new("labpay"))
+        .at(world.provider_url());
+    HttpProvider::open(
+        adapter,
+        &|_| None,
+        Limits {
+            per_second: 1_000,
+            ..Limits::default()
+        },
+    )
+    .unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -22,20 +33,32 @@ async fn a_look_up_finds_out_the_truth_and_only_gets() {
     let _log = LogGuard::over(shared().await);
     for story in ["oom-kill", "slow-provider"] {
         let story = incident::find(story).unwrap();
-        let world = World::start_in(shared().await, WorldOptions::quiet(Some(story))).await.unwrap();
+        let world = World::start_in(shared().await, WorldOptions::quiet(Some(story)))
+            .await
+            .unwrap();
         let story = world.story().await.unwrap();
         let store = PgStore::new(StoreOptions::new(world.console_options()));
         let provider = provider(&world);
         for stuck in &story.records {
             let id = RecordId::new(&*stuck.scope, &*stuck.key);
-            let detail = store.record_facts(&id).await.unwrap().expect("the record is there").detail;
+            let detail = store
+                .record_facts(&id)
+                .await
+                .unwrap()
+                .expect("the record is there")
+                .detail;
             let query = Query::about(&detail, Operator::new("dana"));
             let evidence = provider.lookup(&query).await;
             let class = match &evidence.outcome {
                 LookupOutcome::Found { observed, .. } => {
-                    let [hit] = observed.as_slice() else { panic!("{observed:?}") };
+                    let [hit] = observed.as_slice() else {
+                        panic!("{observed:?}")
+                    };
                     assert_eq!(hit.owner(&detail), ChargeOwner::ThisPayment);
-                    assert_eq!((hit.money.amount, hit.money.currency.as_str()), (stuck.amount, stuck.currency));
+                    assert_eq!(
+                        (hit.money.amount, hit.money.currency.as_str()),
+                        (stuck.amount, stuck.currency)
+                    );
                     Some(hit.class)
                 }
                 LookupOutcome::NotFound { absence, .. } => {
@@ -47,14 +70,22 @@ async fn a_look_up_finds_out_the_truth_and_only_gets() {
             let expected: &[Option<Class>] = match stuck.truth {
                 Truth::Charged => &[Some(Class::Succeeded)],
                 Truth::Declined => &[Some(Class::Failed)],
-                Truth::Open => &[Some(Class::Pending), Some(Class::Open), Some(Class::Authorised)],
+                Truth::Open => &[
+                    Some(Class::Pending),
+                    Some(Class::Open),
+                    Some(Class::Authorised),
+                ],
                 Truth::Absent => &[None],
                 Truth::ChargedTwice => &[],
             };
             assert!(expected.contains(&class), "{:?}: {class:?}", stuck.truth);
         }
-        let ours: Vec<_> =
-            world.provider().access_log().into_iter().filter(|access| access.client.starts_with("unstuck/")).collect();
+        let ours: Vec<_> = world
+            .provider()
+            .access_log()
+            .into_iter()
+            .filter(|access| access.client.starts_with("unstuck/"))
+            .collect();
         assert!(ours.len() >= 3 * story.records.len(), "{}", ours.len());
         assert!(ours.iter().all(|access| access.method == "GET"));
         world.shutdown().await.unwrap();

@@ -19,7 +19,9 @@ fn says_what_it_knows(pty: &mut Pty) {
     pty.wait_for("DATABASE LOST");
     pty.wait_for(r"as of \d\d:\d\d:\d\dZ");
     assert!(
-        ["3 Unkn 1", "3 Unknown 1"].iter().any(|tab| pty.screen().contains(tab)),
+        ["3 Unkn 1", "3 Unknown 1"]
+            .iter()
+            .any(|tab| pty.screen().contains(tab)),
         "the last picture stays:\n{}",
         pty.screen()
     );
@@ -40,9 +42,13 @@ async fn a_database_that_dies_or_freezes_is_a_banner_and_comes_back() {
     }
     let _log = LogGuard::over(&cluster);
     let story = incident::find("oom-kill").expect("the story");
-    let world = World::start_in(&cluster, WorldOptions::quiet(Some(story))).await.expect("a world");
+    let world = World::start_in(&cluster, WorldOptions::quiet(Some(story)))
+        .await
+        .expect("a world");
     world.story().await.expect("the story was told");
-    let mut pty = Launch::unstuck(&[]).env("UNSTUCK_DATABASE_URL", world.console_url()).start();
+    let mut pty = Launch::unstuck(&[])
+        .env("UNSTUCK_DATABASE_URL", world.console_url())
+        .start();
     pty.wait_for("3 Unkn(own)? 1");
     pty.wait_for(r"data \d s old");
 

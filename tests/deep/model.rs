@@ -34,7 +34,10 @@ use state::{Broken, State};
 type Trace = Vec<(State, Option<protocol::Action>)>;
 
 fn told(trace: &Trace) -> Vec<String> {
-    trace.windows(2).filter_map(|pair| Some(pair[0].1?.describe(&pair[0].0, &pair[1].0))).collect()
+    trace
+        .windows(2)
+        .filter_map(|pair| Some(pair[0].1?.describe(&pair[0].0, &pair[1].0)))
+        .collect()
 }
 
 fn print(title: &str, lines: &[String]) {
@@ -52,7 +55,11 @@ fn holds_everywhere(model: Protocol) -> usize {
     }
     checker.assert_properties();
     assert!(checker.is_done());
-    println!("{} states, {} steps: every property holds", checker.unique_state_count(), checker.state_count());
+    println!(
+        "{} states, {} steps: every property holds",
+        checker.unique_state_count(),
+        checker.state_count()
+    );
     checker.unique_state_count()
 }
 
@@ -62,10 +69,18 @@ fn shortest(twist: Twist, property: &'static str) -> (Vec<String>, State) {
     let found = || HasDiscoveries::AnyOf(BTreeSet::from([property]));
     // Within one depth the checker keeps the last trace it meets, across depths not the shortest: so depth by depth.
     let trace = (2..20).find_map(|depth| {
-        let checker = model.checker().threads(1).target_max_depth(depth).finish_when(found()).spawn_bfs().join();
+        let checker = model
+            .checker()
+            .threads(1)
+            .target_max_depth(depth)
+            .finish_when(found())
+            .spawn_bfs()
+            .join();
         checker.discovery(property)
     });
-    let trace = trace.unwrap_or_else(|| panic!("{twist:?} was not found out")).into_vec();
+    let trace = trace
+        .unwrap_or_else(|| panic!("{twist:?} was not found out"))
+        .into_vec();
     let lines = told(&trace);
     print(&format!("{twist:?} breaks: {property}"), &lines);
     (lines, trace.last().expect("a state").0)
@@ -74,23 +89,40 @@ fn shortest(twist: Twist, property: &'static str) -> (Vec<String>, State) {
 fn explored(model: Protocol, least: usize) -> Graph {
     let graph = Graph::from_protocol(model);
     let (states, edges) = (graph.states.len(), graph.edges);
-    println!("{states} states, {edges} steps, {} of them ends", graph.quiescent);
+    println!(
+        "{states} states, {edges} steps, {} of them ends",
+        graph.quiescent
+    );
     for (deed, times) in DEEDS.iter().zip(graph.deeds) {
         println!("{times:9} {deed}");
     }
-    assert!(states >= least, "{states} states: the model has become smaller than what it is meant to show");
+    assert!(
+        states >= least,
+        "{states} states: the model has become smaller than what it is meant to show"
+    );
     graph
 }
 
 fn can_end_everywhere(graph: &Graph) {
-    assert_eq!(graph.stuck.first(), None, "from here no way leads to done or to a person");
-    assert_eq!(graph.stuck_without_the_service.first(), None, "from here the operators alone cannot end it");
+    assert_eq!(
+        graph.stuck.first(),
+        None,
+        "from here no way leads to done or to a person"
+    );
+    assert_eq!(
+        graph.stuck_without_the_service.first(),
+        None,
+        "from here the operators alone cannot end it"
+    );
 }
 
 #[test]
 fn no_interleaving_breaks_a_promise() {
     let states = holds_everywhere(Protocol::SMALL);
-    assert!(states >= 200_000, "{states} states: the model has become smaller than what it is meant to show");
+    assert!(
+        states >= 200_000,
+        "{states} states: the model has become smaller than what it is meant to show"
+    );
 }
 
 #[test]
@@ -112,14 +144,22 @@ fn the_same_at_a_deeper_size() {
 fn without_the_fence_a_former_owner_writes() {
     let (lines, last) = shortest(Twist::NoFence, FENCE);
     assert_eq!(last.broken, Some(Broken::FormerOwnerWrote));
-    assert!(lines.last().is_some_and(|line| line.ends_with("it is no longer the owner")), "{lines:?}");
+    assert!(
+        lines
+            .last()
+            .is_some_and(|line| line.ends_with("it is no longer the owner")),
+        "{lines:?}"
+    );
 }
 
 #[test]
 fn deleting_instead_of_taking_loses_the_record() {
     let (lines, last) = shortest(Twist::DeleteInsteadOfTake, LOST);
     assert_eq!((last.broken, last.record), (Some(Broken::RecordLost), None));
-    assert_eq!(lines.last().map(String::as_str), Some("a job deletes the stuck record"));
+    assert_eq!(
+        lines.last().map(String::as_str),
+        Some("a job deletes the stuck record")
+    );
 }
 
 #[test]
@@ -140,15 +180,30 @@ fn a_time_out_taken_for_a_failure_denies_a_charge() {
 fn adopting_without_reading_again_writes_over_another_owner() {
     let (lines, last) = shortest(Twist::AdoptWithoutReread, FENCE);
     assert_eq!(last.broken, Some(Broken::FormerOwnerWrote));
-    assert!(lines.last().is_some_and(|line| line.contains("acts on the plan to Adopt")), "{lines:?}");
+    assert!(
+        lines
+            .last()
+            .is_some_and(|line| line.contains("acts on the plan to Adopt")),
+        "{lines:?}"
+    );
 }
 
 #[test]
 fn a_recoverer_that_decides_on_its_own_take_never_charges() {
-    let graph = explored(Protocol { fold: true, ..Protocol::with(Twist::DecideAfterTake) }, 100_000);
+    let graph = explored(
+        Protocol {
+            fold: true,
+            ..Protocol::with(Twist::DecideAfterTake)
+        },
+        100_000,
+    );
     let seen = |name| graph.deeds[DEEDS.iter().position(|deed| *deed == name).expect("listed")];
     assert!(seen("a service retry is taken") > 0);
-    assert_eq!(seen("a service retry ends in a charge"), 0, "its own live lease counts as a possible call");
+    assert_eq!(
+        seen("a service retry ends in a charge"),
+        0,
+        "its own live lease counts as a possible call"
+    );
 }
 
 #[test]

@@ -32,10 +32,19 @@ impl Screen {
         let login = scene.login("kim").await;
         let store = Arc::new(PgStore::new(Scene::store_options(scene.options(&login))));
         let (said, answers) = mpsc::channel(64);
-        let polling = poll::start(store, Seconds(1), unstuck::shell::outside::Outside::default(), said);
+        let polling = poll::start(
+            store,
+            Seconds(1),
+            unstuck::shell::outside::Outside::default(),
+            said,
+        );
         let mut setup = scenario::setup(scenario::look("dark"), Acting::On);
         setup.poll_every = Seconds(1);
-        Self { model: Model::new(setup), polling, answers }
+        Self {
+            model: Model::new(setup),
+            polling,
+            answers,
+        }
     }
 
     /// What a person sees at this moment.
@@ -65,23 +74,35 @@ impl Screen {
                         update(&mut self.model, Msg::Wake, clock::now());
                     }
                 }
-                assert!(self.picture().lines().count() == 24, "a whole frame, whatever happens");
+                assert!(
+                    self.picture().lines().count() == 24,
+                    "a whole frame, whatever happens"
+                );
             }
         };
         let came = tokio::time::timeout(PATIENCE, watching).await.is_ok();
-        assert!(came, "never {what}; errors {:?}; the screen:\n{}", self.model.world.picture.errors, self.picture());
+        assert!(
+            came,
+            "never {what}; errors {:?}; the screen:\n{}",
+            self.model.world.picture.errors,
+            self.picture()
+        );
     }
 
     async fn until_fresh(&mut self) {
         self.until("fresh", |model| {
-            matches!(model.world.freshness(clock::now()), Freshness::Fresh(_)) && model.world.picture.failures() == 0
+            matches!(model.world.freshness(clock::now()), Freshness::Fresh(_))
+                && model.world.picture.failures() == 0
         })
         .await;
     }
 
     /// What the database allows is looked at after the first numbers.
     async fn until_ready_to_act(&mut self) {
-        self.until("ready to act", |model| model.world.why_not(Request::Resume, clock::now()).is_none()).await;
+        self.until("ready to act", |model| {
+            model.world.why_not(Request::Resume, clock::now()).is_none()
+        })
+        .await;
     }
 
     /// The banner stands two failed polls after the first, over the picture of before.
@@ -89,7 +110,11 @@ impl Screen {
         let before = self.model.world.picture.as_of();
         let mut failures = 0;
         while !matches!(self.freshness(), Freshness::Lost(_)) {
-            assert!(failures < 2, "two polls failed and no banner:\n{}", self.picture());
+            assert!(
+                failures < 2,
+                "two polls failed and no banner:\n{}",
+                self.picture()
+            );
             let seen = self.model.world.picture.failures();
             self.until("another poll", |model| {
                 model.world.picture.failures() != seen || model.world.picture.as_of() != before
@@ -101,21 +126,43 @@ impl Screen {
                 return Box::pin(self.until_lost()).await;
             }
         }
-        assert_eq!(self.model.world.picture.as_of(), before, "the last picture is kept");
+        assert_eq!(
+            self.model.world.picture.as_of(),
+            before,
+            "the last picture is kept"
+        );
         let picture = self.picture();
         assert!(
             picture.contains(&format!("as of {before}")) || picture.contains(&before),
             "as of {before}:\n{picture}"
         );
-        assert!(picture.to_lowercase().contains("database"), "the banner:\n{picture}");
-        let why = self.model.world.why_not(Request::Resume, clock::now()).expect("actions are off");
-        assert!(why.contains("Actions are off: the database does not answer"), "{why}");
-        assert_eq!(self.model.world.why_not(Request::LookUp, clock::now()), Some(why));
+        assert!(
+            picture.to_lowercase().contains("database"),
+            "the banner:\n{picture}"
+        );
+        let why = self
+            .model
+            .world
+            .why_not(Request::Resume, clock::now())
+            .expect("actions are off");
+        assert!(
+            why.contains("Actions are off: the database does not answer"),
+            "{why}"
+        );
+        assert_eq!(
+            self.model.world.why_not(Request::LookUp, clock::now()),
+            Some(why)
+        );
     }
 }
 
 fn stuck(model: &Model) -> Option<u64> {
-    model.world.picture.snapshot()?.pulse_of(Signal::Stuck).map(|pulse| pulse.count.least())
+    model
+        .world
+        .picture
+        .snapshot()?
+        .pulse_of(Signal::Stuck)
+        .map(|pulse| pulse.count.least())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -127,21 +174,45 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
     let mut scene = Scene::on_cluster(&cluster, "killed", by_hand()).await;
     scene.stuck(2).await;
     // Past the policy's grace they count as stuck.
-    scene.run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'").await;
+    scene
+        .run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'")
+        .await;
     let mut screen = Screen::open(&mut scene).await;
-    screen.until("two stuck", |model| stuck(model) == Some(2)).await;
+    screen
+        .until("two stuck", |model| stuck(model) == Some(2))
+        .await;
     screen.until_ready_to_act().await;
     cluster.kill9().unwrap();
     screen.until_lost().await;
-    assert_eq!(stuck(&screen.model), Some(2), "what was known is still shown");
+    assert_eq!(
+        stuck(&screen.model),
+        Some(2),
+        "what was known is still shown"
+    );
     // Still gone two polls later: still there, nothing queued, nothing given up.
     let failures = screen.model.world.picture.failures();
-    screen.until("two more failures", |model| model.world.picture.failures() >= failures + 2).await;
+    screen
+        .until("two more failures", |model| {
+            model.world.picture.failures() >= failures + 2
+        })
+        .await;
     assert!(screen.model.world.picture.next_try.is_some());
     cluster.restart().await.unwrap();
     screen.until_fresh().await;
-    assert!(screen.model.notice.as_ref().is_some_and(|n| format!("{n:?}").contains("answers again")));
-    assert_eq!((stuck(&screen.model), screen.model.world.why_not(Request::Resume, clock::now())), (Some(2), None));
+    assert!(
+        screen
+            .model
+            .notice
+            .as_ref()
+            .is_some_and(|n| format!("{n:?}").contains("answers again"))
+    );
+    assert_eq!(
+        (
+            stuck(&screen.model),
+            screen.model.world.why_not(Request::Resume, clock::now())
+        ),
+        (Some(2), None)
+    );
     scene.close().await;
 }
 
@@ -164,11 +235,19 @@ async fn connections_that_are_cut_are_made_again() {
     }
     // As long as every new connection is cut, too, the database counts as lost.
     let name = scene.database.name().to_owned();
-    scene.run(&format!("ALTER DATABASE {name} CONNECTION LIMIT 0")).await;
+    scene
+        .run(&format!("ALTER DATABASE {name} CONNECTION LIMIT 0"))
+        .await;
     scene.until_cut(cut).await;
-    screen.until("lost", |model| matches!(model.world.freshness(clock::now()), Freshness::Lost(_))).await;
+    screen
+        .until("lost", |model| {
+            matches!(model.world.freshness(clock::now()), Freshness::Lost(_))
+        })
+        .await;
     screen.until_lost().await;
-    scene.run(&format!("ALTER DATABASE {name} CONNECTION LIMIT -1")).await;
+    scene
+        .run(&format!("ALTER DATABASE {name} CONNECTION LIMIT -1"))
+        .await;
     screen.until_fresh().await;
     scene.close().await;
 }
@@ -180,31 +259,66 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
     }
     let mut scene = Scene::open("locked", by_hand()).await;
     scene.stuck(1).await;
-    scene.run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'").await;
+    scene
+        .run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'")
+        .await;
     let mut screen = Screen::open(&mut scene).await;
-    screen.until("one stuck", |model| stuck(model) == Some(1)).await;
+    screen
+        .until("one stuck", |model| stuck(model) == Some(1))
+        .await;
     let mut locker = scene.admin().await;
     let mut locked = locker.begin().await.unwrap();
-    locked.execute("LOCK TABLE payments IN ACCESS EXCLUSIVE MODE").await.unwrap();
+    locked
+        .execute("LOCK TABLE payments IN ACCESS EXCLUSIVE MODE")
+        .await
+        .unwrap();
     screen
-        .until("not known", |model| model.world.picture.snapshot().is_some_and(|s| s.pulse.why_not().is_some()))
+        .until("not known", |model| {
+            model
+                .world
+                .picture
+                .snapshot()
+                .is_some_and(|s| s.pulse.why_not().is_some())
+        })
         .await;
     // A few polls more, all of which come back.
     let before = screen.model.world.picture.as_of();
-    screen.until("the next picture", |model| model.world.picture.as_of() != before).await;
+    screen
+        .until("the next picture", |model| {
+            model.world.picture.as_of() != before
+        })
+        .await;
     let snapshot = screen.model.world.picture.snapshot().unwrap();
-    let why = snapshot.stuck.why_not().expect("the list of the locked table").to_owned();
+    let why = snapshot
+        .stuck
+        .why_not()
+        .expect("the list of the locked table")
+        .to_owned();
     assert!(why.contains("somebody holds a lock on the table"), "{why}");
-    assert_eq!((snapshot.rates.why_not(), screen.model.world.picture.failures()), (None, 0), "the rest is known");
+    assert_eq!(
+        (
+            snapshot.rates.why_not(),
+            screen.model.world.picture.failures()
+        ),
+        (None, 0),
+        "the rest is known"
+    );
     let picture = screen.picture();
     assert!(picture.contains("NOT KNOWN"), "{picture}");
-    assert!(matches!(screen.freshness(), Freshness::Fresh(_) | Freshness::Ageing(_)));
+    assert!(matches!(
+        screen.freshness(),
+        Freshness::Fresh(_) | Freshness::Ageing(_)
+    ));
     locked.rollback().await.unwrap();
-    screen.until("known again", |model| stuck(model) == Some(1)).await;
+    screen
+        .until("known again", |model| stuck(model) == Some(1))
+        .await;
     let locked = |screen: &str| screen.contains("somebody holds a lock");
     let drawn = |model: &Model| picture::words(&picture::draw(model, 80, 24, clock::now()));
     // Invariants are read again in their turn.
-    screen.until("without a word of the lock", |model| !locked(&drawn(model))).await;
+    screen
+        .until("without a word of the lock", |model| !locked(&drawn(model)))
+        .await;
     scene.close().await;
 }
 
@@ -247,7 +361,10 @@ async fn the_real_binary_outlives_its_database_its_connections_and_a_lock() {
     if cluster.source().has_server_timeouts() {
         let mut locker = scene.admin().await;
         let mut locked = locker.begin().await.unwrap();
-        locked.execute("LOCK TABLE payments IN ACCESS EXCLUSIVE MODE").await.unwrap();
+        locked
+            .execute("LOCK TABLE payments IN ACCESS EXCLUSIVE MODE")
+            .await
+            .unwrap();
         tokio::task::block_in_place(|| pty.wait_for("NOT KNOWN"));
         assert_eq!(pty.ended(), None);
         locked.rollback().await.unwrap();
@@ -264,7 +381,11 @@ async fn the_real_binary_outlives_its_database_its_connections_and_a_lock() {
         pty.wait_for(r"\[2 Stuck 2");
         pty.press(Key::Char('a'));
         pty.wait_for("Nothing has been sent");
-        assert!(!pty.screen().to_lowercase().contains("actions are off"), "{}", pty.screen());
+        assert!(
+            !pty.screen().to_lowercase().contains("actions are off"),
+            "{}",
+            pty.screen()
+        );
         pty.press(Key::Escape);
         pty.press(Key::Char('1'));
         pty.press(Key::Char('q'));

@@ -16,14 +16,29 @@ const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 /// Each once, in the order of its page.
 fn commands() -> Vec<String> {
-    let pages = fs::read_dir(format!("{ROOT}/docs")).unwrap().map(|entry| entry.unwrap().path());
-    let mut pages: BTreeSet<_> = pages.filter(|path| path.extension().is_some_and(|end| end == "md")).collect();
+    let pages = fs::read_dir(format!("{ROOT}/docs"))
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    let mut pages: BTreeSet<_> = pages
+        .filter(|path| path.extension().is_some_and(|end| end == "md"))
+        .collect();
     pages.insert(Path::new(ROOT).join("README.md"));
-    let text: String = pages.iter().map(|page| fs::read_to_string(page).unwrap()).collect();
+    let text: String = pages
+        .iter()
+        .map(|page| fs::read_to_string(page).unwrap())
+        .collect();
     let (block, mut seen) = (Regex::new("(?s)```sh\n.*?```").unwrap(), BTreeSet::new());
-    let lines = block.find_iter(&text).flat_map(|block| block.as_str().lines());
-    let typed = lines.filter(|line| line.starts_with("unstuck")).filter_map(|line| line.split('#').next());
-    typed.map(str::trim).filter(|line| seen.insert(*line)).map(str::to_owned).collect()
+    let lines = block
+        .find_iter(&text)
+        .flat_map(|block| block.as_str().lines());
+    let typed = lines
+        .filter(|line| line.starts_with("unstuck"))
+        .filter_map(|line| line.split('#').next());
+    typed
+        .map(str::trim)
+        .filter(|line| seen.insert(*line))
+        .map(str::to_owned)
+        .collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -31,23 +46,39 @@ async fn every_command_of_the_pages_runs() {
     let (eu, us) = tokio::join!(world("tight-fingerprint", 7), world("calm", 8));
     for (world, name) in [(&eu, "eu"), (&us, "us")] {
         world.story().await.unwrap();
-        ask(world, &format!("SELECT unstuck.set_environment('{name}', 'demo')")).await;
+        ask(
+            world,
+            &format!("SELECT unstuck.set_environment('{name}', 'demo')"),
+        )
+        .await;
     }
     let spare = world("calm", 9).await;
-    ask(&spare, "SELECT unstuck.set_environment('prod', 'production')").await;
-    let team = Team::new(&eu.provider_url(), &[("eu", eu.console_url()), ("us", us.console_url())]).await;
+    ask(
+        &spare,
+        "SELECT unstuck.set_environment('prod', 'production')",
+    )
+    .await;
+    let team = Team::new(
+        &eu.provider_url(),
+        &[("eu", eu.console_url()), ("us", us.console_url())],
+    )
+    .await;
     let report = format!("{ROOT}/tests/fixtures/reports/stripe-monday-tuesday.csv");
     let (place, empty, commands) = (Place::new(), tempfile::tempdir().unwrap(), commands());
     assert!(commands.len() >= 18, "{commands:?}");
     let opened = Regex::new("1 Overview|DATABASES").unwrap();
     for line in commands {
-        let here = line.replace("/var/lib/node_exporter/", "").replace("payouts.csv", &report);
+        let here = line
+            .replace("/var/lib/node_exporter/", "")
+            .replace("payouts.csv", &report);
         let words = shlex::split(&here).unwrap();
         let words: Vec<&str> = words.iter().skip(1).map(String::as_str).collect();
         let mut launch = place.at_home(team.console(&words));
         if let ["init" | "install" | "uninstall", ..] = words[..] {
             let owner = spare.admin_options().to_url_lossy().to_string();
-            launch = launch.folder(empty.path()).env("UNSTUCK_INSTALL_DATABASE_URL", owner);
+            launch = launch
+                .folder(empty.path())
+                .env("UNSTUCK_INSTALL_DATABASE_URL", owner);
             launch = launch.env("UNSTUCK_DATABASE_URL", spare.console_url());
         }
         let mut terminal = launch.start();
@@ -55,9 +86,14 @@ async fn every_command_of_the_pages_runs() {
             terminal.raw(&[b'\r'; 10]);
         }
         let limit = std::time::Duration::from_mins(5);
-        if let Err(why) = terminal.wait_until(limit, |view| opened.is_match(&view.text()).then_some(())) {
+        if let Err(why) =
+            terminal.wait_until(limit, |view| opened.is_match(&view.text()).then_some(()))
+        {
             // 1 and 2 are findings; 3 is a command that could not tell, or was used wrongly.
-            assert!(matches!(terminal.ended(), Some(Ended::Code(0..=2))), "{line}: {why}");
+            assert!(
+                matches!(terminal.ended(), Some(Ended::Code(0..=2))),
+                "{line}: {why}"
+            );
         }
     }
     for file in ["refunds.csv", "case.json", "unstuck.prom"] {
@@ -67,20 +103,44 @@ async fn every_command_of_the_pages_runs() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn promtool_takes_the_metrics_and_the_alerts() {
-    let Ok(rules) = Command::new("promtool").args(["check", "rules", &format!("{ROOT}/docs/alerts.yml")]).output()
+    let Ok(rules) = Command::new("promtool")
+        .args(["check", "rules", &format!("{ROOT}/docs/alerts.yml")])
+        .output()
     else {
-        return assert!(std::env::var_os("UNSTUCK_REQUIRE_FULL_POSTGRES").is_none(), "promtool is missing");
+        return assert!(
+            std::env::var_os("UNSTUCK_REQUIRE_FULL_POSTGRES").is_none(),
+            "promtool is missing"
+        );
     };
     assert!(rules.status.success(), "{rules:?}");
     let world = world("slow-provider", 7).await;
     world.story().await.unwrap();
-    let databases = [("demo", world.console_url()), ("dead", "postgres://nobody@127.0.0.1:1/none".to_owned())];
+    let databases = [
+        ("demo", world.console_url()),
+        ("dead", "postgres://nobody@127.0.0.1:1/none".to_owned()),
+    ];
     let team = Team::new(&world.provider_url(), &databases).await;
     for name in ["demo", "dead", "all"] {
-        team.run(&["-e", name, "check", "--format", "prometheus", "--output", name]);
+        team.run(&[
+            "-e",
+            name,
+            "check",
+            "--format",
+            "prometheus",
+            "--output",
+            name,
+        ]);
         let file = team.folder.path().join(name);
-        assert_eq!(fs::read_to_string(&file).unwrap().contains("unstuck_signal_rows{"), name != "dead");
-        let said = Command::new("promtool").args(["check", "metrics"]).stdin(fs::File::open(file).unwrap()).output();
+        assert_eq!(
+            fs::read_to_string(&file)
+                .unwrap()
+                .contains("unstuck_signal_rows{"),
+            name != "dead"
+        );
+        let said = Command::new("promtool")
+            .args(["check", "metrics"])
+            .stdin(fs::File::open(file).unwrap())
+            .output();
         assert!(said.as_ref().unwrap().status.success(), "{name}: {said:?}");
     }
 }

@@ -14,11 +14,19 @@ use crate::support::acting::described;
 use crate::support::store::{Ground, Tables};
 
 async fn plan(admin: &mut PgConnection, statement: &str, given: &str) -> String {
-    sql::run(admin, &format!("SET random_page_cost = 1.1; PREPARE asked AS {statement}")).await.unwrap();
-    let explain = sqlx::query_scalar(AssertSqlSafe(format!("EXPLAIN EXECUTE asked({given})"))).persistent(false);
+    sql::run(
+        admin,
+        &format!("SET random_page_cost = 1.1; PREPARE asked AS {statement}"),
+    )
+    .await
+    .unwrap();
+    let explain = sqlx::query_scalar(AssertSqlSafe(format!("EXPLAIN EXECUTE asked({given})")))
+        .persistent(false);
     let lines: Vec<String> = explain.fetch_all(&mut *admin).await.unwrap();
     sql::run(admin, "DEALLOCATE asked").await.unwrap();
-    let whole = lines.iter().any(|line| line.contains("Seq Scan on") && !line.contains("Seq Scan on pg_"));
+    let whole = lines
+        .iter()
+        .any(|line| line.contains("Seq Scan on") && !line.contains("Seq Scan on pg_"));
     assert!(!whole, "{statement}\n{}", lines.join("\n"));
     lines.join("\n")
 }
@@ -27,7 +35,11 @@ async fn plan(admin: &mut PgConnection, statement: &str, given: &str) -> String 
 async fn every_shape_uses_the_indexes_that_init_names() {
     for (name, shape) in shapes() {
         let mut shop = Described::new(&shape, 30_000, 5).await;
-        let named: Vec<&str> = shop.said.lines().filter_map(|line| line.strip_prefix("Missing index: ")).collect();
+        let named: Vec<&str> = shop
+            .said
+            .lines()
+            .filter_map(|line| line.strip_prefix("Missing index: "))
+            .collect();
         let doctor = shop.place.run(&["doctor"]).said;
         for statement in named {
             assert!(doctor.contains(statement), "{name}: {doctor}");
@@ -42,9 +54,16 @@ async fn every_shape_uses_the_indexes_that_init_names() {
             "SELECT c.relname::text FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid WHERE i.indpred IS NOT NULL",
         );
         let partial: Vec<String> = partial.fetch_all(&mut shop.admin).await.unwrap();
-        assert_eq!(partial.len(), shape.lines().nth(1).unwrap().matches(" 5 ").count(), "{name}: one for each alarm");
+        assert_eq!(
+            partial.len(),
+            shape.lines().nth(1).unwrap().matches(" 5 ").count(),
+            "{name}: one for each alarm"
+        );
         for (file, statement) in store.connect().await.unwrap().sql.as_ref().clone() {
-            let (given, least) = match file.trim_start_matches("questions/").trim_end_matches(".sql") {
+            let (given, least) = match file
+                .trim_start_matches("questions/")
+                .trim_end_matches(".sql")
+            {
                 "get_pulse" => ("600, 60", partial.len()),
                 "get_stuck" => ("600, 200", 1),
                 "get_unknown" => ("200", 1),
@@ -53,7 +72,10 @@ async fn every_shape_uses_the_indexes_that_init_names() {
             };
             let plan = plan(&mut shop.admin, &statement, given).await;
             let uses = |index: &&String| plan.replace('"', "").contains(&format!(" {index} "));
-            assert!(partial.iter().filter(uses).count() >= least, "{name}, {file}: {plan}");
+            assert!(
+                partial.iter().filter(uses).count() >= least,
+                "{name}, {file}: {plan}"
+            );
         }
     }
 }
@@ -62,20 +84,40 @@ async fn every_shape_uses_the_indexes_that_init_names() {
 async fn the_plans_that_are_kept_for_the_reference_tables_use_their_indexes() {
     let mut ground = Ground::new(Tables::Plain).await;
     ground.run(include_str!("../fixtures/a_day.sql")).await;
-    ground.run(&include_str!("../../queries/reference/indexes.sql").replace("CONCURRENTLY", "")).await;
-    ground.run("ANALYZE; SET plan_cache_mode = force_generic_plan").await;
+    ground
+        .run(&include_str!("../../queries/reference/indexes.sql").replace("CONCURRENTLY", ""))
+        .await;
+    ground
+        .run("ANALYZE; SET plan_cache_mode = force_generic_plan")
+        .await;
     let profile = Profile::reference(Installed::No);
     let questions = [
-        (Question::Pulse, "ix_payments_open ix_keys_processing ix_outbox_waiting ix_webhooks_waiting"),
+        (
+            Question::Pulse,
+            "ix_payments_open ix_keys_processing ix_outbox_waiting ix_webhooks_waiting",
+        ),
         (Question::Stuck, "ix_keys_processing"),
         (Question::Unknown, "ix_payments_open"),
         (Question::Providers, "ix_calls_at ix_payments_open"),
         (Question::Offenders, "ix_requests_refused"),
         (Question::Rates, "api_requests_pkey"),
     ];
-    let questions = questions.map(|(question, indexes)| (profile.question(question).unwrap(), indexes));
-    for (checked, indexes) in questions.into_iter().chain(profile.rules.iter().map(|rule| (&rule.checked, "ix_"))) {
-        let plan = plan(&mut ground.admin, checked.sql(), &vec!["NULL"; checked.parameters().into()].join(", ")).await;
-        assert!(indexes.split(' ').all(|index| plan.contains(index)), "{}: {plan}", checked.file());
+    let questions =
+        questions.map(|(question, indexes)| (profile.question(question).unwrap(), indexes));
+    for (checked, indexes) in questions
+        .into_iter()
+        .chain(profile.rules.iter().map(|rule| (&rule.checked, "ix_")))
+    {
+        let plan = plan(
+            &mut ground.admin,
+            checked.sql(),
+            &vec!["NULL"; checked.parameters().into()].join(", "),
+        )
+        .await;
+        assert!(
+            indexes.split(' ').all(|index| plan.contains(index)),
+            "{}: {plan}",
+            checked.file()
+        );
     }
 }

@@ -22,7 +22,11 @@ const CUT: &str = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
 #[tokio::test]
 async fn a_statement_the_server_does_not_stop_is_cancelled_from_beside() {
     // Only the bundled server has no time-outs of its own: there our own deadline has to do it.
-    let bundled = ClusterOptions { programs: SystemPrograms::Hidden, server_url: None, ..cluster::options() };
+    let bundled = ClusterOptions {
+        programs: SystemPrograms::Hidden,
+        server_url: None,
+        ..cluster::options()
+    };
     let Ok(cluster) = Cluster::start(bundled).await else {
         println!("skipped: no bundled server in this build");
         return;
@@ -34,9 +38,15 @@ async fn a_statement_the_server_does_not_stop_is_cancelled_from_beside() {
     store.connect().await.unwrap();
     // Nobody ends the lock, and this server has no time-out for it.
     let mut other = ground.other().await;
-    sqlx::raw_sql("BEGIN; LOCK TABLE payments").execute(&mut other).await.unwrap();
+    sqlx::raw_sql("BEGIN; LOCK TABLE payments")
+        .execute(&mut other)
+        .await
+        .unwrap();
     let found = store.find(&SearchTerm::Id("x".to_owned())).await;
-    assert!(matches!(found, Err(StoreError::TimedOut { .. })), "{found:?}");
+    assert!(
+        matches!(found, Err(StoreError::TimedOut { .. })),
+        "{found:?}"
+    );
     let busy = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'unstuck' AND state = 'active'";
     while ground.number(busy).await > 0 {
         tokio::time::sleep(Duration::from_millis(20)).await;
@@ -73,7 +83,13 @@ async fn connections_cut_in_the_middle_of_polls_never_show_half_a_picture() {
     stop.store(true, Ordering::Relaxed);
     let (good, lost) = polling.await.unwrap();
     assert!(lost > 0, "{good} good polls, none was hit");
-    assert_eq!(count(&store.poll().await.or(store.poll().await).unwrap(), Signal::Stuck), Some(2));
+    assert_eq!(
+        count(
+            &store.poll().await.or(store.poll().await).unwrap(),
+            Signal::Stuck
+        ),
+        Some(2)
+    );
 }
 
 #[tokio::test]
@@ -91,9 +107,15 @@ async fn a_frozen_server_costs_a_poll_its_time_and_no_more() {
     }
     cluster.pause().await.unwrap();
     let frozen = store.poll().await;
-    assert!(matches!(frozen, Err(StoreError::TimedOut { .. })), "{frozen:?}");
+    assert!(
+        matches!(frozen, Err(StoreError::TimedOut { .. })),
+        "{frozen:?}"
+    );
     let still = store.poll().await;
-    assert!(matches!(still, Err(StoreError::Unreachable { .. })), "{still:?}");
+    assert!(
+        matches!(still, Err(StoreError::Unreachable { .. })),
+        "{still:?}"
+    );
     cluster.resume().unwrap();
     let mut back = store.poll().await;
     for _ in 0..20 {
@@ -112,8 +134,14 @@ async fn a_server_killed_and_restarted_is_found_again() {
     let store = ground.store();
     store.poll().await.unwrap();
     cluster.kill9().unwrap();
-    assert!(matches!(store.poll().await, Err(StoreError::Unreachable { .. })));
-    assert!(matches!(store.poll().await, Err(StoreError::Unreachable { .. })));
+    assert!(matches!(
+        store.poll().await,
+        Err(StoreError::Unreachable { .. })
+    ));
+    assert!(matches!(
+        store.poll().await,
+        Err(StoreError::Unreachable { .. })
+    ));
     cluster.restart().await.unwrap();
     assert_eq!(count(&store.poll().await.unwrap(), Signal::Stuck), Some(2));
 }

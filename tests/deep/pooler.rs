@@ -36,7 +36,11 @@ impl Pooler {
     /// Before a cluster, with one server connection for each role.
     fn start(cluster: &Cluster, user: &str, mode: &str) -> Self {
         let sockets = cluster.directory().expect("a cluster of our own").join("s");
-        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let port = std::net::TcpListener::bind("127.0.0.1:0")
+            .unwrap()
+            .local_addr()
+            .unwrap()
+            .port();
         let users = sockets.join("users.txt");
         std::fs::write(&users, format!("\"{user}\" \"\"\n")).unwrap();
         let settings = format!(
@@ -50,18 +54,34 @@ impl Pooler {
         let file = sockets.join("pgbouncer.ini");
         std::fs::write(&file, settings).unwrap();
         let owner = std::fs::metadata(&sockets).unwrap();
-        let program = ["/usr/sbin/pgbouncer", "/usr/bin/pgbouncer"].into_iter().find(|path| Path::new(path).exists());
-        let program = program.expect("this test needs PgBouncer: apt-get install pgbouncer (.ci/deep does it)");
+        let program = ["/usr/sbin/pgbouncer", "/usr/bin/pgbouncer"]
+            .into_iter()
+            .find(|path| Path::new(path).exists());
+        let program = program
+            .expect("this test needs PgBouncer: apt-get install pgbouncer (.ci/deep does it)");
         let mut command = Command::new(program);
-        command.arg(&file).current_dir(&sockets).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        command
+            .arg(&file)
+            .current_dir(&sockets)
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
         if std::fs::metadata("/proc/self").unwrap().uid() != owner.uid() {
             command.uid(owner.uid()).gid(owner.gid());
         }
-        Self { process: command.spawn().unwrap(), command, port }
+        Self {
+            process: command.spawn().unwrap(),
+            command,
+            port,
+        }
     }
 
     fn signal(&self, signal: nix::sys::signal::Signal) {
-        nix::sys::signal::kill(nix::unistd::Pid::from_raw(self.process.id().try_into().unwrap()), signal).unwrap();
+        nix::sys::signal::kill(
+            nix::unistd::Pid::from_raw(self.process.id().try_into().unwrap()),
+            signal,
+        )
+        .unwrap();
     }
 }
 
@@ -78,25 +98,45 @@ async fn a_pooler_in_transaction_mode_is_served_and_others_keep_their_statements
     let ground = Ground::on_cluster(&cluster, Tables::Installed).await;
     let (user, name) = (&ground.login.name, ground.database.name());
     let pooler = Pooler::start(&cluster, user, "transaction");
-    let theirs = PgConnectOptions::new_without_pgpass().host("127.0.0.1").port(pooler.port).username(user);
-    let theirs = theirs.database(name).ssl_mode(PgSslMode::Disable).extra_float_digits(None).application_name("theirs");
+    let theirs = PgConnectOptions::new_without_pgpass()
+        .host("127.0.0.1")
+        .port(pooler.port)
+        .username(user);
+    let theirs = theirs
+        .database(name)
+        .ssl_mode(PgSslMode::Disable)
+        .extra_float_digits(None)
+        .application_name("theirs");
     let mut other = loop {
         match theirs.connect().await {
             Ok(connection) => break connection,
-            Err(sqlx::Error::Io(_)) => tokio::time::sleep(std::time::Duration::from_millis(50)).await,
+            Err(sqlx::Error::Io(_)) => {
+                tokio::time::sleep(std::time::Duration::from_millis(50)).await
+            }
             Err(why) => panic!("{why}"),
         }
     };
-    other.execute("PREPARE sqlx_s_2 AS SELECT 41 + 1").await.unwrap();
+    other
+        .execute("PREPARE sqlx_s_2 AS SELECT 41 + 1")
+        .await
+        .unwrap();
 
-    let address = SecretString::from(format!("postgres://{user}@127.0.0.1:{}/{name}", pooler.port));
+    let address = SecretString::from(format!(
+        "postgres://{user}@127.0.0.1:{}/{name}",
+        pooler.port
+    ));
     let mut options = StoreOptions::at(Address::read(Some(&address), &|_| None).unwrap());
     options.policy = policy();
     options.environment = Some(demo());
     let store = PgStore::new(options);
     for _ in 0..3 {
         let snapshot = store.poll().await.unwrap();
-        assert_eq!(snapshot.pulse_of(Signal::Stuck).map(|pulse| pulse.count.least()), Some(2));
+        assert_eq!(
+            snapshot
+                .pulse_of(Signal::Stuck)
+                .map(|pulse| pulse.count.least()),
+            Some(2)
+        );
         while store.run_background().await.unwrap() != Background::Idle {}
     }
     assert_eq!(store.facts().unwrap().off, Vec::new());
@@ -110,8 +150,15 @@ async fn a_pooler_in_transaction_mode_is_served_and_others_keep_their_statements
     store.refused(&event).await.expect("a guarded call");
 
     let row = other.fetch_one("EXECUTE sqlx_s_2").await.unwrap();
-    assert_eq!(row.get::<i32, _>(0), 42, "the only server connection still has their statement");
-    let row = other.fetch_one("SELECT count(*) FROM pg_prepared_statements").await.unwrap();
+    assert_eq!(
+        row.get::<i32, _>(0),
+        42,
+        "the only server connection still has their statement"
+    );
+    let row = other
+        .fetch_one("SELECT count(*) FROM pg_prepared_statements")
+        .await
+        .unwrap();
     assert_eq!(row.get::<i64, _>(0), 1, "and none of ours");
     other.close().await.unwrap();
 }
@@ -123,14 +170,28 @@ async fn a_pooler_with_one_connection_is_paused_and_restarted() {
         let ground = Ground::on_cluster(&cluster, Tables::Installed).await;
         let (user, name) = (&ground.login.name, ground.database.name());
         let mut pooler = Pooler::start(&cluster, user, mode);
-        let address = SecretString::from(format!("postgres://{user}@127.0.0.1:{}/{name}", pooler.port));
-        let store = PgStore::new(StoreOptions::at(Address::read(Some(&address), &|_| None).unwrap()));
-        let back = || until(&store, |seen| seen.pulse_of(Signal::Stuck).is_some_and(|pulse| pulse.count.least() == 2));
+        let address = SecretString::from(format!(
+            "postgres://{user}@127.0.0.1:{}/{name}",
+            pooler.port
+        ));
+        let store = PgStore::new(StoreOptions::at(
+            Address::read(Some(&address), &|_| None).unwrap(),
+        ));
+        let back = || {
+            until(&store, |seen| {
+                seen.pulse_of(Signal::Stuck)
+                    .is_some_and(|pulse| pulse.count.least() == 2)
+            })
+        };
         back().await;
         // The record is read in both modes. An action needs a connection of its own, and the session keeps the only one.
-        match (mode, act(&store, &RecordId::new("acme", "k-102"), Request::Note).await) {
+        match (
+            mode,
+            act(&store, &RecordId::new("acme", "k-102"), Request::Note).await,
+        ) {
             ("transaction", Outcome::Done { .. }) => {}
-            ("session", Outcome::Refused { why }) if why.contains("pooler") && why.contains("Nothing was sent") => {}
+            ("session", Outcome::Refused { why })
+                if why.contains("pooler") && why.contains("Nothing was sent") => {}
             other => panic!("{other:?}"),
         }
 
@@ -148,8 +209,22 @@ async fn a_pooler_with_one_connection_is_paused_and_restarted() {
 
         pooler.process.kill().unwrap();
         pooler.process.wait().unwrap();
-        assert!(store.poll().await.unwrap_err().to_string().contains("the connection was lost"));
-        assert!(store.poll().await.unwrap_err().to_string().contains("nothing listens at"));
+        assert!(
+            store
+                .poll()
+                .await
+                .unwrap_err()
+                .to_string()
+                .contains("the connection was lost")
+        );
+        assert!(
+            store
+                .poll()
+                .await
+                .unwrap_err()
+                .to_string()
+                .contains("nothing listens at")
+        );
         pooler.process = pooler.command.spawn().unwrap();
         back().await;
     }

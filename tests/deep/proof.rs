@@ -32,7 +32,12 @@ async fn a_person_at_the_real_binary_leaves_only_what_they_may() {
     .await
     .unwrap();
     assert_eq!(scene.desk().charges(&stuck.order).len(), 1);
-    assert!(scene.payments(&stuck.order).await.starts_with("succeeded ch_"));
+    assert!(
+        scene
+            .payments(&stuck.order)
+            .await
+            .starts_with("succeeded ch_")
+    );
     assert!(scene.asked_by_consoles() >= 1);
     let adopted = scene.log.calls(scene.database.name(), "do_adopt");
     assert!(adopted.is_none_or(|calls| calls == 1), "{adopted:?}");

@@ -31,23 +31,42 @@ fn is_no(outcome: &Outcome) -> bool {
 pub async fn paid_once(scene: &Scene, stuck: &Stuck) {
     let charges = scene.desk().charges(&stuck.order);
     assert_eq!(charges.len(), 1, "{stuck:?}: {charges:?}");
-    assert_eq!(scene.payments(&stuck.order).await, format!("succeeded {}", charges[0].id), "{stuck:?}");
+    assert_eq!(
+        scene.payments(&stuck.order).await,
+        format!("succeeded {}", charges[0].id),
+        "{stuck:?}"
+    );
     let of = format!("SELECT id FROM payments WHERE order_id = '{}'", stuck.order);
-    let edges =
-        format!("SELECT count(*) FROM payment_transitions WHERE to_status = 'succeeded' AND payment_id IN ({of})");
-    let announced = format!("SELECT count(*) FROM outbox WHERE type = 'payment.succeeded' AND payment_id IN ({of})");
-    assert_eq!((scene.number(&edges).await, scene.number(&announced).await), (1, 1), "{stuck:?}");
+    let edges = format!(
+        "SELECT count(*) FROM payment_transitions WHERE to_status = 'succeeded' AND payment_id IN ({of})"
+    );
+    let announced = format!(
+        "SELECT count(*) FROM outbox WHERE type = 'payment.succeeded' AND payment_id IN ({of})"
+    );
+    assert_eq!(
+        (scene.number(&edges).await, scene.number(&announced).await),
+        (1, 1),
+        "{stuck:?}"
+    );
 }
 
 /// Every intent of the console has exactly one outcome.
 async fn every_intent_ended(scene: &Scene) {
     let open = "SELECT count(*) FROM unstuck.action_log i WHERE i.entry = 'intent' AND 1 <> \
         (SELECT count(*) FROM unstuck.action_log o WHERE o.intent_id = i.id)";
-    assert_eq!(scene.number(open).await, 0, "an intent without its one outcome");
+    assert_eq!(
+        scene.number(open).await,
+        0,
+        "an intent without its one outcome"
+    );
 }
 
 /// Both act on the same record, with plans made for the same version.
-async fn both_resume(first: &mut Console, second: &mut Console, stuck: &Stuck) -> (Outcome, Outcome) {
+async fn both_resume(
+    first: &mut Console,
+    second: &mut Console,
+    stuck: &Stuck,
+) -> (Outcome, Outcome) {
     let one = first.ready(stuck).await;
     let two = second.ready(stuck).await;
     let (one, two) = tokio::join!(first.act(one), second.act(two));
@@ -66,10 +85,20 @@ async fn two_consoles_resume_the_same_record_and_one_is_done() {
     let mut first_won = 0;
     for (round, stuck) in records.iter().enumerate() {
         // Every third round the same person is at both.
-        let second = if round % 3 == 2 { &mut kim_elsewhere } else { &mut lee };
+        let second = if round % 3 == 2 {
+            &mut kim_elsewhere
+        } else {
+            &mut lee
+        };
         let (one, two) = both_resume(&mut kim, second, stuck).await;
-        let done = [&one, &two].into_iter().filter(|outcome| is_done(outcome)).count();
-        let no = [&one, &two].into_iter().filter(|outcome| is_no(outcome)).count();
+        let done = [&one, &two]
+            .into_iter()
+            .filter(|outcome| is_done(outcome))
+            .count();
+        let no = [&one, &two]
+            .into_iter()
+            .filter(|outcome| is_no(outcome))
+            .count();
         assert_eq!((done, no), (1, 1), "round {round}: {one:?}, {two:?}");
         first_won += usize::from(is_done(&one));
         paid_once(&scene, stuck).await;
@@ -81,7 +110,11 @@ async fn two_consoles_resume_the_same_record_and_one_is_done() {
     println!("the first console won {first_won} of {ROUNDS}");
     let takes = "SELECT count(*) FROM idempotency_keys k WHERE k.status <> 'done' OR 1 <> (SELECT count(*) FROM payment_attempts a \
         WHERE a.scope = k.scope AND a.key = k.key AND starts_with(a.worker, 'operator:'))";
-    assert_eq!(scene.number(takes).await, 0, "the lease was taken once more, by the winner");
+    assert_eq!(
+        scene.number(takes).await,
+        0,
+        "the lease was taken once more, by the winner"
+    );
     every_intent_ended(&scene).await;
     let seen = scene.close().await;
     assert_eq!(seen.transactions.get("outcome adopt done"), Some(&ROUNDS));
@@ -112,7 +145,10 @@ async fn two_consoles_that_wait_for_the_same_lock_are_let_go_together() {
         };
         let (one, two, ()) = tokio::join!(kim.act(one), lee.act(two), letting_go);
         let outcomes = [&one.outcome, &two.outcome];
-        assert!(outcomes.iter().any(|o| is_done(o)) && outcomes.iter().any(|o| is_no(o)), "{outcomes:?}");
+        assert!(
+            outcomes.iter().any(|o| is_done(o)) && outcomes.iter().any(|o| is_no(o)),
+            "{outcomes:?}"
+        );
         paid_once(&scene, stuck).await;
     }
     every_intent_ended(&scene).await;
@@ -129,7 +165,9 @@ pub async fn insist(scene: &Scene, stuck: &Stuck) -> u16 {
             }
         }
     };
-    tokio::time::timeout(PATIENCE, asked).await.expect("a final answer")
+    tokio::time::timeout(PATIENCE, asked)
+        .await
+        .expect("a final answer")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -149,23 +187,44 @@ async fn a_resume_and_the_clients_retry_at_the_same_moment() {
             scene.pay(1, stuck).await
         };
         let (acted, _) = tokio::join!(kim.act(armed), retry);
-        assert!(is_done(&acted.outcome) || is_no(&acted.outcome), "{:?}", acted.outcome);
+        assert!(
+            is_done(&acted.outcome) || is_no(&acted.outcome),
+            "{:?}",
+            acted.outcome
+        );
         won += usize::from(is_done(&acted.outcome));
         lost += usize::from(is_no(&acted.outcome));
-        assert_eq!(insist(&scene, stuck).await, 201, "the client gets the one answer");
+        assert_eq!(
+            insist(&scene, stuck).await,
+            201,
+            "the client gets the one answer"
+        );
         paid_once(&scene, stuck).await;
     }
     println!("the console won {won}, the retry {lost} of {ROUNDS}");
     every_intent_ended(&scene).await;
     let seen = scene.close().await;
-    assert_eq!(seen.transactions.get("outcome adopt done").copied().unwrap_or(0), won);
+    assert_eq!(
+        seen.transactions
+            .get("outcome adopt done")
+            .copied()
+            .unwrap_or(0),
+        won
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_resume_and_the_recoverer_at_the_same_moment() {
     const RECORDS: usize = 16;
     // Awake every five seconds: it takes every lease that has expired, the oldest record first.
-    let mut scene = Scene::open("the recoverer", ServiceOptions { recoverer: Recoverer::On, ..by_hand() }).await;
+    let mut scene = Scene::open(
+        "the recoverer",
+        ServiceOptions {
+            recoverer: Recoverer::On,
+            ..by_hand()
+        },
+    )
+    .await;
     let login = scene.login("kim").await;
     let mut kim = scene.console("kim", &login).await;
     let records = scene.lost(RECORDS).await;
@@ -177,12 +236,18 @@ async fn a_resume_and_the_recoverer_at_the_same_moment() {
             loop {
                 match kim.armed(Request::Resume, stuck).await {
                     Ok(armed) => break Some(armed),
-                    Err(_) if scene.payments(&stuck.order).await.starts_with("succeeded") => break None,
+                    Err(_) if scene.payments(&stuck.order).await.starts_with("succeeded") => {
+                        break None;
+                    }
                     Err(_) => tokio::time::sleep(Duration::from_millis(20)).await,
                 }
             }
         };
-        armed.push(tokio::time::timeout(PATIENCE, made).await.expect("a plan, or the recoverer was first"));
+        armed.push(
+            tokio::time::timeout(PATIENCE, made)
+                .await
+                .expect("a plan, or the recoverer was first"),
+        );
     }
     // When it begins, the console begins from the other end: they meet.
     let begun = "SELECT least(1, count(*)) FROM idempotency_keys WHERE locked_by = 'recoverer'";
@@ -199,7 +264,10 @@ async fn a_resume_and_the_recoverer_at_the_same_moment() {
     for stuck in &records {
         paid_once(&scene, stuck).await;
     }
-    println!("the console finished {done}, the recoverer {} of {RECORDS}", RECORDS - done);
+    println!(
+        "the console finished {done}, the recoverer {} of {RECORDS}",
+        RECORDS - done
+    );
     every_intent_ended(&scene).await;
     scene.close().await;
 }
@@ -234,16 +302,26 @@ async fn closing_an_intent_and_its_change_at_the_same_moment() {
                 done += 1;
             }
             ("conflict", "done") => {
-                assert_eq!(scene.payments(&stuck.order).await, "unknown -", "a closed intent changes nothing");
+                assert_eq!(
+                    scene.payments(&stuck.order).await,
+                    "unknown -",
+                    "a closed intent changes nothing"
+                );
                 closed += 1;
             }
             _ => panic!("round {round}: {changed:?}, {ended:?}"),
         }
-        let outcomes = format!("SELECT count(*) FROM unstuck.action_log WHERE intent_id = {}", order["intent"]);
+        let outcomes = format!(
+            "SELECT count(*) FROM unstuck.action_log WHERE intent_id = {}",
+            order["intent"]
+        );
         assert_eq!(scene.number(&outcomes).await, 1);
         // Whatever came of it, the order sent once more does nothing.
         let before = scene.payments(&stuck.order).await;
-        assert_eq!(call(&mut changing, "do_adopt", &order).await.outcome, "conflict");
+        assert_eq!(
+            call(&mut changing, "do_adopt", &order).await.outcome,
+            "conflict"
+        );
         assert_eq!(scene.payments(&stuck.order).await, before);
     }
     println!("the change came first in {done}, the closing in {closed} of {ROUNDS}");

@@ -14,7 +14,9 @@ use crate::support::pty::{Ended, Line, Pty};
 /// Plays a recording. The address in the environment leads nowhere: whoever used it would hang or complain.
 fn replay(file: &Path) -> Pty {
     let file = file.to_str().expect("a name in UTF-8");
-    Launch::unstuck(&["replay", file]).env("UNSTUCK_DATABASE_URL", "postgres://nobody@192.0.2.1/none").start()
+    Launch::unstuck(&["replay", file])
+        .env("UNSTUCK_DATABASE_URL", "postgres://nobody@192.0.2.1/none")
+        .start()
 }
 
 #[track_caller]
@@ -28,7 +30,12 @@ fn assert_given_back(pty: &Pty) {
 fn a_demo_is_recorded_and_played_without_it() {
     let (place, folder) = (Place::new(), tempfile::tempdir().expect("a folder"));
     let file = folder.path().join("night.rec");
-    let mut pty = place.demo_with("oom-kill", &["--record", file.to_str().expect("a name in UTF-8")]).start();
+    let mut pty = place
+        .demo_with(
+            "oom-kill",
+            &["--record", file.to_str().expect("a name in UTF-8")],
+        )
+        .start();
     wait_for_console(&mut pty);
     pty.wait_for(r"2 Stuck [1-9]");
     pty.press(Key::Char('2'));
@@ -43,7 +50,10 @@ fn a_demo_is_recorded_and_played_without_it() {
     place.assert_nothing_left();
 
     let text = fs::read_to_string(&file).expect("a film");
-    assert_eq!(fs::metadata(&file).expect("a film").permissions().mode() & 0o777, 0o600);
+    assert_eq!(
+        fs::metadata(&file).expect("a film").permissions().mode() & 0o777,
+        0o600
+    );
     assert!(text.lines().count() > 10, "{text}");
 
     let mut pty = replay(&file);
@@ -72,5 +82,9 @@ fn a_demo_is_recorded_and_played_without_it() {
     pty.signal(Signal::SIGTERM);
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
     assert_given_back(&pty);
-    assert!(pty.screen().contains("The film is cut off"), "{}", pty.screen());
+    assert!(
+        pty.screen().contains("The film is cut off"),
+        "{}",
+        pty.screen()
+    );
 }

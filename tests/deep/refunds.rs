@@ -40,7 +40,9 @@ fn charges() -> Vec<Value> {
                 fate["amount_refunded"] = json!(2_000);
                 fate["refunds"]["data"] = json!([{"status": "succeeded", "amount": 2_000}]);
             }
-            ("a", order) if order > REFUNDED && order <= REFUNDED + IN_DOUBT / 2 => fate["disputed"] = json!(true),
+            ("a", order) if order > REFUNDED && order <= REFUNDED + IN_DOUBT / 2 => {
+                fate["disputed"] = json!(true)
+            }
             ("b", order) if order <= REFUNDED + IN_DOUBT => {
                 fate["refunds"]["data"] = json!([{"status": "pending", "amount": 2_000}]);
             }
@@ -61,21 +63,39 @@ async fn only_charges_that_are_surely_too_many_are_on_the_sheet() {
         "[environments.demo]\nkind = \"demo\"\n[providers.stripe]\nadapter = \"stripe\"\nbase_url = \"{}\"\n",
         stripe.console_url()
     );
-    let place = Place::new().file("unstuck.toml", &config).with("UNSTUCK_DATABASE_URL", &ground.url());
+    let place = Place::new()
+        .file("unstuck.toml", &config)
+        .with("UNSTUCK_DATABASE_URL", &ground.url());
     let place = place.with("UNSTUCK_STRIPE_KEY", "rk_test_1");
 
     let ran = place.run(&["triage", "ord_20", "--refunds", "refunds.csv"]);
     let left = TWICE - REFUNDED - IN_DOUBT;
-    assert!(ran.said.contains(&format!("{left} charges to give back, EUR {}.00", left * 20)), "{ran:?}");
     assert!(
-        ran.said.contains(&format!("refunded already: {REFUNDED} ")) && ran.said.contains("a person has to look"),
+        ran.said.contains(&format!(
+            "{left} charges to give back, EUR {}.00",
+            left * 20
+        )),
+        "{ran:?}"
+    );
+    assert!(
+        ran.said.contains(&format!("refunded already: {REFUNDED} "))
+            && ran.said.contains("a person has to look"),
         "{ran:?}"
     );
     let sheet = std::fs::read_to_string(place.path().join("refunds.csv")).unwrap();
-    let charges: BTreeSet<String> =
-        sheet.lines().skip(1).map(|row| row.split('"').nth(3).expect("a charge").to_owned()).collect();
+    let charges: BTreeSet<String> = sheet
+        .lines()
+        .skip(1)
+        .map(|row| row.split('"').nth(3).expect("a charge").to_owned())
+        .collect();
     let first = REFUNDED + IN_DOUBT + 1;
-    assert_eq!(charges, (first..=TWICE).map(|order| format!("pi_{order}b")).collect(), "{sheet}");
+    assert_eq!(
+        charges,
+        (first..=TWICE)
+            .map(|order| format!("pi_{order}b"))
+            .collect(),
+        "{sheet}"
+    );
     assert!(sheet.contains("\"refund-of-pi_20b\""), "{sheet}");
 
     let asked = stripe.only_read_by_consoles();
@@ -84,5 +104,8 @@ async fn only_charges_that_are_surely_too_many_are_on_the_sheet() {
         again.code == 3 && again.complained.contains("was not written"),
         "a sheet is never written over: {again:?}"
     );
-    assert!(asked > 0 && stripe.only_read_by_consoles() == asked, "and that is said before anybody is asked");
+    assert!(
+        asked > 0 && stripe.only_read_by_consoles() == asked,
+        "and that is said before anybody is asked"
+    );
 }

@@ -15,9 +15,16 @@ const MADE: &str = "CREATE TEMP VIEW made AS SELECT n, md5(n::text)::uuid AS uui
 
 /// Every file of `tests/fixtures/schemas`, by name.
 pub fn shapes() -> Vec<(String, String)> {
-    let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/schemas")).unwrap();
+    let files = std::fs::read_dir(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/schemas"
+    ))
+    .unwrap();
     let read = |file: std::fs::DirEntry| {
-        (file.file_name().display().to_string(), std::fs::read_to_string(file.path()).unwrap())
+        (
+            file.file_name().display().to_string(),
+            std::fs::read_to_string(file.path()).unwrap(),
+        )
     };
     files.map(|file| read(file.unwrap())).collect()
 }
@@ -34,26 +41,45 @@ pub struct Described {
 impl Described {
     pub async fn new(shape: &str, rows: u32, late: u32) -> Self {
         let mut database = fresh_database("a shape").await;
-        let login = database.create_login("reader", &["pg_read_all_data"]).await.unwrap();
+        let login = database
+            .create_login("reader", &["pg_read_all_data"])
+            .await
+            .unwrap();
         let mut admin = database.admin_options().connect().await.unwrap();
-        let made = MADE.replace("{rows}", &rows.to_string()).replace("{late}", &late.to_string());
-        sql::run(&mut admin, &format!("{made}; {shape}; ANALYZE")).await.unwrap_or_else(|why| panic!("{why}: {shape}"));
+        let made = MADE
+            .replace("{rows}", &rows.to_string())
+            .replace("{late}", &late.to_string());
+        sql::run(&mut admin, &format!("{made}; {shape}; ANALYZE"))
+            .await
+            .unwrap_or_else(|why| panic!("{why}: {shape}"));
         let url = database.login_options(&login).to_url_lossy().to_string();
         let place = Place::new().with("UNSTUCK_DATABASE_URL", &url);
         let ran = place.run(&["init", "--yes"]);
         assert_eq!(ran.code, 0, "{ran:?}: {shape}");
-        Self { admin, place, said: ran.said, url, database }
+        Self {
+            admin,
+            place,
+            said: ran.said,
+            url,
+            database,
+        }
     }
 
     fn check(&self, more: &[&str]) -> Value {
-        self.place.run(&[&["check", "--json"], more].concat()).said.parse().unwrap()
+        self.place
+            .run(&[&["check", "--json"], more].concat())
+            .said
+            .parse()
+            .unwrap()
     }
 }
 
 /// An alarm as the files write it: `5 unknown EUR 6250`.
 fn short(alarm: &Value) -> String {
     let count = alarm["what"].as_str().unwrap().split(' ').next().unwrap();
-    let money = alarm["money"].get(0).map(|sum| format!(" {} {}", sum["currency"], sum["minor"]));
+    let money = alarm["money"]
+        .get(0)
+        .map(|sum| format!(" {} {}", sum["currency"], sum["minor"]));
     format!("{count} {}{}", alarm["signal"], money.unwrap_or_default()).replace('"', "")
 }
 
@@ -61,10 +87,19 @@ fn short(alarm: &Value) -> String {
 async fn counts_and_money_are_right_and_a_good_day_is_good() {
     assert!(shapes().len() >= 10);
     for (name, shape) in shapes() {
-        let expected = shape.lines().find_map(|line| line.strip_prefix("-- alarms:")).unwrap().trim();
+        let expected = shape
+            .lines()
+            .find_map(|line| line.strip_prefix("-- alarms:"))
+            .unwrap()
+            .trim();
         let bad = Described::new(&shape, 40, 5).await;
         let said = bad.check(&["--audit"]);
-        let alarms: Vec<String> = said["alarms"].as_array().into_iter().flatten().map(short).collect();
+        let alarms: Vec<String> = said["alarms"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(short)
+            .collect();
         assert_eq!(alarms.join(", "), expected, "{name}: {said}\n{}", bad.said);
         let good = Described::new(&shape, 40, 0).await.check(&["--audit"]);
         assert_eq!(good["exit_code"], json!(0), "{name}: {good}");
@@ -73,20 +108,31 @@ async fn counts_and_money_are_right_and_a_good_day_is_good() {
 
 #[tokio::test]
 async fn what_nobody_confirmed_is_said_by_init_check_doctor_and_the_first_screen() {
-    let shop = Described::new(include_str!("../fixtures/schemas/states_are_times.sql"), 40, 5).await;
+    let shop = Described::new(
+        include_str!("../fixtures/schemas/states_are_times.sql"),
+        40,
+        5,
+    )
+    .await;
     let guess = "Not confirmed in unstuck.toml: payments.amount_unit";
-    for said in [&shop.said, &shop.place.run(&["check"]).said, &shop.place.run(&["doctor"]).said] {
+    for said in [
+        &shop.said,
+        &shop.place.run(&["check"]).said,
+        &shop.place.run(&["doctor"]).said,
+    ] {
         assert!(said.contains(guess), "{said}");
     }
-    let launch = crate::support::launch::Launch::unstuck(&[]).env("UNSTUCK_DATABASE_URL", &shop.url);
+    let launch =
+        crate::support::launch::Launch::unstuck(&[]).env("UNSTUCK_DATABASE_URL", &shop.url);
     launch.folder(shop.place.path()).start().wait_for(guess);
 }
 
 #[tokio::test]
 async fn old_rows_with_a_status_that_nobody_can_read_are_never_good() {
-    for table in
-        ["payments (id int PRIMARY KEY, amount numeric", "idempotency_keys (key text PRIMARY KEY, request_hash text"]
-    {
+    for table in [
+        "payments (id int PRIMARY KEY, amount numeric",
+        "idempotency_keys (key text PRIMARY KEY, request_hash text",
+    ] {
         let name = table.split(' ').next().unwrap();
         let shape = format!(
             "CREATE TABLE {table}, status text NOT NULL, created_at timestamptz);
@@ -94,6 +140,9 @@ async fn old_rows_with_a_status_that_nobody_can_read_are_never_good() {
         );
         let said = Described::new(&shape, 40, 5).await.check(&[]);
         assert_eq!(said["exit_code"], json!(3), "{said}");
-        assert!(said["line"].as_str().unwrap().contains("What status Q7 of"), "{said}");
+        assert!(
+            said["line"].as_str().unwrap().contains("What status Q7 of"),
+            "{said}"
+        );
     }
 }

@@ -27,27 +27,50 @@ struct Two {
 impl Two {
     async fn new(purpose: &str, fate: ChargeScript, limits: &[(&str, i64)]) -> Option<Self> {
         // Nobody takes up what is handed back: this is about the two people.
-        let options = ServiceOptions { recoverer: Recoverer::Down { why: "not needed" }, ..by_hand() };
+        let options = ServiceOptions {
+            recoverer: Recoverer::Down { why: "not needed" },
+            ..by_hand()
+        };
         let mut scene = Scene::open(purpose, options).await;
-        scene.run("SELECT unstuck.set_environment('demo', 'production')").await;
+        scene
+            .run("SELECT unstuck.set_environment('demo', 'production')")
+            .await;
         for (limit, value) in limits {
-            scene.run(&format!("SELECT unstuck.set_limit('{limit}', {value})")).await;
+            scene
+                .run(&format!("SELECT unstuck.set_limit('{limit}', {value})"))
+                .await;
         }
         let cast = vec![("K001-ABCD".to_owned(), "ord_1".to_owned(), fate)];
         let stuck = scene.stuck_as(cast.into_iter()).await.remove(0);
-        let kims = scene.database.create_login("kim", BOTH).await.expect("a login");
-        let lees = scene.database.create_login("lee", APPROVER).await.expect("a login");
+        let kims = scene
+            .database
+            .create_login("kim", BOTH)
+            .await
+            .expect("a login");
+        let lees = scene
+            .database
+            .create_login("lee", APPROVER)
+            .await
+            .expect("a login");
         let cluster = shared().await;
         let seat = |login, who| Seat::for_login(cluster, &scene, login, who, "production");
         let (Some(kim), Some(lee)) = (seat(&kims, "kim"), seat(&lees, "lee")) else {
             scene.close().await;
             return None;
         };
-        Some(Self { scene, stuck, kim, lee })
+        Some(Self {
+            scene,
+            stuck,
+            kim,
+            lee,
+        })
     }
 
     fn adopting() -> ChargeScript {
-        ChargeScript { answer: Answer::Lost, ..ChargeScript::default() }
+        ChargeScript {
+            answer: Answer::Lost,
+            ..ChargeScript::default()
+        }
     }
 }
 
@@ -97,7 +120,11 @@ fn ask(pty: &mut Pty) -> String {
     step(pty, r"ok DONE +Asked a second person");
     pty.wait_for(r"ok yes +ap_\d+: waits since");
     let said = pty.screen();
-    let hash = Regex::new(":approve ([0-9a-f]{6})").expect("a pattern").captures(&said).expect("a hash")[1].to_owned();
+    let hash = Regex::new(":approve ([0-9a-f]{6})")
+        .expect("a pattern")
+        .captures(&said)
+        .expect("a hash")[1]
+        .to_owned();
     pty.press(Key::Enter);
     pty.wait_for("TIMELINE|WHAT HAPPENED");
     hash
@@ -108,7 +135,11 @@ fn ask(pty: &mut Pty) -> String {
 fn confirm(pty: &mut Pty, pattern: &str) {
     step(pty, "not yet the same");
     let regex = Regex::new(pattern).expect("a pattern");
-    let phrase = regex.find(&pty.screen()).expect("a phrase on the screen").as_str().to_owned();
+    let phrase = regex
+        .find(&pty.screen())
+        .expect("a phrase on the screen")
+        .as_str()
+        .to_owned();
     pty.type_text(&phrase);
     step(pty, "the same: Enter");
     pty.press(Key::Enter);
@@ -141,8 +172,15 @@ const YES: &str = r"approve demo shop-eu \S+ EUR [\d.]+";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
-    let Some(two) = Two::new("a second person", Two::adopting(), &[]).await else { return };
-    let Two { scene, stuck, kim, lee } = two;
+    let Some(two) = Two::new("a second person", Two::adopting(), &[]).await else {
+        return;
+    };
+    let Two {
+        scene,
+        stuck,
+        kim,
+        lee,
+    } = two;
     let order = stuck.order.clone();
     tokio::task::spawn_blocking(move || {
         let (mut kim, mut lee) = (kim.sit(), lee.sit());
@@ -187,10 +225,24 @@ async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
     .await
     .unwrap();
     assert_eq!(scene.desk().charges(&stuck.order).len(), 1);
-    assert!(scene.payments(&stuck.order).await.starts_with("succeeded ch_"));
-    assert_eq!(scene.number("SELECT count(*) FROM unstuck.approval_use").await, 1);
+    assert!(
+        scene
+            .payments(&stuck.order)
+            .await
+            .starts_with("succeeded ch_")
+    );
+    assert_eq!(
+        scene
+            .number("SELECT count(*) FROM unstuck.approval_use")
+            .await,
+        1
+    );
     let seen = scene.close().await.transactions;
-    for one in ["outcome ask done", "outcome approve done", "outcome adopt done"] {
+    for one in [
+        "outcome ask done",
+        "outcome approve done",
+        "outcome adopt done",
+    ] {
         assert_eq!(seen.get(one), Some(&1), "{seen:?}");
     }
     assert_eq!(seen.get("outcome lookup found"), Some(&3), "{seen:?}");
@@ -198,10 +250,20 @@ async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_hand_back_is_asked_for_approved_and_stored() {
-    let fate = ChargeScript { answer: Answer::NeverArrived, ..ChargeScript::default() };
+    let fate = ChargeScript {
+        answer: Answer::NeverArrived,
+        ..ChargeScript::default()
+    };
     let limits = [("absence_gap_s", 1), ("settle_s", 0)];
-    let Some(two) = Two::new("a service retry", fate, &limits).await else { return };
-    let Two { scene, stuck, kim, lee } = two;
+    let Some(two) = Two::new("a service retry", fate, &limits).await else {
+        return;
+    };
+    let Two {
+        scene,
+        stuck,
+        kim,
+        lee,
+    } = two;
     let order = stuck.order.clone();
     tokio::task::spawn_blocking(move || {
         let (mut kim, mut lee) = (kim.sit(), lee.sit());
@@ -239,16 +301,32 @@ async fn a_hand_back_is_asked_for_approved_and_stored() {
     })
     .await
     .unwrap();
-    assert_eq!(scene.desk().charges(&stuck.order).len(), 0, "the console charges nothing");
-    assert_eq!(scene.number("SELECT count(*) FROM unstuck.resume_request").await, 1);
+    assert_eq!(
+        scene.desk().charges(&stuck.order).len(),
+        0,
+        "the console charges nothing"
+    );
+    assert_eq!(
+        scene
+            .number("SELECT count(*) FROM unstuck.resume_request")
+            .await,
+        1
+    );
     let seen = scene.close().await.transactions;
     assert_eq!(seen.get("outcome hand_back done"), Some(&1), "{seen:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_no_is_one_enter_and_binds_and_another_question_runs_out() {
-    let Some(two) = Two::new("a no", Two::adopting(), &[("break_glass_after_s", 1)]).await else { return };
-    let Two { scene, stuck, kim, lee } = two;
+    let Some(two) = Two::new("a no", Two::adopting(), &[("break_glass_after_s", 1)]).await else {
+        return;
+    };
+    let Two {
+        scene,
+        stuck,
+        kim,
+        lee,
+    } = two;
     let order = stuck.order.clone();
     let (kim, lee) = tokio::task::spawn_blocking(move || {
         let (mut kim, mut lee) = (kim.sit(), lee.sit());
@@ -264,7 +342,10 @@ async fn a_no_is_one_enter_and_binds_and_another_question_runs_out() {
         lee.wait_for("ok yes +refused by lee at");
         kim.wait_for("refused by lee at");
         // The glass does not help against a no.
-        resume(&mut kim, "Asked before: ap_1: refused by lee at .*: the customer says otherwise");
+        resume(
+            &mut kim,
+            "Asked before: ap_1: refused by lee at .*: the customer says otherwise",
+        );
         kim.press(Key::Char('b'));
         kim.wait_for("No request for this very plan waits");
         kim.press(Key::Escape);
@@ -272,7 +353,9 @@ async fn a_no_is_one_enter_and_binds_and_another_question_runs_out() {
     })
     .await
     .unwrap();
-    scene.run("SELECT unstuck.set_limit('approval_wait_s', 3)").await;
+    scene
+        .run("SELECT unstuck.set_limit('approval_wait_s', 3)")
+        .await;
     tokio::task::spawn_blocking(move || {
         let (mut kim, lee) = (kim, lee);
         kim.wait_for("TIMELINE|WHAT HAPPENED");
@@ -284,15 +367,39 @@ async fn a_no_is_one_enter_and_binds_and_another_question_runs_out() {
     })
     .await
     .unwrap();
-    assert!(scene.payments(&stuck.order).await.starts_with("unknown"), "{}", scene.payments(&stuck.order).await);
+    assert!(
+        scene.payments(&stuck.order).await.starts_with("unknown"),
+        "{}",
+        scene.payments(&stuck.order).await
+    );
     let seen = scene.close().await.transactions;
-    assert_eq!((seen.get("outcome refuse done"), seen.get("outcome ask done")), (Some(&1), Some(&2)), "{seen:?}");
+    assert_eq!(
+        (
+            seen.get("outcome refuse done"),
+            seen.get("outcome ask done")
+        ),
+        (Some(&1), Some(&2)),
+        "{seen:?}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_glass_is_broken_for_an_incident_and_a_question_is_taken_back() {
-    let Some(two) = Two::new("break glass", Two::adopting(), &[("break_glass_after_s", 2)]).await else { return };
-    let Two { scene, stuck, kim, lee: _ } = two;
+    let Some(two) = Two::new(
+        "break glass",
+        Two::adopting(),
+        &[("break_glass_after_s", 2)],
+    )
+    .await
+    else {
+        return;
+    };
+    let Two {
+        scene,
+        stuck,
+        kim,
+        lee: _,
+    } = two;
     let order = stuck.order.clone();
     tokio::task::spawn_blocking(move || {
         let mut kim = kim.sit();
@@ -339,16 +446,37 @@ async fn the_glass_is_broken_for_an_incident_and_a_question_is_taken_back() {
     .unwrap();
     let logged = "SELECT detail FROM unstuck.action_log WHERE action = 'adopt' AND result = 'done'";
     let logged = scene.text(logged).await;
-    assert!(logged.starts_with("BREAK GLASS, incident INC-7"), "{logged}");
+    assert!(
+        logged.starts_with("BREAK GLASS, incident INC-7"),
+        "{logged}"
+    );
     let seen = scene.close().await.transactions;
-    assert_eq!((seen.get("outcome withdraw done"), seen.get("outcome adopt done")), (Some(&1), Some(&1)), "{seen:?}");
+    assert_eq!(
+        (
+            seen.get("outcome withdraw done"),
+            seen.get("outcome adopt done")
+        ),
+        (Some(&1), Some(&1)),
+        "{seen:?}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_no_approver_is_told_so_and_nothing_is_decided() {
-    let Some(two) = Two::new("no approver", Two::adopting(), &[]).await else { return };
-    let Two { mut scene, stuck, kim, lee: _ } = two;
-    let pats = scene.database.create_login("pat", OPERATOR).await.expect("a login");
+    let Some(two) = Two::new("no approver", Two::adopting(), &[]).await else {
+        return;
+    };
+    let Two {
+        mut scene,
+        stuck,
+        kim,
+        lee: _,
+    } = two;
+    let pats = scene
+        .database
+        .create_login("pat", OPERATOR)
+        .await
+        .expect("a login");
     let pat = Seat::for_login(shared().await, &scene, &pats, "pat", "production").expect("a seat");
     let order = stuck.order.clone();
     tokio::task::spawn_blocking(move || {
@@ -358,8 +486,12 @@ async fn who_is_no_approver_is_told_so_and_nothing_is_decided() {
         look_up(&mut kim);
         let hash = ask(&mut kim);
         let line = here.check(&[]);
-        assert!(line.contains("1 plan waits for a second person (oldest "), "{line}");
-        let json: serde_json::Value = serde_json::from_str(&here.check(&["--json"])).expect("an object");
+        assert!(
+            line.contains("1 plan waits for a second person (oldest "),
+            "{line}"
+        );
+        let json: serde_json::Value =
+            serde_json::from_str(&here.check(&["--json"])).expect("an object");
         assert_eq!(json["waiting_for_approval"], 1, "{json}");
         open_the_request(&mut pat, &hash);
         pat.press(Key::Char('R'));
@@ -371,6 +503,11 @@ async fn who_is_no_approver_is_told_so_and_nothing_is_decided() {
     })
     .await
     .unwrap();
-    assert_eq!(scene.number("SELECT count(*) FROM unstuck.approval_decision").await, 0);
+    assert_eq!(
+        scene
+            .number("SELECT count(*) FROM unstuck.approval_decision")
+            .await,
+        0
+    );
     scene.close().await;
 }

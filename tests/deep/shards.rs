@@ -11,7 +11,10 @@ use guard::snapshot::{Lack, Signal};
 use payments::ids::RecordId;
 use payments::rule::RuleState;
 use serde_json::json;
-use sqlx::{AssertSqlSafe, ConnectOptions as _, Executor as _, SqlSafeStr as _, Statement as _, TypeInfo as _};
+use sqlx::{
+    AssertSqlSafe, ConnectOptions as _, Executor as _, SqlSafeStr as _, Statement as _,
+    TypeInfo as _,
+};
 use store::background::Background;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -32,8 +35,13 @@ async fn spread(ground: &mut Ground) -> [Cluster; 2] {
     let tables = "SELECT table_name::text, string_agg(column_name || ' ' || data_type, ', ' ORDER BY ordinal_position), \
         min(column_name::text) FILTER (WHERE column_name IN ('id', 'key', 'saga_id')) \
         FROM information_schema.columns WHERE table_schema = 'public' GROUP BY 1 HAVING bool_or(column_name IN ('id', 'key', 'saga_id'))";
-    let tables: Vec<(String, String, String)> = sqlx::query_as(tables).fetch_all(&mut ground.admin).await.unwrap();
-    ground.run("CREATE EXTENSION postgres_fdw; CREATE SCHEMA whole").await;
+    let tables: Vec<(String, String, String)> = sqlx::query_as(tables)
+        .fetch_all(&mut ground.admin)
+        .await
+        .unwrap();
+    ground
+        .run("CREATE EXTENSION postgres_fdw; CREATE SCHEMA whole")
+        .await;
     for (name, columns, by) in &tables {
         ground
             .run(&format!(
@@ -42,7 +50,10 @@ async fn spread(ground: &mut Ground) -> [Cluster; 2] {
             .await;
     }
     for (nth, shard) in shards.iter().enumerate() {
-        let (host, port) = (shard.directory().unwrap().join("s").display().to_string(), shard.loopback().unwrap().0);
+        let (host, port) = (
+            shard.directory().unwrap().join("s").display().to_string(),
+            shard.loopback().unwrap().0,
+        );
         let server = format!(
             "CREATE SERVER shard{nth} FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '{host}', port '{port}', dbname 'postgres', use_remote_estimate 'true');
              CREATE USER MAPPING FOR PUBLIC SERVER shard{nth} OPTIONS (user 'postgres', password_required 'false')"
@@ -50,38 +61,80 @@ async fn spread(ground: &mut Ground) -> [Cluster; 2] {
         ground.run(&server).await;
         let mut there = shard.admin_options().connect().await.unwrap();
         for (name, columns, _) in &tables {
-            sql::run(&mut there, &format!("CREATE TABLE {name}_{nth} ({columns})")).await.unwrap();
-            let part = format!("PARTITION OF {name} FOR VALUES WITH (MODULUS 2, REMAINDER {nth}) SERVER shard{nth}");
-            ground.run(&format!("CREATE FOREIGN TABLE {name}_{nth} {part}")).await;
+            sql::run(
+                &mut there,
+                &format!("CREATE TABLE {name}_{nth} ({columns})"),
+            )
+            .await
+            .unwrap();
+            let part = format!(
+                "PARTITION OF {name} FOR VALUES WITH (MODULUS 2, REMAINDER {nth}) SERVER shard{nth}"
+            );
+            ground
+                .run(&format!("CREATE FOREIGN TABLE {name}_{nth} {part}"))
+                .await;
         }
     }
     for (name, _, _) in &tables {
-        ground.run(&format!("INSERT INTO {name} SELECT * FROM whole.{name}")).await;
+        ground
+            .run(&format!("INSERT INTO {name} SELECT * FROM whole.{name}"))
+            .await;
     }
-    assert_eq!(ground.number("SELECT count(DISTINCT tableoid) FROM payments").await, 2);
+    assert_eq!(
+        ground
+            .number("SELECT count(DISTINCT tableoid) FROM payments")
+            .await,
+        2
+    );
     shards
 }
 
 /// The rows of a question over the tables of one schema, with parameters that find something.
 async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<String> {
-    ground.run(&format!("SET LOCAL search_path = {schema}")).await;
-    let now: DateTime<Utc> = sqlx::query_scalar("SELECT now()").fetch_one(&mut ground.admin).await.unwrap();
-    let text =
-        format!("SELECT q::text AS {schema} FROM ({}) q WHERE q::text NOT LIKE '(xmin,%' ORDER BY 1", checked.sql());
-    let statement = ground.admin.prepare(AssertSqlSafe(text).into_sql_str()).await.unwrap();
+    ground
+        .run(&format!("SET LOCAL search_path = {schema}"))
+        .await;
+    let now: DateTime<Utc> = sqlx::query_scalar("SELECT now()")
+        .fetch_one(&mut ground.admin)
+        .await
+        .unwrap();
+    let text = format!(
+        "SELECT q::text AS {schema} FROM ({}) q WHERE q::text NOT LIKE '(xmin,%' ORDER BY 1",
+        checked.sql()
+    );
+    let statement = ground
+        .admin
+        .prepare(AssertSqlSafe(text).into_sql_str())
+        .await
+        .unwrap();
     let is = |part: &str| checked.file().contains(part);
     let mut times = [-30, 1].map(|days| now + TimeDelta::days(days)).into_iter();
     let mut query = statement.query_scalar();
-    for (nth, kind) in statement.parameters().unwrap().unwrap_left().iter().enumerate() {
+    for (nth, kind) in statement
+        .parameters()
+        .unwrap()
+        .unwrap_left()
+        .iter()
+        .enumerate()
+    {
         query = match kind.name() {
-            "TEXT" => query.bind(if nth == 0 && !is("get_find") { "acme" } else { "k-102" }),
+            "TEXT" => query.bind(if nth == 0 && !is("get_find") {
+                "acme"
+            } else {
+                "k-102"
+            }),
             "TIMESTAMPTZ" => query.bind(times.next()),
             "JSONB" if is("rules") => query.bind(json!(policy().rules)),
-            "JSONB" => query.bind(json!([{"n": 0, "refs": [], "payment": "P-102", "minor": 4200, "exponent": 2}])),
+            "JSONB" => query.bind(
+                json!([{"n": 0, "refs": [], "payment": "P-102", "minor": 4200, "exponent": 2}]),
+            ),
             _ => query.bind(if nth == 0 { 5_i64 } else { 500 }),
         };
     }
-    query.fetch_all(&mut ground.admin).await.unwrap_or_else(|why| panic!("{}: {why}", checked.file()))
+    query
+        .fetch_all(&mut ground.admin)
+        .await
+        .unwrap_or_else(|why| panic!("{}: {why}", checked.file()))
 }
 
 #[tokio::test]
@@ -89,7 +142,10 @@ async fn every_question_and_rule_gives_the_rows_that_it_gives_on_one_server() {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.run(include_str!("../fixtures/others.sql")).await;
     for number in 1..=16 {
-        let file = format!("{}/tests/fixtures/violations/i{number:02}.sql", env!("CARGO_MANIFEST_DIR"));
+        let file = format!(
+            "{}/tests/fixtures/violations/i{number:02}.sql",
+            env!("CARGO_MANIFEST_DIR")
+        );
         ground.run(&std::fs::read_to_string(file).unwrap()).await;
     }
     let _shards = spread(&mut ground).await;
@@ -100,7 +156,12 @@ async fn every_question_and_rule_gives_the_rows_that_it_gives_on_one_server() {
     let mut empty = Vec::new();
     for checked in questions.chain(profile.rules.iter().map(|rule| &rule.checked)) {
         let whole = rows(&mut ground, "whole", checked).await;
-        assert_eq!(rows(&mut ground, "public", checked).await, whole, "{}", checked.file());
+        assert_eq!(
+            rows(&mut ground, "public", checked).await,
+            whole,
+            "{}",
+            checked.file()
+        );
         if whole.is_empty() && !checked.sql().contains("unstuck.") {
             empty.push(checked.file());
         }
@@ -116,17 +177,57 @@ async fn work_on(options: &StoreOptions) -> RecordId {
     while store.run_background().await.unwrap() != Background::Idle {}
     let snapshot = store.poll().await.unwrap();
     assert_eq!(snapshot.unanswered(), []);
-    assert_eq!(snapshot.pulse_of(Signal::Unknown).unwrap().money.to_string(), "EUR 42.00");
-    let asked = snapshot.rules.iter().filter(|report| !matches!(report.state, RuleState::Off { .. }));
-    assert_eq!(asked.clone().count(), if options.mapping.is_some() { 3 } else { 16 });
+    assert_eq!(
+        snapshot
+            .pulse_of(Signal::Unknown)
+            .unwrap()
+            .money
+            .to_string(),
+        "EUR 42.00"
+    );
+    let asked = snapshot
+        .rules
+        .iter()
+        .filter(|report| !matches!(report.state, RuleState::Off { .. }));
+    assert_eq!(
+        asked.clone().count(),
+        if options.mapping.is_some() { 3 } else { 16 }
+    );
     let broken = asked.filter(|report| !matches!(report.state, RuleState::Holds { .. }));
-    let broken: Vec<_> = broken.map(|report| (report.rule.id.as_str(), report.breaches().len())).collect();
+    let broken: Vec<_> = broken
+        .map(|report| (report.rule.id.as_str(), report.breaches().len()))
+        .collect();
     assert_eq!(broken, [("I1", 1)]);
-    let id = store.find(&SearchTerm::Id("P-102".to_owned())).await.unwrap().remove(0).id;
-    assert!(snapshot.unknown.value().unwrap().iter().any(|record| record.id == id));
-    assert_eq!(store.case(&id).await.unwrap().unwrap().payments.unwrap().len(), 1);
+    let id = store
+        .find(&SearchTerm::Id("P-102".to_owned()))
+        .await
+        .unwrap()
+        .remove(0)
+        .id;
+    assert!(
+        snapshot
+            .unknown
+            .value()
+            .unwrap()
+            .iter()
+            .any(|record| record.id == id)
+    );
+    assert_eq!(
+        store
+            .case(&id)
+            .await
+            .unwrap()
+            .unwrap()
+            .payments
+            .unwrap()
+            .len(),
+        1
+    );
     let facts = found_paid(&store, &id).await;
-    assert!(facts.evidence.len() == 1 && !facts.timeline.value().unwrap().is_empty(), "{facts:?}");
+    assert!(
+        facts.evidence.len() == 1 && !facts.timeline.value().unwrap().is_empty(),
+        "{facts:?}"
+    );
     for request in [Request::Note, Request::HandOver] {
         let outcome = act(&store, &id, request).await;
         assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
@@ -137,33 +238,68 @@ async fn work_on(options: &StoreOptions) -> RecordId {
 }
 
 fn doctor(ground: &Ground, configuration: &str) -> String {
-    Place::new().with("UNSTUCK_DATABASE_URL", &ground.url()).file("unstuck.toml", configuration).run(&["doctor"]).said
+    Place::new()
+        .with("UNSTUCK_DATABASE_URL", &ground.url())
+        .file("unstuck.toml", configuration)
+        .run(&["doctor"])
+        .said
 }
 
 #[tokio::test]
 async fn the_reference_tables_are_read_and_noted_and_no_payment_is_changed() {
     let mut ground = Ground::new(Tables::Plain).await;
-    ground.run(include_str!("../fixtures/violations/i01.sql")).await;
+    ground
+        .run(include_str!("../fixtures/violations/i01.sql"))
+        .await;
     let shards = spread(&mut ground).await;
     install_unstuck(&ground.database).await;
-    ground.run(&format!("GRANT unstuck_operator TO {}", ground.login.name)).await;
+    ground
+        .run(&format!("GRANT unstuck_operator TO {}", ground.login.name))
+        .await;
     let id = work_on(&ground.options()).await;
     let store = ground.store();
     let outcome = act(&store, &id, Request::Resume).await;
-    assert!(matches!(&outcome, Outcome::Refused { why } if why.contains("not one commit")), "{outcome:?}");
-    assert_eq!(ground.text("SELECT status FROM payments WHERE id = 'P-102'").await, "unknown");
+    assert!(
+        matches!(&outcome, Outcome::Refused { why } if why.contains("not one commit")),
+        "{outcome:?}"
+    );
+    assert_eq!(
+        ground
+            .text("SELECT status FROM payments WHERE id = 'P-102'")
+            .await,
+        "unknown"
+    );
     let said = doctor(&ground, "");
-    assert!(said.contains("--  off: do_adopt, ") && said.contains("not one commit"), "{said}");
-    assert!(said.contains("run unstuck doctor on each") && !said.contains("CREATE INDEX"), "{said}");
+    assert!(
+        said.contains("--  off: do_adopt, ") && said.contains("not one commit"),
+        "{said}"
+    );
+    assert!(
+        said.contains("run unstuck doctor on each") && !said.contains("CREATE INDEX"),
+        "{said}"
+    );
 
     // Half of the payments are no count, and our own server is not lost.
     store.poll().await.unwrap();
     shards[1].kill9().unwrap();
     let half = store.poll().await.unwrap();
     let why = half.pulse.unanswered().unwrap();
-    assert!(why.contains("holds a part of the tables is away") && why.contains("shard1"), "{why}");
+    assert!(
+        why.contains("holds a part of the tables is away") && why.contains("shard1"),
+        "{why}"
+    );
     shards[1].restart().await.unwrap();
-    assert_eq!(store.poll().await.unwrap().pulse_of(Signal::Stuck).unwrap().count.least(), 2);
+    assert_eq!(
+        store
+            .poll()
+            .await
+            .unwrap()
+            .pulse_of(Signal::Stuck)
+            .unwrap()
+            .count
+            .least(),
+        2
+    );
 }
 
 const DESCRIBED: &str = r#"
@@ -186,39 +322,92 @@ const DESCRIBED: &str = r#"
 #[tokio::test]
 async fn over_a_mapping_people_decide_as_on_one_server() {
     let mut ground = Ground::new(Tables::Plain).await;
-    ground.run(include_str!("../fixtures/violations/i01.sql")).await;
-    ground.run("UPDATE payments SET status = 'failed' WHERE status IN ('created', 'pending')").await;
+    ground
+        .run(include_str!("../fixtures/violations/i01.sql"))
+        .await;
+    ground
+        .run("UPDATE payments SET status = 'failed' WHERE status IN ('created', 'pending')")
+        .await;
     let _shards = spread(&mut ground).await;
-    let (mapping, owner) = (described(DESCRIBED), StoreOptions::new(ground.database.admin_options()));
-    install::apply(&owner, &mapping::install::script(&mapping, &owner).await.unwrap(), &demo()).await.unwrap();
-    ground.run(&format!("GRANT unstuck_operator TO {}", ground.login.name)).await;
+    let (mapping, owner) = (
+        described(DESCRIBED),
+        StoreOptions::new(ground.database.admin_options()),
+    );
+    install::apply(
+        &owner,
+        &mapping::install::script(&mapping, &owner).await.unwrap(),
+        &demo(),
+    )
+    .await
+    .unwrap();
+    ground
+        .run(&format!("GRANT unstuck_operator TO {}", ground.login.name))
+        .await;
     let mut options = ground.options();
     options.mapping = Some(Arc::new(mapping));
     let id = work_on(&options).await;
     let outcome = act(&PgStore::new(options), &id, Request::Resume).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
-    assert_eq!(ground.text("SELECT payment_id FROM unstuck.recoverer_decisions()").await, "P-102");
+    assert_eq!(
+        ground
+            .text("SELECT payment_id FROM unstuck.recoverer_decisions()")
+            .await,
+        "P-102"
+    );
     let said = doctor(&ground, DESCRIBED);
-    assert!(said.contains("rows of public.payments are on other servers") && said.contains("off: do_hold"), "{said}");
-    assert!(said.contains("is as this version installs it") && !said.contains("contract:"), "{said}");
+    assert!(
+        said.contains("rows of public.payments are on other servers")
+            && said.contains("off: do_hold"),
+        "{said}"
+    );
+    assert!(
+        said.contains("is as this version installs it") && !said.contains("contract:"),
+        "{said}"
+    );
 }
 
 /// Installs as an administrator does, on a PostgreSQL that poses as Citus.
 async fn as_on_citus(configuration: &str) -> Ground {
     let mut ground = Ground::new(Tables::Plain).await;
-    ground.run(include_str!("../fixtures/violations/i01.sql")).await;
-    ground.run(&format!("REVOKE SELECT ON ALL TABLES IN SCHEMA public FROM {}", ground.login.name)).await;
+    ground
+        .run(include_str!("../fixtures/violations/i01.sql"))
+        .await;
+    ground
+        .run(&format!(
+            "REVOKE SELECT ON ALL TABLES IN SCHEMA public FROM {}",
+            ground.login.name
+        ))
+        .await;
     ground.pose_as_citus().await;
     let owner = ground.database.admin_options().to_url_lossy().to_string();
-    let place = Place::new().with("UNSTUCK_INSTALL_DATABASE_URL", &owner).file("unstuck.toml", configuration);
-    let ran = place.run(&["install", "--apply", "--environment", "demo", "--kind", "demo"]);
+    let place = Place::new()
+        .with("UNSTUCK_INSTALL_DATABASE_URL", &owner)
+        .file("unstuck.toml", configuration);
+    let ran = place.run(&[
+        "install",
+        "--apply",
+        "--environment",
+        "demo",
+        "--kind",
+        "demo",
+    ]);
     assert_eq!(ran.code, 0, "{ran:?}");
-    let role = ran.said.split_whitespace().find(|word| word.starts_with("unstuck_operator")).unwrap();
-    ground.run(&format!("GRANT {role} TO {}", ground.login.name)).await;
-    let columns = "SELECT count(*) FROM pg_attribute WHERE attacl IS NOT NULL AND attrelid >= 16384";
+    let role = ran
+        .said
+        .split_whitespace()
+        .find(|word| word.starts_with("unstuck_operator"))
+        .unwrap();
+    ground
+        .run(&format!("GRANT {role} TO {}", ground.login.name))
+        .await;
+    let columns =
+        "SELECT count(*) FROM pg_attribute WHERE attacl IS NOT NULL AND attrelid >= 16384";
     let reach = "SELECT count(*) FROM pg_proc f, pg_class c WHERE f.pronamespace = 'unstuck'::regnamespace \
         AND c.relnamespace = 'public'::regnamespace AND has_table_privilege(f.proowner, c.oid, 'SELECT, INSERT, UPDATE')";
-    assert_eq!([ground.number(columns).await, ground.number(reach).await], [0, 0]);
+    assert_eq!(
+        [ground.number(columns).await, ground.number(reach).await],
+        [0, 0]
+    );
     ground
 }
 
@@ -226,18 +415,32 @@ async fn as_on_citus(configuration: &str) -> Ground {
 async fn nothing_is_decided(ground: &Ground, options: StoreOptions, configuration: &str) {
     let id = work_on(&options).await;
     let store = PgStore::new(options);
-    assert!(store.connect().await.unwrap().closed[&Request::Resume].contains("On Citus nothing is decided"));
+    assert!(
+        store.connect().await.unwrap().closed[&Request::Resume]
+            .contains("On Citus nothing is decided")
+    );
     let outcome = act(&store, &id, Request::Resume).await;
-    assert!(matches!(&outcome, Outcome::Refused { why } if why.contains("On Citus")), "{outcome:?}");
+    assert!(
+        matches!(&outcome, Outcome::Refused { why } if why.contains("On Citus")),
+        "{outcome:?}"
+    );
     let said = doctor(ground, configuration);
-    assert!(said.contains("get_approvals, get_requests, do_adopt, "), "{said}");
-    assert!(said.contains("is as this version installs it") && !said.contains("contract:"), "{said}");
+    assert!(
+        said.contains("get_approvals, get_requests, do_adopt, "),
+        "{said}"
+    );
+    assert!(
+        said.contains("is as this version installs it") && !said.contains("contract:"),
+        "{said}"
+    );
 }
 
 #[tokio::test]
 async fn as_on_citus_a_mapping_is_read_and_noted() {
     let mut ground = as_on_citus(DESCRIBED).await;
-    ground.run("UPDATE payments SET status = 'failed' WHERE status IN ('created', 'pending')").await;
+    ground
+        .run("UPDATE payments SET status = 'failed' WHERE status IN ('created', 'pending')")
+        .await;
     let mut options = ground.options();
     options.mapping = Some(Arc::new(described(DESCRIBED)));
     Box::pin(nothing_is_decided(&ground, options, DESCRIBED)).await;
@@ -261,22 +464,53 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
     failing(&mut ground, "api_requests", "STABLE", with_values).await;
     Box::pin(nothing_is_decided(&ground, ground.options(), "")).await;
 
-    failing(&mut ground, "saga_steps", "IMMUTABLE", "RAISE feature_not_supported USING MESSAGE = 'complex joins'")
-        .await;
+    failing(
+        &mut ground,
+        "saga_steps",
+        "IMMUTABLE",
+        "RAISE feature_not_supported USING MESSAGE = 'complex joins'",
+    )
+    .await;
     let too_much = "RAISE internal_error USING MESSAGE = 'the intermediate result size exceeds citus.max_intermediate_result_size'";
     failing(&mut ground, "payment_attempts", "STABLE", too_much).await;
     let store = ground.store();
     store.connect().await.unwrap();
     let snapshot = store.poll().await.unwrap();
-    let sagas = &snapshot.rules.iter().find(|report| report.rule.id == "I13").unwrap().state;
-    assert!(matches!(sagas, RuleState::Off { why } if why.contains("cannot run it: complex joins")), "{sagas:?}");
-    assert!(snapshot.stuck.unanswered().unwrap().contains("Citus would copy more than 16 MB"));
+    let sagas = &snapshot
+        .rules
+        .iter()
+        .find(|report| report.rule.id == "I13")
+        .unwrap()
+        .state;
+    assert!(
+        matches!(sagas, RuleState::Off { why } if why.contains("cannot run it: complex joins")),
+        "{sagas:?}"
+    );
+    assert!(
+        snapshot
+            .stuck
+            .unanswered()
+            .unwrap()
+            .contains("Citus would copy more than 16 MB")
+    );
     assert_eq!(snapshot.pulse_of(Signal::Stuck).unwrap().count.least(), 2);
     assert!(doctor(&ground, "").contains("--  off: I13: "));
 
-    failing(&mut ground, "payment_transitions", "IMMUTABLE", "RAISE feature_not_supported").await;
+    failing(
+        &mut ground,
+        "payment_transitions",
+        "IMMUTABLE",
+        "RAISE feature_not_supported",
+    )
+    .await;
     let facts = ground.store().connect().await.unwrap();
-    assert!(facts.off.iter().any(|off| off.question == "I6" && off.lack == Lack::Failed), "it is critical: {facts:?}");
+    assert!(
+        facts
+            .off
+            .iter()
+            .any(|off| off.question == "I6" && off.lack == Lack::Failed),
+        "it is critical: {facts:?}"
+    );
 }
 
 #[tokio::test]
@@ -284,7 +518,13 @@ async fn an_installation_for_one_server_is_not_cut_down_to_that_for_citus() {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.pose_as_citus().await;
     let owner = StoreOptions::new(ground.database.admin_options());
-    let refused = install::apply(&owner, &citus::script(None, &owner).await.unwrap(), &demo()).await;
-    assert!(refused.unwrap_err().to_string().contains("Take it out first"));
+    let refused =
+        install::apply(&owner, &citus::script(None, &owner).await.unwrap(), &demo()).await;
+    assert!(
+        refused
+            .unwrap_err()
+            .to_string()
+            .contains("Take it out first")
+    );
     assert_eq!(ground.store().differences().await.unwrap(), [""; 0]);
 }

@@ -37,31 +37,46 @@ async fn sold_for_an_hour(world: &World) {
         ) SELECT id || ' ' || extract(epoch FROM at)::bigint FROM sold ORDER BY at";
     let sold = ask(world, SOLD).await;
     ask(world, "ANALYZE").await;
-    world.provider().remember(sold.iter().map(|row| row.split_once(' ').unwrap()).map(|(id, created)| Charge {
-        id: id.to_owned(),
-        reference: Some(id.to_owned()),
-        idempotency_key: None,
-        order_id: id.to_owned(),
-        status: ChargeStatus::Succeeded,
-        amount: 500,
-        captured: 500,
-        refunded: 0,
-        currency: "EUR".to_owned(),
-        created: created.parse().unwrap(),
-        livemode: false,
-        failure_code: None,
-    }));
+    world
+        .provider()
+        .remember(
+            sold.iter()
+                .map(|row| row.split_once(' ').unwrap())
+                .map(|(id, created)| Charge {
+                    id: id.to_owned(),
+                    reference: Some(id.to_owned()),
+                    idempotency_key: None,
+                    order_id: id.to_owned(),
+                    status: ChargeStatus::Succeeded,
+                    amount: 500,
+                    captured: 500,
+                    refunded: 0,
+                    currency: "EUR".to_owned(),
+                    created: created.parse().unwrap(),
+                    livemode: false,
+                    failure_code: None,
+                }),
+        );
 }
 
 /// A way to the server that goes mute while the switch is on; what was open then is cut afterwards.
 async fn network(server: u16) -> (u16, watch::Sender<bool>) {
-    let (listener, (switch, mute)) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), watch::channel(false));
+    let (listener, (switch, mute)) = (
+        TcpListener::bind("127.0.0.1:0").await.unwrap(),
+        watch::channel(false),
+    );
     let port = listener.local_addr().unwrap().port();
     tokio::spawn(async move {
         while let Ok((mut client, _)) = listener.accept().await {
-            let (mut mute, mut server) = (mute.clone(), TcpStream::connect(("127.0.0.1", server)).await.unwrap());
+            let (mut mute, mut server) = (
+                mute.clone(),
+                TcpStream::connect(("127.0.0.1", server)).await.unwrap(),
+            );
             tokio::spawn(async move {
-                client.set_nodelay(true).and(server.set_nodelay(true)).unwrap();
+                client
+                    .set_nodelay(true)
+                    .and(server.set_nodelay(true))
+                    .unwrap();
                 tokio::select! {
                     _ = copy_bidirectional(&mut client, &mut server) => {}
                     _ = mute.wait_for(|is_mute| *is_mute) => {}
@@ -77,14 +92,31 @@ async fn network(server: u16) -> (u16, watch::Sender<bool>) {
 async fn service_faults(world: &World, mut dice: fastrand::Rng, until: Instant) {
     let usual = ResponseMode::default();
     let mut modes = [
-        ResponseMode { latency: Duration::from_secs(1), ..usual },
-        ResponseMode { latency: Duration::from_secs(3), ..usual },
-        ResponseMode { charging: Reach::Silent, ..usual },
-        ResponseMode { charging: Reach::Unavailable, reading: Reach::Unavailable, ..usual },
+        ResponseMode {
+            latency: Duration::from_secs(1),
+            ..usual
+        },
+        ResponseMode {
+            latency: Duration::from_secs(3),
+            ..usual
+        },
+        ResponseMode {
+            charging: Reach::Silent,
+            ..usual
+        },
+        ResponseMode {
+            charging: Reach::Unavailable,
+            reading: Reach::Unavailable,
+            ..usual
+        },
     ];
     // In turns, so that a short run has each.
     dice.shuffle(&mut modes);
-    for mode in modes.into_iter().cycle().take_while(|_| Instant::now() < until) {
+    for mode in modes
+        .into_iter()
+        .cycle()
+        .take_while(|_| Instant::now() < until)
+    {
         world.provider().set_mood(mode);
         world.service().lock().await.kill_recoverer();
         sleep(Duration::from_secs(dice.u64(2..6))).await;
@@ -99,7 +131,12 @@ async fn service_faults(world: &World, mut dice: fastrand::Rng, until: Instant) 
 }
 
 /// The console loses its network or its connections, or waits behind a lock.
-async fn database_faults(world: &World, mute: &watch::Sender<bool>, mut dice: fastrand::Rng, until: Instant) {
+async fn database_faults(
+    world: &World,
+    mute: &watch::Sender<bool>,
+    mut dice: fastrand::Rng,
+    until: Instant,
+) {
     const CUT: &str = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity
         WHERE datname = current_database() AND usename LIKE 'console%' AND client_addr IS NOT NULL";
     for turn in (dice.u32(..3)..).take_while(|_| Instant::now() < until) {
@@ -124,7 +161,10 @@ async fn second_operator(world: &World, console: &mut Console, until: Instant) {
         for found in ask(world, EXPIRED).await {
             let (scope, key) = found.split_once(' ').unwrap();
             for request in [Request::LookUp, Request::Resume] {
-                if let Some(armed) = console.armed_if_read(request, &RecordId::new(scope, key)).await {
+                if let Some(armed) = console
+                    .armed_if_read(request, &RecordId::new(scope, key))
+                    .await
+                {
                     console.act(armed).await;
                 }
             }
@@ -136,12 +176,27 @@ async fn second_operator(world: &World, console: &mut Console, until: Instant) {
 /// Resident KiB and open descriptors.
 fn size(console: &Pty) -> (usize, usize) {
     let status = fs::read_to_string(format!("/proc/{}/status", console.pid())).unwrap();
-    let resident = Regex::new(r"RssAnon:\s+(\d+)").unwrap().captures(&status).unwrap()[1].parse().unwrap();
-    (resident, fs::read_dir(format!("/proc/{}/fd", console.pid())).unwrap().count())
+    let resident = Regex::new(r"RssAnon:\s+(\d+)")
+        .unwrap()
+        .captures(&status)
+        .unwrap()[1]
+        .parse()
+        .unwrap();
+    (
+        resident,
+        fs::read_dir(format!("/proc/{}/fd", console.pid()))
+            .unwrap()
+            .count(),
+    )
 }
 
 fn charged(world: &World, order: &str) -> usize {
-    world.provider().charges(order).iter().filter(|charge| charge.captured > 0).count()
+    world
+        .provider()
+        .charges(order)
+        .iter()
+        .filter(|charge| charge.captured > 0)
+        .count()
 }
 
 /// Holds every good word of the screen against the tables and the provider's ledger, and now and then
@@ -154,7 +209,10 @@ async fn first_operator(world: &World, console: &Pty, until: Instant) -> Vec<(us
         let screen = console.screen();
         if let Some(found) = good.captures(&screen) {
             // The age is rounded, and drawn once a second.
-            let then = format!("timestamptz '{seen_at}' - interval '{} s' - interval '3 s'", &found[1]);
+            let then = format!(
+                "timestamptz '{seen_at}' - interval '{} s' - interval '3 s'",
+                &found[1]
+            );
             let wrong = format!(
                 "SELECT key FROM payments WHERE status = 'unknown' AND updated_at < {then} UNION ALL
                  SELECT key FROM idempotency_keys WHERE status = 'processing' AND locked_until + interval '5 s' < {then}"
@@ -166,7 +224,11 @@ async fn first_operator(world: &World, console: &Pty, until: Instant) -> Vec<(us
                  HAVING bool_and(status <> 'succeeded') AND max(created_at) < {then} - interval '2 min'"
             );
             for order in ask(world, &unpaid).await {
-                assert_eq!(charged(world, &order), 0, "a false OK, {order} is charged:\n{screen}");
+                assert_eq!(
+                    charged(world, &order),
+                    0,
+                    "a false OK, {order} is charged:\n{screen}"
+                );
             }
             calm += 1;
         }
@@ -179,7 +241,10 @@ async fn first_operator(world: &World, console: &Pty, until: Instant) -> Vec<(us
         sizes.push(size(console));
         sleep(Duration::from_millis(500)).await;
     }
-    println!("{} looks: {calm} said OK and were right, {red} were red", sizes.len());
+    println!(
+        "{} looks: {calm} said OK and were right, {red} were red",
+        sizes.len()
+    );
     assert!(calm > 0 && red > 0);
     sizes
 }
@@ -187,12 +252,20 @@ async fn first_operator(world: &World, console: &Pty, until: Instant) -> Vec<(us
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
     let (cluster, seed) = (shared().await, setting("UNSTUCK_SEED", 11));
-    let Some((server, _)) = cluster.loopback().filter(|_| cfg!(target_os = "linux")) else { return };
-    let options = WorldOptions { seed, traffic: TrafficRate::PerSecond(4), ..WorldOptions::quiet(None) };
+    let Some((server, _)) = cluster.loopback().filter(|_| cfg!(target_os = "linux")) else {
+        return;
+    };
+    let options = WorldOptions {
+        seed,
+        traffic: TrafficRate::PerSecond(4),
+        ..WorldOptions::quiet(None)
+    };
     let world = Box::pin(World::start_in(cluster, options)).await.unwrap();
     sold_for_an_hour(&world).await;
     let (port, mute) = network(server).await;
-    let address = world.console_url().replace(&format!(":{server}/"), &format!(":{port}/"));
+    let address = world
+        .console_url()
+        .replace(&format!(":{server}/"), &format!(":{port}/"));
     let team = Team::new(&world.provider_url(), &[("demo", address)]).await;
     let mut console = team.console(&["--act"]).start();
     console.wait_for("Nothing stuck");
@@ -208,34 +281,66 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
         database_faults(&world, &mute, dice.fork(), until),
     );
 
-    let early = format!("id NOT LIKE 'past%' AND created_at < '{}'", ask(&world, "SELECT now()").await[0]);
+    let early = format!(
+        "id NOT LIKE 'past%' AND created_at < '{}'",
+        ask(&world, "SELECT now()").await[0]
+    );
     let open = format!(
         "SELECT key FROM payments WHERE {early} AND status NOT IN ('succeeded', 'failed') UNION ALL
          SELECT 'intent ' || i.action FROM unstuck.action_log i
          WHERE i.entry = 'intent' AND NOT EXISTS (SELECT FROM unstuck.action_log o WHERE o.intent_id = i.id)"
     );
     while let [left, ..] = ask(&world, &open).await.as_slice() {
-        assert!(until.elapsed() < Duration::from_mins(4), "{left} stays open:\n{}", console.screen());
+        assert!(
+            until.elapsed() < Duration::from_mins(4),
+            "{left} stays open:\n{}",
+            console.screen()
+        );
         sleep(Duration::from_secs(1)).await;
     }
     console.press(Key::Escape);
     console.wait_for("no charge older than 30 s was missing from our books");
-    let paid = "SELECT order_id || ' ' || count(*) FILTER (WHERE status = 'succeeded') FROM payments";
+    let paid =
+        "SELECT order_id || ' ' || count(*) FILTER (WHERE status = 'succeeded') FROM payments";
     let orders = ask(&world, &format!("{paid} WHERE {early} GROUP BY order_id")).await;
     for (order, booked) in orders.iter().map(|row| row.split_once(' ').unwrap()) {
         let charged = charged(&world, order);
-        assert!(charged <= 1 && charged.to_string() == booked, "{order}: {charged} charged, {booked} booked");
+        assert!(
+            charged <= 1 && charged.to_string() == booked,
+            "{order}: {charged} charged, {booked} booked"
+        );
     }
-    let ends = "SELECT payment_id FROM payment_transitions WHERE to_status IN ('succeeded', 'failed')";
-    assert_eq!(ask(&world, &format!("{ends} GROUP BY 1 HAVING count(*) > 1")).await, [""; 0], "ended twice");
+    let ends =
+        "SELECT payment_id FROM payment_transitions WHERE to_status IN ('succeeded', 'failed')";
+    assert_eq!(
+        ask(&world, &format!("{ends} GROUP BY 1 HAVING count(*) > 1")).await,
+        [""; 0],
+        "ended twice"
+    );
     let done = "SELECT concat_ws(' ', operator, action, result, count(*)) FROM unstuck.action_log
         WHERE entry = 'outcome' GROUP BY operator, action, result ORDER BY 1";
     let done = ask(&world, done).await;
-    assert!(["kim", "lee"].iter().all(|who| done.iter().any(|line| line.starts_with(who))), "both acted: {done:?}");
-    let least = |part: &[(usize, usize)]| part.iter().copied().reduce(|a, b| (a.0.min(b.0), a.1.min(b.1))).unwrap();
+    assert!(
+        ["kim", "lee"]
+            .iter()
+            .all(|who| done.iter().any(|line| line.starts_with(who))),
+        "both acted: {done:?}"
+    );
+    let least = |part: &[(usize, usize)]| {
+        part.iter()
+            .copied()
+            .reduce(|a, b| (a.0.min(b.0), a.1.min(b.1)))
+            .unwrap()
+    };
     let sixths: Vec<_> = sizes.chunks_exact(sizes.len() / 6).map(least).collect();
-    println!("{} orders; KiB and descriptors {sixths:?}; {done:#?}", orders.len());
+    println!(
+        "{} orders; KiB and descriptors {sixths:?}; {done:#?}",
+        orders.len()
+    );
     // What is resident follows the largest incident so far, by some hundred KiB (docs/cost.md).
     assert!(sixths[5].0 < sixths[3].0 + 1_024, "{sixths:?}");
-    assert!(sixths[..3].iter().any(|early| sixths[5].1 <= early.1 + 2), "{sixths:?}");
+    assert!(
+        sixths[..3].iter().any(|early| sixths[5].1 <= early.1 + 2),
+        "{sixths:?}"
+    );
 }

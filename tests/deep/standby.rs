@@ -41,22 +41,52 @@ struct Standby {
 
 impl Standby {
     fn from_cluster(cluster: &Cluster, variables: Vec<(&'static str, PathBuf)>) -> Option<Self> {
-        let ServerSource::System { path, .. } = cluster.source() else { return None };
+        let ServerSource::System { path, .. } = cluster.source() else {
+            return None;
+        };
         // `initdb` may be a link; the other programs stand where it points to.
-        let programs = std::fs::canonicalize(path.join("initdb")).ok()?.parent()?.to_owned();
+        let programs = std::fs::canonicalize(path.join("initdb"))
+            .ok()?
+            .parent()?
+            .to_owned();
         let sockets = cluster.directory()?.join("s");
-        let port = std::net::TcpListener::bind("127.0.0.1:0").ok()?.local_addr().ok()?.port();
-        let standby = Self { programs, data: sockets.join("standby"), port, variables };
+        let port = std::net::TcpListener::bind("127.0.0.1:0")
+            .ok()?
+            .local_addr()
+            .ok()?
+            .port();
+        let standby = Self {
+            programs,
+            data: sockets.join("standby"),
+            port,
+            variables,
+        };
         let primary = cluster.loopback()?.0.to_string();
         let sockets_text = sockets.display().to_string();
         standby.run(
             "pg_basebackup",
             &sockets,
-            &["-h", &sockets_text, "-p", &primary, "-U", "postgres", "-R", "-c", "fast", "-N"],
+            &[
+                "-h",
+                &sockets_text,
+                "-p",
+                &primary,
+                "-U",
+                "postgres",
+                "-R",
+                "-c",
+                "fast",
+                "-N",
+            ],
         );
-        let settings =
-            format!("-p {port} -k {sockets_text} -c listen_addresses='' -c max_connections=300 -c fsync=off");
-        standby.run("pg_ctl", &sockets, &["start", "-w", "-l", "/dev/null", "-o", &settings]);
+        let settings = format!(
+            "-p {port} -k {sockets_text} -c listen_addresses='' -c max_connections=300 -c fsync=off"
+        );
+        standby.run(
+            "pg_ctl",
+            &sockets,
+            &["start", "-w", "-l", "/dev/null", "-o", &settings],
+        );
         Some(standby)
     }
 
@@ -64,7 +94,13 @@ impl Standby {
     fn run(&self, program: &str, sockets: &Path, words: &[&str]) {
         let owner = std::fs::metadata(sockets).unwrap();
         let mut command = Command::new(self.programs.join(program));
-        command.arg("-D").arg(&self.data).args(words).env_clear().current_dir(sockets).stdin(Stdio::null());
+        command
+            .arg("-D")
+            .arg(&self.data)
+            .args(words)
+            .env_clear()
+            .current_dir(sockets)
+            .stdin(Stdio::null());
         if std::fs::metadata("/proc/self").unwrap().uid() != owner.uid() {
             command.uid(owner.uid()).gid(owner.gid());
         }
@@ -87,9 +123,19 @@ impl Drop for Standby {
 
 /// The variables of a program whose wall clock is off by what a file says.
 fn clock_by(offset: &Path) -> Vec<(&'static str, PathBuf)> {
-    let library = PathBuf::from(format!("/usr/lib/{}-linux-gnu/faketime/libfaketime.so.1", std::env::consts::ARCH));
-    assert!(library.exists(), "this test needs libfaketime: apt-get install libfaketime (.ci/deep does it)");
-    vec![("LD_PRELOAD", library), ("FAKETIME_TIMESTAMP_FILE", offset.into()), ("FAKETIME_NO_CACHE", "1".into())]
+    let library = PathBuf::from(format!(
+        "/usr/lib/{}-linux-gnu/faketime/libfaketime.so.1",
+        std::env::consts::ARCH
+    ));
+    assert!(
+        library.exists(),
+        "this test needs libfaketime: apt-get install libfaketime (.ci/deep does it)"
+    );
+    vec![
+        ("LD_PRELOAD", library),
+        ("FAKETIME_TIMESTAMP_FILE", offset.into()),
+        ("FAKETIME_NO_CACHE", "1".into()),
+    ]
 }
 
 async fn run_sql(server: &mut PgConnection, what: &'static str) {
@@ -117,46 +163,97 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
     options.environment = ground.options().environment;
     let store = PgStore::new(options);
     store.connect().await.unwrap();
-    let mut server = standby.reach(ground.database.admin_options()).connect().await.unwrap();
+    let mut server = standby
+        .reach(ground.database.admin_options())
+        .connect()
+        .await
+        .unwrap();
 
     // Nothing is written, and that is no delay, however long it lasts.
-    until(&store, |snapshot| snapshot.doubts.is_empty() && snapshot.behind == Seconds(0)).await;
+    until(&store, |snapshot| {
+        snapshot.doubts.is_empty() && snapshot.behind == Seconds(0)
+    })
+    .await;
 
     let (host, port) = (standby.data.parent().unwrap().display(), standby.port);
-    let address = format!("host={host} port={port} user={} dbname={}", ground.login.name, ground.database.name());
+    let address = format!(
+        "host={host} port={port} user={} dbname={}",
+        ground.login.name,
+        ground.database.name()
+    );
     let place = Place::new().with("UNSTUCK_DATABASE_URL", &address);
-    let questions =
-        [&["show", "acme", "k-100"][..], &["show", "acme", "new"], &["triage", "O-100"], &["triage", "new"]];
+    let questions = [
+        &["show", "acme", "k-100"][..],
+        &["show", "acme", "new"],
+        &["triage", "O-100"],
+        &["triage", "new"],
+    ];
     let ask = || questions.map(|words| place.run(words));
-    let tells_delay =
-        |ran: &Ran| [&ran.said, &ran.complained].iter().any(|text| text.contains("NOT KNOWN: this standby"));
+    let tells_delay = |ran: &Ran| {
+        [&ran.said, &ran.complained]
+            .iter()
+            .any(|text| text.contains("NOT KNOWN: this standby"))
+    };
     assert!(!ask().iter().any(tells_delay));
 
-    let mut console = Launch::unstuck(&[]).env("UNSTUCK_DATABASE_URL", &address).size(200, 50).start();
+    let mut console = Launch::unstuck(&[])
+        .env("UNSTUCK_DATABASE_URL", &address)
+        .size(200, 50)
+        .start();
     console.wait_for(r"data \d s old");
 
-    let before = Seconds(1).before(until(&store, |snapshot| snapshot.behind == Seconds(0)).await.db_now);
+    let before = Seconds(1).before(
+        until(&store, |snapshot| snapshot.behind == Seconds(0))
+            .await
+            .db_now,
+    );
     run_sql(&mut server, "SELECT pg_wal_replay_pause()").await;
     ground.run("UPDATE payments SET updated_at = now()").await;
     let late = until(&store, |snapshot| !snapshot.doubts.is_empty()).await;
-    assert!(Seconds(10) < late.behind && late.behind <= age(before, late.db_now), "{:?}", late.behind);
+    assert!(
+        Seconds(10) < late.behind && late.behind <= age(before, late.db_now),
+        "{:?}",
+        late.behind
+    );
     console.wait_for("this standby shows its primary as it was at");
-    assert!(late.doubts[0].what.contains("this standby shows its primary as it was at"), "{:?}", late.doubts);
+    assert!(
+        late.doubts[0]
+            .what
+            .contains("this standby shows its primary as it was at"),
+        "{:?}",
+        late.doubts
+    );
     for ran in ask() {
         assert!(ran.code == 3 && tells_delay(&ran), "{ran:?}");
     }
-    let others = store.others(Cause::GlobalKey, late.db_now).await.unwrap_err().to_string();
-    assert!(others.contains("NOT KNOWN: this standby"), "no list and no refund sheet is made of old rows: {others}");
+    let others = store
+        .others(Cause::GlobalKey, late.db_now)
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(
+        others.contains("NOT KNOWN: this standby"),
+        "no list and no refund sheet is made of old rows: {others}"
+    );
     run_sql(&mut server, "SELECT pg_wal_replay_resume()").await;
     until(&store, |snapshot| snapshot.doubts.is_empty()).await;
 
     run_sql(&mut server, "SELECT pg_promote()").await;
     let promoted = until(&store, |snapshot| !snapshot.doubts.is_empty()).await;
-    assert!(promoted.doubts[0].what.contains("this standby was promoted at"), "{:?}", promoted.doubts);
+    assert!(
+        promoted.doubts[0]
+            .what
+            .contains("this standby was promoted at"),
+        "{:?}",
+        promoted.doubts
+    );
     assert!(alarm::assess(&promoted, &Normals::new()).level >= Level::NotKnown);
     console.wait_for("this standby was promoted at");
     for _ in 0..3 {
-        assert!(!store.poll().await.unwrap().doubts.is_empty(), "nobody writes here yet");
+        assert!(
+            !store.poll().await.unwrap().doubts.is_empty(),
+            "nobody writes here yet"
+        );
     }
     let pay = "INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency)
         SELECT id, id, 'acme', id, 'stripe', 'created', 500, 'EUR' FROM md5(random()::text) AS id";
@@ -184,17 +281,35 @@ async fn after_a_failover_the_console_finds_the_new_primary_and_acts_there() {
     let primary = cluster::own().await;
     let ground = Ground::on_cluster(&primary, Tables::Installed).await;
     let standby = Standby::from_cluster(&primary, Vec::new()).expect("the system's PostgreSQL");
-    let (host, port) = (standby.data.parent().unwrap().display(), primary.loopback().unwrap().0);
+    let (host, port) = (
+        standby.data.parent().unwrap().display(),
+        primary.loopback().unwrap().0,
+    );
     let (user, name, other) = (&ground.login.name, ground.database.name(), standby.port);
-    let both = format!("host={host},{host} port={port},{other} user={user} dbname={name} target_session_attrs=primary");
-    let store = PgStore::new(StoreOptions::at(Address::read(Some(&both.into()), &|_| None).unwrap()));
-    let counted = |seen: &Snapshot| seen.pulse_of(Signal::Stuck).is_some_and(|pulse| pulse.count.least() == 2);
+    let both = format!(
+        "host={host},{host} port={port},{other} user={user} dbname={name} target_session_attrs=primary"
+    );
+    let store = PgStore::new(StoreOptions::at(
+        Address::read(Some(&both.into()), &|_| None).unwrap(),
+    ));
+    let counted = |seen: &Snapshot| {
+        seen.pulse_of(Signal::Stuck)
+            .is_some_and(|pulse| pulse.count.least() == 2)
+    };
     until(&store, counted).await;
     primary.kill9().unwrap();
     while store.poll().await.is_ok() {}
     let why = store.poll().await.unwrap_err().to_string();
     assert!(why.contains("is a standby, not the primary"), "{why}");
-    run_sql(&mut standby.reach(ground.database.admin_options()).connect().await.unwrap(), "SELECT pg_promote()").await;
+    run_sql(
+        &mut standby
+            .reach(ground.database.admin_options())
+            .connect()
+            .await
+            .unwrap(),
+        "SELECT pg_promote()",
+    )
+    .await;
     let back = until(&store, counted).await;
     assert_eq!((back.behind, back.doubts), (Seconds(0), Vec::new()));
     let outcome = act(&store, &RecordId::new("acme", "k-102"), Request::Note).await;
@@ -209,7 +324,11 @@ async fn a_clock_that_jumps_is_told_and_hides_no_breach() {
     let set = |to: &str| std::fs::write(&offset, to).unwrap();
     set("+0");
     let copy = Standby::from_cluster(&primary, clock_by(&offset)).expect("the system's PostgreSQL");
-    let mut server = copy.reach(ground.database.admin_options()).connect().await.unwrap();
+    let mut server = copy
+        .reach(ground.database.admin_options())
+        .connect()
+        .await
+        .unwrap();
     run_sql(&mut server, "SELECT pg_promote()").await;
     let mut options = StoreOptions::new(copy.reach(ground.database.login_options(&ground.login)));
     options.poll_within = Duration::from_secs(20);
@@ -217,29 +336,50 @@ async fn a_clock_that_jumps_is_told_and_hides_no_breach() {
     assert_eq!(store.poll().await.unwrap().doubts, []);
     set("+2h");
     let ahead = store.poll().await.unwrap().doubts.remove(0).what;
-    assert!(ahead.contains("the database's clock jumped") && ahead.contains("ahead"), "{ahead}");
+    assert!(
+        ahead.contains("the database's clock jumped") && ahead.contains("ahead"),
+        "{ahead}"
+    );
     set("+0");
-    demo::sql::run(&mut server, include_str!("../fixtures/violations/i01.sql")).await.unwrap();
+    demo::sql::run(&mut server, include_str!("../fixtures/violations/i01.sql"))
+        .await
+        .unwrap();
     let back = store.poll().await.unwrap();
     assert!(back.doubts[0].what.ends_with("back."), "{:?}", back.doubts);
-    assert_eq!(back.rules[0].breaches().len(), 1, "it was written before the time that windows had read to");
+    assert_eq!(
+        back.rules[0].breaches().len(),
+        1,
+        "it was written before the time that windows had read to"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn when_the_clock_of_this_machine_jumps_the_console_goes_on_and_compares_no_wrong_hour() {
-    let world = Box::pin(World::start_in(cluster::shared().await, WorldOptions::quiet(None))).await.unwrap();
+    let world = Box::pin(World::start_in(
+        cluster::shared().await,
+        WorldOptions::quiet(None),
+    ))
+    .await
+    .unwrap();
     // With a charge of the last minutes, sweeps come every minute.
-    world.provider().refund(&world.provider().charge_unasked("ord_1", 100, "EUR").id);
+    world
+        .provider()
+        .refund(&world.provider().charge_unasked("ord_1", 100, "EUR").id);
     let team = Team::for_world(&world).await;
     let offset = team.folder.path().join("offset");
     std::fs::write(&offset, "+0").unwrap();
     let launch = team.console(&[]).env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
-    let mut console =
-        clock_by(&offset).into_iter().fold(launch, |launch, (name, value)| launch.env(name, value)).start();
+    let mut console = clock_by(&offset)
+        .into_iter()
+        .fold(launch, |launch, (name, value)| launch.env(name, value))
+        .start();
     console.wait_for("no charge older than 30 s was missing from our books");
     console.press(Key::Char('1'));
     std::fs::write(&offset, "-2h").unwrap();
-    console.wait_for_within(r"clocks\s+of\s+this\s+machine\s+and", Duration::from_mins(7));
+    console.wait_for_within(
+        r"clocks\s+of\s+this\s+machine\s+and",
+        Duration::from_mins(7),
+    );
     for digit in "2345683452".chars() {
         console.press(Key::Char(digit));
         step(&mut console, &format!(r"\[{digit} "));

@@ -20,7 +20,9 @@ const READING: Duration = Duration::from_millis(700);
 fn read(pty: &Pty, pattern: &str) -> String {
     let screen = pty.screen();
     let regex = Regex::new(pattern).expect("a valid pattern");
-    let found = regex.captures(&screen).unwrap_or_else(|| panic!("/{pattern}/ is not on the screen:\n{screen}"));
+    let found = regex
+        .captures(&screen)
+        .unwrap_or_else(|| panic!("/{pattern}/ is not on the screen:\n{screen}"));
     found[1].to_owned()
 }
 
@@ -41,9 +43,17 @@ fn step(pty: &mut Pty, pattern: &str) {
 #[track_caller]
 fn phrase(pty: &Pty) -> String {
     let screen = pty.screen();
-    let words = screen.lines().map(|line| line.trim_matches(|c: char| c == '│' || c.is_whitespace()));
-    let mut after = words.skip_while(|line| !line.ends_with("it:")).skip(1).filter(|line| !line.is_empty());
-    after.next().unwrap_or_else(|| panic!("a phrase is on the screen:\n{screen}")).to_owned()
+    let words = screen
+        .lines()
+        .map(|line| line.trim_matches(|c: char| c == '│' || c.is_whitespace()));
+    let mut after = words
+        .skip_while(|line| !line.ends_with("it:"))
+        .skip(1)
+        .filter(|line| !line.is_empty());
+    after
+        .next()
+        .unwrap_or_else(|| panic!("a phrase is on the screen:\n{screen}"))
+        .to_owned()
 }
 
 /// The sentence says how bad, how much money, since when and what next; gives the key it names.
@@ -71,7 +81,11 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
 
     pty.press(Key::Char('a'));
     step(pty, "Nothing has been sent");
-    assert!(pty.screen().contains("Do l first"), "resume says why it cannot be done yet:\n{}", pty.screen());
+    assert!(
+        pty.screen().contains("Do l first"),
+        "resume says why it cannot be done yet:\n{}",
+        pty.screen()
+    );
     pty.press(Key::Char('l'));
     step(pty, "Enter asks the provider now");
     pty.press(Key::Enter);
@@ -94,14 +108,25 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
     pty.press(Key::Enter);
     step(pty, "not yet the same");
     let phrase = phrase(pty);
-    assert!(phrase.starts_with("demo ") && phrase.ends_with(char::is_numeric), "{phrase}");
+    assert!(
+        phrase.starts_with("demo ") && phrase.ends_with(char::is_numeric),
+        "{phrase}"
+    );
     // One letter short, Enter does nothing.
-    let (last, rest) = phrase.chars().next_back().zip(phrase.get(..phrase.len() - 1)).expect("a phrase");
+    let (last, rest) = phrase
+        .chars()
+        .next_back()
+        .zip(phrase.get(..phrase.len() - 1))
+        .expect("a phrase");
     pty.type_text(rest);
     pty.wait_for(r"not yet the same \(1 to go\)");
     pty.press(Key::Enter);
     pty.wait_quiet(READING);
-    assert!(!pty.screen().contains("DONE"), "nothing was sent yet:\n{}", pty.screen());
+    assert!(
+        !pty.screen().contains("DONE"),
+        "nothing was sent yet:\n{}",
+        pty.screen()
+    );
     pty.press(Key::Char(last));
     step(pty, "the same: Enter runs it");
     pty.press(Key::Enter);
@@ -126,7 +151,11 @@ fn the_job(pty: &mut Pty) {
     pty.wait_for(r"\[1 Overview\]");
     pty.wait_for(&format!("2 Stuck {}\\b", before - 1));
     let charges = Provider::from_pid(pty.pid()).charges_that_may_move_money(&order);
-    assert_eq!((charges_before, charges), (1, 1), "{order} was charged once, before and after");
+    assert_eq!(
+        (charges_before, charges),
+        (1, 1),
+        "{order} was charged once, before and after"
+    );
 }
 
 #[track_caller]
@@ -158,7 +187,12 @@ fn the_whole_story_at_80_by_24_and_what_hands_do_by_mistake() {
     every_size_is_drawn(&mut pty);
     pty.press(Key::Char('2'));
     pty.wait_for(r"\[2 Stuck");
-    assert_eq!(stuck(&pty), left, "none of it changed anything:\n{}", pty.screen());
+    assert_eq!(
+        stuck(&pty),
+        left,
+        "none of it changed anything:\n{}",
+        pty.screen()
+    );
     leave(pty, &place);
 }
 
@@ -189,7 +223,11 @@ fn a_paste_is_one_notice(pty: &mut Pty) {
     assert!(pty.view().modes.bracketed_paste());
     pty.paste(&text);
     pty.wait_for("Ignored pasted text of 2000 characters");
-    assert!(pty.screen().contains("[2 Stuck"), "still the list:\n{}", pty.screen());
+    assert!(
+        pty.screen().contains("[2 Stuck"),
+        "still the list:\n{}",
+        pty.screen()
+    );
     // The same from a terminal that knows no brackets: fast keys.
     pty.raw(text.replace('\n', "\r").as_bytes());
     pty.wait_for(r"Ignored \d+ fast keys");
@@ -208,14 +246,21 @@ fn a_paste_is_one_notice(pty: &mut Pty) {
 /// Small, large, too small, and back.
 #[track_caller]
 fn every_size_is_drawn(pty: &mut Pty) {
-    for (cols, rows, shows) in
-        [(60, 20, "Stuck"), (200, 60, r"\[2 Stuck"), (1, 1, ""), (80, 24, r"(?s)\[2 Stuck.*a actions")]
-    {
+    for (cols, rows, shows) in [
+        (60, 20, "Stuck"),
+        (200, 60, r"\[2 Stuck"),
+        (1, 1, ""),
+        (80, 24, r"(?s)\[2 Stuck.*a actions"),
+    ] {
         pty.resize(cols, rows);
         pty.wait_quiet(Duration::from_millis(300));
         pty.wait_for(shows);
         assert_eq!(pty.ended(), None);
         let view = pty.view();
-        assert!(view.modes.alternate_screen() && !view.modes.cursor_visible(), "{}", view.text());
+        assert!(
+            view.modes.alternate_screen() && !view.modes.cursor_visible(),
+            "{}",
+            view.text()
+        );
     }
 }

@@ -39,28 +39,59 @@ fn a_tape_with_every_command_is_read() {
     let typed: Vec<&str> = tape
         .steps
         .iter()
-        .filter_map(|s| if let Command::Type { text, .. } = &s.command { Some(text.as_str()) } else { None })
+        .filter_map(|s| {
+            if let Command::Type { text, .. } = &s.command {
+                Some(text.as_str())
+            } else {
+                None
+            }
+        })
         .collect();
     assert_eq!(typed, ["a b c", "x"]);
     let slept: Vec<Duration> = tape
         .steps
         .iter()
-        .filter_map(|s| if let Command::Sleep(time) = &s.command { Some(*time) } else { None })
+        .filter_map(|s| {
+            if let Command::Sleep(time) = &s.command {
+                Some(*time)
+            } else {
+                None
+            }
+        })
         .collect();
     assert_eq!(slept, [500, 2000, 500, 60_000].map(Duration::from_millis));
     let keys: Vec<(Key, usize)> = tape
         .steps
         .iter()
-        .filter_map(|s| if let Command::Press { key, times, .. } = &s.command { Some((*key, *times)) } else { None })
+        .filter_map(|s| {
+            if let Command::Press { key, times, .. } = &s.command {
+                Some((*key, *times))
+            } else {
+                None
+            }
+        })
         .collect();
     assert_eq!(keys[..3], [(Key::Enter, 1), (Key::Down, 3), (Key::Up, 2)]);
-    assert_eq!(keys[3..7], [(Key::Ctrl('C'), 1), (Key::CtrlAlt('k'), 1), (Key::Ctrl('['), 1), (Key::Ctrl('\\'), 1)]);
+    assert_eq!(
+        keys[3..7],
+        [
+            (Key::Ctrl('C'), 1),
+            (Key::CtrlAlt('k'), 1),
+            (Key::Ctrl('['), 1),
+            (Key::Ctrl('\\'), 1)
+        ]
+    );
 }
 
 #[test]
 fn a_wait_knows_what_it_looks_at_and_how_long() {
     let tape = good("Wait+Screen@10s /a\\/b \\d+/");
-    let Command::Wait { on, timeout, pattern } = &tape.steps[0].command else {
+    let Command::Wait {
+        on,
+        timeout,
+        pattern,
+    } = &tape.steps[0].command
+    else {
         panic!("{tape:?}");
     };
     assert_eq!((*on, *timeout), (On::Screen, Some(Duration::from_secs(10))));
@@ -105,7 +136,10 @@ fn every_mistake_is_told_with_its_line() {
 #[test]
 fn typing_speed_may_change_on_the_way() {
     let tape = good("Enter\nSet TypingSpeed 10ms");
-    assert!(matches!(tape.steps[1].command, Command::Set(Setting::TypingSpeed(_))));
+    assert!(matches!(
+        tape.steps[1].command,
+        Command::Set(Setting::TypingSpeed(_))
+    ));
 }
 
 #[test]
@@ -131,15 +165,33 @@ fn a_film_shows_all_but_what_is_hidden() {
     let text = played.film.text();
     let read = Film::read(&text).unwrap_or_else(|| panic!("{text}"));
     assert_eq!(read.text(), text);
-    assert!(["one", "two", "three"].iter().all(|word| written(&read).contains(word)), "nothing is lost: {text}");
+    assert!(
+        ["one", "two", "three"]
+            .iter()
+            .all(|word| written(&read).contains(word)),
+        "nothing is lost: {text}"
+    );
     let at = |word: &str| {
-        let line = text.lines().find(|line| line.contains(&format!("{word}\\r"))).unwrap_or_else(|| panic!("{text}"));
-        line.trim_start_matches('[').split(',').next().and_then(|at| at.parse::<f64>().ok()).expect("a time")
+        let line = text
+            .lines()
+            .find(|line| line.contains(&format!("{word}\\r")))
+            .unwrap_or_else(|| panic!("{text}"));
+        line.trim_start_matches('[')
+            .split(',')
+            .next()
+            .and_then(|at| at.parse::<f64>().ok())
+            .expect("a time")
     };
     // What came while the camera was off has the one moment at which the film goes on.
     assert!(at("one") < at("two") && at("two") < at("three"), "{text}");
-    let hidden: Vec<&str> = text.lines().filter(|line| line.contains("sleep") || line.contains("two")).collect();
-    let moments: std::collections::BTreeSet<&str> = hidden.iter().filter_map(|line| line.split(',').next()).collect();
+    let hidden: Vec<&str> = text
+        .lines()
+        .filter(|line| line.contains("sleep") || line.contains("two"))
+        .collect();
+    let moments: std::collections::BTreeSet<&str> = hidden
+        .iter()
+        .filter_map(|line| line.split(',').next())
+        .collect();
     assert_eq!(moments.len(), 1, "{hidden:?}");
 }
 
@@ -148,15 +200,24 @@ fn a_still_has_the_size_and_the_colours_of_the_screen() {
     let tape = good(
         "Type \"printf '\\033[2J\\033[H\\033[41m      \\033[0m pl\\141in'\" Enter Wait+Screen /plain/ Screenshot a.png",
     );
-    let played = play("t.tape", &tape, Launch::shell().size(40, 5), Pace::Test).expect("the tape plays");
+    let played =
+        play("t.tape", &tape, Launch::shell().size(40, 5), Pace::Test).expect("the tape plays");
     let bytes = still::png(&played.pictures[0].1);
-    let mut reader = png::Decoder::new(std::io::Cursor::new(bytes)).read_info().expect("a PNG");
+    let mut reader = png::Decoder::new(std::io::Cursor::new(bytes))
+        .read_info()
+        .expect("a PNG");
     let mut pixels = vec![0; reader.output_buffer_size().expect("a small picture")];
     let info = reader.next_frame(&mut pixels).expect("whole");
-    let (width, height) = (usize::try_from(info.width).expect("small"), usize::try_from(info.height).expect("small"));
+    let (width, height) = (
+        usize::try_from(info.width).expect("small"),
+        usize::try_from(info.height).expect("small"),
+    );
     assert_eq!(pixels.len(), width * height * 3);
-    let colours: std::collections::BTreeMap<[u8; 3], usize> =
-        pixels.as_chunks::<3>().0.iter().fold(std::collections::BTreeMap::new(), |mut seen, pixel| {
+    let colours: std::collections::BTreeMap<[u8; 3], usize> = pixels
+        .as_chunks::<3>()
+        .0
+        .iter()
+        .fold(std::collections::BTreeMap::new(), |mut seen, pixel| {
             *seen.entry(*pixel).or_default() += 1;
             seen
         });
@@ -202,7 +263,8 @@ fn length(tape: &Tape) -> Duration {
         } else if let Command::Sleep(time) = &step.command {
             length += *time;
         } else if let Command::Type { text, speed: own } = &step.command {
-            length += own.unwrap_or(speed) * u32::try_from(text.chars().count()).expect("a short text");
+            length +=
+                own.unwrap_or(speed) * u32::try_from(text.chars().count()).expect("a short text");
         }
     }
     length
@@ -228,13 +290,19 @@ fn timeless(screen: &str) -> String {
         (r"\d+ of \d+ +J/K next", ""),
         (r"\d\d:\d\d(:\d\d(\.\d+)?)?Z?", "T"),
         (r"\+?\b\d+(\.\d+)?(ms|s|m|h|d)(\d+(s|m))?\b", "A"),
-        (r"\bdata \d+ s old|\(\d+ s\)|\b\d+ s earlier|just before", "A"),
+        (
+            r"\bdata \d+ s old|\(\d+ s\)|\b\d+ s earlier|just before",
+            "A",
+        ),
         (r"unstuck_lab_\w+", "D"),
         // The line about the provider is read less often than the counts above it.
         (r"(!!|[ !]!)? *\blabpay  +unknown.*", "N"),
         (r"\bconsole_\w+", "L"),
         // The provider's list and calls are read in their own turn.
-        (r"\bread \d+ s ago|\blabpay +\d+ +\d+|\banswers a minute +\S+", "N"),
+        (
+            r"\bread \d+ s ago|\blabpay +\d+ +\d+|\banswers a minute +\S+",
+            "N",
+        ),
         // Seconds in front of a drawing whose head is covered.
         (r"(?m)^ +\d+\.\d  ", ""),
         // The drawing of what happened: the client's retries race with the kill, and equal neighbours are one line.
@@ -248,10 +316,16 @@ fn timeless(screen: &str) -> String {
     ];
     let mut text = screen.to_owned();
     for (pattern, word) in moving {
-        text = regex::Regex::new(pattern).expect("a pattern").replace_all(&text, word).into_owned();
+        text = regex::Regex::new(pattern)
+            .expect("a pattern")
+            .replace_all(&text, word)
+            .into_owned();
     }
     // Columns are as wide as what stands in them, and what happened in the same millisecond has no order of its own.
-    let mut rows: Vec<String> = text.lines().map(|row| row.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
+    let mut rows: Vec<String> = text
+        .lines()
+        .map(|row| row.split_whitespace().collect::<Vec<_>>().join(" "))
+        .collect();
     rows.sort();
     rows.join("\n")
 }
@@ -259,14 +333,26 @@ fn timeless(screen: &str) -> String {
 #[test]
 fn a_warning_about_the_provider_makes_no_other_screen() {
     let warned = "at risk\n\n !! labpay   unknown 12% of 8\nquiet";
-    assert_eq!(timeless(warned), timeless("at risk\n\n    labpay   unknown 0% of 9\nquiet"));
+    assert_eq!(
+        timeless(warned),
+        timeless("at risk\n\n    labpay   unknown 0% of 9\nquiet")
+    );
 }
 
 fn played_to_its_end(tape: &Tape, pace: Pace) -> Played {
     let place = Place::new();
-    let played = play("demo.tape", tape, place.shell().size(COLUMNS, ROWS), pace).unwrap_or_else(|why| panic!("{why}"));
-    assert!(played.last.trim_end().ends_with('>'), "the shell is back:\n{}", played.last);
-    assert!(!played.last.contains("Overview"), "and the console gone:\n{}", played.last);
+    let played = play("demo.tape", tape, place.shell().size(COLUMNS, ROWS), pace)
+        .unwrap_or_else(|why| panic!("{why}"));
+    assert!(
+        played.last.trim_end().ends_with('>'),
+        "the shell is back:\n{}",
+        played.last
+    );
+    assert!(
+        !played.last.contains("Overview"),
+        "and the console gone:\n{}",
+        played.last
+    );
     place.assert_nothing_left();
     played
 }
@@ -290,18 +376,34 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
             }
         })
         .collect();
-    for wanted in ["2 Stuck 6", "ok DONE", "ok yes +CAPTURED", "ok yes +SUCCEEDED", "2 Stuck 5"] {
-        assert!(waits.contains(&wanted), "the tape waits for {wanted:?}: {waits:?}");
+    for wanted in [
+        "2 Stuck 6",
+        "ok DONE",
+        "ok yes +CAPTURED",
+        "ok yes +SUCCEEDED",
+        "2 Stuck 5",
+    ] {
+        assert!(
+            waits.contains(&wanted),
+            "the tape waits for {wanted:?}: {waits:?}"
+        );
     }
     let [one, two] = std::thread::scope(|scope| {
         let playing = [(); 2].map(|()| scope.spawn(|| played_to_its_end(&tape, Pace::Test)));
-        playing.map(|play| play.join().unwrap_or_else(|why| std::panic::resume_unwind(why)))
+        playing.map(|play| {
+            play.join()
+                .unwrap_or_else(|why| std::panic::resume_unwind(why))
+        })
     });
     assert!(one.waits.len() >= 15 && one.waits.len() == two.waits.len());
     // The first screen is seen while the first answers still arrive.
     for ((line, first), (_, second)) in one.waits.iter().zip(&two.waits).skip(1) {
         let (first, second) = (timeless(first), timeless(second));
-        let differing: Vec<(&str, &str)> = first.lines().zip(second.lines()).filter(|(a, b)| a != b).collect();
+        let differing: Vec<(&str, &str)> = first
+            .lines()
+            .zip(second.lines())
+            .filter(|(a, b)| a != b)
+            .collect();
         assert!(differing.is_empty(), "demo.tape:{line}: {differing:#?}");
     }
 }
@@ -312,11 +414,19 @@ fn film(tape: &Tape) {
     let played = played_to_its_end(tape, Pace::Film);
     fs::create_dir_all(root.join("docs")).expect("a folder");
     fs::write(root.join("docs/demo.cast"), played.film.text()).expect("the film is written");
-    assert!(played.pictures.len() >= 4, "the tape takes pictures of the main screens");
+    assert!(
+        played.pictures.len() >= 4,
+        "the tape takes pictures of the main screens"
+    );
     for (name, view) in &played.pictures {
         fs::write(root.join(name), still::png(view)).expect("a picture is written");
     }
     let screens: Vec<_> = played.pictures.iter().map(|(_, view)| view).collect();
-    fs::write(root.join("docs/demo.png"), still::moving(&screens)).expect("the moving picture is written");
-    println!("{:?} of film, {} pictures", played.film.pieces.last().map(|(at, _)| *at), played.pictures.len());
+    fs::write(root.join("docs/demo.png"), still::moving(&screens))
+        .expect("the moving picture is written");
+    println!(
+        "{:?} of film, {} pictures",
+        played.film.pieces.last().map(|(at, _)| *at),
+        played.pictures.len()
+    );
 }

@@ -38,17 +38,29 @@ impl Team {
     /// Environments by name and address. The first is the usual one, and may ask the provider.
     pub async fn new(provider: &str, databases: &[(&str, String)]) -> Self {
         let mut config = vec![format!("environment = \"{}\"{POLICY}", databases[0].0)];
-        config.push(format!("[providers.labpay]\nfile = \"lab.toml\"\nbase_url = \"{provider}\""));
+        config.push(format!(
+            "[providers.labpay]\nfile = \"lab.toml\"\nbase_url = \"{provider}\""
+        ));
         let mut variables = vec![("UNSTUCK_OPERATOR".to_owned(), "kim".to_owned())];
         for (place, (name, address)) in databases.iter().enumerate() {
-            config.push(format!("[environments.{name}]\nkind = \"demo\"\ndatabase_url_env = \"DATABASE_{place}\""));
+            config.push(format!(
+                "[environments.{name}]\nkind = \"demo\"\ndatabase_url_env = \"DATABASE_{place}\""
+            ));
             config.extend((place > 0).then(|| "providers = []".to_owned()));
             variables.push((format!("DATABASE_{place}"), address.clone()));
         }
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("unstuck.toml"), config.join("\n")).unwrap();
-        fs::write(folder.path().join("lab.toml"), include_str!("../../crates/provider/src/lab.toml")).unwrap();
-        Self { folder, variables, _log: LogGuard::over(shared().await) }
+        fs::write(
+            folder.path().join("lab.toml"),
+            include_str!("../../crates/provider/src/lab.toml"),
+        )
+        .unwrap();
+        Self {
+            folder,
+            variables,
+            _log: LogGuard::over(shared().await),
+        }
     }
 
     pub async fn for_world(world: &World) -> Self {
@@ -56,7 +68,10 @@ impl Team {
     }
 
     pub fn at_home(&self, launch: Launch) -> Launch {
-        self.variables.iter().fold(launch.folder(self.folder.path()), |launch, (name, value)| launch.env(name, value))
+        self.variables.iter().fold(
+            launch.folder(self.folder.path()),
+            |launch, (name, value)| launch.env(name, value),
+        )
     }
 
     pub fn console(&self, args: &[&str]) -> Launch {
@@ -66,28 +81,50 @@ impl Team {
     /// The exit code of a command, and all it said.
     pub fn run(&self, args: &[&str]) -> (i32, String) {
         let mut command = std::process::Command::new(binary());
-        command.args(args).current_dir(self.folder.path()).env_clear().envs(self.variables.clone());
+        command
+            .args(args)
+            .current_dir(self.folder.path())
+            .env_clear()
+            .envs(self.variables.clone());
         let said = command.output().unwrap();
-        (said.status.code().unwrap(), String::from_utf8_lossy(&[said.stdout, said.stderr].concat()).into_owned())
+        (
+            said.status.code().unwrap(),
+            String::from_utf8_lossy(&[said.stdout, said.stderr].concat()).into_owned(),
+        )
     }
 }
 
 /// A world in which an incident begins, with no traffic beside it.
 pub async fn world(incident: &str, seed: u64) -> World {
-    let options = WorldOptions { seed, ..WorldOptions::quiet(Some(incident::find(incident).unwrap())) };
-    Box::pin(World::start_in(shared().await, options)).await.unwrap()
+    let options = WorldOptions {
+        seed,
+        ..WorldOptions::quiet(Some(incident::find(incident).unwrap()))
+    };
+    Box::pin(World::start_in(shared().await, options))
+        .await
+        .unwrap()
 }
 
 /// The first column of what a statement answers the owner, as text.
 pub async fn ask(world: &World, sql: &str) -> Vec<String> {
     let mut owner = world.admin_options().connect().await.unwrap();
-    let rows = sqlx::raw_sql(AssertSqlSafe(sql)).fetch_all(&mut owner).await.unwrap();
-    rows.iter().map(|row| row.get_unchecked::<Option<String>, _>(0).unwrap_or_default()).collect()
+    let rows = sqlx::raw_sql(AssertSqlSafe(sql))
+        .fetch_all(&mut owner)
+        .await
+        .unwrap();
+    rows.iter()
+        .map(|row| {
+            row.get_unchecked::<Option<String>, _>(0)
+                .unwrap_or_default()
+        })
+        .collect()
 }
 
 /// `EUR 12.00 + JPY 300`.
 pub fn money<'r>(records: impl IntoIterator<Item = &'r StuckRecord>) -> String {
-    let each = records.into_iter().map(|record| Money::new(record.amount, record.currency));
+    let each = records
+        .into_iter()
+        .map(|record| Money::new(record.amount, record.currency));
     each.collect::<Totals>().to_string()
 }
 

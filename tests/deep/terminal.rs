@@ -16,7 +16,12 @@ use crate::support::seat::step;
 use crate::support::tape::still;
 use crate::support::{PATIENCE, now};
 
-const SIZE: PtySize = PtySize { rows: 24, cols: 80, pixel_width: 0, pixel_height: 0 };
+const SIZE: PtySize = PtySize {
+    rows: 24,
+    cols: 80,
+    pixel_width: 0,
+    pixel_height: 0,
+};
 
 /// A demo with its console open and everything switched on.
 #[track_caller]
@@ -29,7 +34,14 @@ fn open_with(place: &Place, name: &str, value: &str) -> Pty {
     let mut pty = place.demo("oom-kill").env(name, value).start();
     wait_for_console(&mut pty);
     assert_taken_over(&pty);
-    assert_eq!(pty.line(), Line { canonical: false, echo: false, signals: false });
+    assert_eq!(
+        pty.line(),
+        Line {
+            canonical: false,
+            echo: false,
+            signals: false
+        }
+    );
     place.assert_in_use();
     pty
 }
@@ -37,7 +49,10 @@ fn open_with(place: &Place, name: &str, value: &str) -> Pty {
 #[track_caller]
 fn assert_taken_over(pty: &Pty) {
     let modes = pty.view().modes;
-    assert!(modes.alternate_screen() && modes.bracketed_paste() && modes.focus_reports(), "{modes:?}");
+    assert!(
+        modes.alternate_screen() && modes.bracketed_paste() && modes.focus_reports(),
+        "{modes:?}"
+    );
     assert!(!modes.cursor_visible() && !modes.mouse(), "{modes:?}");
 }
 
@@ -57,7 +72,10 @@ fn ctrl_c_twice_leaves() {
     let written = pty.bytes_written();
     thread::sleep(Duration::from_secs(3));
     // Reported only: the clock in the first line ticks, and little else.
-    println!("bytes to the terminal in 3 s of a console nobody touches: {}", pty.bytes_written() - written);
+    println!(
+        "bytes to the terminal in 3 s of a console nobody touches: {}",
+        pty.bytes_written() - written
+    );
     pty.press(Key::Ctrl('c'));
     pty.wait_for("Ctrl-c once more");
     assert_eq!(pty.ended(), None);
@@ -68,11 +86,21 @@ fn ctrl_c_twice_leaves() {
 
 #[test]
 fn a_signal_from_outside_ends_it_in_order() {
-    for signal in [Signal::SIGTERM, Signal::SIGHUP, Signal::SIGINT, Signal::SIGQUIT] {
+    for signal in [
+        Signal::SIGTERM,
+        Signal::SIGHUP,
+        Signal::SIGINT,
+        Signal::SIGQUIT,
+    ] {
         let place = Place::new();
         let mut pty = open(&place);
         pty.signal(signal);
-        assert_eq!(pty.wait_exit(), Ended::Code(0), "{signal}: {}", pty.screen());
+        assert_eq!(
+            pty.wait_exit(),
+            Ended::Code(0),
+            "{signal}: {}",
+            pty.screen()
+        );
         assert_all_given_back(&pty, &place);
     }
 }
@@ -88,8 +116,13 @@ fn a_panic_of_the_drawing_thread_is_readable_afterwards() {
     assert_eq!(pty.wait_exit(), Ended::Code(101));
     assert_all_given_back(&pty, &place);
     let written = String::from_utf8_lossy(&pty.transcript()).into_owned();
-    let (_, after) = written.rsplit_once("\x1b[?1049l").expect("the alternate screen was left");
-    assert!(after.contains("UNSTUCK_PANIC asked for a panic"), "the report stands on the main screen: {after}");
+    let (_, after) = written
+        .rsplit_once("\x1b[?1049l")
+        .expect("the alternate screen was left");
+    assert!(
+        after.contains("UNSTUCK_PANIC asked for a panic"),
+        "the report stands on the main screen: {after}"
+    );
 }
 
 #[test]
@@ -102,7 +135,11 @@ fn a_panic_in_a_background_task_is_a_notice_and_the_console_goes_on() {
     pty.press(Key::Ctrl('l'));
     pty.wait_for("A background task died");
     assert_taken_over(&pty);
-    assert!(!pty.screen().contains("asked for a panic"), "not over the picture:\n{}", pty.screen());
+    assert!(
+        !pty.screen().contains("asked for a panic"),
+        "not over the picture:\n{}",
+        pty.screen()
+    );
     pty.press(Key::Char('2'));
     pty.wait_for(r"\[2 Stuck");
     pty.press(Key::Char('q'));
@@ -128,7 +165,12 @@ fn ctrl_z_stops_it_and_fg_brings_it_back() {
     assert_taken_over(&pty);
     pty.press(Key::Ctrl('z'));
     pty.wait_for("Stopped");
-    assert!(pty.view().modes.restored(), "{:?}\n{}", pty.view().modes, pty.screen());
+    assert!(
+        pty.view().modes.restored(),
+        "{:?}\n{}",
+        pty.view().modes,
+        pty.screen()
+    );
     assert_cooked(&mut pty, "stopped");
     enter(&pty, "fg");
     // The whole picture again, with nothing of the shell on it, and new numbers.
@@ -142,7 +184,12 @@ fn ctrl_z_stops_it_and_fg_brings_it_back() {
     pty.wait_for(r"\[2 Stuck");
     pty.press(Key::Char('q'));
     pty.wait_for("^> $|^>$");
-    assert!(pty.view().modes.restored(), "{:?}\n{}", pty.view().modes, pty.screen());
+    assert!(
+        pty.view().modes.restored(),
+        "{:?}\n{}",
+        pty.view().modes,
+        pty.screen()
+    );
     assert_cooked(&mut pty, "left");
     place.assert_nothing_left();
 }
@@ -166,7 +213,9 @@ fn a_screen_that_cannot_be_written_any_more_is_an_error_in_words() {
     let place = Place::new();
     let mut pty = shell(&place);
     // Keys come from this terminal, the picture goes to another, which is then gone.
-    let other = native_pty_system().openpty(SIZE).expect("a second terminal");
+    let other = native_pty_system()
+        .openpty(SIZE)
+        .expect("a second terminal");
     let name = other.master.tty_name().expect("it has a name");
     enter(&pty, &format!("unstuck demo oom-kill > {}", name.display()));
     read_until_drawn(&*other.master);
@@ -176,7 +225,12 @@ fn a_screen_that_cannot_be_written_any_more_is_an_error_in_words() {
     enter(&pty, "echo ended with $?");
     pty.wait_for("^ended with [1-9]");
     assert_cooked(&mut pty, "failed");
-    assert!(pty.view().modes.restored(), "{:?}\n{}", pty.view().modes, pty.screen());
+    assert!(
+        pty.view().modes.restored(),
+        "{:?}\n{}",
+        pty.view().modes,
+        pty.screen()
+    );
     place.assert_nothing_left();
 }
 
@@ -184,7 +238,10 @@ fn a_screen_that_cannot_be_written_any_more_is_an_error_in_words() {
 fn a_terminal_that_is_gone_ends_it() {
     let place = Place::new();
     let terminal = native_pty_system().openpty(SIZE).expect("a terminal");
-    let mut demo = terminal.slave.spawn_command(place.demo("oom-kill").command()).expect("the demo starts");
+    let mut demo = terminal
+        .slave
+        .spawn_command(place.demo("oom-kill").command())
+        .expect("the demo starts");
     drop(terminal.slave);
     read_until_drawn(&*terminal.master);
     place.assert_in_use();
@@ -195,7 +252,10 @@ fn a_terminal_that_is_gone_ends_it() {
         thread::sleep(Duration::from_millis(50));
     }
     let ended = demo.wait().expect("it has ended");
-    assert!(ended.signal().is_none() && ended.exit_code() != 101, "{ended}");
+    assert!(
+        ended.signal().is_none() && ended.exit_code() != 101,
+        "{ended}"
+    );
     place.assert_nothing_left();
 }
 
@@ -206,7 +266,11 @@ fn read_until_drawn(master: &dyn MasterPty) {
     let (mut buffer, mut drawn) = ([0_u8; 4096], Vec::new());
     while !String::from_utf8_lossy(&drawn).contains("Overview") {
         let count = reader.read(&mut buffer).unwrap_or(0);
-        assert!(count > 0, "it ended before it drew: {}", String::from_utf8_lossy(&drawn));
+        assert!(
+            count > 0,
+            "it ended before it drew: {}",
+            String::from_utf8_lossy(&drawn)
+        );
         drawn.extend_from_slice(&buffer[..count]);
     }
 }
@@ -252,7 +316,11 @@ async fn a_dumb_terminal_gets_lines_and_a_full_disk_a_notice() {
     pty.press(Key::Char('q'));
     pty.wait_for("^> $|^>$");
     assert_cooked(&mut pty, "left");
-    assert_eq!(team.folder.path().read_dir().unwrap().count(), 2, "no half file is left");
+    assert_eq!(
+        team.folder.path().read_dir().unwrap().count(),
+        2,
+        "no half file is left"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -282,12 +350,19 @@ async fn support_gets_the_ticket_screen_and_no_way_out_of_it() {
 async fn no_escape_of_a_database_reaches_the_clipboard() {
     let world = world("oom-kill", 7).await;
     world.story().await.unwrap();
-    ask(&world, r"UPDATE service_events SET what = what || E'\033[201~\rtouch it'").await;
+    ask(
+        &world,
+        r"UPDATE service_events SET what = what || E'\033[201~\rtouch it'",
+    )
+    .await;
     let team = Team::for_world(&world).await;
     let mut pty = team.console(&[]).start();
     step(&mut pty, "6 PAYMENTS STUCK");
     pty.press(Key::Char('y'));
     pty.wait_for("Copied by OSC 52");
     let copied = pty.said().copied.concat();
-    assert!(copied.contains("touch it") && !copied.contains(['\x1b', '\r']), "{copied:?}");
+    assert!(
+        copied.contains("touch it") && !copied.contains(['\x1b', '\r']),
+        "{copied:?}"
+    );
 }

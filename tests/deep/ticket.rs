@@ -12,28 +12,48 @@ use crate::support::scene::{Scene, Stuck, by_hand};
 use crate::support::seat::{Seat, step};
 
 fn order(key: &str, order: &str) -> Stuck {
-    Stuck { id: RecordId::new("shop-eu", key), order: order.to_owned(), amount: 4_250 }
+    Stuck {
+        id: RecordId::new("shop-eu", key),
+        order: order.to_owned(),
+        amount: 4_250,
+    }
 }
 
 /// One charge; the client's retry was given the stored answer.
 async fn once(scene: &Scene) {
     let paid = order("ONCE-0001", "ord_once");
     assert_eq!(scene.pay(0, &paid).await, Some(201));
-    assert_eq!(scene.told(1, &paid).await.map(|told| told.fresh), Some(false), "a replay");
+    assert_eq!(
+        scene.told(1, &paid).await.map(|told| told.fresh),
+        Some(false),
+        "a replay"
+    );
 }
 
 /// The provider charged, and its answer was lost.
 async fn lost(scene: &Scene, key: &str, order: &str) {
-    let fate = ChargeScript { answer: Answer::Lost, ..ChargeScript::default() };
-    scene.stuck_as(std::iter::once((key.to_owned(), order.to_owned(), fate))).await;
+    let fate = ChargeScript {
+        answer: Answer::Lost,
+        ..ChargeScript::default()
+    };
+    scene
+        .stuck_as(std::iter::once((key.to_owned(), order.to_owned(), fate)))
+        .await;
 }
 
 /// The answer to the first attempt was lost, and the second attempt came with another key.
 async fn twice(scene: &Scene) {
     lost(scene, "TWIC-0001", "ord_twice").await;
     scene.desk().destine("ord_twice", ChargeScript::default());
-    assert_eq!(scene.pay(0, &order("TWIC-0002", "ord_twice")).await, Some(201));
-    assert_eq!(scene.desk().charges_for_order("ord_twice"), 2, "the provider took it twice");
+    assert_eq!(
+        scene.pay(0, &order("TWIC-0002", "ord_twice")).await,
+        Some(201)
+    );
+    assert_eq!(
+        scene.desk().charges_for_order("ord_twice"),
+        2,
+        "the provider took it twice"
+    );
 }
 
 /// What follows a label at the start of a row.
@@ -41,7 +61,9 @@ async fn twice(scene: &Scene) {
 fn said(pty: &Pty, label: &str) -> String {
     let screen = pty.screen();
     let row = Regex::new(&format!(r"(?m)^ *{label} +(\S.*)$")).expect("a pattern");
-    row.captures(&screen).unwrap_or_else(|| panic!("{label} is not on the screen:\n{screen}"))[1].to_owned()
+    row.captures(&screen)
+        .unwrap_or_else(|| panic!("{label} is not on the screen:\n{screen}"))[1]
+        .to_owned()
 }
 
 /// Presses what the screen says after NEXT, until it no longer says to ask the provider; the answer.
@@ -72,7 +94,10 @@ fn reply(pty: &mut Pty) -> String {
     pty.press(Key::Char('y'));
     pty.wait_for("Copied by OSC 52");
     let screen = pty.screen();
-    let rows = screen.lines().skip_while(|line| !line.contains("Copied by OSC 52")).map(str::trim);
+    let rows = screen
+        .lines()
+        .skip_while(|line| !line.contains("Copied by OSC 52"))
+        .map(str::trim);
     rows.collect::<Vec<_>>().join(" ")
 }
 
@@ -83,28 +108,48 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
     twice(&scene).await;
     lost(&scene, "DARK-0001", "ord_dark").await;
     let login = scene.login("kim").await;
-    let Some(seat) = Seat::at(shared().await, &scene, &login) else { return scene.close().await.broken.clear() };
+    let Some(seat) = Seat::at(shared().await, &scene, &login) else {
+        return scene.close().await.broken.clear();
+    };
     let mut pty = seat.sit();
 
     let first = answer(&mut pty, "ord_once");
-    assert!(first.starts_with("Charged ONCE."), "{first}\n{}", pty.screen());
+    assert!(
+        first.starts_with("Charged ONCE."),
+        "{first}\n{}",
+        pty.screen()
+    );
     let text = reply(&mut pty);
     assert!(text.contains("charged once, EUR 42.50"), "{text}");
 
     let second = answer(&mut pty, "Why was I charged twice? It was order ord_twice.");
-    assert!(second.starts_with("Charged TWICE."), "{second}\n{}", pty.screen());
+    assert!(
+        second.starts_with("Charged TWICE."),
+        "{second}\n{}",
+        pty.screen()
+    );
     assert!(said(&pty, "NEXT").contains("a h"), "{}", pty.screen());
     let text = reply(&mut pty);
-    assert!(text.contains("more than one charge") && !text.contains("refund"), "{text}");
+    assert!(
+        text.contains("more than one charge") && !text.contains("refund"),
+        "{text}"
+    );
     pty.press(Key::Char('w'));
     step(&mut pty, r"1 in the last 24 hours\. At risk: EUR 42\.50\.");
     pty.press(Key::Escape);
     step(&mut pty, "ANSWER +");
 
     // The provider no longer answers: nobody can know.
-    scene.desk().set_mood(ResponseMode { reading: Reach::Unavailable, ..ResponseMode::default() });
+    scene.desk().set_mood(ResponseMode {
+        reading: Reach::Unavailable,
+        ..ResponseMode::default()
+    });
     let third = answer(&mut pty, "ord_dark");
-    assert!(third.starts_with("IN DOUBT.") || third.starts_with("NOT KNOWN."), "{third}\n{}", pty.screen());
+    assert!(
+        third.starts_with("IN DOUBT.") || third.starts_with("NOT KNOWN."),
+        "{third}\n{}",
+        pty.screen()
+    );
     let text = reply(&mut pty);
     assert!(text.contains("cannot yet say"), "{text}");
     hand_over(&mut pty);
@@ -116,7 +161,8 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
 
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
-    let charges = ["ord_once", "ord_twice", "ord_dark"].map(|order| scene.desk().charges_for_order(order));
+    let charges =
+        ["ord_once", "ord_twice", "ord_dark"].map(|order| scene.desk().charges_for_order(order));
     assert_eq!(charges, [1, 2, 1], "answering charged nobody");
     scene.close().await;
 }

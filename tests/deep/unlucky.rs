@@ -27,30 +27,66 @@ async fn until(ground: &mut Ground, count: &'static str, wanted: i64) {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     };
-    tokio::time::timeout(Duration::from_mins(2), waiting).await.expect(count);
+    tokio::time::timeout(Duration::from_mins(2), waiting)
+        .await
+        .expect(count);
 }
 
 #[tokio::test]
 async fn a_lock_is_told_with_who_holds_it_and_since_when() {
     let mut ground = Ground::new(Tables::Installed).await;
     let store = ground.store();
-    let mut report = ground.database.admin_options().application_name("report").connect().await.unwrap();
-    report.execute("BEGIN; SELECT count(*) FROM payments").await.unwrap();
+    let mut report = ground
+        .database
+        .admin_options()
+        .application_name("report")
+        .connect()
+        .await
+        .unwrap();
+    report
+        .execute("BEGIN; SELECT count(*) FROM payments")
+        .await
+        .unwrap();
     let me = "SELECT 'payments: process ' || pg_backend_pid() || ' of ' || user || ' (report), in a transaction since ' \
         || to_char(now() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS')";
     let holder: String = sqlx::query_scalar(me).fetch_one(&mut report).await.unwrap();
     // A migration waits for the report, and everybody else for the migration.
-    let mut migration = ground.database.admin_options().application_name("migration").connect().await.unwrap();
-    let waiting = tokio::spawn(async move { migration.execute("BEGIN; LOCK payments").await.map(|_| migration) });
+    let mut migration = ground
+        .database
+        .admin_options()
+        .application_name("migration")
+        .connect()
+        .await
+        .unwrap();
+    let waiting = tokio::spawn(async move {
+        migration
+            .execute("BEGIN; LOCK payments")
+            .await
+            .map(|_| migration)
+    });
     let queued = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'relation'";
     until(&mut ground, queued, 1).await;
-    let why = async || store.poll().await.unwrap().pulse.unanswered().map(str::to_owned);
+    let why = async || {
+        store
+            .poll()
+            .await
+            .unwrap()
+            .pulse
+            .unanswered()
+            .map(str::to_owned)
+    };
     let said = why().await.unwrap();
-    assert!(said.contains(&holder) && said.contains("waits for it and keeps readers out"), "{said}");
+    assert!(
+        said.contains(&holder) && said.contains("waits for it and keeps readers out"),
+        "{said}"
+    );
     report.execute("COMMIT").await.unwrap();
     let mut migration = waiting.await.unwrap().unwrap();
     let said = why().await.unwrap();
-    assert!(said.contains("(migration), in a transaction since") && !said.contains("waits"), "{said}");
+    assert!(
+        said.contains("(migration), in a transaction since") && !said.contains("waits"),
+        "{said}"
+    );
     migration.execute("COMMIT").await.unwrap();
     assert_eq!(why().await, None);
 }
@@ -58,24 +94,62 @@ async fn a_lock_is_told_with_who_holds_it_and_since_when() {
 #[tokio::test]
 async fn with_no_connection_left_an_open_console_reads_on_and_sends_nothing() {
     let mut options: ClusterOptions = cluster::options();
-    options.settings.push(("max_connections".to_owned(), "12".to_owned()));
+    options
+        .settings
+        .push(("max_connections".to_owned(), "12".to_owned()));
     let cluster = Cluster::start(options).await.unwrap();
     let mut ground = Ground::on_cluster(&cluster, Tables::Installed).await;
     let (store, id) = (ground.store(), RecordId::new("acme", "k-102"));
     store.poll().await.unwrap();
     let mut crowd = Vec::new();
-    while let Ok(one) = ground.database.admin_options().application_name("crowd").connect().await {
+    while let Ok(one) = ground
+        .database
+        .admin_options()
+        .application_name("crowd")
+        .connect()
+        .await
+    {
         crowd.push(one);
     }
-    assert!(ground.store().poll().await.unwrap_err().to_string().contains("No connection is free"));
+    assert!(
+        ground
+            .store()
+            .poll()
+            .await
+            .unwrap_err()
+            .to_string()
+            .contains("No connection is free")
+    );
     while store.run_background().await.unwrap() != Background::Idle {}
     let outcome = act(&store, &id, Request::Note).await;
-    let says = |why: &str| why.contains("No connection is free") && why.contains("Nothing was sent");
-    assert!(matches!(&outcome, Outcome::Refused { why } if says(why)), "{outcome:?}");
-    assert_eq!(store.poll().await.unwrap().pulse_of(Signal::Stuck).unwrap().count.least(), 2);
+    let says =
+        |why: &str| why.contains("No connection is free") && why.contains("Nothing was sent");
+    assert!(
+        matches!(&outcome, Outcome::Refused { why } if says(why)),
+        "{outcome:?}"
+    );
+    assert_eq!(
+        store
+            .poll()
+            .await
+            .unwrap()
+            .pulse_of(Signal::Stuck)
+            .unwrap()
+            .count
+            .least(),
+        2
+    );
     drop(crowd);
-    until(&mut ground, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'crowd'", 0).await;
-    assert!(matches!(act(&store, &id, Request::Note).await, Outcome::Done { .. }));
+    until(
+        &mut ground,
+        "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'crowd'",
+        0,
+    )
+    .await;
+    assert!(matches!(
+        act(&store, &id, Request::Note).await,
+        Outcome::Done { .. }
+    ));
 }
 
 #[tokio::test]
@@ -89,13 +163,27 @@ async fn a_full_disk_of_the_server_refuses_the_action_and_leaves_no_intent_open(
     std::fs::rename(&notes, &aside).unwrap();
     std::os::unix::fs::symlink("/dev/full", &notes).unwrap();
     let outcome = act(&store, &id, Request::Note).await;
-    let says = |why: &str| why.contains("the server's disk is full") && why.contains("Nothing was changed");
-    assert!(matches!(&outcome, Outcome::Refused { why } if says(why)), "{outcome:?}");
-    let log = "SELECT string_agg(entry, ' ' ORDER BY id) FROM unstuck.action_log WHERE scope = 'acme'";
+    let says = |why: &str| {
+        why.contains("the server's disk is full") && why.contains("Nothing was changed")
+    };
+    assert!(
+        matches!(&outcome, Outcome::Refused { why } if says(why)),
+        "{outcome:?}"
+    );
+    let log =
+        "SELECT string_agg(entry, ' ' ORDER BY id) FROM unstuck.action_log WHERE scope = 'acme'";
     assert_eq!(ground.text(log).await, "intent outcome");
     std::fs::rename(&aside, &notes).unwrap();
-    assert!(matches!(act(&store, &id, Request::Note).await, Outcome::Done { .. }));
-    assert_eq!(ground.text("SELECT bool_and(intact AND follows)::text FROM unstuck.log_check").await, "true");
+    assert!(matches!(
+        act(&store, &id, Request::Note).await,
+        Outcome::Done { .. }
+    ));
+    assert_eq!(
+        ground
+            .text("SELECT bool_and(intact AND follows)::text FROM unstuck.log_check")
+            .await,
+        "true"
+    );
 }
 
 #[tokio::test]
@@ -103,23 +191,49 @@ async fn init_that_cannot_write_leaves_the_configuration_as_it_was() {
     let shop = Described::new(include_str!("../fixtures/schemas/keys_alone.sql"), 40, 5).await;
     let place = Place::new().file("unstuck.toml", "# mine\n");
     let mut full = Command::new("sh");
-    full.args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$0\" init --yes"]).arg(binary()).current_dir(place.path());
-    let ran = Ran::from(full.env_clear().env("UNSTUCK_DATABASE_URL", &shop.url).output().unwrap());
-    assert!(ran.code == 1 && ran.complained.contains("unstuck.toml: nothing was changed"), "{ran:?}");
-    assert_eq!(std::fs::read_to_string(place.path().join("unstuck.toml")).unwrap(), "# mine\n");
+    full.args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$0\" init --yes"])
+        .arg(binary())
+        .current_dir(place.path());
+    let ran = Ran::from(
+        full.env_clear()
+            .env("UNSTUCK_DATABASE_URL", &shop.url)
+            .output()
+            .unwrap(),
+    );
+    assert!(
+        ran.code == 1 && ran.complained.contains("unstuck.toml: nothing was changed"),
+        "{ran:?}"
+    );
+    assert_eq!(
+        std::fs::read_to_string(place.path().join("unstuck.toml")).unwrap(),
+        "# mine\n"
+    );
 }
 
 #[tokio::test]
 async fn a_configuration_without_an_end_or_a_bottom_is_refused() {
     let ground = Ground::new(Tables::Plain).await;
-    let nested = |open: &str, close: &str| format!("{}true{}", open.repeat(20_000), close.repeat(20_000));
+    let nested =
+        |open: &str, close: &str| format!("{}true{}", open.repeat(20_000), close.repeat(20_000));
     let table = "[schemas.s.tables.payments]\nid = 'id'\ncreated_at = 'created_at'";
     let place = Place::new()
         .with("UNSTUCK_DATABASE_URL", &ground.url())
-        .file("query", &format!("{table}\nfrom = '{}'", nested("SELECT (", ")")))
+        .file(
+            "query",
+            &format!("{table}\nfrom = '{}'", nested("SELECT (", ")")),
+        )
         .file("lists", &format!("poll = {}", nested("[", "]")));
-    std::fs::File::create(place.path().join("huge")).unwrap().set_len(1 << 30).unwrap();
-    assert!(Command::new("mkfifo").arg(place.path().join("pipe")).status().unwrap().success());
+    std::fs::File::create(place.path().join("huge"))
+        .unwrap()
+        .set_len(1 << 30)
+        .unwrap();
+    assert!(
+        Command::new("mkfifo")
+            .arg(place.path().join("pipe"))
+            .status()
+            .unwrap()
+            .success()
+    );
     for (file, says) in [
         ("query", "too long or too deep: make a view of it"),
         ("lists", "lists:1"),
@@ -128,7 +242,10 @@ async fn a_configuration_without_an_end_or_a_bottom_is_refused() {
     ] {
         let ran = place.run(&["check", "--config", file]);
         assert!(
-            ran.code == 3 && [&ran.said, &ran.complained].iter().any(|text| text.contains(says)),
+            ran.code == 3
+                && [&ran.said, &ran.complained]
+                    .iter()
+                    .any(|text| text.contains(says)),
             "{file}: {ran:?}"
         );
     }
@@ -138,10 +255,20 @@ async fn a_configuration_without_an_end_or_a_bottom_is_refused() {
 async fn a_slow_password_command_leads_in() {
     let ground = Ground::new(Tables::Installed).await;
     let (port, login) = (cluster::shared().await.loopback().unwrap().0, &ground.login);
-    let text = format!("[environments.demo]\nkind = 'demo'\npassword_command = 'sleep 12; echo {}'", login.password);
+    let text = format!(
+        "[environments.demo]\nkind = 'demo'\npassword_command = 'sleep 12; echo {}'",
+        login.password
+    );
     let place = Place::new().file("unstuck.toml", &text);
-    let url = format!("postgres://{}@127.0.0.1:{port}/{}", login.name, ground.database.name());
-    let mut pty = Launch::unstuck(&[]).env("UNSTUCK_DATABASE_URL", url).folder(place.path()).start();
+    let url = format!(
+        "postgres://{}@127.0.0.1:{port}/{}",
+        login.name,
+        ground.database.name()
+    );
+    let mut pty = Launch::unstuck(&[])
+        .env("UNSTUCK_DATABASE_URL", url)
+        .folder(place.path())
+        .start();
     pty.wait_for_within(r"EUR 130\.00", Duration::from_mins(2));
 }
 
@@ -149,10 +276,16 @@ async fn a_slow_password_command_leads_in() {
 async fn nothing_runs_on_when_the_console_has_gone() {
     let mut ground = Ground::new(Tables::Plain).await;
     let slow = "ALTER TABLE payments RENAME TO quick; CREATE VIEW payments AS SELECT * FROM quick WHERE (SELECT pg_sleep(3600)) IS NULL";
-    ground.run(&format!("{slow}; GRANT SELECT ON payments TO PUBLIC")).await;
+    ground
+        .run(&format!("{slow}; GRANT SELECT ON payments TO PUBLIC"))
+        .await;
     let mut options = ground.options();
     options.read_within = Duration::from_hours(1);
-    let console = tokio::spawn(async move { PgStore::new(options).find(&SearchTerm::Id("P-102".to_owned())).await });
+    let console = tokio::spawn(async move {
+        PgStore::new(options)
+            .find(&SearchTerm::Id("P-102".to_owned()))
+            .await
+    });
     let running = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'";
     until(&mut ground, running, 1).await;
     console.abort();

@@ -13,7 +13,14 @@ use crate::support::command::Place;
 use crate::support::people::{Person, charge};
 use crate::support::store::{Ground, Tables};
 
-const APPLY: [&str; 6] = ["install", "--apply", "--environment", "demo", "--kind", "demo"];
+const APPLY: [&str; 6] = [
+    "install",
+    "--apply",
+    "--environment",
+    "demo",
+    "--kind",
+    "demo",
+];
 
 #[tokio::test]
 async fn a_schema_of_0_1_is_upgraded_and_its_chain_goes_on() {
@@ -21,26 +28,41 @@ async fn a_schema_of_0_1_is_upgraded_and_its_chain_goes_on() {
     let mut ground = Ground::on_cluster(&cluster, Tables::Plain).await;
     // The witness has no trigger on a log that comes after it.
     ground.run("DROP SCHEMA proof CASCADE").await;
-    ground.run(include_str!("../fixtures/install-0.1.sql")).await;
+    ground
+        .run(include_str!("../fixtures/install-0.1.sql"))
+        .await;
     crate::support::proof::witness::install(&mut ground.admin).await;
-    ground.run("SELECT unstuck.set_environment('demo', 'demo')").await;
-    ground.run(&format!("GRANT unstuck_operator TO {}", ground.login.name)).await;
+    ground
+        .run("SELECT unstuck.set_environment('demo', 'demo')")
+        .await;
+    ground
+        .run(&format!("GRANT unstuck_operator TO {}", ground.login.name))
+        .await;
     let mut lee = Person::new(&mut ground, "lee", &["unstuck_operator"]).await;
     let mut seen = charge("succeeded");
     seen[0]["ref"] = json!("ch_found");
     lee.look_up("found", seen).await;
     let chain = "SELECT string_agg(hash::text, ' ' ORDER BY id) FROM unstuck.action_log";
     let before = ground.text(chain).await;
-    assert_eq!(before.split(' ').count(), 3, "the name, an intent and its outcome");
+    assert_eq!(
+        before.split(' ').count(),
+        3,
+        "the name, an intent and its outcome"
+    );
 
     let owner = ground.database.admin_options().to_url_lossy();
-    let place =
-        Place::new().with("UNSTUCK_INSTALL_DATABASE_URL", owner.as_str()).with("UNSTUCK_DATABASE_URL", &ground.url());
+    let place = Place::new()
+        .with("UNSTUCK_INSTALL_DATABASE_URL", owner.as_str())
+        .with("UNSTUCK_DATABASE_URL", &ground.url());
     let upgraded = place.run(&APPLY);
     assert_eq!(upgraded.code, 0, "{upgraded:?}");
     let (store, id) = (ground.store(), RecordId::new("acme", "k-102"));
     assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
-    assert_eq!(found_paid(&store, &id).await.evidence.len(), 2, "the old look-up is still there");
+    assert_eq!(
+        found_paid(&store, &id).await.evidence.len(),
+        2,
+        "the old look-up is still there"
+    );
     let outcome = act(&store, &id, Request::Resume).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     assert!(ground.text(chain).await.starts_with(&format!("{before} ")));
@@ -57,18 +79,46 @@ async fn what_uninstall_prints_takes_out_all_of_one_database_and_nothing_of_anot
     first.run("CREATE DATABASE shop OWNER shop").await;
     let owner = cluster.admin_options().username("shop").database("shop");
     let mut shop = owner.connect().await.unwrap();
-    sql::run(&mut shop, include_str!("../../queries/reference/schema.sql")).await.unwrap();
-    sql::run(&mut shop, include_str!("../fixtures/clean.sql")).await.unwrap();
+    sql::run(
+        &mut shop,
+        include_str!("../../queries/reference/schema.sql"),
+    )
+    .await
+    .unwrap();
+    sql::run(&mut shop, include_str!("../fixtures/clean.sql"))
+        .await
+        .unwrap();
     let state = "SELECT (SELECT string_agg(p::text, '' ORDER BY id) FROM payments p) || string_agg(nspname, ' ' ORDER BY oid) FROM pg_namespace";
-    let before: String = sqlx::query_scalar(state).fetch_one(&mut shop).await.unwrap();
-    let place = Place::new().with("UNSTUCK_INSTALL_DATABASE_URL", owner.to_url_lossy().as_str());
-    assert!(place.run(&["install", "--print"]).said.contains("unstuck_operator_shop"));
+    let before: String = sqlx::query_scalar(state)
+        .fetch_one(&mut shop)
+        .await
+        .unwrap();
+    let place = Place::new().with(
+        "UNSTUCK_INSTALL_DATABASE_URL",
+        owner.to_url_lossy().as_str(),
+    );
+    assert!(
+        place
+            .run(&["install", "--print"])
+            .said
+            .contains("unstuck_operator_shop")
+    );
     let installed = place.run(&APPLY);
-    assert_eq!((installed.code, first.number(roles).await), (0, 12), "{installed:?}");
+    assert_eq!(
+        (installed.code, first.number(roles).await),
+        (0, 12),
+        "{installed:?}"
+    );
 
     let script = place.run(&["uninstall", "--print"]).said;
     sql::run(&mut shop, &script).await.unwrap();
-    assert_eq!(sqlx::query_scalar::<_, String>(state).fetch_one(&mut shop).await.unwrap(), before);
+    assert_eq!(
+        sqlx::query_scalar::<_, String>(state)
+            .fetch_one(&mut shop)
+            .await
+            .unwrap(),
+        before
+    );
     assert_eq!(first.number(roles).await, 6);
     assert_eq!(first.store().connect().await.unwrap().read_only, None);
     first.run(&script).await;

@@ -41,17 +41,44 @@ fn made() -> Console {
     const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
     const LOOK: &str = "al<Enter><Enter>";
     let mut console = Console::showing(incident());
-    console.provider = LookupOutcome::NotFound { absence: Absence::Consistent, why: "no charge with this key".into() };
+    console.provider = LookupOutcome::NotFound {
+        absence: Absence::Consistent,
+        why: "no charge with this key".into(),
+    };
     console.keys("2<Enter>").keys(LOOK);
     console.wait(310);
     console.poll_now();
-    console.keys(LOOK).keys("ar<Enter>").write("two look-ups found nothing").keys("<Tab>").write("INC-2291");
+    console
+        .keys(LOOK)
+        .keys("ar<Enter>")
+        .write("two look-ups found nothing")
+        .keys("<Tab>")
+        .write("INC-2291");
     console.keys("<Enter><Enter>");
     sits_down(&mut console, "lee");
-    console.keys("8<Enter>").keys(LOOK).keys("A").write(&format!("approve {PHRASE}")).keys("<Enter>");
+    console
+        .keys("8<Enter>")
+        .keys(LOOK)
+        .keys("A")
+        .write(&format!("approve {PHRASE}"))
+        .keys("<Enter>");
     sits_down(&mut console, "dana");
-    console.keys("2<Enter>").keys(LOOK).keys("ar<Enter><Enter>").write(PHRASE).keys("<Enter>");
-    assert_eq!(console.effects.iter().filter(|e| e.contains("hand_back")).count(), 1, "{:?}", console.effects);
+    console
+        .keys("2<Enter>")
+        .keys(LOOK)
+        .keys("ar<Enter><Enter>")
+        .write(PHRASE)
+        .keys("<Enter>");
+    assert_eq!(
+        console
+            .effects
+            .iter()
+            .filter(|e| e.contains("hand_back"))
+            .count(),
+        1,
+        "{:?}",
+        console.effects
+    );
     let resumes = console.records[&id()].resumes.clone();
     console.poll(with(&resumes, console.now.0));
     console.settle();
@@ -77,8 +104,20 @@ fn the_record_in_every_state() {
 
 #[test]
 fn the_list_the_overview_and_the_audit_screen() {
-    let scenes = [ResumeState::Waiting, ResumeState::Unanswered, ResumeState::Taken].into_iter().flat_map(|state| {
-        [("list", "2"), ("overview", "1"), ("audit", "8"), ("menu", "2<Enter>a")].map(|(name, keys)| {
+    let scenes = [
+        ResumeState::Waiting,
+        ResumeState::Unanswered,
+        ResumeState::Taken,
+    ]
+    .into_iter()
+    .flat_map(|state| {
+        [
+            ("list", "2"),
+            ("overview", "1"),
+            ("audit", "8"),
+            ("menu", "2<Enter>a"),
+        ]
+        .map(|(name, keys)| {
             let mut console = console(state);
             console.keys(keys);
             (format!("{name}, {state:?}"), console)
@@ -142,6 +181,15 @@ fn the_page_reads_the_record_again_while_it_is_open() {
     let (before, acts) = (console.effects.len(), console.acts);
     console.wait(7);
     console.poll(with(&[handed_back(ResumeState::Taken)], console.now.0));
-    assert!(console.effects.split_at(before).1.iter().any(|e| e.starts_with("Open(")), "{:?}", console.effects);
+    assert!(
+        console
+            .effects
+            .split_at(before)
+            .1
+            .iter()
+            .any(|e| e.starts_with("Open(")),
+        "{:?}",
+        console.effects
+    );
     assert_eq!(console.acts, acts, "reading is all it does");
 }

@@ -32,7 +32,9 @@ pub fn modules(sources: &[Source]) -> Vec<Broken> {
             let rule = format!("every file is a module: {parent} must declare it");
             broken.push(Broken::new(&source.path, 1, &rule, source.stem()));
         } else if is_entry(&source.path) && hits(code, &word(source.stem())).len() < 2 {
-            let rule = format!("every screen, incident, job, measured row and subcommand is in the list of {parent}");
+            let rule = format!(
+                "every screen, incident, job, measured row and subcommand is in the list of {parent}"
+            );
             broken.push(Broken::new(&source.path, 1, &rule, source.stem()));
         }
     }
@@ -41,7 +43,9 @@ pub fn modules(sources: &[Source]) -> Vec<Broken> {
 
 fn is_entry(path: &str) -> bool {
     LISTS.iter().any(|list| {
-        path.strip_prefix(list).and_then(|rest| rest.strip_prefix('/')).is_some_and(|name| !name.contains('/'))
+        path.strip_prefix(list)
+            .and_then(|rest| rest.strip_prefix('/'))
+            .is_some_and(|name| !name.contains('/'))
     })
 }
 
@@ -69,7 +73,11 @@ pub fn tests_are_built(root: &Path) -> Vec<Broken> {
         .filter_map(|path| {
             let (folder, name) = path.rsplit_once('/')?;
             let name = name.strip_suffix(".rs")?;
-            let parent = if folder == "tests" { main.clone() } else { read(root, &format!("{folder}.rs")) };
+            let parent = if folder == "tests" {
+                main.clone()
+            } else {
+                read(root, &format!("{folder}.rs"))
+            };
             let declared = pattern(&format!(r"\bmod\s+{name}\s*;")).is_match(&parent);
             let rule = "every test file is built: its parent must declare it";
             (!declared).then(|| Broken::new(&path, 1, rule, name))
@@ -78,18 +86,29 @@ pub fn tests_are_built(root: &Path) -> Vec<Broken> {
 }
 
 /// Folders of data files, and whose files name each of them.
-const DATA_FILES: &[(&str, &str)] =
-    &[("themes", "crates/console/src/ui"), ("crates/provider/src", "crates/provider/src")];
+const DATA_FILES: &[(&str, &str)] = &[
+    ("themes", "crates/console/src/ui"),
+    ("crates/provider/src", "crates/provider/src"),
+];
 
 /// Every theme and provider is named by the room that reads it. For questions a test of `store` looks.
 pub fn data_files(root: &Path, sources: &[Source]) -> Vec<Broken> {
     let mut broken = Vec::new();
     for (folder, list) in DATA_FILES {
-        let text: String = sources.iter().filter(|s| s.path.starts_with(list)).map(|s| s.strings.as_str()).collect();
+        let text: String = sources
+            .iter()
+            .filter(|s| s.path.starts_with(list))
+            .map(|s| s.strings.as_str())
+            .collect();
         for path in files(root, folder, "toml") {
             let name = path.rsplit('/').next().unwrap_or("");
             if !text.contains(name) {
-                broken.push(Broken::new(&path, 1, &format!("every file of {folder} is named in {list}"), name));
+                broken.push(Broken::new(
+                    &path,
+                    1,
+                    &format!("every file of {folder} is named in {list}"),
+                    name,
+                ));
             }
         }
     }
@@ -102,7 +121,11 @@ pub fn one_choke_point(sources: &[Source]) -> Vec<Broken> {
     let calls: Vec<(&Source, usize)> = sources
         .iter()
         .filter(|s| s.room() == "store")
-        .flat_map(|s| hits(&s.code, &call).into_iter().map(move |(line, _)| (s, line)))
+        .flat_map(|s| {
+            hits(&s.code, &call)
+                .into_iter()
+                .map(move |(line, _)| (s, line))
+        })
         .collect();
     calls
         .iter()

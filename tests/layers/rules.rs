@@ -17,7 +17,11 @@ pub struct Broken {
 
 impl Broken {
     pub fn new(path: &str, line: usize, rule: &str, found: &str) -> Self {
-        Broken { at: format!("{path}:{line}"), rule: rule.to_owned(), found: found.to_owned() }
+        Broken {
+            at: format!("{path}:{line}"),
+            rule: rule.to_owned(),
+            found: found.to_owned(),
+        }
     }
 }
 
@@ -37,34 +41,61 @@ pub fn all(source: &Source) -> Vec<Broken> {
 /// The console draws on a canvas and reaches no terminal, also not through ratatui.
 pub fn terminal(source: &Source) -> Vec<Broken> {
     let hidden = pattern(r"\bcrossterm\s*::");
-    only_in(source, &["console"], &hidden, "only src/shell may use crossterm, also through ratatui")
+    only_in(
+        source,
+        &["console"],
+        &hidden,
+        "only src/shell may use crossterm, also through ratatui",
+    )
 }
 
 /// Four crates are pure: no files, network, environment, processes or threads.
 pub fn world(source: &Source) -> Vec<Broken> {
-    let touched = pattern(r"\bstd\s*::\s*(fs|net|env|process|thread|os)\b|\binclude_bytes!|\bstd\s*::\s*io\s*::\s*std");
+    let touched = pattern(
+        r"\bstd\s*::\s*(fs|net|env|process|thread|os)\b|\binclude_bytes!|\bstd\s*::\s*io\s*::\s*std",
+    );
     let rule = "payments, guard, triage and console are pure: no files, network, environment, process or thread";
-    only_in(source, &["payments", "guard", "triage", "console"], &touched, rule)
+    only_in(
+        source,
+        &["payments", "guard", "triage", "console"],
+        &touched,
+        rule,
+    )
 }
 
 /// Colours are named in the theme and nowhere else.
 pub fn colours(source: &Source) -> Vec<Broken> {
-    if source.path == "crates/console/src/ui/theme.rs" || source.path.starts_with("crates/console/src/ui/theme/") {
+    if source.path == "crates/console/src/ui/theme.rs"
+        || source.path.starts_with("crates/console/src/ui/theme/")
+    {
         return Vec::new();
     }
-    let names =
-        "black|red|green|yellow|blue|magenta|cyan|gray|dark_gray|white|light_(?:red|green|yellow|blue|magenta|cyan)";
-    let named = pattern(&format!(r"\bColor\s*::\s*\w+|\bstyle\s*::\s*(?:palette|Color)\b|\.(?:on_)?(?:{names})\(\)"));
-    report(source, &named, "colours are named only in crates/console/src/ui/theme.rs: use a role of the theme")
+    let names = "black|red|green|yellow|blue|magenta|cyan|gray|dark_gray|white|light_(?:red|green|yellow|blue|magenta|cyan)";
+    let named = pattern(&format!(
+        r"\bColor\s*::\s*\w+|\bstyle\s*::\s*(?:palette|Color)\b|\.(?:on_)?(?:{names})\(\)"
+    ));
+    report(
+        source,
+        &named,
+        "colours are named only in crates/console/src/ui/theme.rs: use a role of the theme",
+    )
 }
 
 /// The clock is read only where a time-out needs it.
 pub fn clock(source: &Source) -> Vec<Broken> {
-    if ["demo", "store", "provider"].contains(&source.room()) || source.path.starts_with("src/shell") {
+    if ["demo", "store", "provider"].contains(&source.room())
+        || source.path.starts_with("src/shell")
+    {
         return Vec::new();
     }
-    let read = pattern(r"\b(?:Utc|Local|Instant|SystemTime)\s*::\s*now\b|\.elapsed\(\)|\btokio\s*::\s*time\b");
-    report(source, &read, "the clock is read only in src/shell, demo, store and provider: elsewhere time is given")
+    let read = pattern(
+        r"\b(?:Utc|Local|Instant|SystemTime)\s*::\s*now\b|\.elapsed\(\)|\btokio\s*::\s*time\b",
+    );
+    report(
+        source,
+        &read,
+        "the clock is read only in src/shell, demo, store and provider: elsewhere time is given",
+    )
 }
 
 /// No text of ours asks a database to remove anything.
@@ -72,15 +103,18 @@ pub fn clock(source: &Source) -> Vec<Broken> {
 /// A statement of removal stands nowhere. The bare words stand where a person reads them (a right
 /// that the role does not have); the console reaches no database, so no word of theirs can become SQL.
 pub fn no_delete(source: &Source) -> Vec<Broken> {
-    let refusal_list = source.path == "crates/store/src/gate.rs" || source.path.starts_with("crates/store/src/gate/");
+    let refusal_list = source.path == "crates/store/src/gate.rs"
+        || source.path.starts_with("crates/store/src/gate/");
     if source.room() == "demo" || refusal_list {
         return Vec::new();
     }
-    let statements =
-        r"(?i:\bdelete\s+from\s+\w|\btruncate\s+(?:table|only)\s+\w|\bdrop\s+(?:table|schema|database|index)\s+\w)";
+    let statements = r"(?i:\bdelete\s+from\s+\w|\btruncate\s+(?:table|only)\s+\w|\bdrop\s+(?:table|schema|database|index)\s+\w)";
     let words = r"\b(?:DELETE|TRUNCATE)\b";
     let (looked_for, rule) = if source.room() == "console" {
-        (pattern(statements), "no statement of removal stands anywhere but in crates/demo/src")
+        (
+            pattern(statements),
+            "no statement of removal stands anywhere but in crates/demo/src",
+        )
     } else {
         let rule = "DELETE and TRUNCATE stand only in crates/demo/src, in the refusal lists of crates/store/src/gate, and as words to read in the console";
         (pattern(&format!("{statements}|{words}")), rule)
@@ -112,12 +146,22 @@ pub fn built_sql(source: &Source) -> Vec<Broken> {
     let rule = "SQL lives in queries/: no statement is built by string formatting";
     let mut broken: Vec<Broken> = hits(&source.text, &built)
         .into_iter()
-        .filter(|(line, _)| source.code.lines().nth(line - 1).is_some_and(|l| l.contains('!')))
+        .filter(|(line, _)| {
+            source
+                .code
+                .lines()
+                .nth(line - 1)
+                .is_some_and(|l| l.contains('!'))
+        })
         .map(|(line, found)| Broken::new(&source.path, line, rule, &found))
         .collect();
     if source.room() != "store" {
         let wrapper = pattern(r"\bAssertSqlSafe\b");
-        broken.extend(report(source, &wrapper, "AssertSqlSafe stands only at the one choke point of crates/store/src"));
+        broken.extend(report(
+            source,
+            &wrapper,
+            "AssertSqlSafe stands only at the one choke point of crates/store/src",
+        ));
     }
     broken
 }
@@ -126,21 +170,34 @@ pub fn built_sql(source: &Source) -> Vec<Broken> {
 pub fn unfinished(path: &str, text: &str) -> Vec<Broken> {
     // Not a test that waits to be repaired: other tests run it with `--ignored`.
     let text = &text.replace("#[ignore = \"a process that other tests start\"]", "");
-    let words = pattern(r"\b(?:TODO|FIXME|XXX|HACK)\b|#\[ignore|\b(?:unimplemented|todo)!|#!?\[allow\(");
+    let words =
+        pattern(r"\b(?:TODO|FIXME|XXX|HACK)\b|#\[ignore|\b(?:unimplemented|todo)!|#!?\[allow\(");
     hits(text, &words)
         .into_iter()
         .map(|(line, found)| {
-            Broken::new(path, line, "finished work only: no TODO, no ignored test, no allow()", &found)
+            Broken::new(
+                path,
+                line,
+                "finished work only: no TODO, no ignored test, no allow()",
+                &found,
+            )
         })
         .collect()
 }
 
 fn report(source: &Source, what: &Regex, rule: &str) -> Vec<Broken> {
-    hits(&source.code, what).into_iter().map(|(line, found)| Broken::new(&source.path, line, rule, &found)).collect()
+    hits(&source.code, what)
+        .into_iter()
+        .map(|(line, found)| Broken::new(&source.path, line, rule, &found))
+        .collect()
 }
 
 fn only_in(source: &Source, rooms: &[&str], what: &Regex, rule: &str) -> Vec<Broken> {
-    if rooms.contains(&source.room()) { report(source, what, rule) } else { Vec::new() }
+    if rooms.contains(&source.room()) {
+        report(source, what, rule)
+    } else {
+        Vec::new()
+    }
 }
 
 /// A pattern, built once: every file is asked for the same ones.

@@ -18,28 +18,88 @@ const BESIDE: &str = "
 
 #[tokio::test]
 async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
-    let example = include_str!("../../unstuck.example.toml").split("\n\n").filter(|section| {
-        ["api_requests]", "provider_calls]", "webhook_events]"].iter().any(|name| section.contains(name))
-    });
-    let more = example.collect::<Vec<_>>().join("\n").replace(".shop.", ".bank.").replace("public.", "shop.");
-    let (_ground, store) = opened(&format!("{TRANSFERS}; {BESIDE}"), &format!("{TRANSFERS_DESCRIBED}{more}")).await;
+    let example = include_str!("../../unstuck.example.toml")
+        .split("\n\n")
+        .filter(|section| {
+            ["api_requests]", "provider_calls]", "webhook_events]"]
+                .iter()
+                .any(|name| section.contains(name))
+        });
+    let more = example
+        .collect::<Vec<_>>()
+        .join("\n")
+        .replace(".shop.", ".bank.")
+        .replace("public.", "shop.");
+    let (_ground, store) = opened(
+        &format!("{TRANSFERS}; {BESIDE}"),
+        &format!("{TRANSFERS_DESCRIBED}{more}"),
+    )
+    .await;
     let off = store.connect().await.unwrap().off;
     assert!(off.iter().all(|panel| panel.lack == Lack::Off), "{off:#?}");
     let snapshot = audited(&store).await;
 
-    let answers = snapshot.rates.value().unwrap().over(Seconds(300), snapshot.db_now);
-    assert_eq!((answers.requests, answers.conflict), (20, 4), "a replayed 409 is no conflict");
-    let (offender, provider) = (&snapshot.offenders.value().unwrap()[0], &snapshot.providers.value().unwrap()[0]);
-    assert_eq!((offender.route.as_str(), offender.conflicts, provider.calls, provider.timeouts), ("/pay", 4, 3, 2));
-    assert_eq!(snapshot.pulse_of(Signal::Webhooks).unwrap().count.least(), 1);
-    let twice = snapshot.rules.iter().find(|report| report.rule.id == "I11").unwrap();
+    let answers = snapshot
+        .rates
+        .value()
+        .unwrap()
+        .over(Seconds(300), snapshot.db_now);
+    assert_eq!(
+        (answers.requests, answers.conflict),
+        (20, 4),
+        "a replayed 409 is no conflict"
+    );
+    let (offender, provider) = (
+        &snapshot.offenders.value().unwrap()[0],
+        &snapshot.providers.value().unwrap()[0],
+    );
+    assert_eq!(
+        (
+            offender.route.as_str(),
+            offender.conflicts,
+            provider.calls,
+            provider.timeouts
+        ),
+        ("/pay", 4, 3, 2)
+    );
+    assert_eq!(
+        snapshot.pulse_of(Signal::Webhooks).unwrap().count.least(),
+        1
+    );
+    let twice = snapshot
+        .rules
+        .iter()
+        .find(|report| report.rule.id == "I11")
+        .unwrap();
     assert_eq!(twice.money().to_string(), "EUR 10.50");
 
     // The refund counts; the forged event does not, though the service applied it.
     let id = RecordId::new("payment", "00000000-0000-0000-0000-000000000002");
-    let told = Told::in_timeline(store.record_facts(&id).await.unwrap().unwrap().timeline.value().unwrap());
-    assert_eq!(told.iter().map(|one| one.says).collect::<Vec<_>>(), [Says::Refunded]);
-    assert_eq!(store.case(&id).await.unwrap().unwrap().webhooks.unwrap().len(), 1);
+    let told = Told::in_timeline(
+        store
+            .record_facts(&id)
+            .await
+            .unwrap()
+            .unwrap()
+            .timeline
+            .value()
+            .unwrap(),
+    );
+    assert_eq!(
+        told.iter().map(|one| one.says).collect::<Vec<_>>(),
+        [Says::Refunded]
+    );
+    assert_eq!(
+        store
+            .case(&id)
+            .await
+            .unwrap()
+            .unwrap()
+            .webhooks
+            .unwrap()
+            .len(),
+        1
+    );
 }
 
 #[tokio::test]
@@ -59,11 +119,30 @@ async fn a_select_sees_the_real_tables_and_ids_need_not_be_unique() {
     "#;
     let (_ground, store) = opened(tables, described).await;
     let snapshot = audited(&store).await;
-    let broken = snapshot.rules.iter().filter(|report| !report.breaches().is_empty());
-    let broken: Vec<String> = broken.map(|report| format!("{} {}", report.rule.id, report.money())).collect();
+    let broken = snapshot
+        .rules
+        .iter()
+        .filter(|report| !report.breaches().is_empty());
+    let broken: Vec<String> = broken
+        .map(|report| format!("{} {}", report.rule.id, report.money()))
+        .collect();
     assert_eq!(broken, ["I1 EUR 2.00", "I4 EUR 9.00", "I11 EUR 1.00"]);
-    assert_eq!(snapshot.pulse_of(Signal::Webhooks).unwrap().count.least(), 1, "the refund waits");
-    assert_eq!(store.case(&RecordId::new("payment", "1")).await.unwrap().unwrap().webhooks.unwrap().len(), 2);
+    assert_eq!(
+        snapshot.pulse_of(Signal::Webhooks).unwrap().count.least(),
+        1,
+        "the refund waits"
+    );
+    assert_eq!(
+        store
+            .case(&RecordId::new("payment", "1"))
+            .await
+            .unwrap()
+            .unwrap()
+            .webhooks
+            .unwrap()
+            .len(),
+        2
+    );
 }
 
 #[tokio::test]
@@ -74,12 +153,24 @@ async fn a_key_leads_to_the_payment_it_names_unless_order_or_day_disagree() {
         INSERT INTO keys VALUES ('its', '{PAYMENT}', 7, now()), ('other order', '{PAYMENT}', 8, now()),
           ('other day', '{PAYMENT}', NULL, now() - interval '3 days'), ('no id', 'x', 7, now())"
     );
-    let keys = "from = 'shop.keys'\ncreated_at = 'at'\npayment_id = 'transfer'\norder_id = 'invoice'";
-    let (_ground, store) = opened(&tables, &TRANSFERS_DESCRIBED.replace(r#"from = "@payments""#, keys)).await;
+    let keys =
+        "from = 'shop.keys'\ncreated_at = 'at'\npayment_id = 'transfer'\norder_id = 'invoice'";
+    let (_ground, store) = opened(
+        &tables,
+        &TRANSFERS_DESCRIBED.replace(r#"from = "@payments""#, keys),
+    )
+    .await;
     for key in ["its", "other order", "other day", "no id"] {
         let found = store.find(&SearchTerm::Id(key.to_owned())).await.unwrap();
-        let expected = if key == "its" { RecordId::new("payment", PAYMENT) } else { RecordId::new("key", key) };
-        assert_eq!(found.into_iter().map(|one| one.id).collect::<Vec<_>>(), [expected]);
+        let expected = if key == "its" {
+            RecordId::new("payment", PAYMENT)
+        } else {
+            RecordId::new("key", key)
+        };
+        assert_eq!(
+            found.into_iter().map(|one| one.id).collect::<Vec<_>>(),
+            [expected]
+        );
     }
 }
 
@@ -91,7 +182,10 @@ async fn a_column_of_the_wrong_type_is_named_with_its_line() {
             TRANSFERS_DESCRIBED.replace("made", "invoice"),
             ":13: created_at needs a time, and invoice of shop.transfers is int8",
         ),
-        (format!("{log}{TRANSFERS_DESCRIBED}"), ":3: id needs a number, and id of shop.transfers is uuid"),
+        (
+            format!("{log}{TRANSFERS_DESCRIBED}"),
+            ":3: id needs a number, and id of shop.transfers is uuid",
+        ),
     ] {
         let (_ground, store) = opened(TRANSFERS, &described).await;
         let said = store.connect().await.unwrap_err().to_string();

@@ -33,7 +33,10 @@ async fn installed() -> (Ground, StoreOptions, Mapping) {
 }
 
 async fn installed_on(tables: &str, text: &str) -> (Ground, StoreOptions, Mapping) {
-    let text = text.replace("order_id =", "provider_key = 'idem'\nprovider = { value = 'lab' }\norder_id =");
+    let text = text.replace(
+        "order_id =",
+        "provider_key = 'idem'\nprovider = { value = 'lab' }\norder_id =",
+    );
     let (mut ground, store) = opened(tables, &text).await;
     let role = store.connect().await.unwrap().role;
     let mapping = described(&text);
@@ -42,14 +45,23 @@ async fn installed_on(tables: &str, text: &str) -> (Ground, StoreOptions, Mappin
         let script = script(&mapping, &owner).await.unwrap();
         install::apply(&owner, &script, &demo()).await.unwrap();
     }
-    ground.run(&format!("GRANT unstuck_operator TO {}", demo::sql::ident(&role))).await;
+    ground
+        .run(&format!(
+            "GRANT unstuck_operator TO {}",
+            demo::sql::ident(&role)
+        ))
+        .await;
     let mut options = ground.options();
     options.mapping = Some(Arc::new(mapping.clone()));
     (ground, options, mapping)
 }
 
 async fn facts(store: &PgStore) -> RecordFacts {
-    store.record_facts(&RecordId::new("payment", PAYMENT)).await.unwrap().expect("the payment")
+    store
+        .record_facts(&RecordId::new("payment", PAYMENT))
+        .await
+        .unwrap()
+        .expect("the payment")
 }
 
 async fn looked_up(store: &PgStore) -> RecordFacts {
@@ -58,22 +70,36 @@ async fn looked_up(store: &PgStore) -> RecordFacts {
 
 /// The service's own worker, with rights on its own table.
 async fn worker(ground: &mut Ground, name: &str) -> PgConnection {
-    let login = ground.database.create_login(name, &["unstuck_recoverer"]).await.unwrap();
+    let login = ground
+        .database
+        .create_login(name, &["unstuck_recoverer"])
+        .await
+        .unwrap();
     let role = demo::sql::ident(&login.name);
     ground
-        .run(&format!("GRANT USAGE ON SCHEMA shop TO {role}; GRANT SELECT, UPDATE ON shop.transfers TO {role}"))
+        .run(&format!(
+            "GRANT USAGE ON SCHEMA shop TO {role}; GRANT SELECT, UPDATE ON shop.transfers TO {role}"
+        ))
         .await;
-    PgConnection::connect_with(&ground.database.login_options(&login)).await.unwrap()
+    PgConnection::connect_with(&ground.database.login_options(&login))
+        .await
+        .unwrap()
 }
 
 /// What docs/recoverer.md asks of the service: its row locked, the decision taken, its row written, in one transaction.
 async fn carry_out(service: &mut PgConnection, id: i64) -> (String, String) {
     let mut tx = service.begin().await.unwrap();
-    tx.execute("SELECT 1 FROM shop.transfers WHERE invoice = 2 FOR UPDATE").await.unwrap();
-    let take = sqlx::query_as("SELECT outcome, coalesce(why, '') FROM unstuck.recoverer_take($1, 'pod-1')").bind(id);
+    tx.execute("SELECT 1 FROM shop.transfers WHERE invoice = 2 FOR UPDATE")
+        .await
+        .unwrap();
+    let take = sqlx::query_as(
+        "SELECT outcome, coalesce(why, '') FROM unstuck.recoverer_take($1, 'pod-1')",
+    )
+    .bind(id);
     let said: (String, String) = take.fetch_one(&mut *tx).await.unwrap();
     if said.0 == "taken" {
-        let paid = "UPDATE shop.transfers SET state = 'SETTLED' WHERE invoice = 2 AND state IN ('SENT')";
+        let paid =
+            "UPDATE shop.transfers SET state = 'SETTLED' WHERE invoice = 2 AND state IN ('SENT')";
         assert_eq!(tx.execute(paid).await.unwrap().rows_affected(), 1);
     }
     tx.commit().await.unwrap();
@@ -82,7 +108,12 @@ async fn carry_out(service: &mut PgConnection, id: i64) -> (String, String) {
 
 async fn close(service: &mut PgConnection, id: i64, how: &str) -> (String, String) {
     let close = "SELECT outcome, coalesce(why, '') FROM unstuck.recoverer_close($1, 'pod-1', $2, 'see the payment')";
-    sqlx::query_as(close).bind(id).bind(how).fetch_one(service).await.unwrap()
+    sqlx::query_as(close)
+        .bind(id)
+        .bind(how)
+        .fetch_one(service)
+        .await
+        .unwrap()
 }
 
 #[tokio::test]
@@ -92,11 +123,15 @@ async fn the_list_is_what_an_installation_for_a_mapping_makes() {
     crate::postgres::installed::is_listed(&store, "installed_mapped.txt").await;
     assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
     // Whoever makes the look for another payment of the order blind, and leaves the mapping's mark in it.
-    let made = ground.text("SELECT pg_get_functiondef('unstuck.service_order_paid_by'::regproc)").await;
+    let made = ground
+        .text("SELECT pg_get_functiondef('unstuck.service_order_paid_by'::regproc)")
+        .await;
     ground.run(&made.replace("LIMIT 1", "LIMIT 0")).await;
-    ground.run("GRANT EXECUTE ON FUNCTION unstuck.service_version(text, text) TO PUBLIC").await;
-    let changed =
-        ["service_order_paid_by", "service_version"].map(|name| format!("function {name}(text, text): changed"));
+    ground
+        .run("GRANT EXECUTE ON FUNCTION unstuck.service_version(text, text) TO PUBLIC")
+        .await;
+    let changed = ["service_order_paid_by", "service_version"]
+        .map(|name| format!("function {name}(text, text): changed"));
     assert_eq!(store.differences().await.unwrap(), changed);
 }
 
@@ -107,21 +142,41 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
     assert_eq!(store.connect().await.unwrap().read_only, None);
     let (armed, lines) = arm(Request::Resume, &looked_up(&store).await);
     let outcome = store.act(armed).await;
-    assert!(matches!(&outcome, Outcome::Done { detail: Some(why), .. } if why.contains("decision 1")), "{outcome:?}");
-    assert_eq!(ground.text(STATE).await, "SENT b2", "the console writes nothing of the service's");
+    assert!(
+        matches!(&outcome, Outcome::Done { detail: Some(why), .. } if why.contains("decision 1")),
+        "{outcome:?}"
+    );
+    assert_eq!(
+        ground.text(STATE).await,
+        "SENT b2",
+        "the console writes nothing of the service's"
+    );
     let decided = lines.last().unwrap();
-    assert!(matches!(decided.read_back(&facts(&store).await), ReadBack::NotKnown(_)));
+    assert!(matches!(
+        decided.read_back(&facts(&store).await),
+        ReadBack::NotKnown(_)
+    ));
 
     let mut service = worker(&mut ground, "payments").await;
     let waits = "SELECT id, action, provider_ref, amount FROM unstuck.recoverer_decisions()";
     let (id, action, charge, amount): (i64, String, String, i64) =
         sqlx::query_as(waits).fetch_one(&mut service).await.unwrap();
-    assert_eq!((action.as_str(), charge.as_str(), amount), ("adopt", "b2", 1050));
-    assert_eq!(close(&mut service, id, "finished").await.0, "refused", "nobody took it");
+    assert_eq!(
+        (action.as_str(), charge.as_str(), amount),
+        ("adopt", "b2", 1050)
+    );
+    assert_eq!(
+        close(&mut service, id, "finished").await.0,
+        "refused",
+        "nobody took it"
+    );
     assert_eq!(carry_out(&mut service, id).await.0, "taken");
     assert_eq!(close(&mut service, id, "finished").await.0, "done");
     assert_eq!(ground.text(STATE).await, "SETTLED b2");
-    assert!(matches!(decided.read_back(&facts(&store).await), ReadBack::Yes(_)));
+    assert!(matches!(
+        decided.read_back(&facts(&store).await),
+        ReadBack::Yes(_)
+    ));
     let whole = "SELECT bool_and(intact AND follows)::text FROM unstuck.log_check";
     assert_eq!(ground.text(whole).await, "true");
 }
@@ -133,11 +188,17 @@ async fn whoever_comes_second_changes_nothing() {
     let seen = looked_up(&store).await;
     let (first, second) = (arm(Request::Resume, &seen).0, arm(Request::Resume, &seen).0);
     let (first, second) = tokio::join!(store.act(first), store.act(second));
-    let done = [&first, &second].iter().filter(|outcome| matches!(outcome, Outcome::Done { .. })).count();
+    let done = [&first, &second]
+        .iter()
+        .filter(|outcome| matches!(outcome, Outcome::Done { .. }))
+        .count();
     assert_eq!(done, 1, "one decision a payment: {first:?} {second:?}");
 
     // Two workers: the second waits for the row, and finds the decision taken.
-    let (mut one, mut two) = (worker(&mut ground, "pod").await, worker(&mut ground, "pod").await);
+    let (mut one, mut two) = (
+        worker(&mut ground, "pod").await,
+        worker(&mut ground, "pod").await,
+    );
     let (a, b) = tokio::join!(carry_out(&mut one, 1), carry_out(&mut two, 1));
     let taken = [&a, &b].iter().filter(|said| said.0 == "taken").count();
     assert_eq!(taken, 1, "{a:?} {b:?}");
@@ -147,18 +208,37 @@ async fn whoever_comes_second_changes_nothing() {
 async fn a_late_worker_and_another_status_in_between_are_refused() {
     let (mut ground, options, _) = installed().await;
     let store = PgStore::new(options);
-    assert!(matches!(store.act(arm(Request::Resume, &looked_up(&store).await).0).await, Outcome::Done { .. }));
+    assert!(matches!(
+        store
+            .act(arm(Request::Resume, &looked_up(&store).await).0)
+            .await,
+        Outcome::Done { .. }
+    ));
     let mut service = worker(&mut ground, "payments").await;
-    ground.run("UPDATE shop.transfers SET state = 'BOUNCED' WHERE invoice = 2").await;
+    ground
+        .run("UPDATE shop.transfers SET state = 'BOUNCED' WHERE invoice = 2")
+        .await;
     let said = carry_out(&mut service, 1).await;
-    assert!(said.0 == "refused" && said.1.contains("its row changed"), "{said:?}");
+    assert!(
+        said.0 == "refused" && said.1.contains("its row changed"),
+        "{said:?}"
+    );
     assert_eq!(ground.text(STATE).await, "BOUNCED b2");
-    ground.run("UPDATE shop.transfers SET state = 'SENT' WHERE invoice = 2").await;
-    ground.run("UPDATE unstuck.decision SET not_after = now() - interval '1 second'").await;
+    ground
+        .run("UPDATE shop.transfers SET state = 'SENT' WHERE invoice = 2")
+        .await;
+    ground
+        .run("UPDATE unstuck.decision SET not_after = now() - interval '1 second'")
+        .await;
     let said = carry_out(&mut service, 1).await;
-    assert!(said.0 == "refused" && said.1.contains("was to be taken until"), "{said:?}");
+    assert!(
+        said.0 == "refused" && said.1.contains("was to be taken until"),
+        "{said:?}"
+    );
     // What nobody took in time stands in nobody's way.
-    let again = store.act(arm(Request::Resume, &looked_up(&store).await).0).await;
+    let again = store
+        .act(arm(Request::Resume, &looked_up(&store).await).0)
+        .await;
     assert!(matches!(again, Outcome::Done { .. }), "{again:?}");
 }
 
@@ -166,10 +246,20 @@ async fn a_late_worker_and_another_status_in_between_are_refused() {
 async fn hand_back(ground: &mut Ground, person: &str, evidence: i64, proof: i64) -> Value {
     let version = sqlx::query_scalar("SELECT unstuck.service_version('payment', $1)").bind(PAYMENT);
     let version: String = version.fetch_one(&mut ground.admin).await.unwrap();
-    let hashed = json!(["payment", PAYMENT, version, "?", "hand_back", "demo", person, "the change"]);
+    let hashed = json!([
+        "payment",
+        PAYMENT,
+        version,
+        "?",
+        "hand_back",
+        "demo",
+        person,
+        "the change"
+    ]);
     let hash = sqlx::query_scalar("SELECT unstuck.plan_hash($1)").bind(&hashed);
     let hash: String = hash.fetch_one(&mut ground.admin).await.unwrap();
-    let expect = json!({"payment_id": PAYMENT, "provider_ref": null, "amount": 1050, "currency": "EUR"});
+    let expect =
+        json!({"payment_id": PAYMENT, "provider_ref": null, "amount": 1050, "currency": "EUR"});
     json!({
         "environment": "demo", "scope": "payment", "key": PAYMENT, "version": version, "attempt": null, "plan_hash": hash,
         "reason": "nothing was charged", "ticket": "INC-1", "evidence_id": evidence, "proof_id": proof, "expect": expect,
@@ -180,32 +270,50 @@ async fn hand_back(ground: &mut Ground, person: &str, evidence: i64, proof: i64)
 async fn nothing_found(person: &mut Person) -> i64 {
     let order = json!({"environment": "demo", "scope": "payment", "key": PAYMENT, "reason": "look", "evidence": {
         "provider": "lab", "started_at": "now", "outcome": "not_found", "definitive": true, "observed": [], "steps": []}});
-    person.go("lookup", "do_evidence", &order).await.done()["evidence_id"].as_i64().unwrap()
+    person.go("lookup", "do_evidence", &order).await.done()["evidence_id"]
+        .as_i64()
+        .unwrap()
 }
 
 #[tokio::test]
 async fn two_people_let_the_service_charge_once() {
     let (mut ground, _, _) = installed().await;
     // Never sent, as far as anybody knows: no charge is stored.
-    ground.run("UPDATE shop.transfers SET bank_ref = NULL WHERE invoice = 2").await;
+    ground
+        .run("UPDATE shop.transfers SET bank_ref = NULL WHERE invoice = 2")
+        .await;
     let mut kim = Person::new(&mut ground, "kim", &["unstuck_operator"]).await;
     let mut lee = Person::new(&mut ground, "lee", &["unstuck_approver"]).await;
     let earlier = "INSERT INTO unstuck.evidence (at, scope, key, operator, session_role, provider, started_at, outcome, definitive, observed, steps) \
         SELECT t, 'payment', $1, 'nobody', 'nobody', 'lab', t, 'not_found', true, '[]', '[]' FROM (SELECT now() - interval '400 seconds' AS t) x RETURNING id";
-    let proof: i64 = sqlx::query_scalar(earlier).bind(PAYMENT).fetch_one(&mut ground.admin).await.unwrap();
+    let proof: i64 = sqlx::query_scalar(earlier)
+        .bind(PAYMENT)
+        .fetch_one(&mut ground.admin)
+        .await
+        .unwrap();
     let seen = nothing_found(&mut kim).await;
     let order = hand_back(&mut ground, "kim", seen, proof).await;
-    let request = kim.go("ask", "do_ask", &order).await.done()["request_id"].as_i64().unwrap();
+    let request = kim.go("ask", "do_ask", &order).await.done()["request_id"]
+        .as_i64()
+        .unwrap();
     let own = nothing_found(&mut lee).await;
-    let yes = with(&with(&with(&order, "request", request), "verdict", "approved"), "evidence_id", own);
+    let yes = with(
+        &with(&with(&order, "request", request), "verdict", "approved"),
+        "evidence_id",
+        own,
+    );
     lee.go("approve", "do_decide", &yes).await.done();
     let latest = nothing_found(&mut kim).await;
     let order = with(&with(&order, "approval", request), "evidence_id", latest);
-    kim.go("hand_back", "do_hand_back", &order).await.is("refused", "last_send_after_s");
+    kim.go("hand_back", "do_hand_back", &order)
+        .await
+        .is("refused", "last_send_after_s");
     ground.limit("last_send_after_s", 600).await;
     let given = kim.go("hand_back", "do_hand_back", &order).await.done();
     assert_eq!(given["resume_id"], 1);
-    kim.go("hand_back", "do_hand_back", &order).await.is("refused", "left to the service already");
+    kim.go("hand_back", "do_hand_back", &order)
+        .await
+        .is("refused", "left to the service already");
 
     let mut service = worker(&mut ground, "payments").await;
     assert_eq!(carry_out(&mut service, 1).await.0, "taken");
@@ -221,17 +329,43 @@ async fn notes_are_kept_and_another_description_only_reads() {
         let outcome = store.act(arm(request, &facts(&store).await).0).await;
         assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     }
-    assert!(draw(Request::Hold, &facts(&store).await, &context(), Now(facts(&store).await.at)).is_err());
+    assert!(
+        draw(
+            Request::Hold,
+            &facts(&store).await,
+            &context(),
+            Now(facts(&store).await.at)
+        )
+        .is_err()
+    );
     let snapshot = store.poll().await.unwrap();
     assert_eq!(snapshot.handed_over.value().unwrap().len(), 1);
-    assert!(super::alarms(&snapshot).contains("1 record escalated"), "{}", super::alarms(&snapshot));
-    ground.run("UPDATE shop.transfers SET state = 'SETTLED' WHERE invoice = 2").await;
+    assert!(
+        super::alarms(&snapshot).contains("1 record escalated"),
+        "{}",
+        super::alarms(&snapshot)
+    );
+    ground
+        .run("UPDATE shop.transfers SET state = 'SETTLED' WHERE invoice = 2")
+        .await;
     let later = PgStore::new(options.clone()).poll().await.unwrap();
-    assert_eq!(later.handed_over.value().unwrap().len(), 0, "its end takes it off the list");
+    assert_eq!(
+        later.handed_over.value().unwrap().len(),
+        0,
+        "its end takes it off the list"
+    );
     let mut other = mapping;
-    other.tables.values_mut().for_each(|table| drop(table.roles.remove("provider_key")));
+    other
+        .tables
+        .values_mut()
+        .for_each(|table| drop(table.roles.remove("provider_key")));
     options.mapping = Some(Arc::new(other));
-    let why = PgStore::new(options).connect().await.unwrap().read_only.expect("read only");
+    let why = PgStore::new(options)
+        .connect()
+        .await
+        .unwrap()
+        .read_only
+        .expect("read only");
     assert!(why.contains("another description"), "{why}");
 }
 
@@ -250,8 +384,11 @@ async fn a_capture_event_in_a_teams_own_table_needs_signature_amount_and_a_secon
         applied_at = 'applied'
         captured_minor = 'cents'
         currency = 'ccy'";
-    let (mut ground, options, _) =
-        installed_on(&format!("{TRANSFERS}; {inbox}"), &format!("{events}{TRANSFERS_DESCRIBED}")).await;
+    let (mut ground, options, _) = installed_on(
+        &format!("{TRANSFERS}; {inbox}"),
+        &format!("{events}{TRANSFERS_DESCRIBED}"),
+    )
+    .await;
     let store = PgStore::new(options);
     for (change, is_planned) in [
         ("UPDATE shop.inbox SET cents = 105", false),
@@ -259,17 +396,27 @@ async fn a_capture_event_in_a_teams_own_table_needs_signature_amount_and_a_secon
         ("UPDATE shop.inbox SET ccy = 'EUR', signed = NULL", false),
         ("UPDATE shop.inbox SET signed = true, charge = 'b3'", false),
         ("UPDATE shop.inbox SET charge = 'b2'", true),
-        ("INSERT INTO shop.inbox VALUES (2, 'REFUND', 'b2', true, now())", false),
+        (
+            "INSERT INTO shop.inbox VALUES (2, 'REFUND', 'b2', true, now())",
+            false,
+        ),
     ] {
         ground.run(change).await;
         let mut facts = facts(&store).await;
         let query = Query::about(&facts.detail, Operator::new("kim"));
-        if let Some(mut evidence) = store.look_up_in_reports(&query, &ProviderName::new("lab")).await.unwrap() {
+        if let Some(mut evidence) = store
+            .look_up_in_reports(&query, &ProviderName::new("lab"))
+            .await
+            .unwrap()
+        {
             evidence.id = Some(EvidenceId(1));
             facts.evidence.push(evidence);
         }
         let plan = draw(Request::Resume, &facts, &context(), Now(facts.at));
         assert_eq!(plan.is_ok(), is_planned, "{change}: {plan:?}");
-        assert!(plan.iter().all(|plan| matches!(plan.need(), Need::Yes(_))), "{plan:?}");
+        assert!(
+            plan.iter().all(|plan| matches!(plan.need(), Need::Yes(_))),
+            "{plan:?}"
+        );
     }
 }

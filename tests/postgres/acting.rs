@@ -8,7 +8,9 @@ use guard::action::Request;
 use guard::log::{Outcome, RefusedEvent};
 use guard::plan::{Armed, Words, draw};
 use guard::record_facts::RecordFacts;
-use payments::evidence::{Absence, Class, Evidence, LookupOutcome, LookupStep, Mode, Observed, ObservedMoney};
+use payments::evidence::{
+    Absence, Class, Evidence, LookupOutcome, LookupStep, Mode, Observed, ObservedMoney,
+};
 use payments::ids::{Operator, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId};
 use payments::policy::Context;
 use payments::time::Now;
@@ -18,7 +20,8 @@ use triage::search_term::SearchTerm;
 
 use crate::support::store::{Ground, Tables, demo, policy, server_timers};
 
-const PAYMENT: &str = "SELECT status || ' ' || coalesce(provider_ref, '-') FROM payments WHERE id = 'P-102'";
+const PAYMENT: &str =
+    "SELECT status || ' ' || coalesce(provider_ref, '-') FROM payments WHERE id = 'P-102'";
 const LOG: &str = "SELECT coalesce(string_agg(concat_ws(' ', entry, action, result), ', ' ORDER BY id), '') FROM unstuck.action_log WHERE scope = 'acme'";
 
 fn stuck() -> RecordId {
@@ -46,11 +49,16 @@ fn arm(request: Request, dossier: &RecordFacts, context: &Context) -> Armed {
         owner: String::new(),
         incident: String::new(),
     };
-    plan.arm(dossier, &words, context, now).unwrap_or_else(|refused| panic!("{refused}"))
+    plan.arm(dossier, &words, context, now)
+        .unwrap_or_else(|refused| panic!("{refused}"))
 }
 
 async fn dossier(store: &PgStore) -> RecordFacts {
-    store.record_facts(&stuck()).await.unwrap().expect("the record")
+    store
+        .record_facts(&stuck())
+        .await
+        .unwrap()
+        .expect("the record")
 }
 
 /// What the provider says about P-102: charged, once.
@@ -97,7 +105,9 @@ async fn looked_up(store: &PgStore, context: &Context) -> RecordFacts {
     let before = dossier(store).await;
     let armed = arm(Request::LookUp, &before, context);
     let intent = store.begin_lookup(&armed).await.unwrap();
-    let kept = store.keep(armed, intent, &charged(context, before.at)).await;
+    let kept = store
+        .keep(armed, intent, &charged(context, before.at))
+        .await;
     assert!(matches!(kept, Outcome::Done { .. }), "{kept:?}");
     let after = dossier(store).await;
     assert_eq!(after.evidence.len(), before.evidence.len() + 1);
@@ -110,22 +120,46 @@ async fn a_charge_is_adopted_once_and_the_log_says_so() {
     let (store, context) = (ground.store(), context("kim"));
     let dossier = looked_up(&store, &context).await;
     let outcome = store.act(arm(Request::Resume, &dossier, &context)).await;
-    assert!(matches!(&outcome, Outcome::Done { log: Some(_), .. }), "{outcome:?}");
+    assert!(
+        matches!(&outcome, Outcome::Done { log: Some(_), .. }),
+        "{outcome:?}"
+    );
     assert_eq!(ground.text(PAYMENT).await, "succeeded ch_102");
-    assert_eq!(ground.text(LOG).await, "intent lookup, outcome lookup found, intent adopt, outcome adopt done");
+    assert_eq!(
+        ground.text(LOG).await,
+        "intent lookup, outcome lookup found, intent adopt, outcome adopt done"
+    );
     // The same plan again, from facts of before: refused or in conflict, and nothing happens twice.
     let again = store.act(arm(Request::Resume, &dossier, &context)).await;
-    assert!(matches!(again, Outcome::Refused { .. } | Outcome::Conflict { .. }), "{again:?}");
-    assert_eq!(ground.number("SELECT count(*) FROM outbox WHERE payment_id = 'P-102'").await, 1);
+    assert!(
+        matches!(again, Outcome::Refused { .. } | Outcome::Conflict { .. }),
+        "{again:?}"
+    );
+    assert_eq!(
+        ground
+            .number("SELECT count(*) FROM outbox WHERE payment_id = 'P-102'")
+            .await,
+        1
+    );
 }
 
 #[tokio::test]
 async fn a_record_is_held_noted_handed_over_and_released() {
     let mut ground = Ground::new(Tables::Installed).await;
     let (store, context) = (ground.store(), context("kim"));
-    for request in [Request::Hold, Request::Note, Request::Release, Request::HandOver] {
-        let outcome = store.act(arm(request, &dossier(&store).await, &context)).await;
-        assert!(matches!(outcome, Outcome::Done { .. }), "{request:?}: {outcome:?}");
+    for request in [
+        Request::Hold,
+        Request::Note,
+        Request::Release,
+        Request::HandOver,
+    ] {
+        let outcome = store
+            .act(arm(request, &dossier(&store).await, &context))
+            .await;
+        assert!(
+            matches!(outcome, Outcome::Done { .. }),
+            "{request:?}: {outcome:?}"
+        );
     }
     let handed = store.poll().await.unwrap().handed_over;
     assert_eq!(handed.value().unwrap().len(), 1);
@@ -146,10 +180,21 @@ async fn two_consoles_resume_one_record_and_one_wins() {
         racing.spawn(async move { store.act(armed).await });
     }
     let outcomes = racing.join_all().await;
-    let done = outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Done { .. })).count();
-    let unknown = outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Unknown { .. })).count();
+    let done = outcomes
+        .iter()
+        .filter(|outcome| matches!(outcome, Outcome::Done { .. }))
+        .count();
+    let unknown = outcomes
+        .iter()
+        .filter(|outcome| matches!(outcome, Outcome::Unknown { .. }))
+        .count();
     assert_eq!((done, unknown), (1, 0), "{outcomes:?}");
-    assert_eq!(ground.number("SELECT count(*) FROM outbox WHERE payment_id = 'P-102'").await, 1);
+    assert_eq!(
+        ground
+            .number("SELECT count(*) FROM outbox WHERE payment_id = 'P-102'")
+            .await,
+        1
+    );
     let open = "SELECT count(*) FROM unstuck.action_log i WHERE i.entry = 'intent' AND NOT EXISTS \
         (SELECT 1 FROM unstuck.action_log o WHERE o.intent_id = i.id)";
     assert_eq!(ground.number(open).await, 0, "every intent has its outcome");
@@ -161,7 +206,10 @@ async fn a_connection_lost_after_sending_is_unknown_and_read_back_never_repeated
     let (store, context) = (Arc::new(ground.store()), context("kim"));
     let dossier = looked_up(&store, &context).await;
     let mut locker = ground.other().await;
-    locker.execute("BEGIN; SELECT 1 FROM idempotency_keys WHERE key = 'k-102' FOR UPDATE").await.unwrap();
+    locker
+        .execute("BEGIN; SELECT 1 FROM idempotency_keys WHERE key = 'k-102' FOR UPDATE")
+        .await
+        .unwrap();
     let acting = {
         let (store, armed) = (Arc::clone(&store), arm(Request::Resume, &dossier, &context));
         tokio::spawn(async move { store.act(armed).await })
@@ -176,12 +224,25 @@ async fn a_connection_lost_after_sending_is_unknown_and_read_back_never_repeated
         tokio::time::sleep(std::time::Duration::from_millis(10)).await;
     }
     let outcome = acting.await.unwrap();
-    let Outcome::Unknown { intent: Some(intent), .. } = outcome else { panic!("{outcome:?}") };
+    let Outcome::Unknown {
+        intent: Some(intent),
+        ..
+    } = outcome
+    else {
+        panic!("{outcome:?}")
+    };
     locker.execute("ROLLBACK").await.unwrap();
     assert_eq!(ground.text(PAYMENT).await, "unknown -");
     let entry = store.read_back(intent).await.unwrap().expect("an outcome");
-    assert_eq!((entry.result.as_deref(), entry.intent), (Some("not done"), Some(intent)));
-    let again = store.read_back(intent).await.unwrap().expect("the same outcome");
+    assert_eq!(
+        (entry.result.as_deref(), entry.intent),
+        (Some("not done"), Some(intent))
+    );
+    let again = store
+        .read_back(intent)
+        .await
+        .unwrap()
+        .expect("the same outcome");
     assert_eq!(again.id, entry.id);
 }
 
@@ -194,13 +255,20 @@ async fn a_record_somebody_holds_a_lock_on_is_a_conflict_and_the_intent_is_close
     let (store, context) = (ground.store(), context("kim"));
     let dossier = looked_up(&store, &context).await;
     let mut locker = ground.other().await;
-    locker.execute("BEGIN; SELECT 1 FROM idempotency_keys WHERE key = 'k-102' FOR UPDATE").await.unwrap();
+    locker
+        .execute("BEGIN; SELECT 1 FROM idempotency_keys WHERE key = 'k-102' FOR UPDATE")
+        .await
+        .unwrap();
     let outcome = store.act(arm(Request::Resume, &dossier, &context)).await;
     locker.execute("ROLLBACK").await.unwrap();
     assert!(matches!(outcome, Outcome::Conflict { .. }), "{outcome:?}");
     assert_eq!(ground.text(PAYMENT).await, "unknown -");
     let log = ground.text(LOG).await;
-    assert_eq!(log.matches("intent").count(), log.matches("outcome").count(), "{log}");
+    assert_eq!(
+        log.matches("intent").count(),
+        log.matches("outcome").count(),
+        "{log}"
+    );
 }
 
 #[tokio::test]
@@ -216,8 +284,13 @@ async fn nothing_is_sent_where_nothing_can_be_changed() {
     });
     let store = PgStore::new(options);
     let outcome = store.act(armed).await;
-    let Outcome::Refused { why } = outcome else { panic!("{outcome:?}") };
-    assert!(why.contains("The database says it is demo") && why.contains("Nothing was sent"), "{why}");
+    let Outcome::Refused { why } = outcome else {
+        panic!("{outcome:?}")
+    };
+    assert!(
+        why.contains("The database says it is demo") && why.contains("Nothing was sent"),
+        "{why}"
+    );
 }
 
 #[tokio::test]
@@ -240,9 +313,30 @@ async fn any_id_finds_its_record() {
     let store = ground.store();
     for id in ["k-102", "O-102", "P-102", " P-102 ", "C-3"] {
         let found = store.find(&SearchTerm::Id(id.to_owned())).await.unwrap();
-        assert!(found.iter().any(|candidate| candidate.id == stuck()), "{id}: {found:?}");
+        assert!(
+            found.iter().any(|candidate| candidate.id == stuck()),
+            "{id}: {found:?}"
+        );
     }
-    assert_eq!(store.find(&SearchTerm::Id("nothing-like-it".to_owned())).await.unwrap(), Vec::new());
-    assert!(store.record_facts(&RecordId::new("acme", "no-such-key")).await.unwrap().is_none());
-    assert!(dossier(&store).await.timeline.value().is_some_and(|lines| !lines.is_empty()));
+    assert_eq!(
+        store
+            .find(&SearchTerm::Id("nothing-like-it".to_owned()))
+            .await
+            .unwrap(),
+        Vec::new()
+    );
+    assert!(
+        store
+            .record_facts(&RecordId::new("acme", "no-such-key"))
+            .await
+            .unwrap()
+            .is_none()
+    );
+    assert!(
+        dossier(&store)
+            .await
+            .timeline
+            .value()
+            .is_some_and(|lines| !lines.is_empty())
+    );
 }

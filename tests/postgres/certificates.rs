@@ -17,9 +17,17 @@ struct Office(PathBuf);
 impl Office {
     fn run(&self, words: &str) {
         let mut command = Command::new("openssl");
-        let ran = command.args(words.split_whitespace()).current_dir(&self.0).stdin(Stdio::null()).output();
+        let ran = command
+            .args(words.split_whitespace())
+            .current_dir(&self.0)
+            .stdin(Stdio::null())
+            .output();
         let ran = ran.expect("openssl is installed");
-        assert!(ran.status.success(), "openssl {words}: {}", String::from_utf8_lossy(&ran.stderr));
+        assert!(
+            ran.status.success(),
+            "openssl {words}: {}",
+            String::from_utf8_lossy(&ran.stderr)
+        );
     }
 
     fn authority(&self, file: &str, name: &str, rest: &str) {
@@ -53,13 +61,25 @@ async fn serve(cluster: &Cluster, office: &Office, name: &str) {
         std::os::unix::fs::chown(&file, Some(owner.uid()), Some(owner.gid())).unwrap();
         std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o600)).unwrap();
         shown = file.display().to_string();
-        demo::sql::run(&mut admin, &format!("ALTER SYSTEM SET {setting} = '{shown}'")).await.unwrap();
+        demo::sql::run(
+            &mut admin,
+            &format!("ALTER SYSTEM SET {setting} = '{shown}'"),
+        )
+        .await
+        .unwrap();
     }
-    demo::sql::run(&mut admin, "ALTER SYSTEM SET ssl = on").await.unwrap();
-    demo::sql::run(&mut admin, "SELECT pg_reload_conf()").await.unwrap();
+    demo::sql::run(&mut admin, "ALTER SYSTEM SET ssl = on")
+        .await
+        .unwrap();
+    demo::sql::run(&mut admin, "SELECT pg_reload_conf()")
+        .await
+        .unwrap();
     for _ in 0..200 {
         let mut fresh = cluster.admin_options().connect().await.unwrap();
-        let file: String = sqlx::query_scalar("SHOW ssl_cert_file").fetch_one(&mut fresh).await.unwrap();
+        let file: String = sqlx::query_scalar("SHOW ssl_cert_file")
+            .fetch_one(&mut fresh)
+            .await
+            .unwrap();
         if file == shown {
             return;
         }
@@ -71,9 +91,19 @@ async fn serve(cluster: &Cluster, office: &Office, name: &str) {
 /// What the real `psql` says to the same address.
 fn psql(programs: &Path, text: &str, home: &str) -> Result<(), String> {
     let mut command = Command::new(programs.join("psql"));
-    let command = command.args(["-X", "-c", "SELECT 1", "-d", text]).env_clear().env("HOME", home);
-    let ran = command.stdin(Stdio::null()).output().expect("psql is installed");
-    if ran.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&ran.stderr).into_owned()) }
+    let command = command
+        .args(["-X", "-c", "SELECT 1", "-d", text])
+        .env_clear()
+        .env("HOME", home);
+    let ran = command
+        .stdin(Stdio::null())
+        .output()
+        .expect("psql is installed");
+    if ran.status.success() {
+        Ok(())
+    } else {
+        Err(String::from_utf8_lossy(&ran.stderr).into_owned())
+    }
 }
 
 #[tokio::test]
@@ -83,7 +113,11 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
         println!("skipped: the bundled server has no SSL");
         return;
     };
-    let programs = std::fs::canonicalize(path.join("initdb")).unwrap().parent().unwrap().to_owned();
+    let programs = std::fs::canonicalize(path.join("initdb"))
+        .unwrap()
+        .parent()
+        .unwrap()
+        .to_owned();
     let ground = Ground::on_cluster(&cluster, Tables::Installed).await;
     let folder = tempfile::tempdir().unwrap();
     let office = Office(folder.path().to_owned());
@@ -92,16 +126,28 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
         ("theirs", "theirs", ""),
         ("impostor", "ours", ""),
         ("itself", "localhost", ""),
-        ("nobody", "nobody", "-addext basicConstraints=critical,CA:FALSE"),
+        (
+            "nobody",
+            "nobody",
+            "-addext basicConstraints=critical,CA:FALSE",
+        ),
     ] {
         office.authority(file, name, rest);
     }
     office.server("old", "ours", "");
     office.server("unfounded", "nobody", "");
     office.server("late", "ours", "-days -1");
-    std::fs::write(folder.path().join("san"), "subjectAltName=DNS:*.example.com,IP:127.0.0.1").unwrap();
+    std::fs::write(
+        folder.path().join("san"),
+        "subjectAltName=DNS:*.example.com,IP:127.0.0.1",
+    )
+    .unwrap();
     office.server("new", "ours", "-extfile san");
-    let (name, user, password) = (ground.database.name(), &ground.login.name, &ground.login.password);
+    let (name, user, password) = (
+        ground.database.name(),
+        &ground.login.name,
+        &ground.login.password,
+    );
     let port = cluster.loopback().unwrap().0;
     let home = folder.path().display().to_string();
 
@@ -111,20 +157,80 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
         ("old", "127.0.0.1", "require", None, None),
         ("old", "127.0.0.1", "verify-ca", Some("ours"), None),
         ("old", "localhost", "verify-full", Some("ours"), None),
-        ("old", "127.0.0.1", "verify-full", Some("ours"), Some("is for localhost, not for 127.0.0.1")),
-        ("old", "localhost", "verify-ca", Some("theirs"), Some("which CN=ours signed")),
-        ("old", "localhost", "verify-ca", Some("impostor"), Some("vouches for the server's certificate")),
-        ("old", "localhost", "require", Some("theirs"), Some("vouches for the server's certificate")),
-        ("old", "localhost", "verify-full", None, Some(".postgresql/root.crt: put the certificate")),
-        ("unfounded", "localhost", "verify-ca", Some("nobody"), Some("vouches for the server's certificate")),
-        ("late", "localhost", "verify-ca", Some("ours"), Some("renew it there")),
+        (
+            "old",
+            "127.0.0.1",
+            "verify-full",
+            Some("ours"),
+            Some("is for localhost, not for 127.0.0.1"),
+        ),
+        (
+            "old",
+            "localhost",
+            "verify-ca",
+            Some("theirs"),
+            Some("which CN=ours signed"),
+        ),
+        (
+            "old",
+            "localhost",
+            "verify-ca",
+            Some("impostor"),
+            Some("vouches for the server's certificate"),
+        ),
+        (
+            "old",
+            "localhost",
+            "require",
+            Some("theirs"),
+            Some("vouches for the server's certificate"),
+        ),
+        (
+            "old",
+            "localhost",
+            "verify-full",
+            None,
+            Some(".postgresql/root.crt: put the certificate"),
+        ),
+        (
+            "unfounded",
+            "localhost",
+            "verify-ca",
+            Some("nobody"),
+            Some("vouches for the server's certificate"),
+        ),
+        (
+            "late",
+            "localhost",
+            "verify-ca",
+            Some("ours"),
+            Some("renew it there"),
+        ),
         ("late", "localhost", "require", None, None),
         ("new", "127.0.0.1", "verify-full", Some("ours"), None),
         ("new", "db.example.com", "verify-full", Some("ours"), None),
-        ("new", "localhost", "verify-full", Some("ours"), Some("is for *.example.com, 127.0.0.1, not for localhost")),
-        ("new", "127.0.0.1", "verify-ca", Some("impostor"), Some("vouches for the server's certificate")),
+        (
+            "new",
+            "localhost",
+            "verify-full",
+            Some("ours"),
+            Some("is for *.example.com, 127.0.0.1, not for localhost"),
+        ),
+        (
+            "new",
+            "127.0.0.1",
+            "verify-ca",
+            Some("impostor"),
+            Some("vouches for the server's certificate"),
+        ),
         ("itself", "localhost", "verify-full", Some("itself"), None),
-        ("itself", "localhost", "verify-ca", Some("ours"), Some("vouches for the server's certificate")),
+        (
+            "itself",
+            "localhost",
+            "verify-ca",
+            Some("ours"),
+            Some("vouches for the server's certificate"),
+        ),
     ];
     let mut served = "";
     for (certificate, host, mode, authority, reason) in cases {
@@ -132,7 +238,9 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
             serve(&cluster, &office, certificate).await;
             served = certificate;
         }
-        let authority = authority.map(|name| format!("sslrootcert={}", office.file(name))).unwrap_or_default();
+        let authority = authority
+            .map(|name| format!("sslrootcert={}", office.file(name)))
+            .unwrap_or_default();
         let text = format!(
             "host={host} hostaddr=127.0.0.1 port={port} user={user} password={password} dbname={name} sslmode={mode} {authority}"
         );
@@ -141,6 +249,9 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
         let case = format!("{certificate} {host} {mode} {authority}: {ours:?}, psql {theirs:?}");
         assert_eq!(ours.is_ok(), theirs.is_ok(), "{case}");
         assert_eq!(ours.is_ok(), reason.is_none(), "{case}");
-        assert!(reason.is_none_or(|reason| ours.is_err_and(|why| why.contains(reason))), "{case}");
+        assert!(
+            reason.is_none_or(|reason| ours.is_err_and(|why| why.contains(reason))),
+            "{case}"
+        );
     }
 }

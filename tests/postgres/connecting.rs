@@ -16,14 +16,18 @@ use crate::support::store::{Ground, Tables};
 pub fn address(text: &str, variables: &[(&str, &str)]) -> Address {
     let variables: BTreeMap<&str, &str> = variables.iter().copied().collect();
     let text = SecretString::from(text);
-    let address = Address::read(Some(&text), &|name| variables.get(name).map(|value| (*value).to_owned()));
+    let address = Address::read(Some(&text), &|name| {
+        variables.get(name).map(|value| (*value).to_owned())
+    });
     address.unwrap_or_else(|why| panic!("{why}"))
 }
 
 /// The name of the database that an address leads to, or why it leads nowhere.
 pub async fn reached(address: Address) -> Result<String, String> {
     let facts = PgStore::new(StoreOptions::at(address)).connect().await;
-    facts.map(|facts| facts.database).map_err(|why| why.to_string())
+    facts
+        .map(|facts| facts.database)
+        .map_err(|why| why.to_string())
 }
 
 /// A file that only its owner can read.
@@ -39,16 +43,34 @@ type Variables<'a> = &'a [(&'a str, &'a str)];
 #[tokio::test]
 async fn whatever_psql_takes_leads_in() {
     let ground = Ground::new(Tables::Installed).await;
-    let (Some((port, _)), Some(folder)) = (shared().await.loopback(), shared().await.directory()) else { return };
+    let (Some((port, _)), Some(folder)) = (shared().await.loopback(), shared().await.directory())
+    else {
+        return;
+    };
     let (port, sockets) = (port.to_string(), folder.join("s").display().to_string());
-    let (name, user, password) = (ground.database.name(), &ground.login.name, &ground.login.password);
+    let (name, user, password) = (
+        ground.database.name(),
+        &ground.login.name,
+        &ground.login.password,
+    );
     let files = tempfile::tempdir().unwrap();
-    let passwords = private(&files.path().join("pgpass"), &format!("127.0.0.1:{port}:*:{user}:{password}\n"));
+    let passwords = private(
+        &files.path().join("pgpass"),
+        &format!("127.0.0.1:{port}:*:{user}:{password}\n"),
+    );
     let services = format!("[shop]\nhost=127.0.0.1\nport={port}\ndbname={name}\nuser={user}\n");
     let services = private(&files.path().join("services"), &services);
     let ways: [(&str, String, Variables<'_>); 7] = [
-        ("an address", format!("postgres://{user}:{password}@127.0.0.1:{port}/{name}"), &[]),
-        ("a socket", format!("host={sockets} port={port} user={user} dbname={name}"), &[]),
+        (
+            "an address",
+            format!("postgres://{user}:{password}@127.0.0.1:{port}/{name}"),
+            &[],
+        ),
+        (
+            "a socket",
+            format!("host={sockets} port={port} user={user} dbname={name}"),
+            &[],
+        ),
         (
             "the variables",
             String::new(),
@@ -60,27 +82,63 @@ async fn whatever_psql_takes_leads_in() {
                 ("PGPASSWORD", password),
             ],
         ),
-        ("a password file", format!("postgresql://{user}@127.0.0.1:{port}/{name}"), &[("PGPASSFILE", &passwords)]),
-        ("a service", "service=shop".to_owned(), &[("PGSERVICEFILE", &services), ("PGPASSFILE", &passwords)]),
-        ("a closed port first", format!("postgres://{user}:{password}@127.0.0.1:1,127.0.0.1:{port}/{name}"), &[]),
-        ("allow", format!("postgres://{user}:{password}@localhost:{port}/{name}?sslmode=allow"), &[]),
+        (
+            "a password file",
+            format!("postgresql://{user}@127.0.0.1:{port}/{name}"),
+            &[("PGPASSFILE", &passwords)],
+        ),
+        (
+            "a service",
+            "service=shop".to_owned(),
+            &[("PGSERVICEFILE", &services), ("PGPASSFILE", &passwords)],
+        ),
+        (
+            "a closed port first",
+            format!("postgres://{user}:{password}@127.0.0.1:1,127.0.0.1:{port}/{name}"),
+            &[],
+        ),
+        (
+            "allow",
+            format!("postgres://{user}:{password}@localhost:{port}/{name}?sslmode=allow"),
+            &[],
+        ),
     ];
     for (way, text, variables) in ways {
-        assert_eq!(reached(address(&text, variables)).await.as_deref(), Ok(name), "{way}");
+        assert_eq!(
+            reached(address(&text, variables)).await.as_deref(),
+            Ok(name),
+            "{way}"
+        );
     }
     let command = PasswordCommand::new(&format!("echo {password}")).unwrap();
-    let expired = address(&format!("postgres://{user}:expired@127.0.0.1:{port}/{name}"), &[]);
-    assert_eq!(reached(expired.with_password_command(command)).await.as_deref(), Ok(name));
+    let expired = address(
+        &format!("postgres://{user}:expired@127.0.0.1:{port}/{name}"),
+        &[],
+    );
+    assert_eq!(
+        reached(expired.with_password_command(command))
+            .await
+            .as_deref(),
+        Ok(name)
+    );
 }
 
 #[tokio::test]
 async fn of_several_servers_the_wanted_one_is_taken() {
     let ground = Ground::new(Tables::Installed).await;
-    let Some((port, _)) = shared().await.loopback() else { return };
-    let (name, user, password) = (ground.database.name(), &ground.login.name, &ground.login.password);
+    let Some((port, _)) = shared().await.loopback() else {
+        return;
+    };
+    let (name, user, password) = (
+        ground.database.name(),
+        &ground.login.name,
+        &ground.login.password,
+    );
     let reader = own().await;
     let (reads_only, _) = reader.loopback().unwrap();
-    let mut admin = sqlx::ConnectOptions::connect(&reader.admin_options()).await.unwrap();
+    let mut admin = sqlx::ConnectOptions::connect(&reader.admin_options())
+        .await
+        .unwrap();
     for statement in [
         format!("CREATE ROLE {user} LOGIN PASSWORD '{password}'"),
         format!("CREATE DATABASE {name}"),
@@ -89,21 +147,47 @@ async fn of_several_servers_the_wanted_one_is_taken() {
         demo::sql::run(&mut admin, &statement).await.unwrap();
     }
     let wanting = |wanted: &str, ports: String| {
-        let hosts = ports.split(',').map(|_| "127.0.0.1").collect::<Vec<_>>().join(",");
-        let text = format!("host={hosts} port={ports} user={user} password={password} dbname={name}");
-        reached(address(&format!("{text} target_session_attrs={wanted}"), &[]))
+        let hosts = ports
+            .split(',')
+            .map(|_| "127.0.0.1")
+            .collect::<Vec<_>>()
+            .join(",");
+        let text =
+            format!("host={hosts} port={ports} user={user} password={password} dbname={name}");
+        reached(address(
+            &format!("{text} target_session_attrs={wanted}"),
+            &[],
+        ))
     };
-    assert_eq!(wanting("read-write", format!("{reads_only},{port}")).await.as_deref(), Ok(name));
-    let other = wanting("read-only", format!("{port},{reads_only}")).await.unwrap_err();
-    assert!(!other.contains("target_session_attrs"), "it was taken, and has no tables: {other}");
-    let none = wanting("standby", format!("{port},{reads_only}")).await.unwrap_err();
-    assert!(none.matches("the primary, not a standby").count() == 2, "{none}");
+    assert_eq!(
+        wanting("read-write", format!("{reads_only},{port}"))
+            .await
+            .as_deref(),
+        Ok(name)
+    );
+    let other = wanting("read-only", format!("{port},{reads_only}"))
+        .await
+        .unwrap_err();
+    assert!(
+        !other.contains("target_session_attrs"),
+        "it was taken, and has no tables: {other}"
+    );
+    let none = wanting("standby", format!("{port},{reads_only}"))
+        .await
+        .unwrap_err();
+    assert!(
+        none.matches("the primary, not a standby").count() == 2,
+        "{none}"
+    );
 }
 
 #[tokio::test]
 async fn each_way_to_fail_has_its_own_sentence() {
     let mut ground = Ground::new(Tables::Installed).await;
-    let (Some((port, _)), Some(folder)) = (shared().await.loopback(), shared().await.directory()) else { return };
+    let (Some((port, _)), Some(folder)) = (shared().await.loopback(), shared().await.directory())
+    else {
+        return;
+    };
     let sockets = folder.join("s").display().to_string();
     let (name, user) = (ground.database.name().to_owned(), ground.login.name.clone());
     let password = ground.login.password.clone();
@@ -111,28 +195,59 @@ async fn each_way_to_fail_has_its_own_sentence() {
     let silent = silent.local_addr().unwrap().port();
     let server = format!("port={port} user={user} dbname={name}");
     let ways: [(String, &[&str]); 9] = [
-        ("host=no-such-host.invalid".to_owned(), &["there is no host", "no-such-host.invalid", "DNS"]),
-        ("host=127.0.0.1 port=1".to_owned(), &["nothing listens at 127.0.0.1 port 1", "onnection refused"]),
-        ("host=/nowhere".to_owned(), &["there is no socket /nowhere/.s.PGSQL.5432", "PGHOST"]),
-        (format!("host=127.0.0.1 port={silent} connect_timeout=1"), &["did not answer within 1 s"]),
+        (
+            "host=no-such-host.invalid".to_owned(),
+            &["there is no host", "no-such-host.invalid", "DNS"],
+        ),
+        (
+            "host=127.0.0.1 port=1".to_owned(),
+            &["nothing listens at 127.0.0.1 port 1", "onnection refused"],
+        ),
+        (
+            "host=/nowhere".to_owned(),
+            &["there is no socket /nowhere/.s.PGSQL.5432", "PGHOST"],
+        ),
+        (
+            format!("host=127.0.0.1 port={silent} connect_timeout=1"),
+            &["did not answer within 1 s"],
+        ),
         (
             format!("host=127.0.0.1 {server} password=hunter2"),
-            &[&format!("password authentication failed for user \"{user}\""), "The password is from the address"],
+            &[
+                &format!("password authentication failed for user \"{user}\""),
+                "The password is from the address",
+            ],
         ),
-        (format!("host=127.0.0.1 {server}"), &["No password was given", "PGPASSWORD"]),
-        (format!("host=127.0.0.1 {server} password={password} sslmode=require"), &["has no SSL", "sslmode=disable"]),
+        (
+            format!("host=127.0.0.1 {server}"),
+            &["No password was given", "PGPASSWORD"],
+        ),
+        (
+            format!("host=127.0.0.1 {server} password={password} sslmode=require"),
+            &["has no SSL", "sslmode=disable"],
+        ),
         (
             format!("host={sockets} port={port} user={user} dbname=gone"),
             &["database \"gone\" does not exist", "PGDATABASE"],
         ),
-        (format!("host={sockets} port={port} user=gone dbname={name}"), &["role \"gone\" does not exist", "PGUSER"]),
+        (
+            format!("host={sockets} port={port} user=gone dbname={name}"),
+            &["role \"gone\" does not exist", "PGUSER"],
+        ),
     ];
     for (text, says) in ways {
         let why = reached(address(&text, &[])).await.unwrap_err();
         assert!(says.iter().all(|part| why.contains(part)), "{text}: {why}");
         assert!(!why.contains("hunter2"), "{why}");
     }
-    ground.run(&format!("ALTER ROLE {user} CONNECTION LIMIT 0")).await;
-    let full = reached(address(&format!("host={sockets} {server}"), &[])).await.unwrap_err();
-    assert!(full.contains("too many connections for role") && full.contains("No connection is free"), "{full}");
+    ground
+        .run(&format!("ALTER ROLE {user} CONNECTION LIMIT 0"))
+        .await;
+    let full = reached(address(&format!("host={sockets} {server}"), &[]))
+        .await
+        .unwrap_err();
+    assert!(
+        full.contains("too many connections for role") && full.contains("No connection is free"),
+        "{full}"
+    );
 }

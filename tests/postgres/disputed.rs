@@ -8,7 +8,8 @@ use crate::support::people::{Person, charge, with};
 use crate::support::store::{Ground, Tables};
 
 const OPERATOR: &[&str] = &["unstuck_operator"];
-const PAYMENT: &str = "SELECT status || ' ' || coalesce(provider_ref, '-') FROM payments WHERE id = 'P-102'";
+const PAYMENT: &str =
+    "SELECT status || ' ' || coalesce(provider_ref, '-') FROM payments WHERE id = 'P-102'";
 
 /// A charge nobody made.
 fn forged() -> Value {
@@ -17,7 +18,11 @@ fn forged() -> Value {
     charges
 }
 
-async fn dispute(person: &mut Person, ground: &mut Ground, look_up: i64) -> crate::support::people::Said {
+async fn dispute(
+    person: &mut Person,
+    ground: &mut Ground,
+    look_up: i64,
+) -> crate::support::people::Said {
     let order = ground.plan(person.name, "dispute", look_up).await;
     person.go("dispute", "do_dispute", &order).await
 }
@@ -29,27 +34,54 @@ async fn a_forged_charge_no_longer_stops_an_honest_adopt_which_then_needs_a_seco
     let lie = mallory.look_up("found", forged()).await;
     let evidence = kim.look_up("found", charge("succeeded")).await;
     let order = ground.plan("kim", "adopt", evidence).await;
-    kim.go("adopt", "do_adopt", &order).await.is("refused", "does not show it");
+    kim.go("adopt", "do_adopt", &order)
+        .await
+        .is("refused", "does not show it");
     // Only somebody else may say so, with their own login, a reason and a ticket.
-    dispute(&mut mallory, &mut ground, lie).await.is("refused", "this very login");
+    dispute(&mut mallory, &mut ground, lie)
+        .await
+        .is("refused", "this very login");
     mallory.name = "kim";
-    dispute(&mut mallory, &mut ground, lie).await.is("refused", "this very login");
-    for (field, gone) in [("reason", "No reason is given"), ("ticket", "a reason and a ticket")] {
+    dispute(&mut mallory, &mut ground, lie)
+        .await
+        .is("refused", "this very login");
+    for (field, gone) in [
+        ("reason", "No reason is given"),
+        ("ticket", "a reason and a ticket"),
+    ] {
         let bare = with(&ground.plan("lee", "dispute", lie).await, field, " ");
-        lee.go("dispute", "do_dispute", &bare).await.is("refused", gone);
+        lee.go("dispute", "do_dispute", &bare)
+            .await
+            .is("refused", gone);
     }
-    dispute(&mut lee, &mut ground, 9_999).await.is("refused", "no such look-up");
+    dispute(&mut lee, &mut ground, 9_999)
+        .await
+        .is("refused", "no such look-up");
     dispute(&mut lee, &mut ground, lie).await.done();
-    dispute(&mut lee, &mut ground, lie).await.is("conflict", "disputed already");
+    dispute(&mut lee, &mut ground, lie)
+        .await
+        .is("conflict", "disputed already");
     // It is with a person now, and one alone does not end it, not even in a demo or with broken glass.
-    let handed = "SELECT kind || ' ' || note FROM unstuck.note WHERE key = 'k-102' ORDER BY id DESC LIMIT 1";
-    assert!(ground.text(handed).await.starts_with("hand over Look-up 1 of mallory (found) is disputed"));
-    kim.go("adopt", "do_adopt", &order).await.is("refused", "needs approval by a second person");
-    let request = kim.go("ask", "do_ask", &order).await.done()["request_id"].as_i64().unwrap();
+    let handed =
+        "SELECT kind || ' ' || note FROM unstuck.note WHERE key = 'k-102' ORDER BY id DESC LIMIT 1";
+    assert!(
+        ground
+            .text(handed)
+            .await
+            .starts_with("hand over Look-up 1 of mallory (found) is disputed")
+    );
+    kim.go("adopt", "do_adopt", &order)
+        .await
+        .is("refused", "needs approval by a second person");
+    let request = kim.go("ask", "do_ask", &order).await.done()["request_id"]
+        .as_i64()
+        .unwrap();
     let order = with(&order, "approval", request);
     ground.limit("break_glass_after_s", 1).await;
     tokio::time::sleep(std::time::Duration::from_millis(1_100)).await;
-    kim.go("adopt", "do_adopt", &with(&order, "incident", "INC-1")).await.is("refused", "Nobody has decided");
+    kim.go("adopt", "do_adopt", &with(&order, "incident", "INC-1"))
+        .await
+        .is("refused", "Nobody has decided");
     approve(&mut lee, &order, request, "found", charge("succeeded")).await;
     let order = again(&mut kim, &order, "found", charge("succeeded")).await;
     kim.go("adopt", "do_adopt", &order).await.done();
@@ -65,13 +97,26 @@ async fn a_disputed_look_up_is_never_proof_that_nothing_was_charged() {
     // Handed back on a look-up that is not believed any more: the recoverer charges nobody.
     dispute(&mut lee, &mut ground, used).await.done();
     let (outcome, why) = take(&mut pod, given).await;
-    assert!(outcome == "refused" && why.contains("is disputed: a person decides"), "{outcome} {why}");
+    assert!(
+        outcome == "refused" && why.contains("is disputed: a person decides"),
+        "{outcome} {why}"
+    );
     // Neither that look-up nor two others prove an absence beside it.
     let proof = ground.nothing_found(400).await;
     let fresh = kim.look_up("not_found", json!([])).await;
-    for (evidence, why) in [(used, "is disputed by a second person"), (fresh, "is disputed, so nothing is proven")] {
-        for (action, function) in [("hand_back", "do_hand_back"), ("not_charged", "do_not_charged")] {
-            let order = with(&ground.plan("kim", action, evidence).await, "proof_id", proof);
+    for (evidence, why) in [
+        (used, "is disputed by a second person"),
+        (fresh, "is disputed, so nothing is proven"),
+    ] {
+        for (action, function) in [
+            ("hand_back", "do_hand_back"),
+            ("not_charged", "do_not_charged"),
+        ] {
+            let order = with(
+                &ground.plan("kim", action, evidence).await,
+                "proof_id",
+                proof,
+            );
             kim.go(action, function, &order).await.is("refused", why);
         }
     }
@@ -85,8 +130,14 @@ async fn a_disputed_charge_still_stops_every_end_but_being_adopted() {
     let seen = pat.look_up("found", forged()).await;
     dispute(&mut lee, &mut ground, seen).await.done();
     let evidence = kim.look_up("found", charge("failed")).await;
-    let order = with(&ground.plan("kim", "fail", evidence).await, "failure_reason", "card_declined");
-    kim.go("fail", "do_fail", &order).await.is("refused", "does not show it");
+    let order = with(
+        &ground.plan("kim", "fail", evidence).await,
+        "failure_reason",
+        "card_declined",
+    );
+    kim.go("fail", "do_fail", &order)
+        .await
+        .is("refused", "does not show it");
     assert_eq!(ground.text(PAYMENT).await, "unknown -");
 }
 
@@ -99,19 +150,46 @@ async fn it_is_said_on_the_command_line_and_read_with_the_record() {
         .file("unstuck.toml", "[environments.demo]\nkind = \"demo\"\n")
         .with("UNSTUCK_DATABASE_URL", &ground.url())
         .with("UNSTUCK_OPERATOR", "ann");
-    let words =
-        ["audit", "dispute", "acme", "k-102", &lie, "--reason", "the provider has no such charge", "--ticket", "INC-7"];
+    let words = [
+        "audit",
+        "dispute",
+        "acme",
+        "k-102",
+        &lie,
+        "--reason",
+        "the provider has no such charge",
+        "--ticket",
+        "INC-7",
+    ];
     let without = place.run(&words);
-    assert!(without.code == 1 && without.complained.contains("needs --act"), "{without:?}");
+    assert!(
+        without.code == 1 && without.complained.contains("needs --act"),
+        "{without:?}"
+    );
     let words = [words.as_slice(), &["--act"]].concat();
     let ran = place.run(&words);
-    assert!(ran.code == 0 && ran.said.contains("is disputed, and the record is handed over"), "{ran:?}");
+    assert!(
+        ran.code == 0
+            && ran
+                .said
+                .contains("is disputed, and the record is handed over"),
+        "{ran:?}"
+    );
     let again = place.run(&words);
     assert!(
-        again.code == 1 && again.complained.contains("disputed already, by ann (INC-7): the provider has no such"),
+        again.code == 1
+            && again
+                .complained
+                .contains("disputed already, by ann (INC-7): the provider has no such"),
         "{again:?}"
     );
     let id = payments::ids::RecordId::new("acme", "k-102");
-    let facts = store::postgres::PgStore::record_facts(&ground.store(), &id).await.unwrap().unwrap();
-    assert_eq!(facts.evidence[0].disputed.as_deref(), Some("ann (INC-7): the provider has no such charge"));
+    let facts = store::postgres::PgStore::record_facts(&ground.store(), &id)
+        .await
+        .unwrap()
+        .unwrap();
+    assert_eq!(
+        facts.evidence[0].disputed.as_deref(),
+        Some("ann (INC-7): the provider has no such charge")
+    );
 }

@@ -31,10 +31,18 @@ async fn a_recoverer_in_another_time_zone_takes_what_was_handed_back() {
         .await;
     let mut pod = Person::new(&mut ground, "recoverer-1", &["unstuck_recoverer"]).await;
     for (name, value) in ELSEWHERE {
-        sqlx::query("SELECT set_config($1, $2, false)").bind(name).bind(value).execute(&mut pod.line).await.unwrap();
+        sqlx::query("SELECT set_config($1, $2, false)")
+            .bind(name)
+            .bind(value)
+            .execute(&mut pod.line)
+            .await
+            .unwrap();
     }
     let (_, given) = handed_back(&mut ground, &mut kim, &mut lee).await;
-    assert_eq!(take(&mut pod, given).await, ("taken".to_owned(), String::new()));
+    assert_eq!(
+        take(&mut pod, given).await,
+        ("taken".to_owned(), String::new())
+    );
 }
 
 #[tokio::test]
@@ -45,34 +53,65 @@ async fn a_console_whose_login_has_other_settings_reads_the_same_version() {
         .await;
     let role = ground.store().connect().await.unwrap().role;
     for (name, value) in ELSEWHERE {
-        ground.run(&format!("ALTER ROLE {} SET {name} = '{value}'", sql::ident(&role))).await;
+        ground
+            .run(&format!(
+                "ALTER ROLE {} SET {name} = '{value}'",
+                sql::ident(&role)
+            ))
+            .await;
     }
-    let read = ground.store().record_facts(&RecordId::new("acme", "k-102")).await.unwrap().unwrap();
-    let theirs = ground.text("SELECT unstuck.service_version('acme', 'k-102')").await;
+    let read = ground
+        .store()
+        .record_facts(&RecordId::new("acme", "k-102"))
+        .await
+        .unwrap()
+        .unwrap();
+    let theirs = ground
+        .text("SELECT unstuck.service_version('acme', 'k-102')")
+        .await;
     assert_eq!(read.detail.record.version.as_str(), theirs);
 }
 
 #[tokio::test]
 async fn no_login_locks_the_log_without_being_named() {
     let mut ground = Ground::new(Tables::Installed).await;
-    let (mut kim, mut mallory) =
-        (Person::new(&mut ground, "kim", OPERATOR).await, Person::new(&mut ground, "mallory", OPERATOR).await);
-    for outside in ["SELECT 1 FROM unstuck.limits FOR UPDATE", "SELECT 1 FROM unstuck.limits FOR KEY SHARE"] {
+    let (mut kim, mut mallory) = (
+        Person::new(&mut ground, "kim", OPERATOR).await,
+        Person::new(&mut ground, "mallory", OPERATOR).await,
+    );
+    for outside in [
+        "SELECT 1 FROM unstuck.limits FOR UPDATE",
+        "SELECT 1 FROM unstuck.limits FOR KEY SHARE",
+    ] {
         let tried = mallory.line.execute(outside).await.unwrap_err();
-        assert!(tried.to_string().contains("permission denied"), "{outside}: {tried}");
+        assert!(
+            tried.to_string().contains("permission denied"),
+            "{outside}: {tried}"
+        );
     }
     // The numbers the log was once locked by, and every other a login may think of.
-    mallory.line.execute("SELECT pg_advisory_lock(1970172533, 1), pg_advisory_lock(1970172533)").await.unwrap();
+    mallory
+        .line
+        .execute("SELECT pg_advisory_lock(1970172533, 1), pg_advisory_lock(1970172533)")
+        .await
+        .unwrap();
     kim.call("do_refusal", &json!({ "why": "rm" })).await.done();
     // What is left is a transaction that ends with nothing: it has a name, and the server ends it when it falls silent.
     if !server_timers("a transaction that has the log").await {
         return;
     }
     mallory.line.execute("BEGIN").await.unwrap();
-    mallory.call("do_refusal", &json!({ "why": "rm" })).await.done();
-    kim.call("do_refusal", &json!({ "why": "rm" })).await.is("conflict", "(login mallory");
-    let silence: String =
-        sqlx::query_scalar("SHOW idle_in_transaction_session_timeout").fetch_one(&mut mallory.line).await.unwrap();
+    mallory
+        .call("do_refusal", &json!({ "why": "rm" }))
+        .await
+        .done();
+    kim.call("do_refusal", &json!({ "why": "rm" }))
+        .await
+        .is("conflict", "(login mallory");
+    let silence: String = sqlx::query_scalar("SHOW idle_in_transaction_session_timeout")
+        .fetch_one(&mut mallory.line)
+        .await
+        .unwrap();
     assert_eq!(silence, "15s");
     mallory.line.execute("ROLLBACK").await.unwrap();
     kim.call("do_refusal", &json!({ "why": "rm" })).await.done();
@@ -86,30 +125,60 @@ async fn what_has_no_end_is_refused_and_what_is_kept_is_short() {
     let order = ground.plan("kim", "note", evidence).await;
     let long = "x".repeat(210_000);
     for (field, why) in [
-        ("reason", "The reason is 210000 characters long, and 4000 is the most"),
+        (
+            "reason",
+            "The reason is 210000 characters long, and 4000 is the most",
+        ),
         ("note", "The note is 210000"),
-        ("ticket", "The ticket is 210000 characters long, and 500 is the most"),
+        (
+            "ticket",
+            "The ticket is 210000 characters long, and 500 is the most",
+        ),
         ("owner", "The owner is"),
         ("operator", "The operator is"),
         ("plan_hash", "The plan hash is"),
         ("key", "The key is"),
     ] {
         let sent = with(&with(&order, "action", "note"), field, long.clone());
-        let sent = if field == "operator" { sent } else { with(&sent, "operator", "kim") };
+        let sent = if field == "operator" {
+            sent
+        } else {
+            with(&sent, "operator", "kim")
+        };
         kim.call("do_intent", &sent).await.is("refused", why);
     }
     let deep = with(&order, "plan", json!({ "lines": [long.clone()] }));
-    kim.go("ask", "do_ask", &deep).await.is("refused", "The order is 210");
+    kim.go("ask", "do_ask", &deep)
+        .await
+        .is("refused", "The order is 210");
     let mut charges = charge("succeeded");
     charges[0]["raw"] = json!(long);
     let look_up = json!({"environment": "demo", "scope": "acme", "key": "k-102", "operator": "kim",
         "evidence": {"provider": "lab", "started_at": "now", "outcome": "found", "observed": charges, "steps": []}});
-    kim.call("do_evidence", &look_up).await.is("refused", "The evidence is 210");
-    kim.call("do_refusal", &json!({ "why": long, "operator": long, "action": long, "scope": long })).await.done();
-    kim.call("do_close", &json!({ "intent": 1, "reason": long })).await.is("refused", "no such intent");
+    kim.call("do_evidence", &look_up)
+        .await
+        .is("refused", "The evidence is 210");
+    kim.call(
+        "do_refusal",
+        &json!({ "why": long, "operator": long, "action": long, "scope": long }),
+    )
+    .await
+    .done();
+    kim.call("do_close", &json!({ "intent": 1, "reason": long }))
+        .await
+        .is("refused", "no such intent");
     let longest = "SELECT max(length(unstuck.log_text(l)))::bigint FROM unstuck.action_log l";
-    assert!(ground.number(longest).await < 250_000, "{}", ground.number(longest).await);
-    assert_eq!(ground.number("SELECT count(*) FROM unstuck.log_check WHERE NOT intact OR NOT follows").await, 0);
+    assert!(
+        ground.number(longest).await < 250_000,
+        "{}",
+        ground.number(longest).await
+    );
+    assert_eq!(
+        ground
+            .number("SELECT count(*) FROM unstuck.log_check WHERE NOT intact OR NOT follows")
+            .await,
+        0
+    );
 }
 
 #[tokio::test]
@@ -120,13 +189,30 @@ async fn what_nothing_vouches_for_has_the_name_of_the_login() {
     let newest = "SELECT concat_ws(' ', action, result, regexp_replace(operator, 'mallory[a-z0-9_]*', 'mallory')) FROM unstuck.action_log ORDER BY id DESC LIMIT 1";
     let claim = json!({ "operator": "kim", "action": "adopt", "why": "kim paid it out" });
     mallory.call("do_refusal", &claim).await.done();
-    assert_eq!(ground.text(newest).await, "refused command refused kim (says mallory)");
+    assert_eq!(
+        ground.text(newest).await,
+        "refused command refused kim (says mallory)"
+    );
     let order = json!({"environment": "demo", "scope": "acme", "key": "k-102", "plan_hash": "p", "reason": "held"});
     let open = kim.intend("hold", &order).await.unwrap();
-    mallory.call("do_close", &json!({ "intent": open["intent"], "operator": "kim" })).await.done();
-    assert_eq!(ground.text(newest).await, "hold not done kim (says mallory)");
+    mallory
+        .call(
+            "do_close",
+            &json!({ "intent": open["intent"], "operator": "kim" }),
+        )
+        .await
+        .done();
+    assert_eq!(
+        ground.text(newest).await,
+        "hold not done kim (says mallory)"
+    );
     let open = kim.intend("hold", &order).await.unwrap();
-    kim.call("do_close", &json!({ "intent": open["intent"], "operator": "kim" })).await.done();
+    kim.call(
+        "do_close",
+        &json!({ "intent": open["intent"], "operator": "kim" }),
+    )
+    .await
+    .done();
     assert_eq!(ground.text(newest).await, "hold not done kim");
 }
 
@@ -139,52 +225,91 @@ async fn money_that_moved_in_any_way_is_never_adopted_as_paid_nor_forgotten() {
         kim.go("adopt", "do_adopt", &order).await
     };
     // Which questions had no answer: the conclusion waits.
-    let part = kim.look_up_but("found", charge("succeeded"), json!("the search did not answer")).await;
-    adopt(&mut ground, &mut kim, part).await.is("refused", "there may be other charges: the search did not answer");
+    let part = kim
+        .look_up_but(
+            "found",
+            charge("succeeded"),
+            json!("the search did not answer"),
+        )
+        .await;
+    adopt(&mut ground, &mut kim, part).await.is(
+        "refused",
+        "there may be other charges: the search did not answer",
+    );
     // A charge with a foreign id on it, beside our key.
     for (field, whose) in [("reference", "P-103"), ("order", "O-103")] {
         let mut charges = charge("succeeded");
         charges[0][field] = json!(whose);
         let evidence = kim.look_up("found", charges).await;
-        adopt(&mut ground, &mut kim, evidence).await.is("refused", &format!("{whose}, this is payment P-102"));
+        adopt(&mut ground, &mut kim, evidence)
+            .await
+            .is("refused", &format!("{whose}, this is payment P-102"));
     }
     // One of its ids is stored with another payment.
     let mut charges = charge("succeeded");
     charges[0]["aliases"] = json!(["pi_102"]);
     let evidence = kim.look_up("found", charges.clone()).await;
-    ground.run("UPDATE payments SET provider_ref = 'pi_102' WHERE id = 'P-103'").await;
-    adopt(&mut ground, &mut kim, evidence).await.is("refused", "Charge pi_102 already belongs to payment P-103");
-    ground.run("UPDATE payments SET provider_ref = NULL WHERE id = 'P-103'").await;
+    ground
+        .run("UPDATE payments SET provider_ref = 'pi_102' WHERE id = 'P-103'")
+        .await;
+    adopt(&mut ground, &mut kim, evidence)
+        .await
+        .is("refused", "Charge pi_102 already belongs to payment P-103");
+    ground
+        .run("UPDATE payments SET provider_ref = NULL WHERE id = 'P-103'")
+        .await;
     for class in ["refunding", "disputed", "charged_back"] {
         let evidence = kim.look_up("found", charge(class)).await;
-        adopt(&mut ground, &mut kim, evidence).await.is("refused", "No charge of the look-up that succeeded");
+        adopt(&mut ground, &mut kim, evidence)
+            .await
+            .is("refused", "No charge of the look-up that succeeded");
     }
     for class in ["refunding", "disputed", "charged_back"] {
-        let beside = json!([charge("succeeded")[0], with(&charge(class)[0], "ref", "ch_9")]);
+        let beside = json!([
+            charge("succeeded")[0],
+            with(&charge(class)[0], "ref", "ch_9")
+        ]);
         let evidence = kim.look_up("found", beside).await;
-        adopt(&mut ground, &mut kim, evidence).await.is("refused", "2 charges that moved money");
+        adopt(&mut ground, &mut kim, evidence)
+            .await
+            .is("refused", "2 charges that moved money");
     }
     // What moved money once, whatever its class, may not be missing later.
     let evidence = kim.look_up("found", charge("succeeded")).await;
-    adopt(&mut ground, &mut kim, evidence).await.is("refused", "does not show it");
-    assert_eq!(ground.text("SELECT status FROM payments WHERE id = 'P-102'").await, "unknown");
+    adopt(&mut ground, &mut kim, evidence)
+        .await
+        .is("refused", "does not show it");
+    assert_eq!(
+        ground
+            .text("SELECT status FROM payments WHERE id = 'P-102'")
+            .await,
+        "unknown"
+    );
 }
 
 #[tokio::test]
 async fn a_charge_the_service_knows_by_another_id_is_the_same_charge() {
     let mut ground = Ground::new(Tables::Installed).await;
     let mut kim = Person::new(&mut ground, "kim", OPERATOR).await;
-    ground.run("UPDATE payments SET provider_ref = 'pi_102' WHERE id = 'P-102'").await;
+    ground
+        .run("UPDATE payments SET provider_ref = 'pi_102' WHERE id = 'P-102'")
+        .await;
     let evidence = kim.look_up("found", charge("succeeded")).await;
     let order = ground.plan("kim", "adopt", evidence).await;
-    kim.go("adopt", "do_adopt", &order).await.is("refused", "The record stores provider ref pi_102");
+    kim.go("adopt", "do_adopt", &order)
+        .await
+        .is("refused", "The record stores provider ref pi_102");
     let mut charges = charge("succeeded");
     charges[0]["aliases"] = json!(["pi_102"]);
     let evidence = kim.look_up("found", charges).await;
     let order = ground.plan("kim", "adopt", evidence).await;
     kim.go("adopt", "do_adopt", &order).await.done();
     let kept = "SELECT status || ' ' || provider_ref FROM payments WHERE id = 'P-102'";
-    assert_eq!(ground.text(kept).await, "succeeded pi_102", "webhooks look for the id the service knows");
+    assert_eq!(
+        ground.text(kept).await,
+        "succeeded pi_102",
+        "webhooks look for the id the service knows"
+    );
 }
 
 #[tokio::test]
@@ -194,7 +319,9 @@ async fn a_schema_that_somebody_else_made_is_not_built_upon() {
     let options = ground.database.login_options(&login);
     let name = sql::ident(&login.name);
     let here = sql::ident(&ground.text("SELECT current_database()").await);
-    ground.run(&format!("GRANT CREATE ON DATABASE {here} TO {name}")).await;
+    ground
+        .run(&format!("GRANT CREATE ON DATABASE {here} TO {name}"))
+        .await;
     let mut mallory = sqlx::PgConnection::connect_with(&options).await.unwrap();
     mallory
         .execute("CREATE SCHEMA unstuck; CREATE FUNCTION unstuck.number(p varchar) RETURNS bigint LANGUAGE sql AS 'SELECT 1::bigint'")
@@ -203,16 +330,25 @@ async fn a_schema_that_somebody_else_made_is_not_built_upon() {
     let script = install::script();
     let owner = StoreOptions::new(ground.database.admin_options());
     let refused = async |part: &str| match install::apply(&owner, &script, &demo()).await {
-        Err(StoreError::CannotAnswer { why }) => assert!(why.contains(part) && why.contains("RENAME TO"), "{why}"),
+        Err(StoreError::CannotAnswer { why }) => {
+            assert!(why.contains(part) && why.contains("RENAME TO"), "{why}")
+        }
         other => panic!("{other:?}"),
     };
     refused("schema unstuck belongs to mallory").await;
     // A new owner of the schema is none of what is in it.
-    ground.run("ALTER SCHEMA unstuck OWNER TO CURRENT_USER").await;
+    ground
+        .run("ALTER SCHEMA unstuck OWNER TO CURRENT_USER")
+        .await;
     refused("function unstuck.number belongs to mallory").await;
-    ground.run("ALTER SCHEMA unstuck RENAME TO found_unstuck").await;
+    ground
+        .run("ALTER SCHEMA unstuck RENAME TO found_unstuck")
+        .await;
     install::apply(&owner, &script, &demo()).await.unwrap();
-    assert_eq!(ground.text("SELECT name FROM unstuck.environment").await, "demo");
+    assert_eq!(
+        ground.text("SELECT name FROM unstuck.environment").await,
+        "demo"
+    );
 }
 
 #[tokio::test]
@@ -221,23 +357,41 @@ async fn installed_again_nothing_is_lost_and_the_chain_goes_on() {
     let mut kim = Person::new(&mut ground, "kim", OPERATOR).await;
     let evidence = kim.look_up("found", charge("succeeded")).await;
     ground.limit("absence_gap_s", 60).await;
-    let everything = "SELECT string_agg(encode(hash, 'hex'), ' ' ORDER BY id) FROM unstuck.action_log";
+    let everything =
+        "SELECT string_agg(encode(hash, 'hex'), ' ' ORDER BY id) FROM unstuck.action_log";
     let before = ground.text(everything).await;
     let script = install::script();
     let owner = StoreOptions::new(ground.database.admin_options());
     install::apply(&owner, &script, &demo()).await.unwrap();
     assert_eq!(ground.text(everything).await, before);
-    assert_eq!(ground.number("SELECT absence_gap_s FROM unstuck.limits").await, 60);
+    assert_eq!(
+        ground
+            .number("SELECT absence_gap_s FROM unstuck.limits")
+            .await,
+        60
+    );
     let order = ground.plan("kim", "adopt", evidence).await;
     kim.go("adopt", "do_adopt", &order).await.done();
-    assert_eq!(ground.number("SELECT count(*) FROM unstuck.log_check WHERE NOT intact OR NOT follows").await, 0);
+    assert_eq!(
+        ground
+            .number("SELECT count(*) FROM unstuck.log_check WHERE NOT intact OR NOT follows")
+            .await,
+        0
+    );
 }
 
 #[tokio::test]
 async fn a_trigger_of_the_service_writes_nothing_of_ours() {
     let mut ground = Ground::new(Tables::Installed).await;
     let mut kim = Person::new(&mut ground, "kim", OPERATOR).await;
-    let service = sql::ident(&ground.database.create_login("shop", &[]).await.unwrap().name);
+    let service = sql::ident(
+        &ground
+            .database
+            .create_login("shop", &[])
+            .await
+            .unwrap()
+            .name,
+    );
     // It runs with the rights of whoever writes the table: of our functions.
     ground
         .run(&format!(
@@ -257,5 +411,10 @@ async fn a_trigger_of_the_service_writes_nothing_of_ours() {
         ground.text(caught).await,
         "permission denied for function append, permission denied for table approval_use"
     );
-    assert_eq!(ground.number("SELECT count(*) FROM unstuck.action_log WHERE detail = 'forged'").await, 0);
+    assert_eq!(
+        ground
+            .number("SELECT count(*) FROM unstuck.action_log WHERE detail = 'forged'")
+            .await,
+        0
+    );
 }

@@ -12,13 +12,21 @@ use crate::support::store::{Ground, Tables, demo};
 /// Holds a list in `crates/store/src` against what is installed.
 pub async fn is_listed(store: &PgStore, list: &str) {
     let found = store.installed().await.unwrap();
-    let found = found.iter().map(|(what, hash)| [what, " ", hash, "\n"].concat()).collect::<String>();
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/store/src").join(list);
+    let found = found
+        .iter()
+        .map(|(what, hash)| [what, " ", hash, "\n"].concat())
+        .collect::<String>();
+    let file = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("crates/store/src")
+        .join(list);
     if std::env::var_os("UNSTUCK_BLESS").is_some() {
         std::fs::write(&file, &found).unwrap();
     }
     let listed = std::fs::read_to_string(&file).unwrap();
-    let new: Vec<&str> = found.lines().filter(|line| !listed.lines().any(|other| other == *line)).collect();
+    let new: Vec<&str> = found
+        .lines()
+        .filter(|line| !listed.lines().any(|other| other == *line))
+        .collect();
     assert!(
         listed == found,
         "queries/install changed: UNSTUCK_BLESS=1 cargo test the_list_is_what writes {list}. {new:#?}"
@@ -27,15 +35,23 @@ pub async fn is_listed(store: &PgStore, list: &str) {
 
 #[tokio::test]
 async fn the_list_is_what_an_installation_makes() {
-    is_listed(&Ground::new(Tables::Installed).await.store(), "installed.txt").await;
+    is_listed(
+        &Ground::new(Tables::Installed).await.store(),
+        "installed.txt",
+    )
+    .await;
 }
 
 #[tokio::test]
 async fn the_list_is_what_an_installation_on_citus_makes() {
     let mut ground = Ground::new(Tables::Plain).await;
     let owner = StoreOptions::new(ground.database.admin_options());
-    install::apply(&owner, &citus::script(None, &owner).await.unwrap(), &demo()).await.unwrap();
-    ground.run(&format!("GRANT unstuck_operator TO {}", ground.login.name)).await;
+    install::apply(&owner, &citus::script(None, &owner).await.unwrap(), &demo())
+        .await
+        .unwrap();
+    ground
+        .run(&format!("GRANT unstuck_operator TO {}", ground.login.name))
+        .await;
     is_listed(&ground.store(), "installed_citus.txt").await;
 }
 
@@ -48,21 +64,51 @@ async fn whatever_is_changed_behind_our_back_is_named() {
     ground.run("SELECT unstuck.set_limit('settle_s', 0), unstuck.set_approval_limit('EUR', 5), unstuck.set_environment('demo', 'staging')").await;
     assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
     let deeds = [
-        ("UPDATE unstuck.limits SET act_window_s = 3600", "limit act_window_s is 3600, and no row of the log says so"),
-        ("UPDATE unstuck.approval_limit SET amount = 900000", "limit approval EUR is 900000"),
-        ("UPDATE unstuck.environment SET kind = 'demo'", "limit environment is demo (demo)"),
-        ("UPDATE unstuck.environment SET max_evidence_age_s = 3600", "limit max_evidence_age_s is 3600"),
-        ("ALTER TABLE unstuck.evidence DISABLE TRIGGER only_grows", "trigger only_grows on evidence: changed"),
-        ("DROP TRIGGER only_grows ON unstuck.note", "trigger only_grows on note: missing"),
-        ("GRANT DELETE ON unstuck.evidence TO unstuck_operator", "rights on table evidence: changed"),
-        ("GRANT EXECUTE ON FUNCTION unstuck.act(jsonb, text) TO PUBLIC", "function act(jsonb, text): changed"),
-        ("GRANT UPDATE ON payments TO unstuck_definer", "rights on the service's tables, of our functions: changed"),
+        (
+            "UPDATE unstuck.limits SET act_window_s = 3600",
+            "limit act_window_s is 3600, and no row of the log says so",
+        ),
+        (
+            "UPDATE unstuck.approval_limit SET amount = 900000",
+            "limit approval EUR is 900000",
+        ),
+        (
+            "UPDATE unstuck.environment SET kind = 'demo'",
+            "limit environment is demo (demo)",
+        ),
+        (
+            "UPDATE unstuck.environment SET max_evidence_age_s = 3600",
+            "limit max_evidence_age_s is 3600",
+        ),
+        (
+            "ALTER TABLE unstuck.evidence DISABLE TRIGGER only_grows",
+            "trigger only_grows on evidence: changed",
+        ),
+        (
+            "DROP TRIGGER only_grows ON unstuck.note",
+            "trigger only_grows on note: missing",
+        ),
+        (
+            "GRANT DELETE ON unstuck.evidence TO unstuck_operator",
+            "rights on table evidence: changed",
+        ),
+        (
+            "GRANT EXECUTE ON FUNCTION unstuck.act(jsonb, text) TO PUBLIC",
+            "function act(jsonb, text): changed",
+        ),
+        (
+            "GRANT UPDATE ON payments TO unstuck_definer",
+            "rights on the service's tables, of our functions: changed",
+        ),
         (
             "CREATE OR REPLACE FUNCTION unstuck.agrees(a unstuck.evidence, b unstuck.evidence) RETURNS boolean LANGUAGE sql STABLE SECURITY DEFINER \
              SET search_path = pg_catalog, pg_temp AS 'SELECT true'",
             "function agrees(evidence, evidence): changed",
         ),
-        ("ALTER FUNCTION unstuck.do_adopt(jsonb) OWNER TO CURRENT_USER", "function do_adopt(jsonb): changed"),
+        (
+            "ALTER FUNCTION unstuck.do_adopt(jsonb) OWNER TO CURRENT_USER",
+            "function do_adopt(jsonb): changed",
+        ),
         (
             "ALTER TABLE unstuck.evidence_dispute DROP CONSTRAINT evidence_dispute_pkey",
             "table evidence_dispute: changed",
@@ -82,9 +128,16 @@ async fn whatever_is_changed_behind_our_back_is_named() {
         ),
     ];
     for (nth, (deed, named)) in deeds.iter().enumerate() {
-        ground.admin.execute(sqlx::AssertSqlSafe(*deed)).await.unwrap_or_else(|error| panic!("{deed}: {error}"));
+        ground
+            .admin
+            .execute(sqlx::AssertSqlSafe(*deed))
+            .await
+            .unwrap_or_else(|error| panic!("{deed}: {error}"));
         let found = store.differences().await.unwrap();
-        assert!(found.iter().any(|one| one.starts_with(named)), "{deed}: {found:#?}");
+        assert!(
+            found.iter().any(|one| one.starts_with(named)),
+            "{deed}: {found:#?}"
+        );
         assert!(found.len() >= nth.min(3), "{found:#?}");
     }
 }

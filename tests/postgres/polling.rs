@@ -24,11 +24,15 @@ async fn all_beside(store: &PgStore) {
 }
 
 fn state<'s>(snapshot: &'s Snapshot, id: &str) -> &'s RuleState {
-    &snapshot.rules.iter().find(|report| report.rule.id == id).unwrap().state
+    &snapshot
+        .rules
+        .iter()
+        .find(|report| report.rule.id == id)
+        .unwrap()
+        .state
 }
 
-const OURS: &str =
-    "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
+const OURS: &str = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
 const CUT: &str = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
 
 #[tokio::test]
@@ -36,9 +40,20 @@ async fn a_poll_shows_the_clean_books_and_everything_is_known() {
     let ground = Ground::new(Tables::Installed).await;
     let store = ground.store();
     let snapshot = store.poll().await.unwrap();
-    assert_eq!(count(&snapshot, Signal::Stuck), Some(2), "{:?}", snapshot.pulse);
+    assert_eq!(
+        count(&snapshot, Signal::Stuck),
+        Some(2),
+        "{:?}",
+        snapshot.pulse
+    );
     assert_eq!(count(&snapshot, Signal::Unknown), Some(1));
-    let keys: Vec<&str> = snapshot.stuck.value().unwrap().iter().map(|record| record.id.key.as_str()).collect();
+    let keys: Vec<&str> = snapshot
+        .stuck
+        .value()
+        .unwrap()
+        .iter()
+        .map(|record| record.id.key.as_str())
+        .collect();
     assert_eq!(keys, ["k-102", "k-106"]);
     assert_eq!(snapshot.rates.why_not(), None);
     assert_eq!(snapshot.providers.why_not(), None);
@@ -51,7 +66,13 @@ async fn a_poll_shows_the_clean_books_and_everything_is_known() {
     all_beside(&store).await;
     let snapshot = store.poll().await.unwrap();
     for report in &snapshot.rules {
-        let audited = matches!(report.state, RuleState::Holds { reach: Reach::All(_) | Reach::Index(_), .. });
+        let audited = matches!(
+            report.state,
+            RuleState::Holds {
+                reach: Reach::All(_) | Reach::Index(_),
+                ..
+            }
+        );
         assert!(audited, "{}: {:?}", report.rule.id, report.state);
     }
     assert!(snapshot.cost.queries > 3);
@@ -60,24 +81,41 @@ async fn a_poll_shows_the_clean_books_and_everything_is_known() {
 #[tokio::test]
 async fn a_fresh_breach_is_seen_by_the_window_of_a_poll_and_an_old_one_by_the_audit() {
     let mut ground = Ground::new(Tables::Plain).await;
-    ground.run(include_str!("../fixtures/violations/i01.sql")).await;
+    ground
+        .run(include_str!("../fixtures/violations/i01.sql"))
+        .await;
     let store = ground.store();
     let fresh = store.poll().await.unwrap();
-    let RuleState::Violated { breaches, .. } = state(&fresh, "I1") else { panic!("{:?}", state(&fresh, "I1")) };
+    let RuleState::Violated { breaches, .. } = state(&fresh, "I1") else {
+        panic!("{:?}", state(&fresh, "I1"))
+    };
     assert_eq!(breaches.len(), 1);
-    ground.run("UPDATE payments SET updated_at = now() - interval '50 minutes' WHERE id = 'P-900'").await;
+    ground
+        .run("UPDATE payments SET updated_at = now() - interval '50 minutes' WHERE id = 'P-900'")
+        .await;
     let late = ground.store();
     let before = late.poll().await.unwrap();
     assert!(
-        matches!(state(&before, "I1"), RuleState::Holds { reach: Reach::Since(_), .. }),
+        matches!(
+            state(&before, "I1"),
+            RuleState::Holds {
+                reach: Reach::Since(_),
+                ..
+            }
+        ),
         "{:?}",
         state(&before, "I1")
     );
     all_beside(&late).await;
     let after = late.poll().await.unwrap();
     let violated = |snapshot: &Snapshot| {
-        let broken = snapshot.rules.iter().filter(|report| matches!(report.state, RuleState::Violated { .. }));
-        broken.map(|report| report.rule.id.clone()).collect::<Vec<_>>()
+        let broken = snapshot
+            .rules
+            .iter()
+            .filter(|report| matches!(report.state, RuleState::Violated { .. }));
+        broken
+            .map(|report| report.rule.id.clone())
+            .collect::<Vec<_>>()
     };
     assert_eq!(violated(&after), ["I1"]);
 }
@@ -96,12 +134,26 @@ async fn a_pooler_that_changes_servers_between_transactions_is_served_too() {
     if let Ok(log) = cluster::shared().await.statement_log() {
         let log = std::fs::read_to_string(log).unwrap();
         let database = format!("db={} app=unstuck", ground.database.name());
-        let ours: Vec<&str> =
-            log.lines().filter(|line| line.contains(&database) && line.contains("console_")).collect();
-        let pid = |line: &str| line.split("pid=").nth(1)?.split(' ').next().map(str::to_owned);
-        let named: BTreeSet<String> =
-            ours.iter().filter(|line| line.contains("execute sqlx_s_")).filter_map(|line| pid(line)).collect();
-        assert!(!ours.is_empty() && named.is_empty(), "a statement with a name was run: {named:?}");
+        let ours: Vec<&str> = log
+            .lines()
+            .filter(|line| line.contains(&database) && line.contains("console_"))
+            .collect();
+        let pid = |line: &str| {
+            line.split("pid=")
+                .nth(1)?
+                .split(' ')
+                .next()
+                .map(str::to_owned)
+        };
+        let named: BTreeSet<String> = ours
+            .iter()
+            .filter(|line| line.contains("execute sqlx_s_"))
+            .filter_map(|line| pid(line))
+            .collect();
+        assert!(
+            !ours.is_empty() && named.is_empty(),
+            "a statement with a name was run: {named:?}"
+        );
     }
 }
 
@@ -125,17 +177,29 @@ async fn the_hour_of_requests_is_counted_once() {
     let rates = store.poll().await.unwrap().rates;
     let rates = rates.value().unwrap();
     let since = rates.known_since.unwrap();
-    let shown: u64 = rates.iter().filter(|(minute, _)| *minute >= since).map(|(_, counts)| counts.requests).sum();
-    let query =
-        "SELECT count(*) FROM api_requests WHERE date_trunc('minute', at) >= $1 AND at < now() - interval '10 seconds'";
-    let settled: i64 = sqlx::query_scalar(query).bind(since).fetch_one(&mut ground.admin).await.unwrap();
-    let all: i64 = sqlx::query_scalar("SELECT count(*) FROM api_requests WHERE date_trunc('minute', at) >= $1")
+    let shown: u64 = rates
+        .iter()
+        .filter(|(minute, _)| *minute >= since)
+        .map(|(_, counts)| counts.requests)
+        .sum();
+    let query = "SELECT count(*) FROM api_requests WHERE date_trunc('minute', at) >= $1 AND at < now() - interval '10 seconds'";
+    let settled: i64 = sqlx::query_scalar(query)
         .bind(since)
         .fetch_one(&mut ground.admin)
         .await
         .unwrap();
+    let all: i64 = sqlx::query_scalar(
+        "SELECT count(*) FROM api_requests WHERE date_trunc('minute', at) >= $1",
+    )
+    .bind(since)
+    .fetch_one(&mut ground.admin)
+    .await
+    .unwrap();
     let shown = i64::try_from(shown).unwrap();
-    assert!(settled > 3000 && (settled..=all).contains(&shown), "{settled} <= {shown} <= {all}");
+    assert!(
+        settled > 3000 && (settled..=all).contains(&shown),
+        "{settled} <= {shown} <= {all}"
+    );
 }
 
 #[tokio::test]
@@ -147,7 +211,10 @@ async fn a_locked_table_makes_its_panels_not_known_and_leaves_the_others() {
     let store = ground.store();
     store.poll().await.unwrap();
     let mut locker = ground.other().await;
-    locker.execute("BEGIN; LOCK TABLE payments IN ACCESS EXCLUSIVE MODE").await.unwrap();
+    locker
+        .execute("BEGIN; LOCK TABLE payments IN ACCESS EXCLUSIVE MODE")
+        .await
+        .unwrap();
     let snapshot = store.poll().await.unwrap();
     let why = snapshot.stuck.why_not().unwrap();
     assert!(why.contains("somebody holds a lock on the table"), "{why}");
@@ -165,11 +232,20 @@ async fn a_store_that_connects_while_a_table_is_locked_looks_again() {
     }
     let ground = Ground::new(Tables::Installed).await;
     let mut locker = ground.other().await;
-    locker.execute("BEGIN; LOCK TABLE outbox IN ACCESS EXCLUSIVE MODE").await.unwrap();
+    locker
+        .execute("BEGIN; LOCK TABLE outbox IN ACCESS EXCLUSIVE MODE")
+        .await
+        .unwrap();
     let store = ground.store();
     let off = store.connect().await.unwrap().off;
-    assert!(off.iter().any(|panel| panel.question == "get_pulse"), "{off:?}");
-    assert!(off.iter().all(|panel| panel.why.contains("lock")), "{off:?}");
+    assert!(
+        off.iter().any(|panel| panel.question == "get_pulse"),
+        "{off:?}"
+    );
+    assert!(
+        off.iter().all(|panel| panel.why.contains("lock")),
+        "{off:?}"
+    );
     locker.execute("ROLLBACK").await.unwrap();
     assert_eq!(store.connect().await.unwrap().off, Vec::new());
 }
@@ -184,11 +260,16 @@ async fn an_audit_that_does_not_finish_is_not_known() {
     store.connect().await.unwrap();
     store.poll().await.unwrap();
     let mut locker = ground.other().await;
-    locker.execute("BEGIN; LOCK TABLE saga_steps IN ACCESS EXCLUSIVE MODE").await.unwrap();
+    locker
+        .execute("BEGIN; LOCK TABLE saga_steps IN ACCESS EXCLUSIVE MODE")
+        .await
+        .unwrap();
     all_beside(&store).await;
     locker.execute("ROLLBACK").await.unwrap();
     let snapshot = store.poll().await.unwrap();
-    let RuleState::NotKnown { why } = state(&snapshot, "I13") else { panic!("{:?}", state(&snapshot, "I13")) };
+    let RuleState::NotKnown { why } = state(&snapshot, "I13") else {
+        panic!("{:?}", state(&snapshot, "I13"))
+    };
     assert!(why.contains("the past of I13 could not be read"), "{why}");
     assert!(matches!(state(&snapshot, "I1"), RuleState::Holds { .. }));
 }
@@ -201,7 +282,10 @@ async fn cut_connections_come_back_by_themselves() {
     assert!(ground.number(OURS).await > 0);
     assert!(ground.number(CUT).await > 0);
     let lost = store.poll().await;
-    assert!(matches!(lost, Err(StoreError::Unreachable { .. })), "{lost:?}");
+    assert!(
+        matches!(lost, Err(StoreError::Unreachable { .. })),
+        "{lost:?}"
+    );
     let back = store.poll().await.unwrap();
     assert_eq!(count(&back, Signal::Stuck), Some(2));
 }
@@ -210,7 +294,9 @@ async fn cut_connections_come_back_by_themselves() {
 async fn absurd_values_hide_nothing_else_and_never_panic() {
     let mut ground = Ground::new(Tables::Plain).await;
     let store = ground.store();
-    ground.run("UPDATE idempotency_keys SET created_at = 'infinity' WHERE key = 'k-102'").await;
+    ground
+        .run("UPDATE idempotency_keys SET created_at = 'infinity' WHERE key = 'k-102'")
+        .await;
     for odd in ["infinity", "290000-01-01", "4713-01-01 BC", "-infinity"] {
         ground
             .run(&format!(
@@ -232,22 +318,50 @@ async fn absurd_values_hide_nothing_else_and_never_panic() {
         )
         .await;
     let snapshot = store.poll().await.unwrap();
-    assert!(count(&snapshot, Signal::Unknown).is_some_and(|n| n >= 2), "a sum beyond any money hides no count");
+    assert!(
+        count(&snapshot, Signal::Unknown).is_some_and(|n| n >= 2),
+        "a sum beyond any money hides no count"
+    );
     let stuck = snapshot.stuck;
-    let record = stuck.value().unwrap().iter().find(|record| record.id.key.as_str() == "k-102").unwrap();
-    assert_eq!(record.recovery_point.as_ref().unwrap().to_string(), "half way");
-    assert_eq!(record.payment_status.as_ref().unwrap().to_string(), "settling");
+    let record = stuck
+        .value()
+        .unwrap()
+        .iter()
+        .find(|record| record.id.key.as_str() == "k-102")
+        .unwrap();
+    assert_eq!(
+        record.recovery_point.as_ref().unwrap().to_string(),
+        "half way"
+    );
+    assert_eq!(
+        record.payment_status.as_ref().unwrap().to_string(),
+        "settling"
+    );
 }
 
 #[tokio::test]
 async fn a_right_that_was_taken_away_is_named_and_only_its_panels_are_off() {
     let mut ground = Ground::new(Tables::Installed).await;
-    ground.run("REVOKE SELECT ON outbox FROM unstuck_reader").await;
+    ground
+        .run("REVOKE SELECT ON outbox FROM unstuck_reader")
+        .await;
     let store = ground.store();
     let facts = store.connect().await.unwrap();
-    let pulse = facts.off.iter().find(|panel| panel.question == "get_pulse").unwrap();
-    assert!(pulse.why.contains("permission denied for table outbox"), "{pulse:?}");
-    assert!(pulse.why.contains(&format!("GRANT SELECT ON outbox TO {}", ground.login.name)), "{pulse:?}");
+    let pulse = facts
+        .off
+        .iter()
+        .find(|panel| panel.question == "get_pulse")
+        .unwrap();
+    assert!(
+        pulse.why.contains("permission denied for table outbox"),
+        "{pulse:?}"
+    );
+    assert!(
+        pulse
+            .why
+            .contains(&format!("GRANT SELECT ON outbox TO {}", ground.login.name)),
+        "{pulse:?}"
+    );
     let snapshot = store.poll().await.unwrap();
     assert!(snapshot.pulse.why_not().is_some());
     assert!(snapshot.stuck.value().is_some());
@@ -260,13 +374,20 @@ async fn a_column_that_goes_while_the_console_runs_is_named_and_its_return_is_se
     options.look_again = Duration::ZERO;
     let store = PgStore::new(options);
     assert!(store.poll().await.unwrap().changes.value().is_some());
-    ground.run("ALTER TABLE webhook_events RENAME COLUMN received_at TO came_at").await;
+    ground
+        .run("ALTER TABLE webhook_events RENAME COLUMN received_at TO came_at")
+        .await;
     store.poll().await.unwrap();
     let snapshot = store.poll().await.unwrap();
     let why = snapshot.pulse.why_not().unwrap_or_default();
     assert!(why.contains("get_pulse"), "{why}");
-    assert!(snapshot.stuck.value().is_some(), "only its own panel is off");
-    ground.run("ALTER TABLE webhook_events RENAME COLUMN came_at TO received_at").await;
+    assert!(
+        snapshot.stuck.value().is_some(),
+        "only its own panel is off"
+    );
+    ground
+        .run("ALTER TABLE webhook_events RENAME COLUMN came_at TO received_at")
+        .await;
     all_beside(&store).await;
     assert!(store.poll().await.unwrap().pulse.value().is_some());
 }
@@ -274,7 +395,9 @@ async fn a_column_that_goes_while_the_console_runs_is_named_and_its_return_is_se
 #[tokio::test]
 async fn a_right_that_is_granted_while_the_console_runs_shows_by_itself() {
     let mut ground = Ground::new(Tables::Installed).await;
-    ground.run("REVOKE SELECT ON outbox FROM unstuck_reader").await;
+    ground
+        .run("REVOKE SELECT ON outbox FROM unstuck_reader")
+        .await;
     let mut options = ground.options();
     options.look_again = Duration::ZERO;
     let store = PgStore::new(options);
@@ -292,23 +415,33 @@ async fn more_stuck_records_than_are_counted_never_look_like_fewer() {
         SELECT 's', n, 'f', 'processing', now() - interval '1 hour', now() - interval '1 hour' FROM generate_series(1, 21000) n";
     ground.run(many).await;
     let snapshot = ground.store().poll().await.unwrap();
-    assert_eq!(snapshot.pulse_of(Signal::Stuck).unwrap().count.to_string(), "more than 20,000");
+    assert_eq!(
+        snapshot.pulse_of(Signal::Stuck).unwrap().count.to_string(),
+        "more than 20,000"
+    );
 }
 
 #[tokio::test]
 async fn a_distant_database_reads_its_past_on_the_connection_of_its_polls() {
     let mut ground = Ground::new(Tables::Installed).await;
-    ground.run(include_str!("../fixtures/violations/i01.sql")).await;
+    ground
+        .run(include_str!("../fixtures/violations/i01.sql"))
+        .await;
     let store = ground.store();
     store.poll().await.unwrap();
     // It was open on the screen for the look around and a first piece, which took a second connection.
-    store.run_background().await.and(store.run_background().await).unwrap();
+    store
+        .run_background()
+        .await
+        .and(store.run_background().await)
+        .unwrap();
     store.set_attention(Attention::Distant);
     while store.run_background().await.unwrap() != Background::Idle {}
     assert_eq!(store.poll().await.unwrap().rules[0].breaches().len(), 1);
-    let open =
-        "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
+    let open = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
     // The server lists a closed connection for a moment.
     let one = async { while ground.number(open).await != 1 {} };
-    tokio::time::timeout(Duration::from_mins(1), one).await.expect("one connection");
+    tokio::time::timeout(Duration::from_mins(1), one)
+        .await
+        .expect("one connection");
 }

@@ -28,8 +28,14 @@ fn context() -> Context {
 
 async fn load(store: &PgStore, name: char, rows: Vec<serde_json::Value>) {
     let mut settling = Settling::open(store, Operator::new("dana")).await.unwrap();
-    let Begun::Loading(load) =
-        settling.begin(&ProviderName::new("lab"), "report.csv", &name.to_string().repeat(64)).await.unwrap()
+    let Begun::Loading(load) = settling
+        .begin(
+            &ProviderName::new("lab"),
+            "report.csv",
+            &name.to_string().repeat(64),
+        )
+        .await
+        .unwrap()
     else {
         panic!("loaded before")
     };
@@ -45,48 +51,94 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
     let store = ground.store();
     let record = RecordId::new(SCOPE, KEY);
     let mut facts = store.record_facts(&record).await.unwrap().unwrap();
-    let (query, lab) = (Query::about(&facts.detail, Operator::new("kim")), ProviderName::new("lab"));
-    assert_eq!(store.look_up_in_reports(&query, &lab).await.unwrap(), None, "no report names it yet");
+    let (query, lab) = (
+        Query::about(&facts.detail, Operator::new("kim")),
+        ProviderName::new("lab"),
+    );
+    assert_eq!(
+        store.look_up_in_reports(&query, &lab).await.unwrap(),
+        None,
+        "no report names it yet"
+    );
 
     let line = |kind: &str, amount: i64| {
         json!({"line": 1, "kind": kind, "ref": "ch_102", "order": "P-102", "movement": kind, "amount": amount,
             "currency": "EUR", "at": "2026-12-01T10:00:00Z", "aliases": []})
     };
     load(&store, 'a', vec![line("charge", 4200)]).await;
-    let mut evidence = store.look_up_in_reports(&query, &lab).await.unwrap().unwrap();
+    let mut evidence = store
+        .look_up_in_reports(&query, &lab)
+        .await
+        .unwrap()
+        .unwrap();
     evidence.id = Some(EvidenceId(1));
     let steps = json!(evidence.steps);
-    let other = store.look_up_in_reports(&query, &ProviderName::new("other")).await.unwrap().unwrap();
+    let other = store
+        .look_up_in_reports(&query, &ProviderName::new("other"))
+        .await
+        .unwrap()
+        .unwrap();
     facts.evidence = vec![evidence];
     let context = context();
     assert!(
         matches!(step_of(&facts, &context).step, Step::Adopt { charge } if charge.provider_ref.as_str() == "ch_102")
     );
     let plan = draw(Request::Resume, &facts, &context, Now(facts.at)).unwrap();
-    assert!(matches!(plan.need(), Need::Yes(why) if why.contains("reports")), "{:?}", plan.need());
+    assert!(
+        matches!(plan.need(), Need::Yes(why) if why.contains("reports")),
+        "{:?}",
+        plan.need()
+    );
     facts.evidence = vec![other];
-    assert!(matches!(step_of(&facts, &context).step, Step::Refuse(_)), "another provider's charge is not ours");
+    assert!(
+        matches!(step_of(&facts, &context).step, Step::Refuse(_)),
+        "another provider's charge is not ours"
+    );
 
     // The database asks for the second person as well, whatever the client thinks.
     let own = asker.look_up_by("found", charge("succeeded"), &steps).await;
     let order = ground.plan("kim", "adopt", own).await;
-    asker.go("adopt", "do_adopt", &order).await.is("refused", "needs approval");
-    let request = asker.go("ask", "do_ask", &order).await.done()["request_id"].as_i64().unwrap();
+    asker
+        .go("adopt", "do_adopt", &order)
+        .await
+        .is("refused", "needs approval");
+    let request = asker.go("ask", "do_ask", &order).await.done()["request_id"]
+        .as_i64()
+        .unwrap();
     approve(&mut approver, &order, request, "found", charge("succeeded")).await;
-    let order = again(&mut asker, &with(&order, "approval", request), "found", charge("succeeded")).await;
+    let order = again(
+        &mut asker,
+        &with(&order, "approval", request),
+        "found",
+        charge("succeeded"),
+    )
+    .await;
     asker.go("adopt", "do_adopt", &order).await.done();
 
     load(&store, 'b', vec![line("refund", -4200)]).await;
-    facts.evidence = vec![store.look_up_in_reports(&query, &lab).await.unwrap().unwrap()];
-    assert!(matches!(step_of(&facts, &context).step, Step::Refuse(_)), "it was given back since");
+    facts.evidence = vec![
+        store
+            .look_up_in_reports(&query, &lab)
+            .await
+            .unwrap()
+            .unwrap(),
+    ];
+    assert!(
+        matches!(step_of(&facts, &context).step, Step::Refuse(_)),
+        "it was given back since"
+    );
 }
 
 #[tokio::test]
 async fn a_signed_capture_event_with_its_amount_takes_the_place_of_a_report() {
     let (mut ground, mut asker, _) = world().await;
     let store = ground.store();
-    ground.run("UPDATE payments SET provider_ref = 'ch_102' WHERE id = 'P-102'").await;
-    ground.run("UPDATE webhook_events SET provider_ref = NULL").await;
+    ground
+        .run("UPDATE payments SET provider_ref = 'ch_102' WHERE id = 'P-102'")
+        .await;
+    ground
+        .run("UPDATE webhook_events SET provider_ref = NULL")
+        .await;
     let event = |kind: &str| {
         format!(
             "INSERT INTO webhook_events (event_id, provider, type, provider_ref, signature_ok)
@@ -96,25 +148,53 @@ async fn a_signed_capture_event_with_its_amount_takes_the_place_of_a_report() {
     let mut steps = json!(null);
     for (change, is_adopted) in [
         (event("CAPTURE").as_str(), false),
-        ("ALTER TABLE webhook_events ADD captured_minor bigint DEFAULT 4100, ADD currency text DEFAULT 'EUR'", false),
-        ("UPDATE webhook_events SET captured_minor = 4200, signature_ok = false", false),
+        (
+            "ALTER TABLE webhook_events ADD captured_minor bigint DEFAULT 4100, ADD currency text DEFAULT 'EUR'",
+            false,
+        ),
+        (
+            "UPDATE webhook_events SET captured_minor = 4200, signature_ok = false",
+            false,
+        ),
         ("UPDATE webhook_events SET signature_ok = true", true),
         (&event("AUTHORISATION"), true),
         (&event("CAPTURE_FAILED"), false),
-        ("UPDATE webhook_events SET event_id = 'CAPTURE' WHERE type = 'CAPTURE_FAILED'", false),
-        ("UPDATE webhook_events SET type = 'cancellation.pending' WHERE type = 'CAPTURE_FAILED'", false),
+        (
+            "UPDATE webhook_events SET event_id = 'CAPTURE' WHERE type = 'CAPTURE_FAILED'",
+            false,
+        ),
+        (
+            "UPDATE webhook_events SET type = 'cancellation.pending' WHERE type = 'CAPTURE_FAILED'",
+            false,
+        ),
     ] {
         ground.run(change).await;
-        let mut facts = store.record_facts(&RecordId::new(SCOPE, KEY)).await.unwrap().unwrap();
+        let mut facts = store
+            .record_facts(&RecordId::new(SCOPE, KEY))
+            .await
+            .unwrap()
+            .unwrap();
         let query = Query::about(&facts.detail, Operator::new("kim"));
-        facts.evidence = Vec::from_iter(store.look_up_in_reports(&query, &ProviderName::new("lab")).await.unwrap());
+        facts.evidence = Vec::from_iter(
+            store
+                .look_up_in_reports(&query, &ProviderName::new("lab"))
+                .await
+                .unwrap(),
+        );
         let step = step_of(&facts, &context()).step;
-        assert_eq!(matches!(step, Step::Adopt { .. }), is_adopted, "{change}: {step:?}");
+        assert_eq!(
+            matches!(step, Step::Adopt { .. }),
+            is_adopted,
+            "{change}: {step:?}"
+        );
         if is_adopted {
             assert!(facts.evidence[0].is_from_reports());
             steps = json!(facts.evidence[0].steps);
         }
     }
     let own = asker.look_up_by("found", charge("succeeded"), &steps).await;
-    asker.go("adopt", "do_adopt", &ground.plan("kim", "adopt", own).await).await.is("refused", "needs approval");
+    asker
+        .go("adopt", "do_adopt", &ground.plan("kim", "adopt", own).await)
+        .await
+        .is("refused", "needs approval");
 }

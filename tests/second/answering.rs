@@ -22,17 +22,28 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     shows(&console, "INC-2291");
     shows(&console, "you have not looked up yet: a l.");
     shows(&console, "A  approve  off: The latest look-up is dana's.");
-    for line in ["WHAT WILL HAPPEN, IN ORDER", "take the lease (attempt 3 -> 4)", "WHAT WILL NOT HAPPEN", "PLAN HASH"] {
+    for line in [
+        "WHAT WILL HAPPEN, IN ORDER",
+        "take the lease (attempt 3 -> 4)",
+        "WHAT WILL NOT HAPPEN",
+        "PLAN HASH",
+    ] {
         shows(&console, line);
     }
     console.keys("A");
-    shows(&console, "! The latest look-up is dana's. Look the payment up yourself (a l)");
+    shows(
+        &console,
+        "! The latest look-up is dana's. Look the payment up yourself (a l)",
+    );
     console.keys("al<Enter>");
     shows(&console, "ok DONE  Provider look-up");
     console.keys("<Enter>");
     shows(&console, "Request ap_12");
     shows(&console, "your look-up at");
-    console.keys("A").write(yes().strip_suffix('0').expect("the last digit")).keys("<Enter>");
+    console
+        .keys("A")
+        .write(yes().strip_suffix('0').expect("the last digit"))
+        .keys("<Enter>");
     shows(&console, "not yet the same (1 to go)");
     assert_eq!(sent(&console), Vec::<&str>::new());
     console.write("0").keys("<Enter>");
@@ -56,7 +67,10 @@ fn a_no_needs_enter_only_and_its_words_reach_whoever_asked() {
     console.keys("8<Enter>");
     shows(&console, "ap_12 REFUSED");
     shows(&console, "ask the customer first");
-    shows(&console, "Ask who refused it, or escalate the record (a h).");
+    shows(
+        &console,
+        "Ask who refused it, or escalate the record (a h).",
+    );
     console.keys("A");
     shows(&console, "The request is refused already.");
 }
@@ -105,7 +119,10 @@ fn nobody_decides_about_their_own_plan_and_takes_it_back_instead() {
     console.keys("8<Enter>");
     shows(&console, "off: Nobody decides about their own plan.");
     console.keys("AR");
-    shows(&console, "! Nobody decides about their own plan. Ask a second person.");
+    shows(
+        &console,
+        "! Nobody decides about their own plan. Ask a second person.",
+    );
     console.keys("w");
     shows(&console, "Enter takes it back. Nothing else is asked.");
     console.keys("<Enter>");
@@ -136,7 +153,10 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
     let spoils: [(Spoil, &str); 4] = [
         (
             |console| {
-                console.provider = LookupOutcome::NotFound { absence: Absence::Consistent, why: "none".into() };
+                console.provider = LookupOutcome::NotFound {
+                    absence: Absence::Consistent,
+                    why: "none".into(),
+                };
                 console.keys("al<Enter><Enter>");
             },
             "A  approve  off: ",
@@ -153,7 +173,10 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
             },
             "The plan does not fit its hash",
         ),
-        (|console| record_facts(console).approvals[0].plan = None, "? NOT KNOWN  the plan cannot be read"),
+        (
+            |console| record_facts(console).approvals[0].plan = None,
+            "? NOT KNOWN  the plan cannot be read",
+        ),
     ];
     for (spoil, says) in spoils {
         let mut console = looked_up_too("dark");
@@ -164,7 +187,10 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
         console.keys("8<Enter>");
         shows(&console, says);
         console.keys("A");
-        assert!(!picture_has_phrase(&console), "{says}: there is nothing to type");
+        assert!(
+            !picture_has_phrase(&console),
+            "{says}: there is nothing to type"
+        );
         // No is always there.
         console.keys("R<Enter>");
         assert_eq!(sent(&console), ["refuse"], "{says}");
@@ -172,7 +198,11 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
 }
 
 fn record_facts(console: &mut Console) -> &mut guard::record_facts::RecordFacts {
-    console.records.values_mut().find(|dossier| !dossier.approvals.is_empty()).expect("a request")
+    console
+        .records
+        .values_mut()
+        .find(|dossier| !dossier.approvals.is_empty())
+        .expect("a request")
 }
 
 fn picture_has_phrase(console: &Console) -> bool {
@@ -185,7 +215,10 @@ fn a_record_that_changes_between_reading_and_enter_is_not_approved() {
     console.keys("A").write(&yes());
     record_facts(&mut console).detail.record.version = Version::new("e".repeat(64));
     console.keys("<Enter>");
-    shows(&console, "REFUSED. The record changed since the plan was made.");
+    shows(
+        &console,
+        "REFUSED. The record changed since the plan was made.",
+    );
     assert_eq!(sent(&console), Vec::<&str>::new());
 }
 
@@ -219,7 +252,11 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
     let mut console = asked("dark");
     let hash = console.approvals()[0].plan_hash.as_str().to_owned();
     sits_down(&mut console, "lee");
-    for typed in [hash.get(..4).expect("letters").to_owned(), hash.to_uppercase(), hash.clone()] {
+    for typed in [
+        hash.get(..4).expect("letters").to_owned(),
+        hash.to_uppercase(),
+        hash.clone(),
+    ] {
         console.keys(&format!(":approve {typed}<Enter>"));
         shows(&console, "Request ap_12");
         console.keys("<Esc>");
@@ -232,7 +269,10 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
         shows(&console, says);
         assert!(console.model.dialog.is_none());
     }
-    assert!(console.keys(":approve<Enter>").model.plan().is_some(), "one waits");
+    assert!(
+        console.keys(":approve<Enter>").model.plan().is_some(),
+        "one waits"
+    );
     console.keys("<Esc>");
     let short: String = hash.chars().take(6).collect();
     // Two with the same beginning: one that waits is meant before one that is over.

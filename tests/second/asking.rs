@@ -12,17 +12,26 @@ use super::{only_enter_sends, sent, shows, shows_not};
 use crate::support::console::Console;
 use crate::support::scenario::{incident, stuck_records};
 use crate::support::second::{
-    PHRASE, REASON, about_to_ask, approved, asked, came_to, looked_up, result_of_asking, sits_down, unanswered,
+    PHRASE, REASON, about_to_ask, approved, asked, came_to, looked_up, result_of_asking, sits_down,
+    unanswered,
 };
 
 #[test]
 fn a_plan_is_asked_for_and_what_came_of_it_is_read_back() {
     let mut console = looked_up("dark");
     console.keys("2<Enter>ar");
-    shows(&console, "! A second person is needed. prod is production and EUR has no approval limit.");
+    shows(
+        &console,
+        "! A second person is needed. prod is production and EUR has no approval limit.",
+    );
     shows(&console, "Asking changes nothing.");
     shows_not(&console, "WRITE");
-    console.keys("<Enter>").write(REASON).keys("<Tab>").write("INC-2291").keys("<Enter>");
+    console
+        .keys("<Enter>")
+        .write(REASON)
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
     shows(&console, "NOTHING IS CHANGED.");
     shows(&console, "never dana or login");
     assert_eq!(console.acts, 0);
@@ -38,7 +47,10 @@ fn a_plan_is_asked_for_and_what_came_of_it_is_read_back() {
     shows(&console, "i ap_12 waits since");
     shows(&console, "reads the request; there it can be taken back");
     console.keys("<Enter>");
-    shows(&console, "It waits for a second person. Nothing was sent; 8 lists it.");
+    shows(
+        &console,
+        "It waits for a second person. Nothing was sent; 8 lists it.",
+    );
     assert_eq!(console.acts, 1);
 }
 
@@ -68,7 +80,13 @@ fn no_key_sends_a_question_but_enter_on_the_page_that_says_what_is_sent() {
 fn a_record_that_changes_while_it_is_read_is_not_asked_about() {
     let mut console = about_to_ask("dark");
     let id = stuck_records().remove(0).id;
-    console.records.get_mut(&id).expect("a record").detail.record.version = Version::new("e".repeat(64));
+    console
+        .records
+        .get_mut(&id)
+        .expect("a record")
+        .detail
+        .record
+        .version = Version::new("e".repeat(64));
     let mut frozen = incident();
     frozen.db_now = console.now.0;
     console.poll(frozen);
@@ -91,7 +109,14 @@ fn the_page_that_says_what_is_sent_ends_with_the_plan() {
 fn an_answer_of_another_run_changes_nothing() {
     let mut console = about_to_ask("dark");
     let old = Run(console.model.last_run.0 - 1);
-    let acted = Acted { outcome: Outcome::Done { log: Some(LogId(1)), detail: None }, evidence: None, after: Ok(None) };
+    let acted = Acted {
+        outcome: Outcome::Done {
+            log: Some(LogId(1)),
+            detail: None,
+        },
+        evidence: None,
+        after: Ok(None),
+    };
     console.send(Msg::Guard(old, GuardMsg::Acted(Box::new(acted))));
     shows(&console, "NOTHING IS CHANGED.");
     console.send(Msg::Guard(old, GuardMsg::Checked(Ok(None))));
@@ -101,8 +126,10 @@ fn an_answer_of_another_run_changes_nothing() {
 #[test]
 fn a_question_whose_outcome_is_not_known_is_read_back_and_never_repeated() {
     let mut console = about_to_ask("dark");
-    console.verdict =
-        Some(Outcome::Unknown { why: "the connection was lost after sending".into(), intent: Some(LogId(9920)) });
+    console.verdict = Some(Outcome::Unknown {
+        why: "the connection was lost after sending".into(),
+        intent: Some(LogId(9920)),
+    });
     console.keys("<Enter>");
     shows(&console, "? UNKNOWN");
     shows(&console, "The log says: not done.");
@@ -125,14 +152,20 @@ fn what_is_approved_is_acted_on_after_a_look_up_of_ones_own() {
     shows(&console, REASON);
     console.keys("<Enter>").write(PHRASE).keys("<Enter>");
     shows(&console, "ok yes  SUCCEEDED, stored charge is");
-    let acts: Vec<&String> = console.effects.iter().filter(|effect| effect.contains(", adopt ")).collect();
+    let acts: Vec<&String> = console
+        .effects
+        .iter()
+        .filter(|effect| effect.contains(", adopt "))
+        .collect();
     assert_eq!(acts.len(), 1, "{:?}", console.effects);
 }
 
 #[test]
 fn an_approval_that_runs_out_on_screen_is_over() {
     let mut console = approved("dark");
-    console.keys("2<Enter>al<Enter><Enter>ar<Enter><Enter>").write(PHRASE);
+    console
+        .keys("2<Enter>al<Enter><Enter>ar<Enter><Enter>")
+        .write(PHRASE);
     let acts = console.acts;
     // The plan is younger than its two minutes; the approval is not.
     console.wait(101);
@@ -148,15 +181,38 @@ fn an_approval_that_runs_out_on_screen_is_over() {
 #[test]
 fn what_came_to_nothing_is_shown_with_who_and_why_and_the_way_out() {
     for (state, says, way) in [
-        (ApprovalState::Refused, "refused by lee at 14:0", "or escalate the record (a h)."),
-        (ApprovalState::Withdrawn, "taken back by lee at 14:0", "Ask again (a r)."),
-        (ApprovalState::Expired, "nobody answered until 14:33", "Ask again (a r)."),
-        (ApprovalState::Lapsed, "but not acted on until", "Ask again (a r)."),
+        (
+            ApprovalState::Refused,
+            "refused by lee at 14:0",
+            "or escalate the record (a h).",
+        ),
+        (
+            ApprovalState::Withdrawn,
+            "taken back by lee at 14:0",
+            "Ask again (a r).",
+        ),
+        (
+            ApprovalState::Expired,
+            "nobody answered until 14:33",
+            "Ask again (a r).",
+        ),
+        (
+            ApprovalState::Lapsed,
+            "but not acted on until",
+            "Ask again (a r).",
+        ),
     ] {
         let console = came_to("dark", state);
         shows(
             &console,
-            &format!("Asked before: ap_12: {}", if state == ApprovalState::Lapsed { "approved" } else { says }),
+            &format!(
+                "Asked before: ap_12: {}",
+                if state == ApprovalState::Lapsed {
+                    "approved"
+                } else {
+                    says
+                }
+            ),
         );
         shows(&console, says);
         shows(&console, way);
@@ -169,12 +225,20 @@ fn a_notice_says_when_ones_own_request_is_answered_and_when_somebody_elses_waits
     let mut console = asked("dark");
     console.keys("2");
     for (state, says) in [
-        (ApprovalState::Approved, "ap_12 for shop-eu/ord-88213-7Q4K91: approved by lee"),
+        (
+            ApprovalState::Approved,
+            "ap_12 for shop-eu/ord-88213-7Q4K91: approved by lee",
+        ),
         (ApprovalState::Refused, "refused by lee"),
     ] {
         let mut console = asked("dark");
         let at = console.now.0;
-        let request = &mut console.records.values_mut().find(|d| !d.approvals.is_empty()).expect("asked").approvals[0];
+        let request = &mut console
+            .records
+            .values_mut()
+            .find(|d| !d.approvals.is_empty())
+            .expect("asked")
+            .approvals[0];
         request.state = state;
         request.decided_by = Some(payments::ids::Operator::new("lee"));
         request.decided_at = Some(at);
@@ -191,7 +255,10 @@ fn a_notice_says_when_ones_own_request_is_answered_and_when_somebody_elses_waits
     lee.records = asking.records;
     lee.now = asking.now;
     lee.poll_now();
-    shows(&lee, "dana asks for a second person: adopt of shop-eu/ord-88213-7Q4K91 (ap_12). 8 lists it.");
+    shows(
+        &lee,
+        "dana asks for a second person: adopt of shop-eu/ord-88213-7Q4K91 (ap_12). 8 lists it.",
+    );
     shows(&lee, "i 1 plan waits for a second person (oldest ");
 }
 
@@ -206,7 +273,13 @@ fn the_glass_is_broken_only_after_the_wait_with_an_incident_and_the_phrase() {
     console.keys("b");
     shows(&console, "!! BREAK GLASS  Nobody approved this.");
     shows(&console, "Logged in red, for ever");
-    console.write("soon").keys("<Tab>").write(REASON).keys("<Tab>").write("INC-2291").keys("<Enter>");
+    console
+        .write("soon")
+        .keys("<Tab>")
+        .write(REASON)
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
     shows(&console, "The incident is not an incident or ticket id.");
     console.keys("<C-u>").write("INC-7").keys("<Enter>");
     shows(&console, "!! BREAK GLASS");
@@ -223,7 +296,10 @@ fn the_glass_is_broken_only_after_the_wait_with_an_incident_and_the_phrase() {
 #[test]
 fn a_hand_back_is_asked_for_and_nobody_goes_on_alone() {
     let mut console = Console::showing(incident());
-    console.provider = LookupOutcome::NotFound { absence: Absence::Consistent, why: "no charge with this key".into() };
+    console.provider = LookupOutcome::NotFound {
+        absence: Absence::Consistent,
+        why: "no charge with this key".into(),
+    };
     console.keys("2<Enter>al<Enter><Enter>");
     console.wait(360);
     console.poll(incident());
@@ -232,13 +308,24 @@ fn a_hand_back_is_asked_for_and_nobody_goes_on_alone() {
     shows(&console, "resume (a r) asks");
     console.keys("ar");
     shows(&console, "may CHARGE with the SAME provider key");
-    shows(&console, "A charge may be made: a second person approves, always.");
-    console.keys("<Enter>").write("two look-ups found nothing").keys("<Tab>").write("INC-2291").keys("<Enter><Enter>");
+    shows(
+        &console,
+        "A charge may be made: a second person approves, always.",
+    );
+    console
+        .keys("<Enter>")
+        .write("two look-ups found nothing")
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter><Enter>");
     assert_eq!(sent(&console), ["ask"]);
     console.keys("<Enter>ar");
     shows(&console, "Nobody goes on alone here");
     console.keys("b");
-    shows(&console, "only a charge that was already made may be adopted without an answer");
+    shows(
+        &console,
+        "only a charge that was already made may be adopted without an answer",
+    );
     assert_eq!(console.acts, 1);
 }
 

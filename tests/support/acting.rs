@@ -26,7 +26,13 @@ pub fn described(text: &str) -> Mapping {
 
 pub fn context() -> Context {
     let (environment, policy) = (demo(), policy());
-    Context { environment, operator: Operator::new("kim"), role: "console".to_owned(), policy, terms: BTreeMap::new() }
+    Context {
+        environment,
+        operator: Operator::new("kim"),
+        role: "console".to_owned(),
+        policy,
+        terms: BTreeMap::new(),
+    }
 }
 
 pub fn arm(request: Request, facts: &RecordFacts) -> (Armed, Vec<PlanLine>) {
@@ -39,7 +45,11 @@ pub fn arm(request: Request, facts: &RecordFacts) -> (Armed, Vec<PlanLine>) {
         phrase: plan.phrase().shown().to_owned(),
         ..Words::default()
     };
-    (plan.arm(facts, &words, &context, now).unwrap_or_else(|refused| panic!("{refused}")), lines)
+    (
+        plan.arm(facts, &words, &context, now)
+            .unwrap_or_else(|refused| panic!("{refused}")),
+        lines,
+    )
 }
 
 /// Asks the provider, which has one charge, and stores what it said.
@@ -48,9 +58,17 @@ pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordFacts {
     let (armed, _) = arm(Request::LookUp, &before);
     let record = &before.detail.record;
     let amount = record.money.as_ref().expect("an amount").minor;
-    let money = ObservedMoney { amount, captured: Some(amount), refunded: Some(0), currency: "EUR".to_owned() };
+    let money = ObservedMoney {
+        amount,
+        captured: Some(amount),
+        refunded: Some(0),
+        currency: "EUR".to_owned(),
+    };
     let charge = Observed {
-        provider_ref: record.provider_ref.clone().unwrap_or_else(|| ProviderRef::new("ch_found")),
+        provider_ref: record
+            .provider_ref
+            .clone()
+            .unwrap_or_else(|| ProviderRef::new("ch_found")),
         aliases: Vec::new(),
         reference: record.payment.clone(),
         order: None,
@@ -61,7 +79,11 @@ pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordFacts {
         created_at: None,
         mode: Some(Mode::Test),
     };
-    let outcome = LookupOutcome::Found { unanswered: None, others: Absence::Consistent, observed: vec![charge] };
+    let outcome = LookupOutcome::Found {
+        unanswered: None,
+        others: Absence::Consistent,
+        observed: vec![charge],
+    };
     let evidence = Evidence {
         id: None,
         operator: Operator::new("kim"),
@@ -79,5 +101,13 @@ pub async fn found_paid(store: &PgStore, id: &RecordId) -> RecordFacts {
 
 /// Reads the record, and does what is asked.
 pub async fn act(store: &PgStore, id: &RecordId, request: Request) -> Outcome {
-    store.act(arm(request, &store.record_facts(id).await.unwrap().expect("the record")).0).await
+    store
+        .act(
+            arm(
+                request,
+                &store.record_facts(id).await.unwrap().expect("the record"),
+            )
+            .0,
+        )
+        .await
 }

@@ -20,7 +20,9 @@ pub async fn shared() -> &'static Cluster {
 
 /// A cluster for one test alone.
 pub async fn own() -> Cluster {
-    Cluster::start(options()).await.expect("a throw-away PostgreSQL")
+    Cluster::start(options())
+        .await
+        .expect("a throw-away PostgreSQL")
 }
 
 /// What the tests ask of a cluster.
@@ -39,7 +41,11 @@ pub fn options() -> ClusterOptions {
 
 /// An empty database of this test's own, removed when dropped.
 pub async fn fresh_database(test: &str) -> LabDatabase {
-    shared().await.create_database(test).await.expect("a database of our own")
+    shared()
+        .await
+        .create_database(test)
+        .await
+        .expect("a database of our own")
 }
 
 /// A database with what `prepare` puts into it. On the shared server it is prepared once and copied from then on.
@@ -52,23 +58,34 @@ pub async fn prepared(
     prepare: impl AsyncFn(&LabDatabase),
 ) -> LabDatabase {
     let make = async |purpose: &str| {
-        let database = cluster.create_database(purpose).await.expect("a database of our own");
+        let database = cluster
+            .create_database(purpose)
+            .await
+            .expect("a database of our own");
         prepare(&database).await;
         database
     };
     // A template is never dropped: it may only stand on a server that goes away with us.
-    let is_shared = SHARED.get().is_some_and(|shared| std::ptr::eq(shared, cluster));
+    let is_shared = SHARED
+        .get()
+        .is_some_and(|shared| std::ptr::eq(shared, cluster));
     if !is_shared || cluster.directory().is_none() {
         return make(purpose).await;
     }
     let template = template.get_or_init(|| make("a template")).await;
-    cluster.copy_database(template, purpose).await.expect("a copy of the template")
+    cluster
+        .copy_database(template, purpose)
+        .await
+        .expect("a copy of the template")
 }
 
 /// Connects and asks for 42.
 pub async fn number(options: &PgConnectOptions) -> i32 {
     let mut connection = options.connect().await.expect("connect");
-    let number = sqlx::query_scalar("SELECT 41 + 1").fetch_one(&mut connection).await.expect("a query");
+    let number = sqlx::query_scalar("SELECT 41 + 1")
+        .fetch_one(&mut connection)
+        .await
+        .expect("a query");
     connection.close().await.expect("close");
     number
 }

@@ -15,7 +15,10 @@ pub struct Place {
 
 impl Place {
     pub fn new() -> Self {
-        Self { folder: tempfile::tempdir().unwrap(), variables: vec![("USER".into(), "dana".into())] }
+        Self {
+            folder: tempfile::tempdir().unwrap(),
+            variables: vec![("USER".into(), "dana".into())],
+        }
     }
 
     pub fn with(mut self, name: &str, value: &str) -> Self {

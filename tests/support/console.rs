@@ -18,7 +18,9 @@ use guard::snapshot::{Signal, Snapshot};
 use guard::store_error::StoreError;
 use payments::answer::Answer;
 use payments::evidence::{Absence, Class, Evidence, LookupOutcome, LookupStep};
-use payments::ids::{Attempt, EvidenceId, Holder, LogId, ProviderName, ProviderRef, RecordId, Version};
+use payments::ids::{
+    Attempt, EvidenceId, Holder, LogId, ProviderName, ProviderRef, RecordId, Version,
+};
 use payments::payment::PaymentStatus;
 use payments::record::{Lease, Record, RecordStatus, RecoveryPoint};
 use payments::rule::RuleState;
@@ -26,7 +28,9 @@ use payments::time::{Now, Seconds};
 
 use super::desk::Desk;
 use super::filmed::Filmed;
-use super::scenario::{ago, charge, facts, hostile, incident, log, look, noon, record_facts, setup, stuck_records};
+use super::scenario::{
+    ago, charge, facts, hostile, incident, log, look, noon, record_facts, setup, stuck_records,
+};
 use super::second::{aged, consented, handed_back};
 /// A model with a world behind it that answers its effects.
 pub struct Console {
@@ -71,8 +75,11 @@ impl Console {
         static HISTORIES: OnceLock<BTreeMap<Signal, History>> = OnceLock::new();
         let mut console = Self::blank(look_name, acting);
         let is_incident = snapshot == incident();
-        console.model.world.histories =
-            if is_incident { HISTORIES.get_or_init(|| histories(&snapshot)).clone() } else { histories(&snapshot) };
+        console.model.world.histories = if is_incident {
+            HISTORIES.get_or_init(|| histories(&snapshot)).clone()
+        } else {
+            histories(&snapshot)
+        };
         console.send(Msg::Connected(Box::new(facts())));
         console.poll(snapshot);
         console
@@ -101,7 +108,12 @@ impl Console {
         static RECORDS: OnceLock<BTreeMap<RecordId, RecordFacts>> = OnceLock::new();
         let records = RECORDS.get_or_init(|| {
             let all = hostile();
-            all.stuck.value().expect("records").iter().map(|r| (r.id.clone(), record_facts(r, noon()))).collect()
+            all.stuck
+                .value()
+                .expect("records")
+                .iter()
+                .map(|r| (r.id.clone(), record_facts(r, noon())))
+                .collect()
         });
         let records = records.clone();
         let first = stuck_records().remove(0);
@@ -160,16 +172,26 @@ impl Console {
         self.generation += 1;
         self.polled = self.now;
         self.world = Some(snapshot.clone());
-        self.send(Msg::Polled(Polled { generation: self.generation, result: Ok(snapshot.into()), next_try: None }));
+        self.send(Msg::Polled(Polled {
+            generation: self.generation,
+            result: Ok(snapshot.into()),
+            next_try: None,
+        }));
     }
 
     /// A failed poll.
     pub fn fail(&mut self) {
         self.generation += 1;
         self.world = None;
-        let why = StoreError::Unreachable { why: "connection refused".into() };
+        let why = StoreError::Unreachable {
+            why: "connection refused".into(),
+        };
         let next_try = Some(Seconds(4).after(self.now.0));
-        self.send(Msg::Polled(Polled { generation: self.generation, result: Err(why), next_try }));
+        self.send(Msg::Polled(Polled {
+            generation: self.generation,
+            result: Err(why),
+            next_try,
+        }));
     }
 
     /// Time passes.
@@ -186,7 +208,11 @@ impl Console {
                 Answer::Known { value, .. } => Answer::known(
                     value
                         .iter()
-                        .map(|r| records.get(&r.id).map_or_else(|| r.clone(), |d| d.detail.record.clone()))
+                        .map(|r| {
+                            records
+                                .get(&r.id)
+                                .map_or_else(|| r.clone(), |d| d.detail.record.clone())
+                        })
                         .filter(|r| r.status == RecordStatus::Processing)
                         .collect(),
                     self.now.0,
@@ -215,9 +241,14 @@ impl Console {
 
     /// Requests for approval of all records, newest first.
     pub fn approvals(&self) -> Vec<ApprovalRequest> {
-        let asked = self.records.iter().filter(|(_, dossier)| !dossier.approvals.is_empty());
-        let mut all: Vec<ApprovalRequest> =
-            asked.filter_map(|(id, _)| self.read(id)).flat_map(|dossier| dossier.approvals).collect();
+        let asked = self
+            .records
+            .iter()
+            .filter(|(_, dossier)| !dossier.approvals.is_empty());
+        let mut all: Vec<ApprovalRequest> = asked
+            .filter_map(|(id, _)| self.read(id))
+            .flat_map(|dossier| dossier.approvals)
+            .collect();
         all.sort_by_key(|request| std::cmp::Reverse(request.number));
         all
     }
@@ -228,8 +259,13 @@ impl Console {
         while let Some(c) = rest.chars().next() {
             let named = rest.strip_prefix('<').and_then(|r| r.split_once('>'));
             let (chord, after) = match named {
-                Some((name, after)) if named_key(name).is_some() => (named_key(name).expect("a key"), after),
-                _ => (Chord::char(c), rest.strip_prefix(c).expect("its first character")),
+                Some((name, after)) if named_key(name).is_some() => {
+                    (named_key(name).expect("a key"), after)
+                }
+                _ => (
+                    Chord::char(c),
+                    rest.strip_prefix(c).expect("its first character"),
+                ),
             };
             self.key(chord);
             self.settle();
@@ -324,14 +360,21 @@ impl Console {
                 let mut evidence = None;
                 if action == "lookup" {
                     let stored = self.model.world.setup.acting == Acting::On;
-                    let newest = self.records[&id].evidence.iter().filter_map(|e| Some(e.id?.0)).max().unwrap_or(0);
+                    let newest = self.records[&id]
+                        .evidence
+                        .iter()
+                        .filter_map(|e| Some(e.id?.0))
+                        .max()
+                        .unwrap_or(0);
                     let found = Evidence {
                         id: stored.then_some(EvidenceId(newest.max(30) + 1)),
                         operator: self.model.world.setup.context.operator.clone(),
                         provider: ProviderName::new("acme-psp"),
                         started_at: self.now.0,
                         outcome: match self.each {
-                            Some(each) => each(&self.records.get(&id).expect("a record").detail.record),
+                            Some(each) => {
+                                each(&self.records.get(&id).expect("a record").detail.record)
+                            }
                             None => self.provider.clone(),
                         },
                         disputed: None,
@@ -344,17 +387,31 @@ impl Console {
                         }],
                     };
                     if stored {
-                        self.records.get_mut(&id).expect("a record").evidence.insert(0, found.clone());
+                        self.records
+                            .get_mut(&id)
+                            .expect("a record")
+                            .evidence
+                            .insert(0, found.clone());
                     }
                     evidence = Some(found);
                 } else if self.verdict.is_none() {
                     self.change(&id, action, armed.order().expect.provider_ref.clone());
                 }
                 let kept = evidence.as_ref().is_none_or(|found| found.id.is_some());
-                let done = Outcome::Done { log: kept.then_some(LogId(9921)), detail: None };
+                let done = Outcome::Done {
+                    log: kept.then_some(LogId(9921)),
+                    detail: None,
+                };
                 let outcome = self.verdict.clone().unwrap_or(done);
                 let after = Ok(self.read(&id));
-                self.send(Msg::Guard(run, GuardMsg::Acted(Box::new(Acted { outcome, evidence, after }))));
+                self.send(Msg::Guard(
+                    run,
+                    GuardMsg::Acted(Box::new(Acted {
+                        outcome,
+                        evidence,
+                        after,
+                    })),
+                ));
             }
             Effect::ApprovalAction(run, consent) => {
                 let (id, login) = (consent.id(), self.model.world.setup.context.role.clone());
@@ -362,16 +419,29 @@ impl Console {
                     let dossier = self.records.get_mut(&id).expect("a record");
                     consented(dossier, consent.order(), &login, self.now.0);
                 }
-                let outcome = self.verdict.clone().unwrap_or(Outcome::Done { log: Some(LogId(9921)), detail: None });
+                let outcome = self.verdict.clone().unwrap_or(Outcome::Done {
+                    log: Some(LogId(9921)),
+                    detail: None,
+                });
                 let after = Ok(self.read(&id));
-                self.send(Msg::Guard(run, GuardMsg::Acted(Box::new(Acted { outcome, evidence: None, after }))));
+                self.send(Msg::Guard(
+                    run,
+                    GuardMsg::Acted(Box::new(Acted {
+                        outcome,
+                        evidence: None,
+                        after,
+                    })),
+                ));
             }
             Effect::ReadBack(run, intent) => {
                 let mut entry = log().remove(0);
                 entry.intent = Some(intent);
                 entry.result = Some("not done".into());
                 entry.detail = Some("Closed: the change never reached the database.".into());
-                self.send(Msg::Guard(run, GuardMsg::ReadBack(Ok(Some(Box::new(entry))))));
+                self.send(Msg::Guard(
+                    run,
+                    GuardMsg::ReadBack(Ok(Some(Box::new(entry)))),
+                ));
             }
             Effect::Copy(text) => {
                 self.copied.push(text);
@@ -410,8 +480,10 @@ impl Console {
                 dossier.detail.response_code = Some(201);
             }
             "hold" => {
-                record.lease =
-                    Lease { until: Some(Seconds(900).after(self.now.0)), holder: Some(Holder::new("operator:dana")) }
+                record.lease = Lease {
+                    until: Some(Seconds(900).after(self.now.0)),
+                    holder: Some(Holder::new("operator:dana")),
+                }
             }
             _ => {}
         }
@@ -429,13 +501,21 @@ impl Console {
 
     #[track_caller]
     pub fn shows(&mut self, text: &str) -> &mut Self {
-        assert!(self.words().contains(text), "not on screen: {text}\n{}", self.words());
+        assert!(
+            self.words().contains(text),
+            "not on screen: {text}\n{}",
+            self.words()
+        );
         self
     }
 
     #[track_caller]
     pub fn shows_not(&mut self, text: &str) -> &mut Self {
-        assert!(!self.words().contains(text), "on screen: {text}\n{}", self.words());
+        assert!(
+            !self.words().contains(text),
+            "on screen: {text}\n{}",
+            self.words()
+        );
         self
     }
 
@@ -455,7 +535,11 @@ fn histories(snapshot: &Snapshot) -> BTreeMap<Signal, History> {
     for signal in Signal::ALL {
         let count = snapshot.pulse_of(signal).map_or(0, |p| p.count.least());
         for minute in (1..60_u64).rev() {
-            let value = if minute > 22 { 0 } else { count * (22 - minute) / 22 };
+            let value = if minute > 22 {
+                0
+            } else {
+                count * (22 - minute) / 22
+            };
             all.entry(signal).or_default().push(ago(minute * 60), value);
         }
     }
@@ -486,9 +570,16 @@ fn named_key(name: &str) -> Option<Chord> {
 
 fn name(effect: &Effect) -> String {
     match effect {
-        Effect::Act(run, armed) => format!("Act({}, {} {})", run.0, armed.order().action, armed.id()),
+        Effect::Act(run, armed) => {
+            format!("Act({}, {} {})", run.0, armed.order().action, armed.id())
+        }
         Effect::ApprovalAction(run, consent) => {
-            format!("Consent({}, {} {})", run.0, consent.order().action, consent.id())
+            format!(
+                "Consent({}, {} {})",
+                run.0,
+                consent.order().action,
+                consent.id()
+            )
         }
         Effect::Prepare(run, id) => format!("Prepare({}, {id})", run.0),
         Effect::Check(run, id) => format!("Check({}, {id})", run.0),

@@ -22,7 +22,11 @@ impl Place {
     pub fn new() -> Self {
         // Started as root the server steps down to another account, which must be able to walk in.
         let open = fs::Permissions::from_mode(0o711);
-        let folder = tempfile::Builder::new().prefix("ut-").permissions(open).tempdir().expect("a temporary folder");
+        let folder = tempfile::Builder::new()
+            .prefix("ut-")
+            .permissions(open)
+            .tempdir()
+            .expect("a temporary folder");
         Place(folder)
     }
 
@@ -48,11 +52,24 @@ impl Place {
 
     /// What is left: folders, and processes that were started on them.
     fn left(&self) -> Vec<String> {
-        let folders = fs::read_dir(self.0.path()).into_iter().flatten().filter_map(Result::ok);
-        let mut left: Vec<String> = folders.map(|entry| entry.path().display().to_string()).collect();
-        let listed = Command::new("ps").args(["-eo", "pid=,args="]).output().expect("ps runs");
+        let folders = fs::read_dir(self.0.path())
+            .into_iter()
+            .flatten()
+            .filter_map(Result::ok);
+        let mut left: Vec<String> = folders
+            .map(|entry| entry.path().display().to_string())
+            .collect();
+        let listed = Command::new("ps")
+            .args(["-eo", "pid=,args="])
+            .output()
+            .expect("ps runs");
         let here = self.0.path().display().to_string();
-        left.extend(String::from_utf8_lossy(&listed.stdout).lines().filter(|l| l.contains(&here)).map(str::to_owned));
+        left.extend(
+            String::from_utf8_lossy(&listed.stdout)
+                .lines()
+                .filter(|l| l.contains(&here))
+                .map(str::to_owned),
+        );
         left
     }
 
@@ -60,7 +77,11 @@ impl Place {
     #[track_caller]
     pub fn assert_in_use(&self) {
         if std::env::var_os("UNSTUCK_LAB_SERVER_URL").is_none() {
-            assert!(self.left().len() >= 2, "a folder and a server are here: {:?}", self.left());
+            assert!(
+                self.left().len() >= 2,
+                "a folder and a server are here: {:?}",
+                self.left()
+            );
         }
     }
 
@@ -91,7 +112,10 @@ impl Provider {
     #[track_caller]
     pub fn from_pid(demo: Pid) -> Self {
         let ports = listening(demo);
-        let found = ports.iter().copied().find(|port| Provider(*port).charges("none").is_some());
+        let found = ports
+            .iter()
+            .copied()
+            .find(|port| Provider(*port).charges("none").is_some());
         Provider(found.unwrap_or_else(|| panic!("a provider listens on one of {ports:?}")))
     }
 
@@ -99,7 +123,8 @@ impl Provider {
     #[track_caller]
     pub fn charges_that_may_move_money(&self, order: &str) -> usize {
         let charges = self.charges(order).expect("the provider answers");
-        let harmless = |charge: &&Value| charge["status"] == "failed" || charge["status"] == "canceled";
+        let harmless =
+            |charge: &&Value| charge["status"] == "failed" || charge["status"] == "canceled";
         charges.len() - charges.iter().filter(harmless).count()
     }
 
@@ -107,8 +132,13 @@ impl Provider {
     fn charges(&self, order: &str) -> Option<Vec<Value>> {
         let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, self.0)).ok()?;
         stream.set_read_timeout(Some(PATIENCE)).ok()?;
-        let asked = format!("GET /v1/charges?order_id={order}&limit=100 HTTP/1.1\r\nHost: provider\r\n");
-        stream.write_all(format!("{asked}User-Agent: a-person\r\nConnection: close\r\n\r\n").as_bytes()).ok()?;
+        let asked =
+            format!("GET /v1/charges?order_id={order}&limit=100 HTTP/1.1\r\nHost: provider\r\n");
+        stream
+            .write_all(
+                format!("{asked}User-Agent: a-person\r\nConnection: close\r\n\r\n").as_bytes(),
+            )
+            .ok()?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer).ok()?;
         let (_, body) = answer.split_once("\r\n\r\n")?;
@@ -120,14 +150,38 @@ impl Provider {
 /// The loopback ports a process listens on, as the system knows them.
 fn listening(pid: Pid) -> Vec<u16> {
     let Ok(table) = fs::read_to_string(format!("/proc/{pid}/net/tcp")) else {
-        let args = ["-aPn", "-p", &pid.to_string(), "-iTCP", "-sTCP:LISTEN", "-Fn"];
-        let listed = Command::new("lsof").args(args).output().expect("without /proc, lsof tells the ports");
+        let args = [
+            "-aPn",
+            "-p",
+            &pid.to_string(),
+            "-iTCP",
+            "-sTCP:LISTEN",
+            "-Fn",
+        ];
+        let listed = Command::new("lsof")
+            .args(args)
+            .output()
+            .expect("without /proc, lsof tells the ports");
         let names = String::from_utf8_lossy(&listed.stdout).into_owned();
-        return names.lines().filter_map(|line| line.rsplit_once(':')?.1.parse().ok()).collect();
+        return names
+            .lines()
+            .filter_map(|line| line.rsplit_once(':')?.1.parse().ok())
+            .collect();
     };
-    let open = fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().filter_map(Result::ok);
-    let sockets: Vec<String> =
-        open.filter_map(|fd| Some(fs::read_link(fd.path()).ok()?.to_string_lossy().into_owned())).collect();
+    let open = fs::read_dir(format!("/proc/{pid}/fd"))
+        .into_iter()
+        .flatten()
+        .filter_map(Result::ok);
+    let sockets: Vec<String> = open
+        .filter_map(|fd| {
+            Some(
+                fs::read_link(fd.path())
+                    .ok()?
+                    .to_string_lossy()
+                    .into_owned(),
+            )
+        })
+        .collect();
     let listens = |line: &str| {
         let words: Vec<&str> = line.split_whitespace().collect();
         let (state, inode) = (words.get(3)?, words.get(9)?);

@@ -36,7 +36,12 @@ impl Desk {
     /// What is known when a case is told of the oldest stuck record.
     pub fn telling(name: &str) -> Self {
         let cases = [(oldest(), case(name))].into();
-        Self { found: exact(), cases, others: others(), ..Self::default() }
+        Self {
+            found: exact(),
+            cases,
+            others: others(),
+            ..Self::default()
+        }
     }
 
     pub fn answer(&mut self, wish: TicketWish) -> TicketMsg {
@@ -59,7 +64,12 @@ impl Desk {
                 TicketMsg::Case(id, Ok(case))
             }
             TicketWish::Others(cause, since) | TicketWish::Refunds(cause, since, _) => {
-                let since_then = self.others.iter().filter(|other| other.at >= since).cloned().collect();
+                let since_then = self
+                    .others
+                    .iter()
+                    .filter(|other| other.at >= since)
+                    .cloned()
+                    .collect();
                 TicketMsg::Others(cause, since, Ok(since_then))
             }
         }
@@ -78,17 +88,26 @@ pub fn case(name: &str) -> Case {
         "hold" => include_str!("../fixtures/triage/shared/04-hold-only.toml"),
         "latent" => include_str!("../fixtures/triage/shared/05-latent-double.toml"),
         "three" => include_str!("../fixtures/triage/own/three-charges.toml"),
-        "contradiction" => include_str!("../fixtures/triage/own/contradiction-books-and-provider.toml"),
+        "contradiction" => {
+            include_str!("../fixtures/triage/own/contradiction-books-and-provider.toml")
+        }
         other => panic!("no case {other}"),
     };
     let text = text.replace("\"shop\"", "\"shop-eu\"");
-    let text = text.replace("\"k-1\"", "\"ord-88213-7Q4K91\"").replace("\"k-2\"", "\"ord-88219-2MZ017\"");
+    let text = text
+        .replace("\"k-1\"", "\"ord-88213-7Q4K91\"")
+        .replace("\"k-2\"", "\"ord-88219-2MZ017\"");
     toml::from_str(&text).expect("a case")
 }
 
 /// The same without the provider's word: nobody has asked yet.
 pub fn unasked(name: &str) -> Case {
-    Case { charges: None, webhooks: None, settlements: None, ..case(name) }
+    Case {
+        charges: None,
+        webhooks: None,
+        settlements: None,
+        ..case(name)
+    }
 }
 
 pub fn candidate(scope: &str, key: &str, order: &str, why: &str) -> Candidate {
@@ -105,14 +124,29 @@ pub fn candidate(scope: &str, key: &str, order: &str, why: &str) -> Candidate {
 
 /// One candidate, which is what was asked for.
 pub fn exact() -> Vec<Candidate> {
-    vec![candidate("shop-eu", "ord-88213-7Q4K91", "ord_88213", "order ord_88213")]
+    vec![candidate(
+        "shop-eu",
+        "ord-88213-7Q4K91",
+        "ord_88213",
+        "order ord_88213",
+    )]
 }
 
 /// The same order's name in two scopes, and an amount.
 pub fn ambiguous() -> Vec<Candidate> {
     vec![
-        candidate("shop-eu", "ord-88213-7Q4K91", "ord_88213", "order ord_88213"),
-        candidate("shop-uk", "ord-88213-9XX111", "ord_88213", "order ord_88213"),
+        candidate(
+            "shop-eu",
+            "ord-88213-7Q4K91",
+            "ord_88213",
+            "order ord_88213",
+        ),
+        candidate(
+            "shop-uk",
+            "ord-88213-9XX111",
+            "ord_88213",
+            "order ord_88213",
+        ),
         Candidate {
             matched: Matched::Amount,
             ..candidate("shop-eu", "ord-88219-2MZ017", "ord_88219", "amount and day")
@@ -139,9 +173,19 @@ pub fn others() -> Vec<Other> {
         what: "two keys for one order, two charges".into(),
     };
     vec![
-        other("ord-88219-2MZ017", "ord_88219", 600, Some(Money::new(4_900, "EUR"))),
+        other(
+            "ord-88219-2MZ017",
+            "ord_88219",
+            600,
+            Some(Money::new(4_900, "EUR")),
+        ),
         other("ord-88231-B81C55", "ord_88231", 7_200, None),
         orphan,
-        other("ord-70001-AAAA11", "ord_70001", 3 * 86_400, Some(Money::new(500, "JPY"))),
+        other(
+            "ord-70001-AAAA11",
+            "ord_70001",
+            3 * 86_400,
+            Some(Money::new(500, "JPY")),
+        ),
     ]
 }

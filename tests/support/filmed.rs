@@ -21,7 +21,10 @@ pub struct Filmed {
 
 impl Filmed {
     pub fn new(model: &Model) -> Self {
-        Self { masked: Box::new(MaskedConsole::new(model.world.setup.clone())), pictures: Vec::new() }
+        Self {
+            masked: Box::new(MaskedConsole::new(model.world.setup.clone())),
+            pictures: Vec::new(),
+        }
     }
 
     pub fn hear(&mut self, model: &Model, msg: &Msg, now: Now) {
@@ -30,7 +33,9 @@ impl Filmed {
 
     pub fn frame(&mut self, model: &Model, now: Now) {
         let mut terminal = Terminal::new(TestBackend::new(SIZE.0, SIZE.1)).expect("a terminal");
-        terminal.draw(|frame| self.masked.view(frame, now)).expect("a frame");
+        terminal
+            .draw(|frame| self.masked.view(frame, now))
+            .expect("a frame");
         let film = terminal.backend().buffer().clone();
         self.pictures.push((draw(model, SIZE.0, SIZE.1, now), film));
     }

@@ -20,19 +20,37 @@ use super::scene::{Console, Scene, Stuck, by_hand, pause};
 
 /// The shortest times there are: a second between two look-ups, and nothing is under way after the lease.
 pub fn brisk() -> (Policy, ProviderTerms) {
-    let policy = Policy { not_found_gap: Seconds(1), skew: Seconds(0), ..lab_policy() };
-    (policy, ProviderTerms { key_retention: Some(Seconds(86_400)), settle: Seconds(0) })
+    let policy = Policy {
+        not_found_gap: Seconds(1),
+        skew: Seconds(0),
+        ..lab_policy()
+    };
+    (
+        policy,
+        ProviderTerms {
+            key_retention: Some(Seconds(86_400)),
+            settle: Seconds(0),
+        },
+    )
 }
 
 /// A service that goes by them; its recoverer serves hand backs and sweeps nothing.
 pub fn brisk_service() -> ServiceOptions {
     let (policy, terms) = brisk();
-    ServiceOptions { policy, terms, lease: Duration::from_secs(3), ..by_hand() }
+    ServiceOptions {
+        policy,
+        terms,
+        lease: Duration::from_secs(3),
+        ..by_hand()
+    }
 }
 
 /// A record whose call never reached the provider.
 pub fn never_arrived() -> ChargeScript {
-    ChargeScript { answer: Answer::NeverArrived, ..ChargeScript::default() }
+    ChargeScript {
+        answer: Answer::NeverArrived,
+        ..ChargeScript::default()
+    }
 }
 
 /// An asker and an approver at their consoles.
@@ -49,11 +67,24 @@ impl Two {
 
     /// The same, with another provider to be asked.
     pub async fn asking(scene: &mut Scene, adapter: impl Fn(&Scene) -> HttpProvider) -> Self {
-        scene.run("SELECT unstuck.set_limit('absence_gap_s', 1), unstuck.set_limit('settle_s', 0)").await;
-        let (asker, approver) =
-            (scene.login_in("kim", "unstuck_operator").await, scene.login_in("lee", "unstuck_approver").await);
-        let console = |name, login| Console::open(name, Scene::store_options(scene.options(login)), adapter(scene));
-        let mut two = Self { kim: console("kim", &asker).await, lee: console("lee", &approver).await };
+        scene
+            .run("SELECT unstuck.set_limit('absence_gap_s', 1), unstuck.set_limit('settle_s', 0)")
+            .await;
+        let (asker, approver) = (
+            scene.login_in("kim", "unstuck_operator").await,
+            scene.login_in("lee", "unstuck_approver").await,
+        );
+        let console = |name, login| {
+            Console::open(
+                name,
+                Scene::store_options(scene.options(login)),
+                adapter(scene),
+            )
+        };
+        let mut two = Self {
+            kim: console("kim", &asker).await,
+            lee: console("lee", &approver).await,
+        };
         for console in [&mut two.kim, &mut two.lee] {
             let (policy, terms) = brisk();
             console.context.policy = policy;
@@ -65,13 +96,29 @@ impl Two {
     /// The two logins of a world, and the demo's own times.
     pub async fn in_world(world: &World) -> Self {
         let adapter = || {
-            let adapter = ::provider::built_in("lab").expect("the lab's adapter").named(ProviderName::new(PROVIDER));
-            let limits = Limits { per_second: 500, ..Limits::default() };
-            HttpProvider::open(adapter.at(world.provider_url()), &|_| None, limits).expect("an adapter")
+            let adapter = ::provider::built_in("lab")
+                .expect("the lab's adapter")
+                .named(ProviderName::new(PROVIDER));
+            let limits = Limits {
+                per_second: 500,
+                ..Limits::default()
+            };
+            HttpProvider::open(adapter.at(world.provider_url()), &|_| None, limits)
+                .expect("an adapter")
         };
         Self {
-            kim: Console::open("kim", Scene::store_options(world.console_options()), adapter()).await,
-            lee: Console::open("lee", Scene::store_options(world.approver_options()), adapter()).await,
+            kim: Console::open(
+                "kim",
+                Scene::store_options(world.console_options()),
+                adapter(),
+            )
+            .await,
+            lee: Console::open(
+                "lee",
+                Scene::store_options(world.approver_options()),
+                adapter(),
+            )
+            .await,
         }
     }
 
@@ -89,33 +136,56 @@ impl Two {
             self.ask(stuck).await;
             self.approve(stuck).await;
             self.kim.look_up(stuck).await;
-            armed.push(self.kim.armed(Request::Resume, stuck).await.unwrap_or_else(|no| panic!("{stuck:?}: {no}")));
+            armed.push(
+                self.kim
+                    .armed(Request::Resume, stuck)
+                    .await
+                    .unwrap_or_else(|no| panic!("{stuck:?}: {no}")),
+            );
         }
         armed
     }
 
     async fn ask(&self, stuck: &Stuck) {
         let facts = self.kim.read(stuck).await;
-        let plan = self.kim.plan(Request::Resume, stuck).await.unwrap_or_else(|no| panic!("{stuck:?}: {no}"));
-        assert!(matches!(plan.change(), Change::HandBack { .. }), "{:?}", plan.change());
+        let plan = self
+            .kim
+            .plan(Request::Resume, stuck)
+            .await
+            .unwrap_or_else(|no| panic!("{stuck:?}: {no}"));
+        assert!(
+            matches!(plan.change(), Change::HandBack { .. }),
+            "{:?}",
+            plan.change()
+        );
         let words = Words {
             reason: "two look-ups found nothing".to_owned(),
             ticket: "INC-2291".to_owned(),
             ..Words::default()
         };
-        let asked = plan.ask(&facts, &words, &self.kim.context, clock::now()).unwrap_or_else(|no| panic!("{no}"));
+        let asked = plan
+            .ask(&facts, &words, &self.kim.context, clock::now())
+            .unwrap_or_else(|no| panic!("{no}"));
         done(&self.kim.store.consent(asked).await);
     }
 
     async fn approve(&mut self, stuck: &Stuck) {
         self.lee.look_up(stuck).await;
         let facts = self.lee.read(stuck).await;
-        let waiting =
-            facts.approvals.iter().find(|request| request.state == ApprovalState::Waiting).expect("a request");
+        let waiting = facts
+            .approvals
+            .iter()
+            .find(|request| request.state == ApprovalState::Waiting)
+            .expect("a request");
         let context = &self.lee.context;
-        let phrase = approval::approvable(waiting, &facts, context).unwrap_or_else(|no| panic!("{no}"));
-        let words = Words { phrase: phrase.shown().to_owned(), ..Words::default() };
-        let yes = approval::approve(waiting, &facts, &words, context).unwrap_or_else(|no| panic!("{no}"));
+        let phrase =
+            approval::approvable(waiting, &facts, context).unwrap_or_else(|no| panic!("{no}"));
+        let words = Words {
+            phrase: phrase.shown().to_owned(),
+            ..Words::default()
+        };
+        let yes =
+            approval::approve(waiting, &facts, &words, context).unwrap_or_else(|no| panic!("{no}"));
         done(&self.lee.store.consent(yes).await);
     }
 
@@ -129,7 +199,8 @@ impl Two {
     /// Takes it back again.
     pub async fn withdraw(&self, stuck: &Stuck) {
         let resume = self.kim.read(stuck).await.resumes[0].clone();
-        let back = approval::withdraw_hand_back(&resume, "", &self.kim.context).unwrap_or_else(|no| panic!("{no}"));
+        let back = approval::withdraw_hand_back(&resume, "", &self.kim.context)
+            .unwrap_or_else(|no| panic!("{no}"));
         done(&self.kim.store.consent(back).await);
     }
 }

@@ -20,10 +20,17 @@ impl Said {
 /// Calls one function with one order.
 pub async fn call(line: &mut PgConnection, function: &str, order: &Value) -> Said {
     let query = format!("SELECT outcome, why, log_id FROM unstuck.{function}($1)");
-    let row = sqlx::query(AssertSqlSafe(query)).bind(order).fetch_one(line).await;
+    let row = sqlx::query(AssertSqlSafe(query))
+        .bind(order)
+        .fetch_one(line)
+        .await;
     let row = row.unwrap_or_else(|error| panic!("{function} {order}: {error}"));
     let why: Option<String> = row.get("why");
-    Said { outcome: row.get("outcome"), why: why.unwrap_or_default(), log: row.get("log_id") }
+    Said {
+        outcome: row.get("outcome"),
+        why: why.unwrap_or_default(),
+        log: row.get("log_id"),
+    }
 }
 
 /// An order about record acme k-102, with `more` over it.

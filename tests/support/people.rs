@@ -24,7 +24,10 @@ impl Said {
     /// The outcome word, with the reason in the failure message.
     #[track_caller]
     pub fn is(&self, outcome: &str, part: &str) {
-        assert!(self.outcome == outcome && self.why.contains(part), "wanted {outcome} ({part}), got {self:?}");
+        assert!(
+            self.outcome == outcome && self.why.contains(part),
+            "wanted {outcome} ({part}), got {self:?}"
+        );
     }
 
     #[track_caller]
@@ -41,21 +44,35 @@ pub const KEY: &str = "k-102";
 impl Person {
     /// A login in these roles.
     pub async fn new(ground: &mut Ground, name: &'static str, groups: &[&str]) -> Self {
-        let login = ground.database.create_login(name, groups).await.expect("a login");
-        let line = PgConnection::connect_with(&ground.database.login_options(&login)).await.expect("a connection");
+        let login = ground
+            .database
+            .create_login(name, groups)
+            .await
+            .expect("a login");
+        let line = PgConnection::connect_with(&ground.database.login_options(&login))
+            .await
+            .expect("a connection");
         Self { name, line }
     }
 
     /// Calls one function with an order.
     pub async fn call(&mut self, function: &str, order: &Value) -> Said {
         let sql = format!("SELECT outcome, why, log_id, read_back FROM unstuck.{function}($1)");
-        match sqlx::query(AssertSqlSafe(sql)).bind(order.clone()).fetch_one(&mut self.line).await {
+        match sqlx::query(AssertSqlSafe(sql))
+            .bind(order.clone())
+            .fetch_one(&mut self.line)
+            .await
+        {
             Ok(row) => Said {
                 outcome: row.get(0),
                 why: row.get::<Option<String>, _>(1).unwrap_or_default(),
                 back: row.get::<Option<Value>, _>(3).unwrap_or(Value::Null),
             },
-            Err(error) => Said { outcome: "denied".to_owned(), why: error.to_string(), back: Value::Null },
+            Err(error) => Said {
+                outcome: "denied".to_owned(),
+                why: error.to_string(),
+                back: Value::Null,
+            },
         }
     }
 
@@ -65,14 +82,22 @@ impl Person {
         order["action"] = json!(action);
         order["operator"] = json!(self.name);
         let sql = "SELECT outcome, why, log_id FROM unstuck.do_intent($1)";
-        let row = sqlx::query(sql).bind(order.clone()).fetch_one(&mut self.line).await.map_err(|error| Said {
-            outcome: "denied".to_owned(),
-            why: error.to_string(),
-            back: Value::Null,
-        })?;
+        let row = sqlx::query(sql)
+            .bind(order.clone())
+            .fetch_one(&mut self.line)
+            .await
+            .map_err(|error| Said {
+                outcome: "denied".to_owned(),
+                why: error.to_string(),
+                back: Value::Null,
+            })?;
         let outcome: String = row.get(0);
         if outcome != "done" {
-            return Err(Said { outcome, why: row.get::<Option<String>, _>(1).unwrap_or_default(), back: Value::Null });
+            return Err(Said {
+                outcome,
+                why: row.get::<Option<String>, _>(1).unwrap_or_default(),
+                back: Value::Null,
+            });
         }
         order["intent"] = json!(row.get::<i64, _>(2));
         Ok(order)
@@ -93,15 +118,23 @@ impl Person {
 
     /// The same, with questions that had no answer.
     pub async fn look_up_but(&mut self, outcome: &str, observed: Value, unanswered: Value) -> i64 {
-        self.store_look_up(outcome, observed, unanswered, &json!([])).await
+        self.store_look_up(outcome, observed, unanswered, &json!([]))
+            .await
     }
 
     /// The same, by these steps.
     pub async fn look_up_by(&mut self, outcome: &str, observed: Value, steps: &Value) -> i64 {
-        self.store_look_up(outcome, observed, Value::Null, steps).await
+        self.store_look_up(outcome, observed, Value::Null, steps)
+            .await
     }
 
-    async fn store_look_up(&mut self, outcome: &str, observed: Value, unanswered: Value, steps: &Value) -> i64 {
+    async fn store_look_up(
+        &mut self,
+        outcome: &str,
+        observed: Value,
+        unanswered: Value,
+        steps: &Value,
+    ) -> i64 {
         let order = json!({"environment": "demo", "scope": SCOPE, "key": KEY, "reason": "look", "evidence": {
             "provider": "lab", "started_at": "now", "outcome": outcome, "definitive": true, "why": unanswered,
             "observed": observed, "steps": steps}});
@@ -123,22 +156,42 @@ impl Ground {
         let sql = "INSERT INTO unstuck.evidence (at, scope, key, operator, session_role, provider, started_at, outcome, definitive, observed, steps) \
             SELECT t, 'acme', 'k-102', 'nobody', 'nobody', 'lab', t, 'not_found', true, '[]', '[]' \
             FROM (SELECT now() - interval '1 second' * $1 AS t) x RETURNING id";
-        sqlx::query_scalar(sql).bind(seconds).fetch_one(&mut self.admin).await.expect("a look-up")
+        sqlx::query_scalar(sql)
+            .bind(seconds)
+            .fetch_one(&mut self.admin)
+            .await
+            .expect("a look-up")
     }
 
     /// A plan for the record as it is now, by `person`, and the order that goes with it.
     pub async fn plan(&mut self, person: &str, action: &str, evidence: i64) -> Value {
         let sql = "SELECT unstuck.service_version('acme', 'k-102'), attempt::bigint FROM idempotency_keys WHERE scope = 'acme' AND key = 'k-102'";
-        let row = sqlx::query(sql).fetch_one(&mut self.admin).await.expect("the record");
+        let row = sqlx::query(sql)
+            .fetch_one(&mut self.admin)
+            .await
+            .expect("the record");
         let (version, attempt): (String, i64) = (row.get(0), row.get(1));
-        let hashed =
-            json!([SCOPE, KEY, version, attempt.to_string(), action, "demo", person, "the change", "what was seen"]);
+        let hashed = json!([
+            SCOPE,
+            KEY,
+            version,
+            attempt.to_string(),
+            action,
+            "demo",
+            person,
+            "the change",
+            "what was seen"
+        ]);
         let hash: String = sqlx::query_scalar("SELECT unstuck.plan_hash($1)")
             .bind(hashed.clone())
             .fetch_one(&mut self.admin)
             .await
             .expect("a hash");
-        let reference = if ["hand_back", "not_charged"].contains(&action) { Value::Null } else { json!("ch_102") };
+        let reference = if ["hand_back", "not_charged"].contains(&action) {
+            Value::Null
+        } else {
+            json!("ch_102")
+        };
         let expect = json!({"payment_id": "P-102", "provider_ref": reference, "amount": 4200, "currency": "EUR"});
         json!({
             "environment": "demo", "scope": SCOPE, "key": KEY, "version": version, "attempt": attempt, "plan_hash": hash,
@@ -150,7 +203,9 @@ impl Ground {
 
     /// Changes one of the limits, as the administrator.
     pub async fn limit(&mut self, name: &str, value: i64) {
-        let set = sqlx::query("SELECT unstuck.set_limit($1, $2)").bind(name).bind(value);
+        let set = sqlx::query("SELECT unstuck.set_limit($1, $2)")
+            .bind(name)
+            .bind(value);
         set.execute(&mut self.admin).await.expect("a limit");
     }
 }

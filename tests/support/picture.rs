@@ -13,7 +13,9 @@ use ratatui::style::{Color, Modifier, Style};
 /// Draws the model at a size.
 pub fn draw(model: &Model, width: u16, height: u16, now: Now) -> Buffer {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).expect("a terminal");
-    terminal.draw(|frame| view(model, frame, now)).expect("a frame");
+    terminal
+        .draw(|frame| view(model, frame, now))
+        .expect("a frame");
     terminal.backend().buffer().clone()
 }
 
@@ -50,14 +52,19 @@ pub fn styled(buffer: &Buffer, model: &Model) -> String {
     for y in buffer.area.top()..buffer.area.bottom() {
         let mut runs: Vec<(u16, u16, String)> = Vec::new();
         for x in buffer.area.left()..buffer.area.right() {
-            let Some(name) = name_of(&buffer[(x, y)], &names) else { continue };
+            let Some(name) = name_of(&buffer[(x, y)], &names) else {
+                continue;
+            };
             match runs.last_mut() {
                 Some((_, to, last)) if *last == name && *to + 1 == x => *to = x,
                 _ => runs.push((x, x, name)),
             }
         }
         if !runs.is_empty() {
-            let said: Vec<String> = runs.iter().map(|(from, to, name)| format!("{from}..={to} {name}")).collect();
+            let said: Vec<String> = runs
+                .iter()
+                .map(|(from, to, name)| format!("{from}..={to} {name}"))
+                .collect();
             writeln!(out, "{y}: {}", said.join(", ")).expect("a string");
         }
     }
@@ -67,12 +74,18 @@ pub fn styled(buffer: &Buffer, model: &Model) -> String {
 type Resolved = (Color, Color, Modifier);
 
 fn resolved(style: Style) -> Resolved {
-    (style.fg.unwrap_or(Color::Reset), style.bg.unwrap_or(Color::Reset), style.add_modifier)
+    (
+        style.fg.unwrap_or(Color::Reset),
+        style.bg.unwrap_or(Color::Reset),
+        style.add_modifier,
+    )
 }
 
 fn names(theme: &Theme) -> Vec<(Resolved, String)> {
-    let mut names: Vec<(Resolved, String)> =
-        Role::ALL.iter().map(|role| (resolved(theme.style(*role)), role.name().to_owned())).collect();
+    let mut names: Vec<(Resolved, String)> = Role::ALL
+        .iter()
+        .map(|role| (resolved(theme.style(*role)), role.name().to_owned()))
+        .collect();
     for over in [Role::Selected, Role::Old] {
         for role in Role::ALL {
             let style = theme.style(*role).patch(theme.style(over));
@@ -80,7 +93,10 @@ fn names(theme: &Theme) -> Vec<(Resolved, String)> {
         }
     }
     for role in Role::ALL {
-        let style = theme.style(*role).patch(theme.style(Role::Old)).patch(theme.style(Role::Selected));
+        let style = theme
+            .style(*role)
+            .patch(theme.style(Role::Old))
+            .patch(theme.style(Role::Selected));
         names.push((resolved(style), format!("{}+old+selected", role.name())));
     }
     names

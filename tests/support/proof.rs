@@ -95,13 +95,19 @@ impl Watch {
                 Some("a guarded call inside a read-only transaction".to_owned())
             }
             Ok(Shape::Call(function)) => {
-                *self.calls.entry((entry.database.clone(), function)).or_default() += 1;
+                *self
+                    .calls
+                    .entry((entry.database.clone(), function))
+                    .or_default() += 1;
                 None
             }
             Ok(Shape::Anywhere) => None,
         };
         if let Some(why) = broken {
-            let one = format!("{why}: db={} user={} pid={}\n  {statement}", entry.database, entry.user, entry.pid);
+            let one = format!(
+                "{why}: db={} user={} pid={}\n  {statement}",
+                entry.database, entry.user, entry.pid
+            );
             self.broken.push(one);
         }
     }
@@ -116,7 +122,9 @@ pub struct LogGuard {
 
 impl LogGuard {
     pub fn over(cluster: &Cluster) -> Self {
-        Self { path: cluster.statement_log().ok() }
+        Self {
+            path: cluster.statement_log().ok(),
+        }
     }
 
     /// Looks now; panics on the first thing that must not be.
@@ -124,10 +132,20 @@ impl LogGuard {
     pub fn look<T>(&self, tell: impl FnOnce(&Watch) -> T) -> Option<T> {
         let path = self.path.clone()?;
         let mut watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
-        let watch = watched.entry(path.clone()).or_insert_with(|| Watch::new(path, APPLICATION));
+        let watch = watched
+            .entry(path.clone())
+            .or_insert_with(|| Watch::new(path, APPLICATION));
         watch.look();
-        let shown = watch.broken.get(..watch.broken.len().min(5)).unwrap_or_default().join("\n");
-        assert!(watch.broken.is_empty(), "{} statements of the console are not allowed:\n{shown}", watch.broken.len());
+        let shown = watch
+            .broken
+            .get(..watch.broken.len().min(5))
+            .unwrap_or_default()
+            .join("\n");
+        assert!(
+            watch.broken.is_empty(),
+            "{} statements of the console are not allowed:\n{shown}",
+            watch.broken.len()
+        );
         Some(tell(watch))
     }
 

@@ -13,14 +13,15 @@ use console::{Acting, Setup};
 use guard::log::LogEntry;
 use guard::record_facts::RecordFacts;
 use guard::snapshot::{
-    Cost, HandedOver, Offender, ProviderHealth, Pulse, Recoverer, ServerFacts, Signal, Snapshot, WhatChanged,
+    Cost, HandedOver, Offender, ProviderHealth, Pulse, Recoverer, ServerFacts, Signal, Snapshot,
+    WhatChanged,
 };
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::evidence::{Class, Mode, Observed, ObservedMoney};
 use payments::ids::{
-    Attempt, Holder, Key as IdempotencyKey, LogId, Operator, OrderId, PaymentId, ProviderKey, ProviderName,
-    ProviderRef, RecordId, Scope, Version,
+    Attempt, Holder, Key as IdempotencyKey, LogId, Operator, OrderId, PaymentId, ProviderKey,
+    ProviderName, ProviderRef, RecordId, Scope, Version,
 };
 use payments::money::{AtRisk, Count, Money, Totals};
 use payments::payment::PaymentStatus;
@@ -36,7 +37,9 @@ use super::settled::{breaks, hostile_breaks, matching};
 
 /// The moment of every picture: 14:03:27Z.
 pub fn noon() -> Instant {
-    DateTime::parse_from_rfc3339("2026-11-30T14:03:27Z").expect("a time").to_utc()
+    DateTime::parse_from_rfc3339("2026-11-30T14:03:27Z")
+        .expect("a time")
+        .to_utc()
 }
 
 /// So many seconds before it.
@@ -50,9 +53,19 @@ pub fn look(name: &str) -> Look {
     let looks = LOOKS.get_or_init(|| {
         let unicode = |theme| Look::new(Theme::named(theme).expect("a theme"), Charset::Unicode);
         let ascii = Look::new(Theme::named("dark").expect("a theme"), Charset::Ascii);
-        vec![("dark", unicode("dark")), ("light", unicode("light")), ("mono", unicode("mono")), ("ascii", ascii)]
+        vec![
+            ("dark", unicode("dark")),
+            ("light", unicode("light")),
+            ("mono", unicode("mono")),
+            ("ascii", ascii),
+        ]
     });
-    looks.iter().find(|(known, _)| *known == name).expect("a look").1.clone()
+    looks
+        .iter()
+        .find(|(known, _)| *known == name)
+        .expect("a look")
+        .1
+        .clone()
 }
 
 fn policy() -> Policy {
@@ -67,10 +80,16 @@ fn policy() -> Policy {
 
 /// What a console in production is started with.
 pub fn setup(look: Look, acting: Acting) -> Setup {
-    let terms = ProviderTerms { key_retention: Some(Seconds(86_400)), settle: Seconds(60) };
+    let terms = ProviderTerms {
+        key_retention: Some(Seconds(86_400)),
+        settle: Seconds(60),
+    };
     Setup {
         context: Context {
-            environment: Environment { name: "prod".into(), kind: EnvironmentKind::Production },
+            environment: Environment {
+                name: "prod".into(),
+                kind: EnvironmentKind::Production,
+            },
             operator: Operator::new("dana"),
             role: "not connected".into(),
             policy: policy(),
@@ -82,17 +101,30 @@ pub fn setup(look: Look, acting: Acting) -> Setup {
         second: SecondOperator::None,
         practice: Practice::default(),
         team: console::world::team::Team::default(),
-        normals: BTreeMap::from([("stuck".into(), 2), ("409".into(), 5), ("422".into(), 2), ("answers".into(), 400)]),
+        normals: BTreeMap::from([
+            ("stuck".into(), 2),
+            ("409".into(), 5),
+            ("422".into(), 2),
+            ("answers".into(), 400),
+        ]),
     }
 }
 
 /// One stuck record.
-pub fn record(scope: &str, key: &str, order: &str, minor: i64, old: u64, point: RecoveryPoint) -> Record {
+pub fn record(
+    scope: &str,
+    key: &str,
+    order: &str,
+    minor: i64,
+    old: u64,
+    point: RecoveryPoint,
+) -> Record {
     let status = match point {
         RecoveryPoint::ProviderCalled => PaymentStatus::Unknown,
-        RecoveryPoint::Created | RecoveryPoint::Charged | RecoveryPoint::Done | RecoveryPoint::Unrecognised(_) => {
-            PaymentStatus::Pending
-        }
+        RecoveryPoint::Created
+        | RecoveryPoint::Charged
+        | RecoveryPoint::Done
+        | RecoveryPoint::Unrecognised(_) => PaymentStatus::Pending,
     };
     Record {
         id: RecordId::new(scope, key),
@@ -102,7 +134,10 @@ pub fn record(scope: &str, key: &str, order: &str, minor: i64, old: u64, point: 
         payment_status: Some(status),
         provider_ref: (point == RecoveryPoint::Charged).then(|| ProviderRef::new("ch_9001")),
         recovery_point: Some(point),
-        lease: Lease { until: Some(ago(old - 30)), holder: Some(Holder::new("pod-a")) },
+        lease: Lease {
+            until: Some(ago(old - 30)),
+            holder: Some(Holder::new("pod-a")),
+        },
         attempt: Some(Attempt(3)),
         provider: Some(ProviderName::new("acme-psp")),
         money: Some(Money::new(minor, "EUR")),
@@ -110,7 +145,10 @@ pub fn record(scope: &str, key: &str, order: &str, minor: i64, old: u64, point: 
         created_at: ago(old),
         changed_at: ago(old - 10),
         owner: None,
-        version: Version::new(format!("{:0>64}", format!("v1{}", key.to_lowercase().replace('-', "")))),
+        version: Version::new(format!(
+            "{:0>64}",
+            format!("v1{}", key.to_lowercase().replace('-', ""))
+        )),
     }
 }
 
@@ -118,15 +156,78 @@ pub fn record(scope: &str, key: &str, order: &str, minor: i64, old: u64, point: 
 pub fn stuck_records() -> Vec<Record> {
     use RecoveryPoint::{Charged, Created, ProviderCalled};
     vec![
-        record("shop-eu", "ord-88213-7Q4K91", "ord_88213", 12_840, 1330, ProviderCalled),
-        record("shop-eu", "ord-88219-2MZ017", "ord_88219", 4_900, 1318, ProviderCalled),
-        record("shop-eu", "ord-88231-B81C55", "ord_88231", 61_200, 1202, ProviderCalled),
-        record("shop-uk", "ord-88240-K0XA20", "ord_88240", 1_990, 1124, ProviderCalled),
-        record("shop-eu", "ord-88244-M3RD74", "ord_88244", 8_800, 590, ProviderCalled),
-        record("shop-eu", "ord-88251-ZZ1930", "ord_88251", 1_450, 552, ProviderCalled),
-        record("shop-eu", "ord-88252-4QPE63", "ord_88252", 7_500, 517, Charged),
-        record("shop-eu", "ord-88253-9TT208", "ord_88253", 6_890, 476, Charged),
-        record("shop-eu", "ord-88260-H5WN09", "ord_88260", 3_100, 382, Created),
+        record(
+            "shop-eu",
+            "ord-88213-7Q4K91",
+            "ord_88213",
+            12_840,
+            1330,
+            ProviderCalled,
+        ),
+        record(
+            "shop-eu",
+            "ord-88219-2MZ017",
+            "ord_88219",
+            4_900,
+            1318,
+            ProviderCalled,
+        ),
+        record(
+            "shop-eu",
+            "ord-88231-B81C55",
+            "ord_88231",
+            61_200,
+            1202,
+            ProviderCalled,
+        ),
+        record(
+            "shop-uk",
+            "ord-88240-K0XA20",
+            "ord_88240",
+            1_990,
+            1124,
+            ProviderCalled,
+        ),
+        record(
+            "shop-eu",
+            "ord-88244-M3RD74",
+            "ord_88244",
+            8_800,
+            590,
+            ProviderCalled,
+        ),
+        record(
+            "shop-eu",
+            "ord-88251-ZZ1930",
+            "ord_88251",
+            1_450,
+            552,
+            ProviderCalled,
+        ),
+        record(
+            "shop-eu",
+            "ord-88252-4QPE63",
+            "ord_88252",
+            7_500,
+            517,
+            Charged,
+        ),
+        record(
+            "shop-eu",
+            "ord-88253-9TT208",
+            "ord_88253",
+            6_890,
+            476,
+            Charged,
+        ),
+        record(
+            "shop-eu",
+            "ord-88260-H5WN09",
+            "ord_88260",
+            3_100,
+            382,
+            Created,
+        ),
     ]
 }
 
@@ -134,7 +235,8 @@ fn rates(bad_minutes: u64) -> Rates {
     let mut rates = Rates::default();
     rates.known_since = Some(ago(3_600));
     for minute in 0..60_u64 {
-        let start = DateTime::from_timestamp(ago(minute * 60).timestamp() / 60 * 60, 0).expect("a minute");
+        let start =
+            DateTime::from_timestamp(ago(minute * 60).timestamp() / 60 * 60, 0).expect("a minute");
         let conflict = if minute < bad_minutes { 20 } else { 1 };
         let counts = Minute {
             requests: 412,
@@ -165,7 +267,10 @@ fn rule(number: u8, sentence: &str, severity: Severity, state: RuleState) -> Rul
 }
 
 fn rules() -> Vec<RuleReport> {
-    let holds = || RuleState::Holds { checked_at: ago(7), reach: Reach::All(ago(400)) };
+    let holds = || RuleState::Holds {
+        checked_at: ago(7),
+        reach: Reach::All(ago(400)),
+    };
     let breach = |key: &str, minor: i64| Breach {
         scope: Some(Scope::new("shop-eu")),
         key: Some(IdempotencyKey::new(key)),
@@ -176,28 +281,55 @@ fn rules() -> Vec<RuleReport> {
         at: Some(ago(517)),
         detail: "charged at the provider, no done record".into(),
     };
-    let breaches = vec![breach("ord-88252-4QPE63", 7_500), breach("ord-88253-9TT208", 6_890)];
+    let breaches = vec![
+        breach("ord-88252-4QPE63", 7_500),
+        breach("ord-88253-9TT208", 6_890),
+    ];
     vec![
-        rule(1, "one order has at most one succeeded payment", Severity::Critical, holds()),
-        rule(2, "a done record has a stored answer", Severity::Caution, holds()),
+        rule(
+            1,
+            "one order has at most one succeeded payment",
+            Severity::Critical,
+            holds(),
+        ),
+        rule(
+            2,
+            "a done record has a stored answer",
+            Severity::Caution,
+            holds(),
+        ),
         rule(
             3,
             "every success has a done record",
             Severity::Critical,
-            RuleState::Violated { checked_at: ago(7), breaches, since: ago(507) },
+            RuleState::Violated {
+                checked_at: ago(7),
+                breaches,
+                since: ago(507),
+            },
         ),
         rule(
             4,
             "a provider ref belongs to one payment",
             Severity::Critical,
-            RuleState::Holds { checked_at: ago(7), reach: Reach::Since(ago(67)) },
+            RuleState::Holds {
+                checked_at: ago(7),
+                reach: Reach::Since(ago(67)),
+            },
         ),
-        rule(5, "no payment has lost its record", Severity::Critical, holds()),
+        rule(
+            5,
+            "no payment has lost its record",
+            Severity::Critical,
+            holds(),
+        ),
         rule(
             7,
             "no lease is shorter than the provider time-out",
             Severity::Caution,
-            RuleState::NotKnown { why: "[policy] provider_timeout_s is not set".into() },
+            RuleState::NotKnown {
+                why: "[policy] provider_timeout_s is not set".into(),
+            },
         ),
         rule(
             12,
@@ -210,33 +342,60 @@ fn rules() -> Vec<RuleReport> {
 
 /// The newest rows of the action log.
 pub fn log() -> Vec<LogEntry> {
-    let entry = |id: i64, old: u64, action: &str, who: &str, key: &str, result: Option<&str>| LogEntry {
-        id: LogId(id),
-        at: ago(old),
-        entry: if result.is_some() { "outcome".into() } else { "intent".into() },
-        action: action.into(),
-        target: Some(RecordId::new("shop-eu", key)),
-        operator: Some(Operator::new(who)),
-        session_user: format!("ops_{who}"),
-        environment: "prod".into(),
-        plan_hash: Some("4c91e2aa".into()),
-        reason: Some("Look-up shows captured once; the recoverer cannot reach acme-psp".into()),
-        ticket: Some("INC-2291".into()),
-        result: result.map(Into::into),
-        detail: result.map(|r| format!("{r}: attempt 4, ch_77ab")),
-        intent: result.map(|_| LogId(id - 1)),
-    };
+    let entry =
+        |id: i64, old: u64, action: &str, who: &str, key: &str, result: Option<&str>| LogEntry {
+            id: LogId(id),
+            at: ago(old),
+            entry: if result.is_some() {
+                "outcome".into()
+            } else {
+                "intent".into()
+            },
+            action: action.into(),
+            target: Some(RecordId::new("shop-eu", key)),
+            operator: Some(Operator::new(who)),
+            session_user: format!("ops_{who}"),
+            environment: "prod".into(),
+            plan_hash: Some("4c91e2aa".into()),
+            reason: Some("Look-up shows captured once; the recoverer cannot reach acme-psp".into()),
+            ticket: Some("INC-2291".into()),
+            result: result.map(Into::into),
+            detail: result.map(|r| format!("{r}: attempt 4, ch_77ab")),
+            intent: result.map(|_| LogId(id - 1)),
+        };
     vec![
         entry(9917, 40, "adopt", "dana", "ord-88199-AA0001", Some("done")),
         entry(9916, 41, "adopt", "dana", "ord-88199-AA0001", None),
-        entry(9914, 117, "adopt", "lee", "ord-88231-B81C55", Some("refused")),
-        entry(9912, 280, "lookup", "kim", "ord-88219-2MZ017", Some("unknown")),
+        entry(
+            9914,
+            117,
+            "adopt",
+            "lee",
+            "ord-88231-B81C55",
+            Some("refused"),
+        ),
+        entry(
+            9912,
+            280,
+            "lookup",
+            "kim",
+            "ord-88219-2MZ017",
+            Some("unknown"),
+        ),
     ]
 }
 
 fn pulse(signal: Signal, count: u64, minor: i64, oldest: u64) -> Pulse {
-    let money: Totals = (minor > 0).then(|| Money::new(minor, "EUR")).into_iter().collect();
-    Pulse { signal, count: Count::Exactly(count), money, oldest: (count > 0).then(|| ago(oldest)) }
+    let money: Totals = (minor > 0)
+        .then(|| Money::new(minor, "EUR"))
+        .into_iter()
+        .collect();
+    Pulse {
+        signal,
+        count: Count::Exactly(count),
+        money,
+        oldest: (count > 0).then(|| ago(oldest)),
+    }
 }
 
 /// The incident: a provider that stopped answering 22 minutes ago.
@@ -248,8 +407,11 @@ pub fn incident() -> Snapshot {
 fn build_incident() -> Snapshot {
     let at = noon();
     let stuck = stuck_records();
-    let unknown: Vec<Record> =
-        stuck.iter().filter(|r| r.payment_status == Some(PaymentStatus::Unknown)).cloned().collect();
+    let unknown: Vec<Record> = stuck
+        .iter()
+        .filter(|r| r.payment_status == Some(PaymentStatus::Unknown))
+        .cloned()
+        .collect();
     Snapshot {
         db_now: at,
         behind: Seconds(0),
@@ -337,7 +499,12 @@ fn build_incident() -> Snapshot {
         ),
         changes: Answer::known(
             vec![
-                WhatChanged { at: ago(1500), kind: "deploy".into(), what: "api v812".into(), who: Some("lee".into()) },
+                WhatChanged {
+                    at: ago(1500),
+                    kind: "deploy".into(),
+                    what: "api v812".into(),
+                    who: Some("lee".into()),
+                },
                 WhatChanged {
                     at: ago(1330),
                     kind: "provider".into(),
@@ -362,7 +529,10 @@ fn build_incident() -> Snapshot {
             }],
             at,
         ),
-        cost: Cost { queries: 9, millis: 4 },
+        cost: Cost {
+            queries: 9,
+            millis: 4,
+        },
     }
 }
 
@@ -370,7 +540,10 @@ fn build_incident() -> Snapshot {
 pub fn calm() -> Snapshot {
     let at = noon();
     let mut snapshot = incident();
-    snapshot.pulse = Answer::known(Signal::ALL.into_iter().map(|s| pulse(s, 0, 0, 0)).collect(), at);
+    snapshot.pulse = Answer::known(
+        Signal::ALL.into_iter().map(|s| pulse(s, 0, 0, 0)).collect(),
+        at,
+    );
     snapshot.at_risk = Some(AtRisk::default());
     snapshot.stuck = Answer::known(vec![], at).into();
     snapshot.unknown = Answer::known(vec![], at).into();
@@ -390,7 +563,10 @@ pub fn calm() -> Snapshot {
     );
     snapshot.rates = Answer::known(rates(0), at);
     for report in &mut snapshot.rules {
-        report.state = RuleState::Holds { checked_at: ago(7), reach: Reach::All(ago(400)) };
+        report.state = RuleState::Holds {
+            checked_at: ago(7),
+            reach: Reach::All(ago(400)),
+        };
     }
     snapshot
 }
@@ -414,7 +590,9 @@ pub fn nothing_known() -> Snapshot {
     snapshot.resumes = Answer::not_known("there is no schema unstuck");
     snapshot.reconciliation = Answer::not_known("there is no schema unstuck");
     for report in &mut snapshot.rules {
-        report.state = RuleState::NotKnown { why: "the audit did not finish within 5s".into() };
+        report.state = RuleState::NotKnown {
+            why: "the audit did not finish within 5s".into(),
+        };
     }
     snapshot
 }
@@ -447,12 +625,16 @@ pub fn facts() -> ServerFacts {
         server: "PostgreSQL 15.18".into(),
         database: "payments-eu1".into(),
         role: "ops_dana".into(),
-        environment: Some(Environment { name: "prod".into(), kind: EnvironmentKind::Production }),
+        environment: Some(Environment {
+            name: "prod".into(),
+            kind: EnvironmentKind::Production,
+        }),
         excess_rights: Answer::known(vec![], noon()),
         off: vec![],
         sql: BTreeMap::from([(
             "get_stuck".into(),
-            "-- The oldest stuck records.\nSELECT scope, key\nFROM idempotency_keys\nLIMIT $2".into(),
+            "-- The oldest stuck records.\nSELECT scope, key\nFROM idempotency_keys\nLIMIT $2"
+                .into(),
         )])
         .into(),
         read_only: None,
@@ -468,10 +650,18 @@ pub fn charge(record: &Record, class: Class) -> Observed {
         aliases: Vec::new(),
         reference: record.payment.clone(),
         order: record.order.clone(),
-        provider_key: Some(ProviderKey::new(format!("pay:{}:{}", record.id.scope, record.id.key))),
+        provider_key: Some(ProviderKey::new(format!(
+            "pay:{}:{}",
+            record.id.scope, record.id.key
+        ))),
         class,
         raw: "succeeded".into(),
-        money: ObservedMoney { amount: minor, captured: Some(minor), refunded: Some(0), currency: "EUR".into() },
+        money: ObservedMoney {
+            amount: minor,
+            captured: Some(minor),
+            refunded: Some(0),
+            currency: "EUR".into(),
+        },
         created_at: Some(record.created_at),
         mode: Some(Mode::Live),
     }
@@ -479,17 +669,22 @@ pub fn charge(record: &Record, class: Class) -> Observed {
 
 /// A record read whole.
 pub fn record_facts(record: &Record, at: Instant) -> RecordFacts {
-    let line = |old: u64, lane: &str, what: &str, detail: Option<&str>, reference: Option<&str>| TimelineEntry {
-        at: ago(old),
-        lane: lane.into(),
-        what: what.into(),
-        detail: detail.map(Into::into),
-        reference: reference.map(Into::into),
-        money: None,
+    let line = |old: u64, lane: &str, what: &str, detail: Option<&str>, reference: Option<&str>| {
+        TimelineEntry {
+            at: ago(old),
+            lane: lane.into(),
+            what: what.into(),
+            detail: detail.map(Into::into),
+            reference: reference.map(Into::into),
+            money: None,
+        }
     };
     RecordFacts {
         detail: RecordDetail {
-            provider_key: Some(ProviderKey::new(format!("pay:{}:{}", record.id.scope, record.id.key))),
+            provider_key: Some(ProviderKey::new(format!(
+                "pay:{}:{}",
+                record.id.scope, record.id.key
+            ))),
             record: record.clone(),
             fingerprint: Some("9b1e44c2aa".into()),
             response_code: None,
@@ -500,7 +695,13 @@ pub fn record_facts(record: &Record, at: Instant) -> RecordFacts {
         evidence: vec![],
         timeline: Answer::known(
             vec![
-                line(1332, "record", "lease taken, attempt 1", Some("by pod-a, for 30 s, lost"), None),
+                line(
+                    1332,
+                    "record",
+                    "lease taken, attempt 1",
+                    Some("by pod-a, for 30 s, lost"),
+                    None,
+                ),
                 line(
                     1331,
                     "provider",
@@ -509,10 +710,28 @@ pub fn record_facts(record: &Record, at: Instant) -> RecordFacts {
                     None,
                 ),
                 line(1301, "provider", "charge timeout", Some("acme-psp"), None),
-                line(1301, "record", "payment pending to unknown", Some("by pod-a, provider timeout"), None),
-                line(1296, "client", "sent POST /payments", Some("fingerprint 9b1e44c2aa"), None),
+                line(
+                    1301,
+                    "record",
+                    "payment pending to unknown",
+                    Some("by pod-a, provider timeout"),
+                    None,
+                ),
+                line(
+                    1296,
+                    "client",
+                    "sent POST /payments",
+                    Some("fingerprint 9b1e44c2aa"),
+                    None,
+                ),
                 line(1296, "api", "answered 409", Some("pod-b, 0 ms"), None),
-                line(660, "record", "lease taken, attempt 3", Some("by recoverer, for 30 s, timed out"), None),
+                line(
+                    660,
+                    "record",
+                    "lease taken, attempt 3",
+                    Some("by recoverer, for 30 s, timed out"),
+                    None,
+                ),
             ],
             at,
         ),

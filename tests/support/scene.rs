@@ -77,7 +77,9 @@ pub fn by_hand() -> ServiceOptions {
     ServiceOptions {
         lease: Duration::from_secs(1),
         provider_timeout: Duration::from_millis(300),
-        recoverer: Recoverer::Off { why: "tests recover by hand" },
+        recoverer: Recoverer::Off {
+            why: "tests recover by hand",
+        },
         ..ServiceOptions::default()
     }
 }
@@ -91,7 +93,9 @@ impl Scene {
         static TEMPLATE: OnceCell<LabDatabase> = OnceCell::const_new();
         let mut database = prepared(cluster, &TEMPLATE, purpose, async |database| {
             let owner = database.admin_options();
-            Service::create_schema(&owner, ServiceBehaviour::CORRECT).await.expect("the tables");
+            Service::create_schema(&owner, ServiceBehaviour::CORRECT)
+                .await
+                .expect("the tables");
             install_unstuck(database).await;
             let mut admin = owner.connect().await.expect("a connection");
             witness::install(&mut admin).await;
@@ -100,13 +104,34 @@ impl Scene {
         .await;
         let owner = database.admin_options();
         let provider = LabProvider::start(7).await.expect("a provider");
-        let recoverer = Service::recoverer_login(&mut database).await.expect("a login for the recoverer");
-        let options = ServiceOptions { recoverer_as: Some(recoverer), ..options };
-        let service = Service::start(&owner, &provider.url(), &options).await.expect("a service");
-        let client = reqwest::Client::builder().no_proxy().pool_max_idle_per_host(0).build().expect("a client");
+        let recoverer = Service::recoverer_login(&mut database)
+            .await
+            .expect("a login for the recoverer");
+        let options = ServiceOptions {
+            recoverer_as: Some(recoverer),
+            ..options
+        };
+        let service = Service::start(&owner, &provider.url(), &options)
+            .await
+            .expect("a service");
+        let client = reqwest::Client::builder()
+            .no_proxy()
+            .pool_max_idle_per_host(0)
+            .build()
+            .expect("a client");
         let log = LogGuard::over(cluster);
-        let looking = PgPoolOptions::new().max_connections(3).connect_lazy_with(owner);
-        Self { service, provider, database, log, client, looking, closed: Closed::NotYet }
+        let looking = PgPoolOptions::new()
+            .max_connections(3)
+            .connect_lazy_with(owner);
+        Self {
+            service,
+            provider,
+            database,
+            log,
+            client,
+            looking,
+            closed: Closed::NotYet,
+        }
     }
 
     pub fn desk(&self) -> ProviderControl {
@@ -115,24 +140,36 @@ impl Scene {
 
     /// A superuser's connection.
     pub async fn admin(&self) -> PgConnection {
-        self.database.admin_options().connect().await.expect("a connection")
+        self.database
+            .admin_options()
+            .connect()
+            .await
+            .expect("a connection")
     }
 
     /// Runs a statement as the superuser.
     pub async fn run(&self, script: &str) {
-        sql::run(&mut self.admin().await, script).await.unwrap_or_else(|error| panic!("{script}: {error}"));
+        sql::run(&mut self.admin().await, script)
+            .await
+            .unwrap_or_else(|error| panic!("{script}: {error}"));
     }
 
     /// One number as the superuser sees it.
     pub async fn number(&self, query: &str) -> i64 {
         let query = AssertSqlSafe(query.to_owned());
-        sqlx::query_scalar(query).fetch_one(&self.looking).await.expect("one number")
+        sqlx::query_scalar(query)
+            .fetch_one(&self.looking)
+            .await
+            .expect("one number")
     }
 
     /// One text as the superuser sees it.
     pub async fn text(&self, query: &str) -> String {
         let query = AssertSqlSafe(query.to_owned());
-        sqlx::query_scalar(query).fetch_one(&self.looking).await.expect("one text")
+        sqlx::query_scalar(query)
+            .fetch_one(&self.looking)
+            .await
+            .expect("one text")
     }
 
     /// A client's attempt, first or again: the HTTP status; `None` when nobody answered.
@@ -156,18 +193,24 @@ impl Scene {
                 &json!({"order_id": stuck.order, "amount": stuck.amount, "currency": currency, "customer_id": "cus_1"}),
             );
         let answer = request.send().await.ok()?;
-        Some(Told { code: answer.status().as_u16(), fresh: !answer.headers().contains_key("idempotent-replayed") })
+        Some(Told {
+            code: answer.status().as_u16(),
+            fresh: !answer.headers().contains_key("idempotent-replayed"),
+        })
     }
 
     /// A pod's call that was under way for very long: the provider gets it now.
     pub async fn charge_directly(&self, stuck: &Stuck) {
-        self.charge_with(&format!("pay:{}:{}", stuck.id.scope, stuck.id.key), stuck).await;
+        self.charge_with(&format!("pay:{}:{}", stuck.id.scope, stuck.id.key), stuck)
+            .await;
     }
 
     /// A charge for the record's payment with any provider key.
     pub async fn charge_with(&self, provider_key: &str, stuck: &Stuck) {
         let key = sql::literal(stuck.id.key.as_str());
-        let payment = self.text(&format!("SELECT id FROM payments WHERE key = {key}")).await;
+        let payment = self
+            .text(&format!("SELECT id FROM payments WHERE key = {key}"))
+            .await;
         let request = self
             .client
             .post(format!("{}/v1/charges", self.provider.url()))
@@ -179,29 +222,68 @@ impl Scene {
 
     /// One record in a currency of its own whose charge was made and whose answer was lost, with an expired lease.
     pub async fn stuck_in(&self, currency: &str, key: &str, order: &str, amount: i64) -> Stuck {
-        let stuck = Stuck { id: RecordId::new("shop-eu", key), order: order.to_owned(), amount };
-        self.desk().destine(order, ChargeScript { answer: Answer::Lost, ..ChargeScript::default() });
-        let told = self.told_in(currency, 0, &stuck).await.map(|told| told.code);
+        let stuck = Stuck {
+            id: RecordId::new("shop-eu", key),
+            order: order.to_owned(),
+            amount,
+        };
+        self.desk().destine(
+            order,
+            ChargeScript {
+                answer: Answer::Lost,
+                ..ChargeScript::default()
+            },
+        );
+        let told = self
+            .told_in(currency, 0, &stuck)
+            .await
+            .map(|told| told.code);
         assert_eq!(told, Some(503), "the answer was to be lost");
-        assert!(self.desk().wait_for_charge(order, PATIENCE).await, "{stuck:?} was charged");
+        assert!(
+            self.desk().wait_for_charge(order, PATIENCE).await,
+            "{stuck:?} was charged"
+        );
         self.until_expired(&stuck.id).await;
         stuck
     }
 
     /// Records whose charge was made and whose answer was lost, with expired leases.
     pub async fn stuck(&self, count: usize) -> Vec<Stuck> {
-        let fate = ChargeScript { answer: Answer::Lost, ..ChargeScript::default() };
-        self.stuck_as((0..count).map(|nth| (format!("K{nth:03}-ABCD"), format!("ord_{nth}"), fate.clone()))).await
+        let fate = ChargeScript {
+            answer: Answer::Lost,
+            ..ChargeScript::default()
+        };
+        self.stuck_as((0..count).map(|nth| {
+            (
+                format!("K{nth:03}-ABCD"),
+                format!("ord_{nth}"),
+                fate.clone(),
+            )
+        }))
+        .await
     }
 
     /// The same, without waiting for the leases.
     pub async fn lost(&self, count: usize) -> Vec<Stuck> {
-        let fate = ChargeScript { answer: Answer::Lost, ..ChargeScript::default() };
-        self.begin((0..count).map(|nth| (format!("K{nth:03}-ABCD"), format!("ord_{nth}"), fate.clone()))).await
+        let fate = ChargeScript {
+            answer: Answer::Lost,
+            ..ChargeScript::default()
+        };
+        self.begin((0..count).map(|nth| {
+            (
+                format!("K{nth:03}-ABCD"),
+                format!("ord_{nth}"),
+                fate.clone(),
+            )
+        }))
+        .await
     }
 
     /// One record per key, order and fate, all stuck with an expired lease.
-    pub async fn stuck_as(&self, cast: impl Iterator<Item = (String, String, ChargeScript)>) -> Vec<Stuck> {
+    pub async fn stuck_as(
+        &self,
+        cast: impl Iterator<Item = (String, String, ChargeScript)>,
+    ) -> Vec<Stuck> {
         let records = self.begin(cast).await;
         for stuck in &records {
             self.until_expired(&stuck.id).await;
@@ -209,9 +291,21 @@ impl Scene {
         records
     }
 
-    async fn begin(&self, cast: impl Iterator<Item = (String, String, ChargeScript)>) -> Vec<Stuck> {
+    async fn begin(
+        &self,
+        cast: impl Iterator<Item = (String, String, ChargeScript)>,
+    ) -> Vec<Stuck> {
         let cast: Vec<(Stuck, ChargeScript)> = cast
-            .map(|(key, order, fate)| (Stuck { id: RecordId::new("shop-eu", key), order, amount: 4_250 }, fate))
+            .map(|(key, order, fate)| {
+                (
+                    Stuck {
+                        id: RecordId::new("shop-eu", key),
+                        order,
+                        amount: 4_250,
+                    },
+                    fate,
+                )
+            })
             .collect();
         // A few at a time: a pod that is slower than its own lease sends nothing, and there is nothing to lose.
         for some in cast.chunks(6) {
@@ -223,7 +317,10 @@ impl Scene {
         }
         for (stuck, fate) in &cast {
             if fate.answer == Answer::Lost {
-                assert!(self.desk().wait_for_charge(&stuck.order, PATIENCE).await, "{stuck:?} was charged");
+                assert!(
+                    self.desk().wait_for_charge(&stuck.order, PATIENCE).await,
+                    "{stuck:?} was charged"
+                );
             }
         }
         cast.into_iter().map(|(stuck, _)| stuck).collect()
@@ -239,7 +336,9 @@ impl Scene {
                 }
             }
         };
-        tokio::time::timeout(PATIENCE, losing).await.expect("an answer that is lost");
+        tokio::time::timeout(PATIENCE, losing)
+            .await
+            .expect("an answer that is lost");
     }
 
     /// Waits until nobody holds a record that is processing.
@@ -258,7 +357,10 @@ impl Scene {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
         };
-        assert!(tokio::time::timeout(PATIENCE, look).await.is_ok(), "never {wanted}: {query}");
+        assert!(
+            tokio::time::timeout(PATIENCE, look).await.is_ok(),
+            "never {wanted}: {query}"
+        );
     }
 
     /// Cuts connections until there was at least one to cut.
@@ -268,7 +370,10 @@ impl Scene {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        assert!(tokio::time::timeout(PATIENCE, cutting).await.is_ok(), "there was never a connection to cut");
+        assert!(
+            tokio::time::timeout(PATIENCE, cutting).await.is_ok(),
+            "there was never a connection to cut"
+        );
     }
 
     /// A login of an operator.
@@ -277,7 +382,10 @@ impl Scene {
     }
 
     pub async fn login_in(&mut self, name: &str, group: &str) -> Login {
-        self.database.create_login(name, &[group]).await.expect("a login")
+        self.database
+            .create_login(name, &[group])
+            .await
+            .expect("a login")
     }
 
     pub fn options(&self, login: &Login) -> PgConnectOptions {
@@ -286,7 +394,11 @@ impl Scene {
 
     /// A connection with an operator's login that is not the console's.
     pub async fn raw(&self, login: &Login) -> PgConnection {
-        self.options(login).application_name(RAW).connect().await.expect("a connection")
+        self.options(login)
+            .application_name(RAW)
+            .connect()
+            .await
+            .expect("a connection")
     }
 
     /// What a console is made with here. The patience is wide: these machines are slow and shared.
@@ -329,7 +441,8 @@ impl Scene {
     /// The log of one record: `intent adopt, outcome adopt done`.
     pub async fn story(&self, id: &RecordId) -> String {
         let query = "SELECT coalesce(string_agg(concat_ws(' ', entry, action, result), ', ' ORDER BY id), '') FROM unstuck.action_log WHERE key = ";
-        self.text(&format!("{query}{}", sql::literal(id.key.as_str()))).await
+        self.text(&format!("{query}{}", sql::literal(id.key.as_str())))
+            .await
     }
 
     /// Looks at everything the consoles did, and takes the scene away. Gives what the triggers saw.
@@ -338,29 +451,45 @@ impl Scene {
         let mut admin = self.admin().await;
         for application in [store::options::APPLICATION, RAW] {
             let seen = witness::seen(&mut admin, application).await;
-            assert!(seen.broken.is_empty(), "{application} changed what it may not: {:#?}", seen.broken);
+            assert!(
+                seen.broken.is_empty(),
+                "{application} changed what it may not: {:#?}",
+                seen.broken
+            );
         }
         let open = "SELECT count(*) FROM unstuck.log_check WHERE NOT intact OR NOT follows";
         assert_eq!(self.number(open).await, 0, "the log's chain is whole");
         let asked = self.desk().access_log();
         let wrong: Vec<_> = asked
             .iter()
-            .filter(|access| !access.client.starts_with("payment-service/") && access.method != "GET")
+            .filter(|access| {
+                !access.client.starts_with("payment-service/") && access.method != "GET"
+            })
             .collect();
-        assert!(wrong.is_empty(), "the provider was sent more than GET: {wrong:?}");
+        assert!(
+            wrong.is_empty(),
+            "the provider was sent more than GET: {wrong:?}"
+        );
         self.log.look(|_| ());
         witness::seen(&mut admin, store::options::APPLICATION).await
     }
 
     /// How often the provider was asked by a console.
     pub fn asked_by_consoles(&self) -> usize {
-        self.desk().access_log().iter().filter(|access| access.client.starts_with("unstuck/")).count()
+        self.desk()
+            .access_log()
+            .iter()
+            .filter(|access| access.client.starts_with("unstuck/"))
+            .count()
     }
 }
 
 impl Drop for Scene {
     fn drop(&mut self) {
-        assert!(self.closed == Closed::Done || std::thread::panicking(), "a scene ends with close()");
+        assert!(
+            self.closed == Closed::Done || std::thread::panicking(),
+            "a scene ends with close()"
+        );
     }
 }
 
@@ -390,18 +519,39 @@ impl Console {
         let port: Arc<PgStore> = store.clone();
         let (keep, slot) = watch::channel(Some(port));
         let provider: Arc<HttpProvider> = Arc::new(adapter);
-        let hands = EffectRunner::new(slot, vec![provider], context.clone(), Arc::new(Notify::new()), send);
-        Self { store, context, hands, answers, _keep: keep }
+        let hands = EffectRunner::new(
+            slot,
+            vec![provider],
+            context.clone(),
+            Arc::new(Notify::new()),
+            send,
+        );
+        Self {
+            store,
+            context,
+            hands,
+            answers,
+            _keep: keep,
+        }
     }
 
     /// The record, read again.
     pub async fn read(&self, stuck: &Stuck) -> RecordFacts {
-        self.store.record_facts(&stuck.id).await.expect("a reading").expect("the record")
+        self.store
+            .record_facts(&stuck.id)
+            .await
+            .expect("a reading")
+            .expect("the record")
     }
 
     /// A plan on a fresh reading.
     pub async fn plan(&self, request: Request, stuck: &Stuck) -> Result<Plan, Refused> {
-        draw(request, &self.read(stuck).await, &self.context, clock::now())
+        draw(
+            request,
+            &self.read(stuck).await,
+            &self.context,
+            clock::now(),
+        )
     }
 
     /// A plan on one reading, armed on another, by a person who types everything right.
@@ -412,9 +562,21 @@ impl Console {
 
     /// The same where the database may not answer: the person tries again later.
     pub async fn armed_if_read(&self, request: Request, id: &RecordId) -> Option<Armed> {
-        let plan = draw(request, &self.store.record_facts(id).await.ok()??, &self.context, clock::now()).ok()?;
+        let plan = draw(
+            request,
+            &self.store.record_facts(id).await.ok()??,
+            &self.context,
+            clock::now(),
+        )
+        .ok()?;
         let words = words(&plan);
-        plan.arm(&self.store.record_facts(id).await.ok()??, &words, &self.context, clock::now()).ok()
+        plan.arm(
+            &self.store.record_facts(id).await.ok()??,
+            &words,
+            &self.context,
+            clock::now(),
+        )
+        .ok()
     }
 
     /// Arms a plan on a fresh reading.
@@ -437,7 +599,8 @@ impl Console {
 
     /// Sends a step of an approval, and reads the record back.
     pub async fn consent(&mut self, consent: ApprovalAction) -> Box<Acted> {
-        self.send(Effect::ApprovalAction(Run(1), Box::new(consent))).await
+        self.send(Effect::ApprovalAction(Run(1), Box::new(consent)))
+            .await
     }
 
     /// Reads what a screen wants to read.
@@ -449,7 +612,9 @@ impl Console {
     async fn send(&mut self, effect: Effect) -> Box<Acted> {
         self.hands.start(effect, Keeping::Stored);
         loop {
-            if let Msg::Guard(_, GuardMsg::Acted(acted)) = self.answers.recv().await.expect("the hands live") {
+            if let Msg::Guard(_, GuardMsg::Acted(acted)) =
+                self.answers.recv().await.expect("the hands live")
+            {
                 return acted;
             }
         }
@@ -459,20 +624,32 @@ impl Console {
     pub async fn look_up(&mut self, stuck: &Stuck) {
         let armed = self.armed(Request::LookUp, stuck).await.expect("a look-up");
         let acted = self.act(armed).await;
-        assert!(matches!(acted.outcome, Outcome::Done { .. }), "{:?}", acted.outcome);
+        assert!(
+            matches!(acted.outcome, Outcome::Done { .. }),
+            "{:?}",
+            acted.outcome
+        );
     }
 
     /// Waits until every charge that was asked for is visible at its provider: before that, neither "not found"
     /// nor a declined attempt says that there is no other charge.
     pub async fn settled(&self) {
-        let settle = self.context.terms.values().map(|terms| terms.settle.0).max().unwrap_or(0);
+        let settle = self
+            .context
+            .terms
+            .values()
+            .map(|terms| terms.settle.0)
+            .max()
+            .unwrap_or(0);
         pause(settle + self.context.policy.skew.0).await;
     }
 
     /// Looks up and makes a resume ready to be sent.
     pub async fn ready(&mut self, stuck: &Stuck) -> Armed {
         self.look_up(stuck).await;
-        self.armed(Request::Resume, stuck).await.unwrap_or_else(|refused| panic!("{stuck:?}: {refused}"))
+        self.armed(Request::Resume, stuck)
+            .await
+            .unwrap_or_else(|refused| panic!("{stuck:?}: {refused}"))
     }
 
     /// Looks up and resumes.
@@ -509,13 +686,19 @@ pub struct Answered {
 /// Calls a guarded function with any order at all, as no console would.
 pub async fn call(connection: &mut PgConnection, function: &str, order: &Value) -> Answered {
     let text = format!("SELECT outcome, why, log_id, read_back FROM unstuck.{function}($1::jsonb)");
-    let row: (String, Option<String>, Option<i64>, Option<Value>) = sqlx::query_as(AssertSqlSafe(text))
-        .bind(order)
-        .fetch_one(connection)
-        .await
-        .unwrap_or_else(|error| panic!("{function}: {error}"));
+    let row: (String, Option<String>, Option<i64>, Option<Value>) =
+        sqlx::query_as(AssertSqlSafe(text))
+            .bind(order)
+            .fetch_one(connection)
+            .await
+            .unwrap_or_else(|error| panic!("{function}: {error}"));
     let (outcome, why, log_id, read_back) = row;
-    Answered { outcome, why: why.unwrap_or_default(), log_id, read_back: read_back.unwrap_or(Value::Null) }
+    Answered {
+        outcome,
+        why: why.unwrap_or_default(),
+        log_id,
+        read_back: read_back.unwrap_or(Value::Null),
+    }
 }
 
 /// An intent for an order, and the order that follows it.
@@ -528,6 +711,16 @@ pub async fn intended(connection: &mut PgConnection, mut order: Value) -> Value 
 
 pub fn adapter_at(url: &str) -> HttpProvider {
     let adapter = ::provider::built_in("lab").expect("the lab's adapter");
-    let adapter = adapter.named(ProviderName::new(PROVIDER)).at(url.to_owned());
-    HttpProvider::open(adapter, &|_| None, Limits { per_second: 500, ..Limits::default() }).expect("an adapter")
+    let adapter = adapter
+        .named(ProviderName::new(PROVIDER))
+        .at(url.to_owned());
+    HttpProvider::open(
+        adapter,
+        &|_| None,
+        Limits {
+            per_second: 500,
+            ..Limits::default()
+        },
+    )
+    .expect("an adapter")
 }

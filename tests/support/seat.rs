@@ -29,7 +29,13 @@ impl Seat {
     }
 
     /// The same for somebody else, where the database is of another kind.
-    pub fn for_login(cluster: &Cluster, scene: &Scene, login: &Login, operator: &str, kind: &str) -> Option<Self> {
+    pub fn for_login(
+        cluster: &Cluster,
+        scene: &Scene,
+        login: &Login,
+        operator: &str,
+        kind: &str,
+    ) -> Option<Self> {
         let (port, _) = cluster.loopback()?;
         let folder = tempfile::tempdir().expect("a folder");
         let config = format!(
@@ -39,18 +45,33 @@ impl Seat {
         );
         fs::write(folder.path().join("unstuck.toml"), config).expect("a configuration");
         // Nothing in the lab is live, and production takes nothing else: an adapter that does not tell.
-        let adapter = include_str!("../../crates/provider/src/lab.toml").replace("live = \"/livemode\"\n", "");
+        let adapter = include_str!("../../crates/provider/src/lab.toml")
+            .replace("live = \"/livemode\"\n", "");
         fs::write(folder.path().join("lab.toml"), adapter).expect("an adapter");
         let name = scene.database.name();
-        let address = format!("postgres://{}:{}@127.0.0.1:{port}/{name}?sslmode=disable", login.name, login.password);
-        Some(Self { folder, address, operator: operator.to_owned() })
+        let address = format!(
+            "postgres://{}:{}@127.0.0.1:{port}/{name}?sslmode=disable",
+            login.name, login.password
+        );
+        Some(Self {
+            folder,
+            address,
+            operator: operator.to_owned(),
+        })
     }
 
     /// What `unstuck check` says here, with these arguments.
     pub fn check(&self, args: &[&str]) -> String {
         let mut check = std::process::Command::new(binary());
-        check.arg("check").args(args).current_dir(self.folder.path()).env_clear();
-        let said = check.env("UNSTUCK_DATABASE_URL", &self.address).output().expect("an answer");
+        check
+            .arg("check")
+            .args(args)
+            .current_dir(self.folder.path())
+            .env_clear();
+        let said = check
+            .env("UNSTUCK_DATABASE_URL", &self.address)
+            .output()
+            .expect("an answer");
         String::from_utf8_lossy(&said.stdout).into_owned()
     }
 
@@ -74,9 +95,14 @@ impl Seat {
     #[track_caller]
     pub fn sit_with(&self, variables: &[(&str, &str)]) -> Pty {
         let launch = Launch::unstuck(&["--act", "--poll", "1"]).folder(self.folder.path());
-        let launch = launch.env("UNSTUCK_DATABASE_URL", &self.address).env("UNSTUCK_OPERATOR", &self.operator);
+        let launch = launch
+            .env("UNSTUCK_DATABASE_URL", &self.address)
+            .env("UNSTUCK_OPERATOR", &self.operator);
         let launch = launch.size(120, 32);
-        let mut pty = variables.iter().fold(launch, |launch, (name, value)| launch.env(name, *value)).start();
+        let mut pty = variables
+            .iter()
+            .fold(launch, |launch, (name, value)| launch.env(name, *value))
+            .start();
         pty.wait_for("1 Overview");
         pty.wait_for(r"data \d s old");
         pty
@@ -132,7 +158,11 @@ pub fn send_the_resume(pty: &mut Pty) {
     pty.press(Key::Enter);
     step(pty, "not yet the same");
     let phrase = Regex::new(r"demo shop-eu \S+ EUR [\d.]+").expect("a pattern");
-    let phrase = phrase.find(&pty.screen()).expect("a phrase on the screen").as_str().to_owned();
+    let phrase = phrase
+        .find(&pty.screen())
+        .expect("a phrase on the screen")
+        .as_str()
+        .to_owned();
     pty.type_text(&phrase);
     step(pty, "the same: Enter runs it");
     pty.press(Key::Enter);

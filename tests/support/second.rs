@@ -77,7 +77,12 @@ pub fn asked(look: &str) -> Console {
 /// At the page that says what goes to a second person.
 pub fn about_to_ask(look: &str) -> Console {
     let mut console = looked_up(look);
-    console.keys("2<Enter>ar<Enter>").write(REASON).keys("<Tab>").write("INC-2291").keys("<Enter>");
+    console
+        .keys("2<Enter>ar<Enter>")
+        .write(REASON)
+        .keys("<Tab>")
+        .write("INC-2291")
+        .keys("<Enter>");
     console
 }
 
@@ -100,7 +105,11 @@ pub fn reads_it(look: &str) -> Console {
 pub fn hostile_request(look: &str) -> Console {
     let mut console = asked(look);
     let evil = "\u{202e}\u{1b}]52;c;aGk=\u{7}\u{200b}yes\u{2028}done\n";
-    for request in console.records.values_mut().flat_map(|dossier| &mut dossier.approvals) {
+    for request in console
+        .records
+        .values_mut()
+        .flat_map(|dossier| &mut dossier.approvals)
+    {
         request.operator = Operator::new(format!("kim{evil}"));
         request.session_user = format!("ops{evil}");
         request.reason = evil.repeat(9);
@@ -112,7 +121,9 @@ pub fn hostile_request(look: &str) -> Console {
             plan.wording.will_not = evil.to_owned();
             plan.wording.relies_on = vec![evil.to_owned(); 3];
             plan.need = Need::Yes(evil.to_owned());
-            plan.promises.push(PlanLine::AskProvider { provider: evil.to_owned() });
+            plan.promises.push(PlanLine::AskProvider {
+                provider: evil.to_owned(),
+            });
         }
     }
     sits_down(&mut console, "lee");
@@ -156,7 +167,10 @@ pub fn unanswered(look: &str) -> Console {
 /// lee has said yes, and dana is back.
 pub fn approved(look: &str) -> Console {
     let mut console = looked_up_too(look);
-    console.keys("A").write(&format!("approve {PHRASE}")).keys("<Enter>");
+    console
+        .keys("A")
+        .write(&format!("approve {PHRASE}"))
+        .keys("<Enter>");
     sits_down(&mut console, "dana");
     console
 }
@@ -171,17 +185,30 @@ pub const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
 pub fn consented(dossier: &mut RecordFacts, order: &Command, login: &str, at: Instant) {
     match (order.action, order.request) {
         ("ask", _) => {
-            let number = dossier.approvals.first().map_or(12, |newest| newest.number.0 + 1);
-            dossier.approvals.insert(0, request_of(dossier, order, login, ApprovalId(number), at));
+            let number = dossier
+                .approvals
+                .first()
+                .map_or(12, |newest| newest.number.0 + 1);
+            dossier
+                .approvals
+                .insert(0, request_of(dossier, order, login, ApprovalId(number), at));
         }
         ("withdraw", None) => {
-            for resume in dossier.resumes.iter_mut().filter(|resume| Some(resume.number) == order.resume) {
+            for resume in dossier
+                .resumes
+                .iter_mut()
+                .filter(|resume| Some(resume.number) == order.resume)
+            {
                 resume.state = ResumeState::Withdrawn;
                 resume.state_at = at;
             }
         }
         (word, request) => {
-            for one in dossier.approvals.iter_mut().filter(|one| Some(one.number) == request) {
+            for one in dossier
+                .approvals
+                .iter_mut()
+                .filter(|one| Some(one.number) == request)
+            {
                 one.state = match word {
                     "approve" => ApprovalState::Approved,
                     "refuse" => ApprovalState::Refused,
@@ -214,7 +241,12 @@ pub fn handed_back(dossier: &RecordFacts, at: Instant) -> ResumeRequest {
     let record = &dossier.detail.record;
     let asked = dossier.approvals.first().expect("a request for approval");
     ResumeRequest {
-        number: ResumeId(dossier.resumes.first().map_or(7, |newest| newest.number.0 + 1)),
+        number: ResumeId(
+            dossier
+                .resumes
+                .first()
+                .map_or(7, |newest| newest.number.0 + 1),
+        ),
         at,
         id: record.id.clone(),
         order: record.order.clone(),
@@ -234,7 +266,13 @@ pub fn handed_back(dossier: &RecordFacts, at: Instant) -> ResumeRequest {
     }
 }
 
-fn request_of(dossier: &RecordFacts, order: &Command, login: &str, number: ApprovalId, at: Instant) -> ApprovalRequest {
+fn request_of(
+    dossier: &RecordFacts,
+    order: &Command,
+    login: &str,
+    number: ApprovalId,
+    at: Instant,
+) -> ApprovalRequest {
     let record = &dossier.detail.record;
     let action = order.for_action.unwrap_or_default();
     ApprovalRequest {

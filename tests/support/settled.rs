@@ -9,23 +9,34 @@ use super::scenario::{ago, stuck_records};
 /// Two reports that agree with our books, whatever breaks are put beside them.
 pub fn matching() -> Reconciliation {
     let of = |minor| [Money::new(minor, "EUR")].into_iter().collect();
-    let report = |hash: &str, name: &str, provider: &str, lines: u64, matched: u64, hours: u64| Report {
-        hash: hash.repeat(64),
-        name: name.into(),
-        provider: ProviderName::new(provider),
-        lines,
-        matched,
-        loaded_at: ago(hours * 3_600),
-        from: Some(ago(hours * 3_600 + 86_400)),
-        to: Some(ago(hours * 3_600)),
-        ours: of(120_644_022),
-        theirs: of(120_632_734),
-        stated: None,
-    };
-    let mut first = report("a", "settlement-2026-11-29.csv", "acme-psp", 41_206, 41_206, 5);
+    let report =
+        |hash: &str, name: &str, provider: &str, lines: u64, matched: u64, hours: u64| Report {
+            hash: hash.repeat(64),
+            name: name.into(),
+            provider: ProviderName::new(provider),
+            lines,
+            matched,
+            loaded_at: ago(hours * 3_600),
+            from: Some(ago(hours * 3_600 + 86_400)),
+            to: Some(ago(hours * 3_600)),
+            ours: of(120_644_022),
+            theirs: of(120_632_734),
+            stated: None,
+        };
+    let mut first = report(
+        "a",
+        "settlement-2026-11-29.csv",
+        "acme-psp",
+        41_206,
+        41_206,
+        5,
+    );
     let second = report("b", "payout-28.csv", "beta-pay", 812, 812, 29);
     first.stated = Some(of(120_632_734));
-    Reconciliation { reports: vec![first, second], breaks: vec![] }
+    Reconciliation {
+        reports: vec![first, second],
+        breaks: vec![],
+    }
 }
 
 /// The same with four breaks of four kinds, two of them older than a day.
@@ -58,14 +69,20 @@ pub fn breaks() -> Reconciliation {
     if let Some(report) = all.reports.first_mut() {
         report.matched = 41_204;
     }
-    Reconciliation { breaks: vec![known, missing, amount, currency], ..all }
+    Reconciliation {
+        breaks: vec![known, missing, amount, currency],
+        ..all
+    }
 }
 
 /// The same with a report and a break whose every text tries to be something else, and amounts at the end of numbers.
 pub fn hostile_breaks() -> Reconciliation {
     let mut all = breaks();
     if let Some(report) = all.reports.first_mut() {
-        report.name = format!("\u{1b}]0;title\u{7}{}\u{202e}vsc.exe", "settlement".repeat(40));
+        report.name = format!(
+            "\u{1b}]0;title\u{7}{}\u{202e}vsc.exe",
+            "settlement".repeat(40)
+        );
         report.matched = u64::MAX;
     }
     if let Some(evil) = all.breaks.get_mut(1) {

@@ -53,7 +53,10 @@ impl Source {
 
     /// The crate a file belongs to: `crates/store/src/rows.rs` is of `store`, `src/shell/run.rs` of `unstuck`.
     pub fn room(&self) -> &str {
-        let inside = self.path.strip_prefix("crates/").and_then(|rest| rest.split('/').next());
+        let inside = self
+            .path
+            .strip_prefix("crates/")
+            .and_then(|rest| rest.split('/').next());
         inside.unwrap_or("unstuck")
     }
 
@@ -76,7 +79,10 @@ pub fn line_of(view: &str, offset: usize) -> usize {
 
 /// Every match of `pattern` in `view`, as (line, text).
 pub fn hits(view: &str, pattern: &Regex) -> Vec<(usize, String)> {
-    pattern.find_iter(view).map(|m| (line_of(view, m.start()), m.as_str().trim().to_owned())).collect()
+    pattern
+        .find_iter(view)
+        .map(|m| (line_of(view, m.start()), m.as_str().trim().to_owned()))
+        .collect()
 }
 
 /// All Rust files of all crates, with paths from `root`. Build scripts are none of them.
@@ -92,23 +98,38 @@ pub fn rust_files(root: &Path) -> Vec<Source> {
 
 /// Marks the files that their parents (or the parents of those) declare under `#[cfg(test)]`.
 pub fn told_apart(sources: Vec<Source>) -> Vec<Source> {
-    let declared = Regex::new(r"#\[cfg\((?:test|any\(test[^\]]*)\)\]\s*(?:pub(?:\(\w+\))?\s+)?mod\s+(\w+)\s*;")
-        .expect("a valid pattern");
+    let declared = Regex::new(
+        r"#\[cfg\((?:test|any\(test[^\]]*)\)\]\s*(?:pub(?:\(\w+\))?\s+)?mod\s+(\w+)\s*;",
+    )
+    .expect("a valid pattern");
     let roots: Vec<String> = sources
         .iter()
         .flat_map(|parent| {
             let folder = parent.path.trim_end_matches(".rs").trim_end_matches("/lib");
             let names = declared.captures_iter(&parent.text);
-            names.map(move |c| format!("{folder}/{}", &c[1])).collect::<Vec<_>>()
+            names
+                .map(move |c| format!("{folder}/{}", &c[1]))
+                .collect::<Vec<_>>()
         })
         .collect();
     let hidden = |path: &str| {
         let module = path.trim_end_matches(".rs");
-        roots
-            .iter()
-            .any(|root| module.strip_prefix(root.as_str()).is_some_and(|rest| rest.is_empty() || rest.starts_with('/')))
+        roots.iter().any(|root| {
+            module
+                .strip_prefix(root.as_str())
+                .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        })
     };
-    sources.into_iter().map(|source| if hidden(&source.path) { source.into_test() } else { source }).collect()
+    sources
+        .into_iter()
+        .map(|source| {
+            if hidden(&source.path) {
+                source.into_test()
+            } else {
+                source
+            }
+        })
+        .collect()
 }
 
 /// Paths (from `root`, sorted) of all files below `dir` whose name ends in `.ending`.
@@ -199,7 +220,9 @@ fn raw_string(chars: &[char], at: usize) -> Option<(usize, Range<usize>)> {
     if chars.get(open) != Some(&'"') {
         return None;
     }
-    let close: Vec<char> = std::iter::once('"').chain(std::iter::repeat_n('#', hashes)).collect();
+    let close: Vec<char> = std::iter::once('"')
+        .chain(std::iter::repeat_n('#', hashes))
+        .collect();
     let end = find(chars, open + 1, &close);
     Some((end + close.len(), open + 1..end))
 }
@@ -229,7 +252,9 @@ fn block_comment_end(chars: &[char], from: usize) -> usize {
 }
 
 fn find(chars: &[char], from: usize, what: &[char]) -> usize {
-    (from..chars.len()).find(|at| chars[*at..].starts_with(what)).unwrap_or(chars.len())
+    (from..chars.len())
+        .find(|at| chars[*at..].starts_with(what))
+        .unwrap_or(chars.len())
 }
 
 fn blank(view: &mut [char], range: Range<usize>) {
@@ -305,7 +330,10 @@ fn tests_inside_a_file_are_left_out() {
 #[test]
 fn a_module_declared_for_tests_is_tests_with_all_below_it() {
     let read = told_apart(vec![
-        Source::new("crates/store/src/gate.rs", "mod walk;\n#[cfg(test)]\nmod evasions;"),
+        Source::new(
+            "crates/store/src/gate.rs",
+            "mod walk;\n#[cfg(test)]\nmod evasions;",
+        ),
         Source::new("crates/store/src/gate/walk.rs", "use a;"),
         Source::new("crates/store/src/gate/evasions.rs", "use b;"),
         Source::new("crates/store/src/gate/evasions/more.rs", "use c;"),
@@ -324,6 +352,12 @@ fn a_file_belongs_to_its_crate() {
     };
     assert_eq!(of("src/lib.rs"), ("unstuck".to_owned(), true));
     assert_eq!(of("src/shell/run.rs"), ("unstuck".to_owned(), false));
-    assert_eq!(of("crates/console/src/lib.rs"), ("console".to_owned(), true));
-    assert_eq!(of("crates/console/src/screen/stuck.rs"), ("console".to_owned(), false));
+    assert_eq!(
+        of("crates/console/src/lib.rs"),
+        ("console".to_owned(), true)
+    );
+    assert_eq!(
+        of("crates/console/src/screen/stuck.rs"),
+        ("console".to_owned(), false)
+    );
 }

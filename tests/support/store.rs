@@ -38,7 +38,9 @@ impl Tables {
     /// Creates the tables, and schema `unstuck` where it is wanted.
     async fn create(self, database: &LabDatabase) {
         let schema = library::text("reference/schema.sql").expect("a schema");
-        let mut admin = PgConnection::connect_with(&database.admin_options()).await.expect("a connection");
+        let mut admin = PgConnection::connect_with(&database.admin_options())
+            .await
+            .expect("a connection");
         sql::run(&mut admin, schema).await.expect("the tables");
         admin.close().await.expect("a goodbye");
         if self == Self::Installed {
@@ -51,7 +53,9 @@ impl Tables {
 pub async fn install_unstuck(database: &LabDatabase) {
     let script = install::script();
     let owner = StoreOptions::new(database.admin_options());
-    install::apply(&owner, &script, &demo()).await.expect("the installation");
+    install::apply(&owner, &script, &demo())
+        .await
+        .expect("the installation");
 }
 
 /// A database of this test's own, a superuser's connection to it, and how the console logs in.
@@ -80,44 +84,77 @@ impl Ground {
     pub async fn on_cluster(cluster: &Cluster, tables: Tables) -> Self {
         let prepare = async |database: &LabDatabase| tables.create(database).await;
         let mut database = prepared(cluster, tables.template(), "a store test", prepare).await;
-        let mut admin = PgConnection::connect_with(&database.admin_options()).await.expect("a connection");
+        let mut admin = PgConnection::connect_with(&database.admin_options())
+            .await
+            .expect("a connection");
         // Not in the template: its times hang on now().
-        sql::run(&mut admin, include_str!("../fixtures/clean.sql")).await.expect("the fixture");
-        let groups: &[&str] = if tables == Tables::Installed { &["unstuck_operator"] } else { &[] };
-        let login = database.create_login("console", groups).await.expect("a login");
+        sql::run(&mut admin, include_str!("../fixtures/clean.sql"))
+            .await
+            .expect("the fixture");
+        let groups: &[&str] = if tables == Tables::Installed {
+            &["unstuck_operator"]
+        } else {
+            &[]
+        };
+        let login = database
+            .create_login("console", groups)
+            .await
+            .expect("a login");
         if tables != Tables::Installed {
-            let grant = format!("GRANT SELECT ON ALL TABLES IN SCHEMA public TO {}", sql::ident(&login.name));
+            let grant = format!(
+                "GRANT SELECT ON ALL TABLES IN SCHEMA public TO {}",
+                sql::ident(&login.name)
+            );
             sql::run(&mut admin, &grant).await.expect("the grant");
         }
         witness::install(&mut admin).await;
-        Self { database, admin, login, _log: LogGuard::over(cluster) }
+        Self {
+            database,
+            admin,
+            login,
+            _log: LogGuard::over(cluster),
+        }
     }
 
     /// Runs a statement as the superuser.
     pub async fn run(&mut self, script: &str) {
-        sql::run(&mut self.admin, script).await.unwrap_or_else(|error| panic!("{script}: {error}"));
+        sql::run(&mut self.admin, script)
+            .await
+            .unwrap_or_else(|error| panic!("{script}: {error}"));
     }
 
     /// Shows new connections the extension and the setting that Citus is known by. No table is distributed by it.
     pub async fn pose_as_citus(&mut self) {
         let name = sql::ident(self.database.name());
-        self.run("INSERT INTO pg_extension VALUES (4000000000, 'citus', 10, 11, false, '12.1-1')").await;
-        self.run(&format!("ALTER DATABASE {name} SET citus.version = '12.1.6'")).await;
+        self.run("INSERT INTO pg_extension VALUES (4000000000, 'citus', 10, 11, false, '12.1-1')")
+            .await;
+        self.run(&format!(
+            "ALTER DATABASE {name} SET citus.version = '12.1.6'"
+        ))
+        .await;
     }
 
     /// One text as the superuser sees it.
     pub async fn text(&mut self, query: &'static str) -> String {
-        sqlx::query_scalar(query).fetch_one(&mut self.admin).await.expect("one text")
+        sqlx::query_scalar(query)
+            .fetch_one(&mut self.admin)
+            .await
+            .expect("one text")
     }
 
     /// One number as the superuser sees it.
     pub async fn number(&mut self, query: &'static str) -> i64 {
-        sqlx::query_scalar(query).fetch_one(&mut self.admin).await.expect("one number")
+        sqlx::query_scalar(query)
+            .fetch_one(&mut self.admin)
+            .await
+            .expect("one number")
     }
 
     /// Another superuser's connection, for locks that are held meanwhile.
     pub async fn other(&self) -> PgConnection {
-        PgConnection::connect_with(&self.database.admin_options()).await.expect("a connection")
+        PgConnection::connect_with(&self.database.admin_options())
+            .await
+            .expect("a connection")
     }
 
     /// What the console logs in with. The patience is wide: these machines are slow and shared.
@@ -136,7 +173,10 @@ impl Ground {
 
     /// The console's login as an address, for the real binary.
     pub fn url(&self) -> String {
-        self.database.login_options(&self.login).to_url_lossy().to_string()
+        self.database
+            .login_options(&self.login)
+            .to_url_lossy()
+            .to_string()
     }
 
     /// The console's login in the hands of a person with a client of their own.
@@ -147,13 +187,18 @@ impl Ground {
     /// Another login in the same hands.
     pub async fn in_psql_as(&self, login: &demo::cluster::Login) -> PgConnection {
         let options = self.database.login_options(login).application_name("psql");
-        PgConnection::connect_with(&options).await.expect("a connection")
+        PgConnection::connect_with(&options)
+            .await
+            .expect("a connection")
     }
 }
 
 /// Where the tests are.
 pub fn demo() -> Environment {
-    Environment { name: "demo".to_owned(), kind: EnvironmentKind::Demo }
+    Environment {
+        name: "demo".to_owned(),
+        kind: EnvironmentKind::Demo,
+    }
 }
 
 /// The policy that `clean.sql` is clean under.

@@ -76,9 +76,18 @@ fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Stripe {
     pub async fn start() -> Self {
-        let state = State { intents: Vec::new(), answers: Vec::new(), account: Account::Usual, card: Card::Good };
+        let state = State {
+            intents: Vec::new(),
+            answers: Vec::new(),
+            account: Account::Usual,
+            card: Card::Good,
+        };
         let state = Arc::new(Mutex::new(state));
-        Self { service: Door::open(&state).await, console: Door::open(&state).await, state }
+        Self {
+            service: Door::open(&state).await,
+            console: Door::open(&state).await,
+            state,
+        }
     }
 
     /// Where the payment service sends its charges.
@@ -93,9 +102,15 @@ impl Stripe {
 
     /// The shipped adapter, which reads a restricted key from its environment, under the name our books have for it.
     pub fn adapter(&self, name: &str) -> HttpProvider {
-        let adapter = ::provider::built_in("stripe").expect("the adapter").named(ProviderName::new(name));
-        let variable = |asked: &str| (asked == "UNSTUCK_STRIPE_KEY").then(|| "rk_test_1".to_owned());
-        let limits = Limits { per_second: 500, ..Limits::default() };
+        let adapter = ::provider::built_in("stripe")
+            .expect("the adapter")
+            .named(ProviderName::new(name));
+        let variable =
+            |asked: &str| (asked == "UNSTUCK_STRIPE_KEY").then(|| "rk_test_1".to_owned());
+        let limits = Limits {
+            per_second: 500,
+            ..Limits::default()
+        };
         HttpProvider::open(adapter.at(self.console_url()), &variable, limits).expect("an adapter")
     }
 
@@ -111,12 +126,21 @@ impl Stripe {
 
     pub fn intents_of(&self, order: &str) -> Vec<Value> {
         let state = locked(&self.state);
-        state.intents.iter().filter(|one| one["metadata"]["order_id"] == order).cloned().collect()
+        state
+            .intents
+            .iter()
+            .filter(|one| one["metadata"]["order_id"] == order)
+            .cloned()
+            .collect()
     }
 
     /// What the service sent to change something.
     pub fn posted(&self) -> Vec<Sent> {
-        locked(&self.service.sent).iter().filter(|sent| sent.method != "GET").cloned().collect()
+        locked(&self.service.sent)
+            .iter()
+            .filter(|sent| sent.method != "GET")
+            .cloned()
+            .collect()
     }
 
     /// Looks at what consoles sent. How many requests that were.
@@ -135,30 +159,49 @@ impl Door {
         let url = format!("http://{}", listener.local_addr().expect("an address"));
         let sent = Arc::new(Mutex::new(Vec::new()));
         let (log, state) = (Arc::clone(&sent), Arc::clone(state));
-        let router =
-            Router::new().fallback(move |request: Request| answer(Arc::clone(&state), Arc::clone(&log), request));
+        let router = Router::new().fallback(move |request: Request| {
+            answer(Arc::clone(&state), Arc::clone(&log), request)
+        });
         tokio::spawn(async move { axum::serve(listener, router).await });
         Self { url, sent }
     }
 }
 
-async fn answer(state: Arc<Mutex<State>>, log: Arc<Mutex<Vec<Sent>>>, request: Request) -> Response<Body> {
+async fn answer(
+    state: Arc<Mutex<State>>,
+    log: Arc<Mutex<Vec<Sent>>>,
+    request: Request,
+) -> Response<Body> {
     let (head, body) = request.into_parts();
     let body = axum::body::to_bytes(body, 64 * 1024).await.expect("a body");
-    let key = head.headers.get("idempotency-key").map(|key| key.to_str().expect("a key").to_owned());
+    let key = head
+        .headers
+        .get("idempotency-key")
+        .map(|key| key.to_str().expect("a key").to_owned());
     let (method, path) = (head.method.to_string(), head.uri.path().to_owned());
-    locked(&log).push(Sent { method: method.clone(), path: path.clone(), key: key.clone() });
-    let (query, form) =
-        (Fields::from_text(head.uri.query().unwrap_or_default()), Fields::from_text(&String::from_utf8_lossy(&body)));
+    locked(&log).push(Sent {
+        method: method.clone(),
+        path: path.clone(),
+        key: key.clone(),
+    });
+    let (query, form) = (
+        Fields::from_text(head.uri.query().unwrap_or_default()),
+        Fields::from_text(&String::from_utf8_lossy(&body)),
+    );
     let mut state = locked(&state);
-    let steps: Vec<&str> =
-        path.trim_start_matches("/v1/payment_intents").split('/').filter(|step| !step.is_empty()).collect();
+    let steps: Vec<&str> = path
+        .trim_start_matches("/v1/payment_intents")
+        .split('/')
+        .filter(|step| !step.is_empty())
+        .collect();
     let (status, json) = match (method.as_str(), steps.as_slice()) {
         ("POST", []) => state.create(&form, &key.expect("an idempotency key")),
         ("POST", [id, "cancel"]) => state.cancel(id),
-        ("GET", _) if state.account == Account::OldVersion && query.expands() => {
-            error(400, None, "This property cannot be expanded (latest_charge).")
-        }
+        ("GET", _) if state.account == Account::OldVersion && query.expands() => error(
+            400,
+            None,
+            "This property cannot be expanded (latest_charge).",
+        ),
         ("GET", ["search"]) => state.search(&query),
         ("GET", []) => state.list(&query),
         ("GET", [id]) => match state.intents.iter().find(|one| one["id"] == *id) {
@@ -168,11 +211,17 @@ async fn answer(state: Arc<Mutex<State>>, log: Arc<Mutex<Vec<Sent>>>, request: R
         _ => error(405, None, "Method not allowed"),
     };
     let response = Response::builder().status(StatusCode::from_u16(status).expect("a status"));
-    response.header("content-type", "application/json").body(Body::from(json.to_string())).expect("an answer")
+    response
+        .header("content-type", "application/json")
+        .body(Body::from(json.to_string()))
+        .expect("an answer")
 }
 
 fn error(status: u16, code: Option<&str>, message: &str) -> (u16, Value) {
-    (status, json!({"error": {"code": code, "message": message, "type": "invalid_request_error"}}))
+    (
+        status,
+        json!({"error": {"code": code, "message": message, "type": "invalid_request_error"}}),
+    )
 }
 
 /// The fields of a query or a form.
@@ -185,11 +234,16 @@ impl Fields {
     }
 
     fn get(&self, name: &str) -> Option<&str> {
-        self.0.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
+        self.0
+            .iter()
+            .find(|(known, _)| known == name)
+            .map(|(_, value)| value.as_str())
     }
 
     fn expands(&self) -> bool {
-        self.0.iter().any(|(name, value)| name == "expand[]" && value.contains("latest_charge"))
+        self.0
+            .iter()
+            .any(|(name, value)| name == "expand[]" && value.contains("latest_charge"))
     }
 
     /// An intent as it is told: a charge that nobody asked to be expanded is its id.
@@ -203,14 +257,30 @@ impl Fields {
 
     /// The page after the one that ended with intent `after`.
     fn page(&self, object: &str, all: &[&Value], after: Option<&str>) -> Value {
-        let from = after.and_then(|last| all.iter().position(|one| one["id"] == last)).map_or(0, |last| last + 1);
-        let limit = self.get("limit").map_or(10, |limit| limit.parse().expect("a limit")).min(PAGE);
-        let page: Vec<Value> = all[from..].iter().take(limit).map(|one| self.shown(one)).collect();
+        let from = after
+            .and_then(|last| all.iter().position(|one| one["id"] == last))
+            .map_or(0, |last| last + 1);
+        let limit = self
+            .get("limit")
+            .map_or(10, |limit| limit.parse().expect("a limit"))
+            .min(PAGE);
+        let page: Vec<Value> = all[from..]
+            .iter()
+            .take(limit)
+            .map(|one| self.shown(one))
+            .collect();
         let has_more = from + page.len() < all.len();
-        let next_page = page.last().filter(|_| has_more).map(|last| last["id"].clone());
+        let next_page = page
+            .last()
+            .filter(|_| has_more)
+            .map(|last| last["id"].clone());
         match object {
-            "list" => json!({"object": object, "has_more": has_more, "url": "/v1/payment_intents", "data": page}),
-            _ => json!({"object": object, "has_more": has_more, "next_page": next_page, "data": page}),
+            "list" => {
+                json!({"object": object, "has_more": has_more, "url": "/v1/payment_intents", "data": page})
+            }
+            _ => {
+                json!({"object": object, "has_more": has_more, "next_page": next_page, "data": page})
+            }
         }
     }
 }
@@ -223,14 +293,28 @@ impl State {
             return if *before == asked {
                 answer.clone()
             } else {
-                error(400, None, "Keys for idempotent requests can only be used with the same parameters")
+                error(
+                    400,
+                    None,
+                    "Keys for idempotent requests can only be used with the same parameters",
+                )
             };
         }
-        let amount: i64 = form.get("amount").expect("an amount").parse().expect("a number");
-        let metadata: serde_json::Map<String, Value> = ["payment_id", "order_id", "idempotency_key"]
-            .into_iter()
-            .filter_map(|name| Some((name.to_owned(), json!(form.get(&format!("metadata[{name}]"))?))))
-            .collect();
+        let amount: i64 = form
+            .get("amount")
+            .expect("an amount")
+            .parse()
+            .expect("a number");
+        let metadata: serde_json::Map<String, Value> =
+            ["payment_id", "order_id", "idempotency_key"]
+                .into_iter()
+                .filter_map(|name| {
+                    Some((
+                        name.to_owned(),
+                        json!(form.get(&format!("metadata[{name}]"))?),
+                    ))
+                })
+                .collect();
         let name = format!("new{}", self.intents.len());
         let mut intent = intent(&name, amount, "succeeded");
         intent["created"] = json!(clock::now().0.timestamp());
@@ -259,7 +343,11 @@ impl State {
             return error(404, Some("resource_missing"), "No such payment_intent");
         };
         if intent["amount_received"] != 0 {
-            return error(400, Some("payment_intent_unexpected_state"), "You cannot cancel this PaymentIntent");
+            return error(
+                400,
+                Some("payment_intent_unexpected_state"),
+                "You cannot cancel this PaymentIntent",
+            );
         }
         intent["status"] = json!("canceled");
         (200, intent.clone())
@@ -270,10 +358,14 @@ impl State {
             return error(400, None, "Search is not available for your account.");
         }
         let asked = query.get("query").expect("a query");
-        let (field, value) = asked.trim_start_matches("metadata[\"").split_once("\"]:").expect("a field and a value");
+        let (field, value) = asked
+            .trim_start_matches("metadata[\"")
+            .split_once("\"]:")
+            .expect("a field and a value");
         let indexed = clock::now().0.timestamp() - LAG;
         let found = |one: &&Value| {
-            one["metadata"][field] == value.trim_matches('"') && one["created"].as_i64().expect("a time") <= indexed
+            one["metadata"][field] == value.trim_matches('"')
+                && one["created"].as_i64().expect("a time") <= indexed
         };
         let all: Vec<&Value> = self.intents.iter().rev().filter(found).collect();
         (200, query.page("search_result", &all, query.get("page")))
@@ -281,10 +373,18 @@ impl State {
 
     /// Consistent at once, the newest first.
     fn list(&self, query: &Fields) -> (u16, Value) {
-        let bound = |name: &str, none: i64| query.get(name).map_or(none, |at| at.parse().expect("a time"));
+        let bound = |name: &str, none: i64| {
+            query
+                .get(name)
+                .map_or(none, |at| at.parse().expect("a time"))
+        };
         let time = bound("created[gte]", i64::MIN)..=bound("created[lte]", i64::MAX);
-        let all: Vec<&Value> =
-            self.intents.iter().rev().filter(|one| time.contains(&one["created"].as_i64().expect("a time"))).collect();
+        let all: Vec<&Value> = self
+            .intents
+            .iter()
+            .rev()
+            .filter(|one| time.contains(&one["created"].as_i64().expect("a time")))
+            .collect();
         (200, query.page("list", &all, query.get("starting_after")))
     }
 }

@@ -64,7 +64,10 @@ impl Wire {
 
 async fn carry(client: TcpStream, server: TcpStream, way: Duration, cut: &Mutex<Cut>) {
     // Small messages go out at once, as they do without us.
-    client.set_nodelay(true).and_then(|()| server.set_nodelay(true)).expect("a socket's option");
+    client
+        .set_nodelay(true)
+        .and_then(|()| server.set_nodelay(true))
+        .expect("a socket's option");
     let (mut from_client, mut to_client) = client.into_split();
     let (mut from_server, mut to_server) = server.into_split();
     let there = forward(&mut from_client, &mut to_server, cut);
@@ -92,13 +95,17 @@ async fn carry(client: TcpStream, server: TcpStream, way: Duration, cut: &Mutex<
 /// Passes frames on until the cut, and says which it was.
 async fn forward(from: &mut OwnedReadHalf, to: &mut OwnedWriteHalf, cut: &Mutex<Cut>) -> Cut {
     // The first frame has no letter.
-    let Some(start) = frame(from, None).await else { return Cut::Nowhere };
+    let Some(start) = frame(from, None).await else {
+        return Cut::Nowhere;
+    };
     if to.write_all(&start).await.is_err() {
         return Cut::Nowhere;
     }
     let mut now = Cut::Nowhere;
     while let Ok(letter) = from.read_u8().await {
-        let Some(bytes) = frame(from, Some(letter)).await else { break };
+        let Some(bytes) = frame(from, Some(letter)).await else {
+            break;
+        };
         if letter == b'B' && names_an_intent(&bytes) {
             let mut next = cut.lock().unwrap_or_else(PoisonError::into_inner);
             now = std::mem::replace(&mut *next, Cut::Nowhere);

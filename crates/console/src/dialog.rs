@@ -1,6 +1,9 @@
 //! What lies over a screen, one at a time. A dialog reads a [`World`] and returns an [`Out`].
 
-#![expect(clippy::wildcard_enum_match_arm, reason = "a key that a step does not name does nothing")]
+#![expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "a key that a step does not name does nothing"
+)]
 
 use ratatui::layout::Rect;
 

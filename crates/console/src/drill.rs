@@ -24,10 +24,13 @@ pub struct Drill {
 
 impl Drill {
     pub fn on_poll(&mut self, world: &World, now: Now) {
-        self.visible = self.visible.or_else(|| shows_trouble(world).then_some(now.0));
+        self.visible = self
+            .visible
+            .or_else(|| shows_trouble(world).then_some(now.0));
         if let Some(left) = stuck(world) {
             self.met.extend(left.iter().map(|record| record.id.clone()));
-            self.done = (left.is_empty() && !self.met.is_empty()).then(|| self.done.unwrap_or(now.0));
+            self.done =
+                (left.is_empty() && !self.met.is_empty()).then(|| self.done.unwrap_or(now.0));
         }
     }
 
@@ -38,7 +41,10 @@ impl Drill {
 
     fn time_of(&self, at: Instant) -> String {
         let passed = self.visible.map(|start| age(start, at).0);
-        passed.map_or_else(|| "--:--".to_owned(), |passed| format!("{:02}:{:02}", passed / 60, passed % 60))
+        passed.map_or_else(
+            || "--:--".to_owned(),
+            |passed| format!("{:02}:{:02}", passed / 60, passed % 60),
+        )
     }
 }
 
@@ -48,6 +54,9 @@ pub fn stuck(world: &World) -> Option<&[Record]> {
 }
 
 fn shows_trouble(world: &World) -> bool {
-    let mut alarms = world.assessed().into_iter().flat_map(|(_, assessment)| &assessment.alarms);
+    let mut alarms = world
+        .assessed()
+        .into_iter()
+        .flat_map(|(_, assessment)| &assessment.alarms);
     alarms.any(|alarm| matches!(alarm.level, Level::Critical | Level::Caution))
 }

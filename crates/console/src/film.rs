@@ -33,7 +33,10 @@ pub struct MaskedConsole {
 impl MaskedConsole {
     /// Starts as the real console starts.
     pub fn new(setup: Setup) -> Self {
-        Self { model: Model::new(setup), masks: Masks::default() }
+        Self {
+            model: Model::new(setup),
+            masks: Masks::default(),
+        }
     }
 
     pub fn size(&self) -> (u16, u16) {
@@ -52,8 +55,11 @@ impl MaskedConsole {
             drop(update(&mut self.model, msg, now));
         }
         if let Some(id) = opened {
-            self.model.commands.push(format!("open {} {}", id.scope, id.key));
-            self.model.apply(Out::to(Place::Record(id, self.model.place.screen())), now);
+            self.model
+                .commands
+                .push(format!("open {} {}", id.scope, id.key));
+            self.model
+                .apply(Out::to(Place::Record(id, self.model.place.screen())), now);
         }
     }
 
@@ -70,7 +76,11 @@ impl MaskedConsole {
             Msg::Drawn => Msg::Drawn,
             Msg::Wake => Msg::Wake,
             Msg::Connected(facts) => Msg::Connected(self.masked(facts)?),
-            Msg::Polled(Polled { generation, result, next_try }) => {
+            Msg::Polled(Polled {
+                generation,
+                result,
+                next_try,
+            }) => {
                 let mut result = result.as_deref().cloned().map_err(Clone::clone);
                 if let Ok(snapshot) = &mut result {
                     free_text::of_snapshot(snapshot);
@@ -99,7 +109,11 @@ impl MaskedConsole {
                 case::of_heard(&mut heard);
                 Msg::Ticket(self.masked(&heard)?)
             }
-            Msg::Said(text) => Msg::Said(self.masks.hide(&free_text::of_said(text, real)).into_owned()),
+            Msg::Said(text) => Msg::Said(
+                self.masks
+                    .hide(&free_text::of_said(text, real))
+                    .into_owned(),
+            ),
             Msg::Terminate => Msg::Terminate,
         })
     }

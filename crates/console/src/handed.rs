@@ -17,13 +17,29 @@ const LISTED: usize = 5;
 
 /// Where the newest hand back of a record stands, in one to three lines; nothing when there is none.
 pub fn state_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
-    world.hand_backs.get(id).map_or_else(Vec::new, |seen| lines_of(world, seen, now))
+    world
+        .hand_backs
+        .get(id)
+        .map_or_else(Vec::new, |seen| lines_of(world, seen, now))
 }
 
 /// The same for the one that was made after `before`; says so when it was not seen yet.
-pub fn made_lines(world: &World, id: &RecordId, before: Option<ResumeId>, width: usize, now: Now) -> Vec<Line> {
-    let Some(seen) = world.hand_backs.get(id).filter(|seen| Some(seen.request.number) > before) else {
-        return vec![not_known("the service retry", "it was not in what was read since")];
+pub fn made_lines(
+    world: &World,
+    id: &RecordId,
+    before: Option<ResumeId>,
+    width: usize,
+    now: Now,
+) -> Vec<Line> {
+    let Some(seen) = world
+        .hand_backs
+        .get(id)
+        .filter(|seen| Some(seen.request.number) > before)
+    else {
+        return vec![not_known(
+            "the service retry",
+            "it was not in what was read since",
+        )];
     };
     let mut lines = lines_of(world, seen, now);
     lines.extend(came_of_lines(world, id, width, now));
@@ -40,20 +56,36 @@ pub fn made_lines(world: &World, id: &RecordId, before: Option<ResumeId>, width:
 }
 
 fn lines_of(world: &World, seen: &Seen, now: Now) -> Vec<Line> {
-    let Some(why) = world.hand_back_doubt(seen, now) else { return known_lines(world, &seen.request, now) };
+    let Some(why) = world.hand_back_doubt(seen, now) else {
+        return known_lines(world, &seen.request, now);
+    };
     let last = format!("{} at {}", seen.request.state.word(), clock(seen.read_at));
     vec![
         Line::new(Role::Unknown, " ? Left to the service, and now NOT KNOWN")
             .then(format!("  {}: {why}.", seen.request.number)),
-        Line::plain(format!("   Last seen {last}. It may be charging. Do not charge by hand.")),
+        Line::plain(format!(
+            "   Last seen {last}. It may be charging. Do not charge by hand."
+        )),
     ]
 }
 
 fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
     let (at, number) = (world.db_now(now), request.number);
-    let (worker, ago) = (request.worker.as_deref().unwrap_or("a recoverer"), words(age(request.at, at)));
-    let detail = request.detail.as_deref().map_or_else(String::new, |detail| format!(": {detail}"));
-    let end = || format!("until {} ({} left)", clock(request.not_after), words(until(request.not_after, at)));
+    let (worker, ago) = (
+        request.worker.as_deref().unwrap_or("a recoverer"),
+        words(age(request.at, at)),
+    );
+    let detail = request
+        .detail
+        .as_deref()
+        .map_or_else(String::new, |detail| format!(": {detail}"));
+    let end = || {
+        format!(
+            "until {} ({} left)",
+            clock(request.not_after),
+            words(until(request.not_after, at))
+        )
+    };
     match request.state {
         ResumeState::Waiting => vec![Line::new(Role::Info, format!(" i Left to the service {ago}")).then(format!(
             "  {number} by {}: waiting for the recoverer, {}.",
@@ -113,9 +145,17 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
 /// The recoverer's last sign, and by whom: whoever runs it is to be called.
 fn whom_to_call(world: &World, now: Now) -> String {
     let snapshot = world.picture.snapshot();
-    let changes = snapshot.and_then(|s| s.changes.value()).map(Vec::as_slice).unwrap_or_default();
-    let switched = changes.iter().filter(|change| change.kind == "recoverer").max_by_key(|change| change.at);
-    let ran = snapshot.and_then(|s| s.recoverer.value()).and_then(|r| Some((r.last_at?, r.last_what.clone()?)));
+    let changes = snapshot
+        .and_then(|s| s.changes.value())
+        .map(Vec::as_slice)
+        .unwrap_or_default();
+    let switched = changes
+        .iter()
+        .filter(|change| change.kind == "recoverer")
+        .max_by_key(|change| change.at);
+    let ran = snapshot
+        .and_then(|s| s.recoverer.value())
+        .and_then(|r| Some((r.last_at?, r.last_what.clone()?)));
     let at = world.db_now(now);
     let (last, whom) = match (switched, ran) {
         (Some(change), ran) if ran.as_ref().is_none_or(|(last, _)| change.at >= *last) => {
@@ -125,7 +165,12 @@ fn whom_to_call(world: &World, now: Now) -> String {
     };
     let last = last.map_or_else(
         || "The recoverer has left no sign.".to_owned(),
-        |(when, what)| format!("The recoverer's last sign, {} ago: {what}.", words(age(when, at))),
+        |(when, what)| {
+            format!(
+                "The recoverer's last sign, {} ago: {what}.",
+                words(age(when, at))
+            )
+        },
     );
     let whom = whom.unwrap_or_else(|| "whoever runs it".to_owned());
     format!("{last} Call {whom}.")
@@ -133,24 +178,39 @@ fn whom_to_call(world: &World, now: Now) -> String {
 
 /// After the end: what was asked of the recoverer beside what the record says now.
 pub fn came_of_lines(world: &World, id: &RecordId, width: usize, now: Now) -> Vec<Line> {
-    let Some(seen) = world.hand_backs.get(id) else { return Vec::new() };
+    let Some(seen) = world.hand_backs.get(id) else {
+        return Vec::new();
+    };
     let request = &seen.request;
     // What nobody took needs no reading back: nothing was asked of anybody.
     let came_to_something = match request.state {
         ResumeState::Finished | ResumeState::Refused => true,
         ResumeState::Expired => request.worker.is_some(),
-        ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Taken | ResumeState::Withdrawn => false,
+        ResumeState::Waiting
+        | ResumeState::Unanswered
+        | ResumeState::Taken
+        | ResumeState::Withdrawn => false,
     };
     if !came_to_something || world.hand_back_doubt(seen, now).is_some() {
         return Vec::new();
     }
-    let Some(after) = world.records.get(id).filter(|facts| facts.at >= request.state_at) else {
+    let Some(after) = world
+        .records
+        .get(id)
+        .filter(|facts| facts.at >= request.state_at)
+    else {
         let why = world.trouble_of(id).unwrap_or("it is being read again");
         return vec![not_known("what the record says now", why)];
     };
-    let rows: Vec<_> =
-        hand_back_result(request, after).into_iter().map(|CameOf { asked, said }| (asked, said)).collect();
-    let meant = if request.state == ResumeState::Finished { Meant::Done } else { Meant::NotDone };
+    let rows: Vec<_> = hand_back_result(request, after)
+        .into_iter()
+        .map(|CameOf { asked, said }| (asked, said))
+        .collect();
+    let meant = if request.state == ResumeState::Finished {
+        Meant::Done
+    } else {
+        Meant::NotDone
+    };
     sides("ASKED OF THE RECOVERER", &rows, meant, width)
 }
 
@@ -163,10 +223,22 @@ pub fn next_word(world: &World, id: &RecordId, now: Now) -> Option<Span> {
     }
     let at = world.db_now(now);
     match seen.request.state {
-        ResumeState::Waiting => span(Role::Info, format!("at service {}", short(age(seen.request.at, at)))),
-        ResumeState::Unanswered => span(Role::Caution, format!("NO ANSWER {}", short(age(seen.request.at, at)))),
-        ResumeState::Taken => span(Role::Info, format!("taken {}", short(age(seen.request.state_at, at)))),
-        ResumeState::Finished | ResumeState::Refused | ResumeState::Withdrawn | ResumeState::Expired => None,
+        ResumeState::Waiting => span(
+            Role::Info,
+            format!("at service {}", short(age(seen.request.at, at))),
+        ),
+        ResumeState::Unanswered => span(
+            Role::Caution,
+            format!("NO ANSWER {}", short(age(seen.request.at, at))),
+        ),
+        ResumeState::Taken => span(
+            Role::Info,
+            format!("taken {}", short(age(seen.request.state_at, at))),
+        ),
+        ResumeState::Finished
+        | ResumeState::Refused
+        | ResumeState::Withdrawn
+        | ResumeState::Expired => None,
     }
 }
 
@@ -181,7 +253,12 @@ fn short(length: Seconds) -> String {
 
 /// What the recoverer is to do now, in a line; nothing when it has nothing to do.
 pub fn overview_line(world: &World, snapshot: &Snapshot, now: Now) -> Option<Line> {
-    let open: Vec<&ResumeRequest> = snapshot.resumes.value()?.iter().filter(|one| one.state.is_open()).collect();
+    let open: Vec<&ResumeRequest> = snapshot
+        .resumes
+        .value()?
+        .iter()
+        .filter(|one| one.state.is_open())
+        .collect();
     let oldest = open.iter().map(|one| one.at).min()?;
     let many = |state: ResumeState| open.iter().filter(|one| one.state == state).count();
     let parts = [
@@ -189,9 +266,16 @@ pub fn overview_line(world: &World, snapshot: &Snapshot, now: Now) -> Option<Lin
         (many(ResumeState::Waiting), "waiting"),
         (many(ResumeState::Taken), "taken, may be charging"),
     ];
-    let parts: Vec<String> =
-        parts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| format!("{count} {word}")).collect();
-    let (sign, role) = if many(ResumeState::Unanswered) > 0 { (" !", Role::Caution) } else { ("  ", Role::Dim) };
+    let parts: Vec<String> = parts
+        .iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, word)| format!("{count} {word}"))
+        .collect();
+    let (sign, role) = if many(ResumeState::Unanswered) > 0 {
+        (" !", Role::Caution)
+    } else {
+        ("  ", Role::Dim)
+    };
     let oldest = words(age(oldest, world.db_now(now)));
     Some(
         Line::new(role, format!("{sign} left to the service "))
@@ -213,13 +297,22 @@ pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
             let (sign, role) = match request.state {
                 _ if doubt => (" ?", Role::Unknown),
                 ResumeState::Expired if request.worker.is_some() => (" ?", Role::Unknown),
-                ResumeState::Unanswered | ResumeState::Refused | ResumeState::Expired => (" !", Role::Caution),
+                ResumeState::Unanswered | ResumeState::Refused | ResumeState::Expired => {
+                    (" !", Role::Caution)
+                }
                 ResumeState::Waiting | ResumeState::Taken => (" i", Role::Info),
                 ResumeState::Finished => ("ok", Role::Good),
                 ResumeState::Withdrawn => ("  ", Role::Normal),
             };
-            let state = if doubt { format!("{}?", request.state.word()) } else { request.state.word().to_owned() };
-            let by = request.worker.as_ref().map_or_else(String::new, |worker| format!(" by {worker}"));
+            let state = if doubt {
+                format!("{}?", request.state.word())
+            } else {
+                request.state.word().to_owned()
+            };
+            let by = request
+                .worker
+                .as_ref()
+                .map_or_else(String::new, |worker| format!(" by {worker}"));
             Line::new(role, format!("{sign} {} {state}", request.number)).then(format!(
                 "{by}, {}: {}, left to the service by {}",
                 words(age(request.state_at, at)),
@@ -229,7 +322,10 @@ pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
         })
         .collect();
     if let Some(more) = all.len().checked_sub(LISTED).filter(|more| *more > 0) {
-        lines.push(Line::new(Role::Dim, format!("   {more} more service retries in the last day.")));
+        lines.push(Line::new(
+            Role::Dim,
+            format!("   {more} more service retries in the last day."),
+        ));
     }
     lines
 }

@@ -16,7 +16,12 @@ pub struct ListState<Id> {
 
 impl<Id> Default for ListState<Id> {
     fn default() -> Self {
-        Self { order: Vec::new(), cursor: None, arrived: 0, gone: false }
+        Self {
+            order: Vec::new(),
+            cursor: None,
+            arrived: 0,
+            gone: false,
+        }
     }
 }
 
@@ -44,7 +49,10 @@ impl<Id: Clone + PartialEq> ListState<Id> {
                 self.order = wanted;
             }
         }
-        let still = self.cursor.as_ref().is_some_and(|id| self.order.contains(id));
+        let still = self
+            .cursor
+            .as_ref()
+            .is_some_and(|id| self.order.contains(id));
         if !still {
             self.gone = self.cursor.is_some();
             let last = self.order.len().saturating_sub(1);
@@ -129,9 +137,15 @@ mod tests {
         list.sync(vec![1, 2, 3], Reading::Yes);
         list.select(&2);
         list.sync((1..=53).rev().collect(), Reading::Yes);
-        assert_eq!((list.order(), list.cursor(), list.arrived()), (&[1, 2, 3][..], Some(&2), 50));
+        assert_eq!(
+            (list.order(), list.cursor(), list.arrived()),
+            (&[1, 2, 3][..], Some(&2), 50)
+        );
         list.sync((1..=53).rev().collect(), Reading::No);
-        assert_eq!((list.cursor(), list.position(), list.arrived()), (Some(&2), Some(51), 0));
+        assert_eq!(
+            (list.cursor(), list.position(), list.arrived()),
+            (Some(&2), Some(51), 0)
+        );
     }
 
     #[test]

@@ -77,7 +77,11 @@ impl Model {
     /// A console that knows nothing yet.
     pub fn new(setup: Setup) -> Self {
         let mut model = Self {
-            place: Place::Screen(if setup.team.seat == Seat::Support { ScreenId::TICKET } else { ScreenId::OVERVIEW }),
+            place: Place::Screen(if setup.team.seat == Seat::Support {
+                ScreenId::TICKET
+            } else {
+                ScreenId::OVERVIEW
+            }),
             drill: setup.practice.lesson.as_ref().map(|_| Drill::default()),
             world: World::new(setup),
             past: Past::default(),
@@ -103,7 +107,11 @@ impl Model {
 
     /// The plan dialog, if it is open.
     pub fn plan(&self) -> Option<&PlanDialog> {
-        if let Some(Dialog::Plan(plan)) = &self.dialog { Some(plan) } else { None }
+        if let Some(Dialog::Plan(plan)) = &self.dialog {
+            Some(plan)
+        } else {
+            None
+        }
     }
 
     /// Whether nothing is open over the screen, and nothing is being typed.
@@ -122,7 +130,13 @@ impl Model {
 
     /// The shipped key that a team's own key stands for; any other key as it is.
     pub fn shipped(&self, chord: Chord) -> Chord {
-        let own = self.world.setup.team.keys.iter().find(|own| own.chord == chord && self.is_browsing());
+        let own = self
+            .world
+            .setup
+            .team
+            .keys
+            .iter()
+            .find(|own| own.chord == chord && self.is_browsing());
         own.map_or(chord, |own| own.stands_for)
     }
 
@@ -138,14 +152,27 @@ impl Model {
             (None, Place::Ticket(..)) => Scope::Ticket,
         };
         let lost = matches!(self.world.freshness(now), Freshness::Lost(_)).then_some(Scope::Lost);
-        lost.into_iter().chain([place, Scope::Global, Scope::Moving]).collect()
+        lost.into_iter()
+            .chain([place, Scope::Global, Scope::Moving])
+            .collect()
     }
 
     /// When the picture changes by itself: the next whole second, a notice's end, or the turn of the next record.
     pub fn next_wake(&self, now: Now) -> Instant {
-        let second = chrono::DateTime::from_timestamp(now.0.timestamp().saturating_add(1), 0).unwrap_or(now.0);
-        let turn = self.plan().and_then(|plan| if let Subject::Many(many) = &plan.subject { many.turn } else { None });
+        let second = chrono::DateTime::from_timestamp(now.0.timestamp().saturating_add(1), 0)
+            .unwrap_or(now.0);
+        let turn = self.plan().and_then(|plan| {
+            if let Subject::Many(many) = &plan.subject {
+                many.turn
+            } else {
+                None
+            }
+        });
         let notice = self.notice.as_ref().map(Notice::until);
-        [turn, notice].into_iter().flatten().filter(|at| *at > now.0).fold(second, Instant::min)
+        [turn, notice]
+            .into_iter()
+            .flatten()
+            .filter(|at| *at > now.0)
+            .fold(second, Instant::min)
     }
 }

@@ -16,12 +16,20 @@ pub struct Notice {
 
 impl Notice {
     pub fn info(text: impl Into<String>, now: Now) -> Self {
-        Self { text: text.into(), role: Role::Info, until: STAYS.after(now.0) }
+        Self {
+            text: text.into(),
+            role: Role::Info,
+            until: STAYS.after(now.0),
+        }
     }
 
     /// Something was not done, and why.
     pub fn caution(text: impl Into<String>, now: Now) -> Self {
-        Self { text: text.into(), role: Role::Caution, until: STAYS.after(now.0) }
+        Self {
+            text: text.into(),
+            role: Role::Caution,
+            until: STAYS.after(now.0),
+        }
     }
 
     /// Whether it is still to be shown.

@@ -72,21 +72,34 @@ impl Out {
     }
 
     pub fn info(text: impl Into<String>, now: Now) -> Self {
-        Self { say: Some(Notice::info(text, now)), ..Self::none() }
+        Self {
+            say: Some(Notice::info(text, now)),
+            ..Self::none()
+        }
     }
 
     pub fn caution(text: impl Into<String>, now: Now) -> Self {
-        Self { say: Some(Notice::caution(text, now)), ..Self::none() }
+        Self {
+            say: Some(Notice::caution(text, now)),
+            ..Self::none()
+        }
     }
 
     /// Opens a record, or says why the row has none.
     pub fn record_or(id: Option<RecordId>, from: ScreenId, why_not: &str, now: Now) -> Self {
-        id.map_or_else(|| Self::info(why_not, now), |id| Self::to(Place::Record(id, from)))
+        id.map_or_else(
+            || Self::info(why_not, now),
+            |id| Self::to(Place::Record(id, from)),
+        )
     }
 
     /// Asks the provider about these records, in this order.
     pub fn look_up(records: Vec<Target>) -> Self {
-        let start = if records.len() <= AT_ONCE { Start::AtOnce } else { Start::Confirmed };
+        let start = if records.len() <= AT_ONCE {
+            Start::AtOnce
+        } else {
+            Start::Confirmed
+        };
         Open::PlanMany(BulkRequest::LookUp, records, start).into()
     }
 
@@ -96,7 +109,10 @@ impl Out {
     }
 
     pub fn closing(self) -> Self {
-        Self { open: Some(Open::Nothing), ..self }
+        Self {
+            open: Some(Open::Nothing),
+            ..self
+        }
     }
 }
 
@@ -108,12 +124,18 @@ impl From<Effect> for Out {
 
 impl From<Go> for Out {
     fn from(go: Go) -> Self {
-        Self { go: Some(go), ..Self::none() }
+        Self {
+            go: Some(go),
+            ..Self::none()
+        }
     }
 }
 
 impl From<Open> for Out {
     fn from(open: Open) -> Self {
-        Self { open: Some(open), ..Self::none() }
+        Self {
+            open: Some(open),
+            ..Self::none()
+        }
     }
 }

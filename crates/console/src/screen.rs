@@ -1,6 +1,9 @@
 //! The screens, in one list. A new one is a file here that implements [`Screen`], and its line in the list.
 
-#![expect(clippy::wildcard_enum_match_arm, reason = "a screen takes its own keys and leaves the others")]
+#![expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "a screen takes its own keys and leaves the others"
+)]
 
 use std::any::Any;
 
@@ -37,7 +40,11 @@ impl Default for Screens {
             Box::new(ticket::State::default()),
             Box::new(audit::State::default()),
         ];
-        Self { tabs, record: record::State::default(), answer: answer::State::default() }
+        Self {
+            tabs,
+            record: record::State::default(),
+            answer: answer::State::default(),
+        }
     }
 }
 
@@ -47,11 +54,21 @@ impl Screens {
     }
 
     pub fn get(&self, id: ScreenId) -> Option<&dyn Screen> {
-        Some(self.tabs.iter().find(|screen| screen.name().id == id)?.as_ref())
+        Some(
+            self.tabs
+                .iter()
+                .find(|screen| screen.name().id == id)?
+                .as_ref(),
+        )
     }
 
     pub fn get_mut(&mut self, id: ScreenId) -> Option<&mut dyn Screen> {
-        Some(self.tabs.iter_mut().find(|screen| screen.name().id == id)?.as_mut())
+        Some(
+            self.tabs
+                .iter_mut()
+                .find(|screen| screen.name().id == id)?
+                .as_mut(),
+        )
     }
 
     /// The state of a screen, if it is of this type.

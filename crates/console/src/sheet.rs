@@ -19,28 +19,57 @@ pub struct Sheet {
 
 impl Sheet {
     /// `heads` are separated by commas.
-    pub fn new(name: &'static str, heads: &'static str, rows: impl Iterator<Item = Vec<String>>) -> Self {
-        Self { name, heads: heads.split(',').collect(), rows: rows.collect() }
+    pub fn new(
+        name: &'static str,
+        heads: &'static str,
+        rows: impl Iterator<Item = Vec<String>>,
+    ) -> Self {
+        Self {
+            name,
+            heads: heads.split(',').collect(),
+            rows: rows.collect(),
+        }
     }
 
     /// A table as a screen shows it, without the signs and with nothing cut.
-    pub fn from_table(name: &'static str, columns: &[Column], rows: impl Iterator<Item = Vec<Span>>) -> Self {
-        let rows = rows.map(|row| row.into_iter().skip(1).map(|cell| cell.text).collect()).collect();
-        Self { name, heads: columns.iter().map(|column| column.title).collect(), rows }
+    pub fn from_table(
+        name: &'static str,
+        columns: &[Column],
+        rows: impl Iterator<Item = Vec<Span>>,
+    ) -> Self {
+        let rows = rows
+            .map(|row| row.into_iter().skip(1).map(|cell| cell.text).collect())
+            .collect();
+        Self {
+            name,
+            heads: columns.iter().map(|column| column.title).collect(),
+            rows,
+        }
     }
 
     pub fn csv(&self) -> String {
         let mut masks = Masks::default();
-        self.rows.iter().fold(self.heads.join(",") + "\r\n", |text, row| text + &line(row, &mut masks))
+        self.rows
+            .iter()
+            .fold(self.heads.join(",") + "\r\n", |text, row| {
+                text + &line(row, &mut masks)
+            })
     }
 
     pub fn files(&self, now: Now) -> Vec<ExportFile> {
         let name = format!("{}-{}", self.name, now.0.format("%Y%m%dT%H%M%SZ"));
         let (mut page, mut masks) = (Page::new(&name), Masks::default());
-        let masked = |row: &Vec<String>| row.iter().map(|cell| masks.hide_in_id(cell).into_owned()).collect();
+        let masked = |row: &Vec<String>| {
+            row.iter()
+                .map(|cell| masks.hide_in_id(cell).into_owned())
+                .collect()
+        };
         page.table(&self.heads, self.rows.iter().map(masked).collect());
         [("csv", self.csv()), ("md", page.markdown())]
-            .map(|(end, text)| ExportFile { name: format!("{name}.{end}"), text })
+            .map(|(end, text)| ExportFile {
+                name: format!("{name}.{end}"),
+                text,
+            })
             .into()
     }
 }
@@ -52,11 +81,18 @@ pub fn cell(value: Option<impl ToString>) -> String {
 
 /// Amount and currency, so that a spreadsheet can add.
 pub fn money_cells(money: Option<Money>) -> [String; 2] {
-    [cell(money.as_ref().map(Money::amount)), cell(money.map(|money| money.currency))]
+    [
+        cell(money.as_ref().map(Money::amount)),
+        cell(money.map(|money| money.currency)),
+    ]
 }
 
 fn line(cells: &[String], masks: &mut Masks) -> String {
-    let mut line = cells.iter().map(|cell| quoted(&masks.hide_in_id(cell))).collect::<Vec<_>>().join(",");
+    let mut line = cells
+        .iter()
+        .map(|cell| quoted(&masks.hide_in_id(cell)))
+        .collect::<Vec<_>>()
+        .join(",");
     line.push_str("\r\n");
     line
 }
@@ -64,9 +100,15 @@ fn line(cells: &[String], masks: &mut Masks) -> String {
 /// A cell no spreadsheet takes for a formula, and no separator breaks.
 fn quoted(cell: &str) -> String {
     let cell = &safe_value(cell);
-    let guarded =
-        if cell.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{cell}") } else { cell.to_string() };
-    let clean: String = guarded.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
+    let guarded = if cell.starts_with(['=', '+', '-', '@', '\t', '\r']) {
+        format!("'{cell}")
+    } else {
+        cell.to_string()
+    };
+    let clean: String = guarded
+        .chars()
+        .map(|c| if c.is_control() { ' ' } else { c })
+        .collect();
     format!("\"{}\"", clean.replace('"', "\"\""))
 }
 
@@ -77,16 +119,31 @@ mod tests {
     #[test]
     fn nobodys_address_leaves_in_a_cell() {
         let mut masks = Masks::default();
-        let all = line(&["anna@example.com-17".to_owned(), "paid by anna@example.com".to_owned()], &mut masks);
+        let all = line(
+            &[
+                "anna@example.com-17".to_owned(),
+                "paid by anna@example.com".to_owned(),
+            ],
+            &mut masks,
+        );
         assert!(!all.contains("anna"), "{all}");
-        assert!(line(&["4111111111111111".to_owned()], &mut masks).contains("4111"), "an order may be a number");
+        assert!(
+            line(&["4111111111111111".to_owned()], &mut masks).contains("4111"),
+            "an order may be a number"
+        );
     }
 
     #[test]
     fn a_cell_is_no_formula_and_breaks_no_row() {
         assert_eq!(quoted("=HYPERLINK(\"x\")"), "\"'=HYPERLINK(\"\"x\"\")\"");
         let broken = quoted("a,b\r\nc\u{202e}d\u{1b}[2J");
-        assert!(!broken.contains(['\r', '\n', '\u{202e}', '\u{1b}']), "{broken}");
-        assert_eq!(line(&["a".to_owned(), "b".to_owned()], &mut Masks::default()), "\"a\",\"b\"\r\n");
+        assert!(
+            !broken.contains(['\r', '\n', '\u{202e}', '\u{1b}']),
+            "{broken}"
+        );
+        assert_eq!(
+            line(&["a".to_owned(), "b".to_owned()], &mut Masks::default()),
+            "\"a\",\"b\"\r\n"
+        );
     }
 }

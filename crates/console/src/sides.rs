@@ -18,7 +18,10 @@ pub enum Meant {
 pub fn sides(head: &str, rows: &[(String, ReadBack)], meant: Meant, width: usize) -> Vec<Line> {
     let left = (width * 11 / 20).max(10);
     let right = width.saturating_sub(left + 2).max(10);
-    let mut lines = vec![Line::new(Role::Heading, format!("{head:<left$}  CONFIRMED BY READING BACK"))];
+    let mut lines = vec![Line::new(
+        Role::Heading,
+        format!("{head:<left$}  CONFIRMED BY READING BACK"),
+    )];
     for (place, (asked, said)) in rows.iter().enumerate() {
         let (role, said) = match (said, meant) {
             (ReadBack::Yes(what), _) => (Role::Good, format!("ok yes  {what}")),
@@ -26,11 +29,21 @@ pub fn sides(head: &str, rows: &[(String, ReadBack)], meant: Meant, width: usize
             (ReadBack::No(what), Meant::NotDone) => (Role::Normal, format!("   no  {what}")),
             (ReadBack::NotKnown(what), _) => (Role::Unknown, format!(" ? NOT KNOWN  {what}")),
         };
-        let asked = wrap(&format!("{} {asked}", place.saturating_add(1)), left, Charset::Unicode);
+        let asked = wrap(
+            &format!("{} {asked}", place.saturating_add(1)),
+            left,
+            Charset::Unicode,
+        );
         let said = wrap(&said, right, Charset::Unicode);
         for row in 0..asked.len().max(said.len()) {
             let cell = |side: &[String]| side.get(row).cloned().unwrap_or_default();
-            let asked = fit(&cell(&asked), left, Align::Left, Keep::Start, Charset::Unicode);
+            let asked = fit(
+                &cell(&asked),
+                left,
+                Align::Left,
+                Keep::Start,
+                Charset::Unicode,
+            );
             lines.push(Line::plain(format!("{asked}  ")).and(role, cell(&said)));
         }
     }

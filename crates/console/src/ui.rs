@@ -27,7 +27,10 @@ pub struct Look {
 impl Look {
     /// A look from its two halves.
     pub fn new(theme: Theme, charset: Charset) -> Self {
-        Self { theme, glyphs: Glyphs::for_charset(charset) }
+        Self {
+            theme,
+            glyphs: Glyphs::for_charset(charset),
+        }
     }
 
     /// Which characters may be drawn.

@@ -57,21 +57,33 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
         Msg::Found(text, result) => return found(model, &text, result.as_deref(), now),
         Msg::Guard(run, msg) => return answer(model, run, msg, now),
         Msg::Ticket(TicketMsg::Found(question, found)) => {
-            let out = model.screens.find_box().map(|find| find.on_found(question, found)).unwrap_or_default();
+            let out = model
+                .screens
+                .find_box()
+                .map(|find| find.on_found(question, found))
+                .unwrap_or_default();
             // Somebody who types, reads a plan or went on is not taken to another page.
             let waits = model.place == Place::Screen(ScreenId::TICKET) && model.is_browsing();
-            return Out { go: out.go.filter(|_| waits), ..out };
+            return Out {
+                go: out.go.filter(|_| waits),
+                ..out
+            };
         }
         Msg::Ticket(TicketMsg::Case(id, read)) if model.place.record() == Some(&id) => {
             return model.screens.answer.on_case(&model.world, id, read, now);
         }
         Msg::Ticket(TicketMsg::Case(..)) => {}
-        Msg::Ticket(TicketMsg::Others(cause, since, found)) => model.screens.answer.on_others(cause, since, found),
+        Msg::Ticket(TicketMsg::Others(cause, since, found)) => {
+            model.screens.answer.on_others(cause, since, found)
+        }
         Msg::Said(text) => return Out::info(text, now),
         Msg::Terminate if model.plan().is_some_and(|plan| plan.sent().is_some()) => {
             model.in_plan(|plan, _| plan.steps.wish = Wish::Stop);
             model.leave = Leave::WhenSettled;
-            return Out::caution("Asked to end: waiting for the outcome of the running action first.", now);
+            return Out::caution(
+                "Asked to end: waiting for the outcome of the running action first.",
+                now,
+            );
         }
         // Without its dialog, a reading that is on its way leads to no action.
         Msg::Terminate => return Out::from(Effect::Quit).closing(),
@@ -96,9 +108,13 @@ fn found(model: &mut Model, text: &str, found: Result<&[Candidate], &StoreError>
     match found {
         Err(error) => Out::caution(format!("Nothing could be looked for: {error}."), now),
         // A plan is not taken from under a person's eyes.
-        Ok(all) if model.dialog.is_some() => {
-            Out::info(format!("{} found for {text}. Ask again when this is closed.", all.len()), now)
-        }
+        Ok(all) if model.dialog.is_some() => Out::info(
+            format!(
+                "{} found for {text}. Ask again when this is closed.",
+                all.len()
+            ),
+            now,
+        ),
         Ok([]) => Out::info(format!("Nothing carries {text}."), now),
         Ok([one]) => Out::to(Place::Record(one.id.clone(), model.place.screen())),
         Ok(several) => model.read(reader::found(text, several)),
@@ -111,7 +127,8 @@ fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
         (Some(Dialog::Plan(plan)), _) if plan.steps.run == run => plan,
         // The dialog is gone, the outcome is not.
         (_, GuardMsg::Acted(acted)) => {
-            return Out::info(format!("An action ended: {}.", acted.outcome.word()), now).and([Effect::PollNow]);
+            return Out::info(format!("An action ended: {}.", acted.outcome.word()), now)
+                .and([Effect::PollNow]);
         }
         _ => return Out::none(),
     };
@@ -122,16 +139,24 @@ fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
     if let Some(made) = plan.one().and_then(|one| one.handed_back(&acted.outcome)) {
         model.world.hand_backs.expect(id.clone(), made.after);
     }
-    if let Some(unstored) = acted.evidence.clone().filter(|evidence| evidence.id.is_none()) {
+    if let Some(unstored) = acted
+        .evidence
+        .clone()
+        .filter(|evidence| evidence.id.is_none())
+    {
         model.world.keep_for_session(id.clone(), unstored);
     }
-    if let Some(ticket) = Some(plan.steps.form.words().ticket.trim()).filter(|ticket| !ticket.is_empty()) {
+    if let Some(ticket) =
+        Some(plan.steps.form.words().ticket.trim()).filter(|ticket| !ticket.is_empty())
+    {
         ticket.clone_into(&mut model.last_ticket);
     }
     let leaves = matches!(model.leave, Leave::WhenSettled | Leave::Now);
     model.last_outcome = leaves.then(|| (id, plan.steps.request, acted.outcome.clone()));
     model.world.keep_from(&mut msg);
-    let out = plan.on_answer(&model.world, msg, now).and(leaves.then_some(Effect::Quit));
+    let out = plan
+        .on_answer(&model.world, msg, now)
+        .and(leaves.then_some(Effect::Quit));
     // A new answer is read from its first line.
     model.screens.answer.from = 0;
     model.screens.answer.judge_again(&model.world);

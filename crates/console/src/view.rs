@@ -39,17 +39,32 @@ pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
         let mut body = page.body;
         if freshness.is_old() && model.world.picture.snapshot().is_some() {
             let (head, rest) = top(body, 1);
-            let as_of = Line::new(Role::Stale, format!(" as of {} ", model.world.picture.as_of()));
-            canvas.line(head, &as_of.then("  Numbers and ages are of that moment. Trend: not known now."));
+            let as_of = Line::new(
+                Role::Stale,
+                format!(" as of {} ", model.world.picture.as_of()),
+            );
+            canvas.line(
+                head,
+                &as_of.then("  Numbers and ages are of that moment. Trend: not known now."),
+            );
             body = rest;
         }
         canvas.lay_over(freshness.is_old().then_some(Role::Old));
         match &model.place {
             Place::Screen(id) => {
-                model.screens.get(*id).into_iter().for_each(|screen| screen.view(world, &mut canvas, body, now));
+                model
+                    .screens
+                    .get(*id)
+                    .into_iter()
+                    .for_each(|screen| screen.view(world, &mut canvas, body, now));
             }
             Place::Record(id, _) => {
-                let record = record::Page { world, id, answer: model.screens.answer.triage(), now };
+                let record = record::Page {
+                    world,
+                    id,
+                    answer: model.screens.answer.triage(),
+                    now,
+                };
                 model.screens.record.view(record, &mut canvas, body);
             }
             Place::Ticket(..) => model.screens.answer.view(world, &mut canvas, body),
@@ -67,37 +82,76 @@ pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
         canvas.lines(place, &rows);
     }
     notice(model, &mut canvas, page.notice, freshness, now);
-    footer::draw(&mut canvas, page.footer, &keymap::footer(&model.scopes(now), |command| is_offered(model, command)));
+    footer::draw(
+        &mut canvas,
+        page.footer,
+        &keymap::footer(&model.scopes(now), |command| is_offered(model, command)),
+    );
 }
 
 /// Whether the footer offers a key: not where all it does is to say that it is for another screen.
 fn is_offered(model: &Model, command: Command) -> bool {
     let only_on: [(Command, &[ScreenId]); 4] = [
-        (Command::Row(RowCommand::Mark), &[ScreenId::STUCK, ScreenId::UNKNOWN]),
-        (Command::Row(RowCommand::Sort), &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::SETTLEMENT]),
-        (Command::Row(RowCommand::LookUpAll), &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::OVERVIEW]),
-        (Command::App(AppCommand::Filter), &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::TICKET]),
+        (
+            Command::Row(RowCommand::Mark),
+            &[ScreenId::STUCK, ScreenId::UNKNOWN],
+        ),
+        (
+            Command::Row(RowCommand::Sort),
+            &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::SETTLEMENT],
+        ),
+        (
+            Command::Row(RowCommand::LookUpAll),
+            &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::OVERVIEW],
+        ),
+        (
+            Command::App(AppCommand::Filter),
+            &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::TICKET],
+        ),
     ];
     let is_idle = match model.place {
         Place::Screen(ScreenId::OVERVIEW)
-            if matches!(command, Command::App(AppCommand::Actions) | Command::Ticket(TicketCommand::Export)) =>
+            if matches!(
+                command,
+                Command::App(AppCommand::Actions) | Command::Ticket(TicketCommand::Export)
+            ) =>
         {
             true
         }
-        Place::Screen(here) => only_on.iter().any(|(only, screens)| *only == command && !screens.contains(&here)),
+        Place::Screen(here) => only_on
+            .iter()
+            .any(|(only, screens)| *only == command && !screens.contains(&here)),
         Place::Record(..) | Place::Ticket(..) => false,
     };
     model.world.setup.team.seat.allows(command) && !(is_idle && model.is_browsing())
 }
 
 /// The coach's rows and their place, which a drill takes from the body: one row where it fits, two in a narrow window.
-fn coach(model: &Model, page: &mut Page, canvas: &Canvas<'_>, now: Now) -> Option<(Rect, Vec<Line>)> {
+fn coach(
+    model: &Model,
+    page: &mut Page,
+    canvas: &Canvas<'_>,
+    now: Now,
+) -> Option<(Rect, Vec<Line>)> {
     // A dialog says itself what its keys do.
-    let clock = model.drill.as_ref().filter(|_| model.dialog.is_none())?.clock(now);
-    let line = Line::new(Role::Info, format!(" COACH {clock}  ")).then(hint(&model.world, &model.place, now)?);
+    let clock = model
+        .drill
+        .as_ref()
+        .filter(|_| model.dialog.is_none())?
+        .clock(now);
+    let line = Line::new(Role::Info, format!(" COACH {clock}  ")).then(hint(
+        &model.world,
+        &model.place,
+        now,
+    )?);
     let mut rows = wrapped(&[line], usize::from(page.body.width), canvas);
     rows.truncate(2);
-    let (body, place) = bottom(page.body, u16::try_from(rows.len()).unwrap_or(1).min(page.body.height / 3));
+    let (body, place) = bottom(
+        page.body,
+        u16::try_from(rows.len())
+            .unwrap_or(1)
+            .min(page.body.height / 3),
+    );
     page.body = body;
     Some((place, rows))
 }
@@ -126,15 +180,26 @@ pub fn data_age(freshness: Freshness) -> (String, Role) {
 fn band_of(model: &Model, freshness: Freshness, now: Now) -> Band {
     let (environment, age) = (&model.world.setup.context.environment, data_age(freshness));
     let writes = model.plan().is_some_and(PlanDialog::writes);
-    let mode = (if writes { "WRITE (this plan only)" } else { "" }.to_owned(), Role::Write);
+    let mode = (
+        if writes { "WRITE (this plan only)" } else { "" }.to_owned(),
+        Role::Write,
+    );
     let mut extra = vec![model.world.setup.context.operator.to_string()];
-    let read_only = model.world.facts.as_ref().is_some_and(|facts| facts.read_only.is_some());
+    let read_only = model
+        .world
+        .facts
+        .as_ref()
+        .is_some_and(|facts| facts.read_only.is_some());
     if read_only || model.world.setup.acting == Acting::Off {
         extra.push("read only".into());
     }
     Band {
         environment: (environment.badge(), band_role(environment.kind)),
-        database: model.world.facts.as_ref().map_or_else(|| "not connected".to_owned(), |f| f.database.clone()),
+        database: model
+            .world
+            .facts
+            .as_ref()
+            .map_or_else(|| "not connected".to_owned(), |f| f.database.clone()),
         mode,
         extra,
         age,
@@ -145,13 +210,21 @@ fn band_of(model: &Model, freshness: Freshness, now: Now) -> Band {
 fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     match &model.place {
         Place::Record(id, from) | Place::Ticket(id, from) => {
-            let from_title = model.screens.get(*from).map_or("", |screen| screen.name().titles[0]);
-            let order = model.screens.list(*from).map_or(&[][..], |list| list.list.order());
+            let from_title = model
+                .screens
+                .get(*from)
+                .map_or("", |screen| screen.name().titles[0]);
+            let order = model
+                .screens
+                .list(*from)
+                .map_or(&[][..], |list| list.list.order());
             let mut right = Line::empty();
             let walks = matches!(model.place, Place::Record(..));
             if let Some(place) = order.iter().position(|other| other == id).filter(|_| walks) {
                 let text = format!("{} of {}  ", place.saturating_add(1), order.len());
-                right = Line::new(Role::Dim, text).and(Role::Key, "J/K").then(" next ");
+                right = Line::new(Role::Dim, text)
+                    .and(Role::Key, "J/K")
+                    .then(" next ");
             }
             let what = match &model.place {
                 Place::Ticket(..) => "charged twice? > ",
@@ -161,16 +234,33 @@ fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let taken = lead.len() + right.width(canvas.charset()) + 4;
             let room = usize::from(area.width).saturating_sub(taken);
             let name = cut(&id.to_string(), room, Keep::End, canvas.charset());
-            canvas.line(area, &Line::new(Role::Dim, lead).and(Role::Selected, format!(" {name} ")));
+            canvas.line(
+                area,
+                &Line::new(Role::Dim, lead).and(Role::Selected, format!(" {name} ")),
+            );
             canvas.line_right(area, &right);
         }
         Place::Screen(here) => {
             let goes = model.world.setup.team.seat.allows(Command::Go);
-            let shown = model.screens.tabs.iter().filter(|screen| goes || screen.name().id == *here);
+            let shown = model
+                .screens
+                .tabs
+                .iter()
+                .filter(|screen| goes || screen.name().id == *here);
             let row = shown.map(|screen| {
                 let ((count, role), name) = (screen.count(&model.world), screen.name());
-                let here = if name.id == *here { Here::Yes } else { Here::No };
-                Tab { digit: name.id.0, titles: name.titles, count, role, here }
+                let here = if name.id == *here {
+                    Here::Yes
+                } else {
+                    Here::No
+                };
+                Tab {
+                    digit: name.id.0,
+                    titles: name.titles,
+                    count,
+                    role,
+                    here,
+                }
             });
             let row: Vec<Tab> = row.collect();
             tabs::draw(canvas, area, &row);
@@ -186,7 +276,11 @@ fn rule(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness
         }
         Freshness::Stale(_) | Freshness::Paused(_) => {
             canvas.clear(area, Role::Stale);
-            let why = model.world.picture.why_no_action(model.world.setup.poll_every, now).unwrap_or_default();
+            let why = model
+                .world
+                .picture
+                .why_no_action(model.world.setup.poll_every, now)
+                .unwrap_or_default();
             canvas.line(area, &Line::new(Role::Stale, format!(" {why}")));
         }
         Freshness::Waiting | Freshness::Fresh(_) | Freshness::Ageing(_) => {}
@@ -195,14 +289,18 @@ fn rule(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness
 
 fn lost_banner(model: &Model, now: Now) -> String {
     // It answers; nobody has said what its tables mean.
-    if let Some(StoreError::CannotAnswer { .. }) = model.world.picture.errors.back().map(|last| &last.why) {
+    if let Some(StoreError::CannotAnswer { .. }) =
+        model.world.picture.errors.back().map(|last| &last.why)
+    {
         return "XX THE DATABASE ANSWERS, ITS TABLES DO NOT FIT. Nothing is known. XX".to_owned();
     }
     let since = model
         .world
         .picture
         .lost_since()
-        .map_or_else(String::new, |since| format!(" {} ago", words(payments::time::age(since.0, now.0))));
+        .map_or_else(String::new, |since| {
+            format!(" {} ago", words(payments::time::age(since.0, now.0)))
+        });
     let seen = if model.world.picture.snapshot().is_some() {
         format!("Numbers are as of {}.", model.world.picture.as_of())
     } else {
@@ -213,25 +311,41 @@ fn lost_banner(model: &Model, now: Now) -> String {
 
 fn notice(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness, now: Now) {
     // What is to be found is typed in the box at the top of its screen.
-    if let Some(line) = model.line.as_ref().filter(|line| !matches!(line.typing, Typing::Find)) {
+    if let Some(line) = model
+        .line
+        .as_ref()
+        .filter(|line| !matches!(line.typing, Typing::Find))
+    {
         let names = completions(model, line).join(" ");
         let (sign, hint) = match line.typing {
-            Typing::Filter(_) => ("/", format!("word field:value amount>100 age>1h !not {names}")),
+            Typing::Filter(_) => (
+                "/",
+                format!("word field:value amount>100 age>1h !not {names}"),
+            ),
             Typing::Command(_) | Typing::Find if names.is_empty() => (":", names),
             Typing::Command(_) | Typing::Find => (":", format!("Tab: {names}")),
         };
-        let shown =
-            Line::new(Role::Key, sign).and(Role::Field, line.field.shown()).and(Role::Dim, format!("   {hint}"));
+        let shown = Line::new(Role::Key, sign)
+            .and(Role::Field, line.field.shown())
+            .and(Role::Dim, format!("   {hint}"));
         canvas.line(area, &shown);
         return;
     }
     if let Some(notice) = model.notice.as_ref().filter(|n| n.is_current(now)) {
-        let sign = if notice.role == Role::Caution { " ! " } else { " i " };
+        let sign = if notice.role == Role::Caution {
+            " ! "
+        } else {
+            " i "
+        };
         let text = Line::new(notice.role, format!("{sign}{}", notice.text));
         let rows = wrapped(&[text], usize::from(area.width), canvas);
         // A long one takes the row above, too.
         let more = u16::from(rows.len() > 1 && area.y > 3);
-        let place = Rect { y: area.y.saturating_sub(more), height: area.height.saturating_add(more), ..area };
+        let place = Rect {
+            y: area.y.saturating_sub(more),
+            height: area.height.saturating_add(more),
+            ..area
+        };
         canvas.clear(place, Role::Normal);
         canvas.lines(place, &rows);
         return;

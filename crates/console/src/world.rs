@@ -132,7 +132,8 @@ impl World {
 
     /// How far the numbers can be trusted to be now.
     pub fn freshness(&self, now: Now) -> Freshness {
-        self.picture.freshness(self.attention.poll_every(self.setup.poll_every), now)
+        self.picture
+            .freshness(self.attention.poll_every(self.setup.poll_every), now)
     }
 
     /// The moment ages are counted to, by the database's clock: now, or, when the picture is old, the
@@ -156,7 +157,10 @@ impl World {
 
     /// Why a record could not be read whole, the last time that was tried.
     pub fn trouble_of(&self, id: &RecordId) -> Option<&str> {
-        self.trouble.as_ref().filter(|(of, _)| of == id).map(|(_, why)| why.as_str())
+        self.trouble
+            .as_ref()
+            .filter(|(of, _)| of == id)
+            .map(|(_, why)| why.as_str())
     }
 
     /// What may be done next with a record, when it was read whole.
@@ -170,25 +174,37 @@ impl World {
     /// The picture, and how bad it is.
     pub fn assessed(&self) -> Option<(&Snapshot, &Assessment)> {
         let seen = self.picture.shown()?;
-        Some((&seen.snapshot, seen.assessment.get_or_init(|| alarm::assess(&seen.snapshot, &self.setup.normals))))
+        Some((
+            &seen.snapshot,
+            seen.assessment
+                .get_or_init(|| alarm::assess(&seen.snapshot, &self.setup.normals)),
+        ))
     }
 
     /// Why payments wait: groups with one cause each, the largest first.
     pub fn causes(&self) -> &[Group] {
-        let Some(seen) = self.picture.shown() else { return &[] };
-        seen.causes.get_or_init(|| cause::groups(&seen.snapshot, &self.waiting()).into())
+        let Some(seen) = self.picture.shown() else {
+            return &[];
+        };
+        seen.causes
+            .get_or_init(|| cause::groups(&seen.snapshot, &self.waiting()).into())
     }
 
     /// The listed records that the first sentence counts.
     pub fn waiting(&self) -> Vec<&Record> {
-        let Some(seen) = self.picture.shown() else { return Vec::new() };
+        let Some(seen) = self.picture.shown() else {
+            return Vec::new();
+        };
         let find = || cause::waiting_places(&seen.snapshot, self.setup.context.policy.stuck_after);
         cause::records_at(&seen.snapshot, seen.waiting.get_or_init(find))
     }
 
     /// The records that wait for one reason.
     pub fn records_of(&self, why: &str) -> Vec<RecordId> {
-        self.causes().iter().find(|group| group.why == why).map_or_else(Vec::new, |group| group.records.clone())
+        self.causes()
+            .iter()
+            .find(|group| group.why == why)
+            .map_or_else(Vec::new, |group| group.records.clone())
     }
 
     /// Whom the provider is asked about in one go: those it was not asked about lately first, then the oldest.
@@ -209,21 +225,29 @@ impl World {
             return None;
         }
         let seat = self.setup.team.seat;
-        if !seat.allows(Command::Ask(request)) || (seat == team::Seat::Support && self.setup.acting == Acting::Off) {
-            return Some("That is for payments on-call. Y on the answer copies the facts to send them.".into());
+        if !seat.allows(Command::Ask(request))
+            || (seat == team::Seat::Support && self.setup.acting == Acting::Off)
+        {
+            return Some(
+                "That is for payments on-call. Y on the answer copies the facts to send them."
+                    .into(),
+            );
         }
         if self.setup.acting == Acting::Off {
             return Some("This console was started to read. Start with --act to plan it.".into());
         }
         match &self.facts {
-            None => Some("What this database allows is not known yet. Wait for the connection.".into()),
+            None => {
+                Some("What this database allows is not known yet. Wait for the connection.".into())
+            }
             Some(facts) => facts.read_only.clone(),
         }
     }
 
     /// The same for a plan of one's own. Somebody who only approves may read plans, and make none.
     pub fn why_no_plan(&self, request: Request, now: Now) -> Option<String> {
-        self.why_not(request, now).or_else(|| self.facts.as_ref()?.closed.get(&request).cloned())
+        self.why_not(request, now)
+            .or_else(|| self.facts.as_ref()?.closed.get(&request).cloned())
     }
 
     /// The rows of a list that fit one page.
@@ -237,7 +261,11 @@ impl World {
             GuardMsg::Prepared(read) | GuardMsg::Checked(read) => {
                 read.iter_mut().flatten().for_each(|facts| self.keep(facts));
             }
-            GuardMsg::Acted(acted) => acted.after.iter_mut().flatten().for_each(|facts| self.keep(facts)),
+            GuardMsg::Acted(acted) => acted
+                .after
+                .iter_mut()
+                .flatten()
+                .for_each(|facts| self.keep(facts)),
             GuardMsg::ReadBack(_) => {}
         }
     }
@@ -247,10 +275,17 @@ impl World {
         let id = facts.detail.record.id.clone();
         if let Some(own) = self.session_evidence.get(&id) {
             let stored: Vec<_> = facts.evidence.iter().map(|e| e.started_at).collect();
-            facts.evidence.extend(own.iter().filter(|e| !stored.contains(&e.started_at)).cloned());
-            facts.evidence.sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
+            facts.evidence.extend(
+                own.iter()
+                    .filter(|e| !stored.contains(&e.started_at))
+                    .cloned(),
+            );
+            facts
+                .evidence
+                .sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
         }
-        self.hand_backs.read_whole(facts, &self.setup.context.operator);
+        self.hand_backs
+            .read_whole(facts, &self.setup.context.operator);
         let newer_is_kept = self.records.get(&id).is_some_and(|kept| kept.at > facts.at);
         if !newer_is_kept {
             self.records.insert(id, facts.clone());
@@ -263,20 +298,26 @@ impl World {
         let own = self.session_evidence.entry(id).or_default();
         own.push(evidence);
         own.drain(..own.len().saturating_sub(LOOK_UPS));
-        drop_oldest(&mut self.session_evidence, LOOKED_UP, |own| own.last().map(|last| last.started_at));
+        drop_oldest(&mut self.session_evidence, LOOKED_UP, |own| {
+            own.last().map(|last| last.started_at)
+        });
     }
 
     /// Forgets old readings of records that are on no list. Whoever opens one reads it anew.
     pub fn forget_ended(&mut self, now: Now) {
         let (oldest, picture) = (ENDED_KEPT.before(self.db_now(now)), &self.picture);
-        self.records.retain(|id, facts| facts.at > oldest || picture.record(id).is_some());
+        self.records
+            .retain(|id, facts| facts.at > oldest || picture.record(id).is_some());
     }
 }
 
 /// Takes the oldest out when there is one too many.
 fn drop_oldest<T, At: Ord>(all: &mut BTreeMap<RecordId, T>, most: usize, at: impl Fn(&T) -> At) {
     if all.len() > most
-        && let Some(oldest) = all.iter().min_by_key(|(_, one)| at(one)).map(|(id, _)| id.clone())
+        && let Some(oldest) = all
+            .iter()
+            .min_by_key(|(_, one)| at(one))
+            .map(|(id, _)| id.clone())
     {
         all.remove(&oldest);
     }

@@ -48,9 +48,15 @@ impl Carrier {
     /// Listens on a free loopback port.
     pub async fn start() -> Result<Self, LabError> {
         let desk = CarrierControl::default();
-        let router = Router::new().route("/v1/shipments", post(ship)).with_state(desk.clone());
+        let router = Router::new()
+            .route("/v1/shipments", post(ship))
+            .with_state(desk.clone());
         let (url, server) = http::serve(router).await?;
-        Ok(Self { url, desk, _server: server })
+        Ok(Self {
+            url,
+            desk,
+            _server: server,
+        })
     }
 
     /// Base URL, without a slash at the end.
@@ -72,7 +78,14 @@ impl CarrierControl {
 
     /// The parcels of an order. More than one is a parcel too many.
     pub fn parcels(&self, order: &str) -> Vec<Parcel> {
-        self.0.with(|state| state.parcels.values().filter(|parcel| parcel.order == order).cloned().collect())
+        self.0.with(|state| {
+            state
+                .parcels
+                .values()
+                .filter(|parcel| parcel.order == order)
+                .cloned()
+                .collect()
+        })
     }
 
     /// How often it was asked to ship, served or not.
@@ -86,9 +99,20 @@ struct ShipBody {
     order_id: String,
 }
 
-async fn ship(State(desk): State<CarrierControl>, headers: HeaderMap, Json(body): Json<ShipBody>) -> Response {
-    let Some(key) = headers.get("idempotency-key").and_then(|value| value.to_str().ok()) else {
-        return (StatusCode::BAD_REQUEST, Json(json!({"error": "Idempotency-Key is required"}))).into_response();
+async fn ship(
+    State(desk): State<CarrierControl>,
+    headers: HeaderMap,
+    Json(body): Json<ShipBody>,
+) -> Response {
+    let Some(key) = headers
+        .get("idempotency-key")
+        .and_then(|value| value.to_str().ok())
+    else {
+        return (
+            StatusCode::BAD_REQUEST,
+            Json(json!({"error": "Idempotency-Key is required"})),
+        )
+            .into_response();
     };
     let reach = desk.0.with(|state| {
         state.asked += 1;
@@ -97,7 +121,11 @@ async fn ship(State(desk): State<CarrierControl>, headers: HeaderMap, Json(body)
     match reach {
         Reach::Up => {}
         Reach::Unavailable => {
-            return (StatusCode::SERVICE_UNAVAILABLE, Json(json!({"error": "closed"}))).into_response();
+            return (
+                StatusCode::SERVICE_UNAVAILABLE,
+                Json(json!({"error": "closed"})),
+            )
+                .into_response();
         }
         Reach::Silent => std::future::pending::<()>().await,
     }
@@ -105,9 +133,16 @@ async fn ship(State(desk): State<CarrierControl>, headers: HeaderMap, Json(body)
         if let Some(parcel) = state.parcels.get(key) {
             return (StatusCode::OK, parcel.clone());
         }
-        let parcel = Parcel { id: format!("shp_{:04}", state.parcels.len() + 1), order: body.order_id.clone() };
+        let parcel = Parcel {
+            id: format!("shp_{:04}", state.parcels.len() + 1),
+            order: body.order_id.clone(),
+        };
         state.parcels.insert(key.to_owned(), parcel.clone());
         (StatusCode::CREATED, parcel)
     });
-    (code, Json(json!({"id": parcel.id, "order_id": parcel.order}))).into_response()
+    (
+        code,
+        Json(json!({"id": parcel.id, "order_id": parcel.order})),
+    )
+        .into_response()
 }

@@ -16,7 +16,10 @@ const PATIENCE: Duration = Duration::from_secs(30);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Told {
     /// The HTTP status, and when to come back, if that was said.
-    Answer { code: u16, retry_after: Option<Duration> },
+    Answer {
+        code: u16,
+        retry_after: Option<Duration>,
+    },
     /// The connection broke, or there was none.
     Nothing,
 }
@@ -40,12 +43,18 @@ pub(super) struct Clients {
 
 impl Clients {
     pub(super) fn new(pods: Vec<String>, conduct: ServiceBehaviour) -> Result<Self, LabError> {
-        Ok(Self { http: http::client("checkout/3.1")?, pods, conduct })
+        Ok(Self {
+            http: http::client("checkout/3.1")?,
+            pods,
+            conduct,
+        })
     }
 
     /// One HTTP attempt at one pod.
     pub(super) async fn pay(&self, pod: usize, purchase: &Purchase) -> Told {
-        let Some(url) = self.url(pod) else { return Told::Nothing };
+        let Some(url) = self.url(pod) else {
+            return Told::Nothing;
+        };
         let request = self
             .http
             .post(format!("{url}/payments"))
@@ -61,7 +70,9 @@ impl Clients {
 
     /// Begins a checkout, or asks for the same one again: its id is the client's key.
     pub(super) async fn check_out(&self, pod: usize, purchase: &Purchase) -> Told {
-        let Some(url) = self.url(pod) else { return Told::Nothing };
+        let Some(url) = self.url(pod) else {
+            return Told::Nothing;
+        };
         let request = self
             .http
             .put(format!("{url}/checkouts/{}", purchase.key))
@@ -87,9 +98,17 @@ impl Clients {
 async fn told(request: reqwest::RequestBuilder) -> Told {
     match request.send().await {
         Ok(answer) => {
-            let seconds = answer.headers().get(reqwest::header::RETRY_AFTER).and_then(|value| value.to_str().ok());
-            let retry_after = seconds.and_then(|text| text.parse().ok()).map(Duration::from_secs);
-            Told::Answer { code: answer.status().as_u16(), retry_after }
+            let seconds = answer
+                .headers()
+                .get(reqwest::header::RETRY_AFTER)
+                .and_then(|value| value.to_str().ok());
+            let retry_after = seconds
+                .and_then(|text| text.parse().ok())
+                .map(Duration::from_secs);
+            Told::Answer {
+                code: answer.status().as_u16(),
+                retry_after,
+            }
         }
         Err(_) => Told::Nothing,
     }
@@ -101,9 +120,20 @@ impl Clients {
         let mut told = Told::Nothing;
         for attempt in 0..tries {
             let key = self.key(&purchase.key, attempt);
-            told = self.pay(first_pod + attempt, &Purchase { key, ..purchase.clone() }).await;
+            told = self
+                .pay(
+                    first_pod + attempt,
+                    &Purchase {
+                        key,
+                        ..purchase.clone()
+                    },
+                )
+                .await;
             let pause = match told {
-                Told::Answer { code: 409 | 503, retry_after } => retry_after.unwrap_or(Duration::from_secs(1)),
+                Told::Answer {
+                    code: 409 | 503,
+                    retry_after,
+                } => retry_after.unwrap_or(Duration::from_secs(1)),
                 Told::Nothing | Told::Answer { code: 500, .. } => Duration::from_millis(500),
                 Told::Answer { .. } => return told,
             };

@@ -5,13 +5,19 @@ use std::time::Instant;
 use chrono::{DateTime, Utc};
 
 /// The wall clock, UTC.
-#[expect(clippy::disallowed_methods, reason = "the lab plays the outside world, which has a clock")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the lab plays the outside world, which has a clock"
+)]
 pub fn now() -> DateTime<Utc> {
     Utc::now()
 }
 
 /// The monotonic clock, for deadlines.
-#[expect(clippy::disallowed_methods, reason = "deadlines of programs the lab starts")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "deadlines of programs the lab starts"
+)]
 pub fn instant() -> Instant {
     Instant::now()
 }

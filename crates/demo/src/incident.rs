@@ -77,13 +77,22 @@ pub(super) struct Setting {
 
 impl Setting {
     /// Payments alone, and a service that does everything right.
-    pub(super) const SOUND: Self = Self { recoverer: Recoverer::On, flaws: &[], systems: &[] };
+    pub(super) const SOUND: Self = Self {
+        recoverer: Recoverer::On,
+        flaws: &[],
+        systems: &[],
+    };
 }
 
 /// The incidents as a table: their names and sentences.
 pub fn markdown() -> String {
-    let rows = ALL.iter().map(|incident| format!("| `demo {}` | {} |\n", incident.name, incident.sentence));
-    format!("| story | what happened |\n|---|---|\n{}", rows.collect::<String>())
+    let rows = ALL
+        .iter()
+        .map(|incident| format!("| `demo {}` | {} |\n", incident.name, incident.sentence));
+    format!(
+        "| story | what happened |\n|---|---|\n{}",
+        rows.collect::<String>()
+    )
 }
 
 /// The incident of that name.
@@ -91,10 +100,13 @@ pub fn markdown() -> String {
 /// # Errors
 /// [`LabError::NoSuchIncident`], which lists those there are.
 pub fn find(name: &str) -> Result<&'static Incident, LabError> {
-    ALL.iter().copied().find(|incident| incident.name == name).ok_or_else(|| {
-        let names: Vec<&str> = ALL.iter().map(|incident| incident.name).collect();
-        LabError::NoSuchIncident(name.to_owned(), names.join(", "))
-    })
+    ALL.iter()
+        .copied()
+        .find(|incident| incident.name == name)
+        .ok_or_else(|| {
+            let names: Vec<&str> = ALL.iter().map(|incident| incident.name).collect();
+            LabError::NoSuchIncident(name.to_owned(), names.join(", "))
+        })
 }
 
 /// What an incident left behind, for whoever checks what the console makes of it.
@@ -141,10 +153,17 @@ mod tests {
     fn incidents_are_found_by_name_and_say_what_must_not_be_done() {
         assert_eq!(find("oom-kill").unwrap().name, "oom-kill");
         let error = find("flood").unwrap_err().to_string();
-        assert!(error.contains("oom-kill") && error.contains("slow-provider"), "{error}");
+        assert!(
+            error.contains("oom-kill") && error.contains("slow-provider"),
+            "{error}"
+        );
         for incident in ALL {
             let lists = [incident.must_see, incident.should_do, incident.must_not];
-            assert!(lists.iter().all(|list| !list.is_empty()) && !incident.ends_well.is_empty(), "{}", incident.name);
+            assert!(
+                lists.iter().all(|list| !list.is_empty()) && !incident.ends_well.is_empty(),
+                "{}",
+                incident.name
+            );
             assert!(incident.sentence.ends_with('.'), "{}", incident.name);
         }
     }

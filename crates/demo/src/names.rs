@@ -58,7 +58,11 @@ const TRAFFIC_ORDERS: u64 = 91_000;
 
 /// The nth purchase of the incident. Neighbouring seeds share no order.
 pub(super) fn story(seed: u64, nth: u64, shop: Shop) -> Purchase {
-    purchase(seed, STORY_ORDERS + nth * 4 + seed.wrapping_add(1) % 4, shop)
+    purchase(
+        seed,
+        STORY_ORDERS + nth * 4 + seed.wrapping_add(1) % 4,
+        shop,
+    )
 }
 
 /// The nth purchase of the background traffic, and dice for what its client does.
@@ -96,14 +100,18 @@ fn key(rng: &mut Rng) -> String {
 
 /// The key of a client that makes a new one for every attempt: the nth after `key`.
 pub(super) fn another_key(key: &str, nth: usize) -> String {
-    let salt = key.bytes().fold(0_u64, |sum, byte| sum.wrapping_mul(31).wrapping_add(u64::from(byte)));
+    let salt = key.bytes().fold(0_u64, |sum, byte| {
+        sum.wrapping_mul(31).wrapping_add(u64::from(byte))
+    });
     self::key(&mut dice(salt, u64::try_from(nth).unwrap_or(u64::MAX)))
 }
 
 fn word(rng: &mut Rng, letters: usize) -> String {
     const ALPHABET: [char; 30] = [
-        '2', '3', '4', '5', '6', '7', '8', '9', 'A', 'B', 'C', 'D', 'E', 'F', 'G', 'H', 'J', 'K', 'M', 'N', 'P', 'Q',
-        'R', 'S', 'T', 'V', 'W', 'X', 'Y', 'Z',
+        '2', '3', '4', '5', '6', '7', '8', '9', 'A', 'B', 'C', 'D', 'E', 'F', 'G', 'H', 'J', 'K',
+        'M', 'N', 'P', 'Q', 'R', 'S', 'T', 'V', 'W', 'X', 'Y', 'Z',
     ];
-    std::iter::repeat_with(|| rng.choice(ALPHABET).unwrap_or('X')).take(letters).collect()
+    std::iter::repeat_with(|| rng.choice(ALPHABET).unwrap_or('X'))
+        .take(letters)
+        .collect()
 }

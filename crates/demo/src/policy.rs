@@ -8,8 +8,11 @@ use payments::time::Seconds;
 
 /// What `unstuck.set_limit` is told in a world: names and seconds. A gap is a little shorter than the policy's,
 /// because look-ups take unequal times.
-pub(super) const DATABASE_LIMITS: [(&str, i64); 3] =
-    [("absence_gap_s", 4), ("absence_gap_max_s", 600), ("settle_s", 2)];
+pub(super) const DATABASE_LIMITS: [(&str, i64); 3] = [
+    ("absence_gap_s", 4),
+    ("absence_gap_max_s", 600),
+    ("settle_s", 2),
+];
 
 /// The policy of the lab.
 pub fn policy() -> Policy {
@@ -34,5 +37,8 @@ pub fn policy() -> Policy {
 
 /// What the lab's provider promises, as its adapter file declares it to the console.
 pub fn terms() -> ProviderTerms {
-    ProviderTerms { key_retention: Some(Seconds(86_400)), settle: Seconds(2) }
+    ProviderTerms {
+        key_retention: Some(Seconds(86_400)),
+        settle: Seconds(2),
+    }
 }

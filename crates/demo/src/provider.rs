@@ -85,7 +85,11 @@ impl LabProvider {
             reports: Locked::default(),
         }));
         let (url, server) = http::serve(api::router(desk.clone())).await?;
-        Ok(Self { url, desk, _server: server })
+        Ok(Self {
+            url,
+            desk,
+            _server: server,
+        })
     }
 
     /// Base URL, without a slash at the end.

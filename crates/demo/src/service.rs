@@ -66,7 +66,10 @@ impl Service {
     ///
     /// # Errors
     /// Whatever the server says, for instance that they are there already.
-    pub async fn create_schema(database: &PgConnectOptions, conduct: ServiceBehaviour) -> Result<(), LabError> {
+    pub async fn create_schema(
+        database: &PgConnectOptions,
+        conduct: ServiceBehaviour,
+    ) -> Result<(), LabError> {
         let mut connection = database.connect().await?;
         schema::create(&mut connection, conduct).await?;
         Ok(connection.close().await?)
@@ -75,7 +78,9 @@ impl Service {
     /// A login for the recoverer: what its work needs in the service's tables, and `unstuck_recoverer`. Schema
     /// `unstuck` must be installed.
     pub async fn recoverer_login(database: &mut LabDatabase) -> Result<PgConnectOptions, LabError> {
-        let login = database.create_login("recoverer", &["unstuck_recoverer"]).await?;
+        let login = database
+            .create_login("recoverer", &["unstuck_recoverer"])
+            .await?;
         let mut connection = database.admin_options().connect().await?;
         let role = sql::ident(&login.name);
         let rights = RECOVERER_RIGHTS.map(|right| format!("{right} TO {role};"));
@@ -92,7 +97,11 @@ impl Service {
     ) -> Result<Self, LabError> {
         let stalls = options.stalls.clone();
         let options = Arc::new(options.clone().without_what_it_lacks());
-        let setup = Setup { database: database.clone(), provider: provider.to_owned(), options };
+        let setup = Setup {
+            database: database.clone(),
+            provider: provider.to_owned(),
+            options,
+        };
         let mut pods = Vec::new();
         for letter in ('a'..='z').take(setup.options.pods) {
             // Boxed: it is large, and part of every caller's future.
@@ -100,9 +109,20 @@ impl Service {
         }
         let recoverer = Box::pin(Worker::start(&setup)).await?;
         let recovering = recoverer.tasks();
-        let jobs = Jobs::new(setup.worker("payment-jobs", PgPoolOptions::new().max_connections(8)).await?);
+        let jobs = Jobs::new(
+            setup
+                .worker("payment-jobs", PgPoolOptions::new().max_connections(8))
+                .await?,
+        );
         let running = jobs.start();
-        Ok(Self { pods, recoverer, recovering, jobs, _running: running, stalls })
+        Ok(Self {
+            pods,
+            recoverer,
+            recovering,
+            jobs,
+            _running: running,
+            stalls,
+        })
     }
 
     /// Base URLs of the pods, in order of their names.
@@ -112,7 +132,10 @@ impl Service {
 
     /// Where a provider sends its webhooks: every pod takes them.
     pub fn webhook_urls(&self) -> Vec<String> {
-        self.pods.iter().map(|pod| format!("{}/webhooks/{PROVIDER}", pod.url())).collect()
+        self.pods
+            .iter()
+            .map(|pod| format!("{}/webhooks/{PROVIDER}", pod.url()))
+            .collect()
     }
 
     /// A pod by its place.

@@ -34,20 +34,39 @@ pub(super) fn sign(secret: &str, at: i64, body: &[u8]) -> String {
 
 /// Judges the header of a message that arrived at `now` (unix seconds).
 pub(super) fn verify(secret: &str, header: Option<&str>, body: &[u8], now: i64) -> Verdict {
-    let part = |name: &str| header.and_then(|text| text.split(',').find_map(|part| part.trim().strip_prefix(name)));
-    let Some((at, given)) = part("t=").and_then(|at| at.parse::<i64>().ok()).zip(part("v1=")) else {
+    let part = |name: &str| {
+        header.and_then(|text| {
+            text.split(',')
+                .find_map(|part| part.trim().strip_prefix(name))
+        })
+    };
+    let Some((at, given)) = part("t=")
+        .and_then(|at| at.parse::<i64>().ok())
+        .zip(part("v1="))
+    else {
         return Verdict::Missing;
     };
     if !same(mac(secret, at, body).as_bytes(), given.as_bytes()) {
         return Verdict::Forged;
     }
-    if now.abs_diff(at) > TOLERANCE.unsigned_abs() { Verdict::Stale } else { Verdict::Good }
+    if now.abs_diff(at) > TOLERANCE.unsigned_abs() {
+        Verdict::Stale
+    } else {
+        Verdict::Good
+    }
 }
 
 fn mac(secret: &str, at: i64, body: &[u8]) -> String {
     // A key of any length will do, so there is always a code.
     let mac = Hmac::<Sha256>::new_from_slice(secret.as_bytes()).into_iter();
-    mac.map(|mac| hex(&mac.chain_update(format!("{at}.")).chain_update(body).finalize().into_bytes())).collect()
+    mac.map(|mac| {
+        hex(&mac
+            .chain_update(format!("{at}."))
+            .chain_update(body)
+            .finalize()
+            .into_bytes())
+    })
+    .collect()
 }
 
 /// In the same time wherever they differ: how long it takes tells nobody how much was right.
@@ -64,16 +83,41 @@ mod tests {
         let header = sign(SECRET, 1_000, b"{}");
         let judge = |header: Option<&str>, body: &[u8], now| verify(SECRET, header, body, now);
         assert_eq!(judge(Some(&header), b"{}", 1_000), Verdict::Good);
-        assert_eq!(judge(Some(&header), b"{}", 1_000 + TOLERANCE), Verdict::Good);
-        assert_eq!(judge(Some(&header), b"{}", 1_001 + TOLERANCE), Verdict::Stale);
+        assert_eq!(
+            judge(Some(&header), b"{}", 1_000 + TOLERANCE),
+            Verdict::Good
+        );
+        assert_eq!(
+            judge(Some(&header), b"{}", 1_001 + TOLERANCE),
+            Verdict::Stale
+        );
         assert_eq!(judge(Some(&header), b"{}", 999 - TOLERANCE), Verdict::Stale);
         assert_eq!(judge(Some(&header), b"{ }", 1_000), Verdict::Forged);
-        assert_eq!(judge(Some(&header.replace("t=1000", "t=1001")), b"{}", 1_000), Verdict::Forged);
-        assert_eq!(judge(Some(&sign("another", 1_000, b"{}")), b"{}", 1_000), Verdict::Forged);
+        assert_eq!(
+            judge(Some(&header.replace("t=1000", "t=1001")), b"{}", 1_000),
+            Verdict::Forged
+        );
+        assert_eq!(
+            judge(Some(&sign("another", 1_000, b"{}")), b"{}", 1_000),
+            Verdict::Forged
+        );
         assert_eq!(judge(Some("t=1000,v1="), b"{}", 1_000), Verdict::Forged);
-        for unreadable in [None, Some(""), Some("v1=ab"), Some("t=x,v1=ab"), Some("t=1000")] {
-            assert_eq!(judge(unreadable, b"{}", 1_000), Verdict::Missing, "{unreadable:?}");
+        for unreadable in [
+            None,
+            Some(""),
+            Some("v1=ab"),
+            Some("t=x,v1=ab"),
+            Some("t=1000"),
+        ] {
+            assert_eq!(
+                judge(unreadable, b"{}", 1_000),
+                Verdict::Missing,
+                "{unreadable:?}"
+            );
         }
-        assert_eq!(judge(Some("t=9223372036854775807,v1=ab"), b"{}", -5), Verdict::Forged);
+        assert_eq!(
+            judge(Some("t=9223372036854775807,v1=ab"), b"{}", -5),
+            Verdict::Forged
+        );
     }
 }

@@ -6,7 +6,10 @@ use sqlx::{AssertSqlSafe, Executor, PgConnection};
 
 /// Runs a script of ours (schema, installation) or a statement built with [`ident`] and [`literal`].
 pub async fn run(connection: &mut PgConnection, script: &str) -> Result<(), sqlx::Error> {
-    connection.execute(sqlx::raw_sql(AssertSqlSafe(script.to_owned()))).await.map(drop)
+    connection
+        .execute(sqlx::raw_sql(AssertSqlSafe(script.to_owned())))
+        .await
+        .map(drop)
 }
 
 pub fn ident(name: &str) -> String {

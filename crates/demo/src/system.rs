@@ -46,7 +46,10 @@ pub(super) struct Surroundings {
 }
 
 impl Surroundings {
-    pub(super) async fn start(database: &PgConnectOptions, systems: Vec<System>) -> Result<Self, LabError> {
+    pub(super) async fn start(
+        database: &PgConnectOptions,
+        systems: Vec<System>,
+    ) -> Result<Self, LabError> {
         let mut carrier = None;
         if systems.contains(&System::Checkouts) {
             carrier = Some(Carrier::start().await?);
@@ -64,13 +67,19 @@ impl Surroundings {
 
     /// A provider of that kind, as these systems need it.
     pub(super) fn habits(&self, kind: ProviderFeatures) -> ProviderFeatures {
-        let settles = if self.has(System::Settlement) { Settles::Every(SETTLES) } else { kind.settles };
+        let settles = if self.has(System::Settlement) {
+            Settles::Every(SETTLES)
+        } else {
+            kind.settles
+        };
         ProviderFeatures { settles, ..kind }
     }
 
     /// The service, with the jobs and the neighbours of these systems.
     pub(super) fn served_by(&self, mut options: ServiceOptions) -> ServiceOptions {
-        options.jobs.extend(self.systems.iter().map(|system| system.job()));
+        options
+            .jobs
+            .extend(self.systems.iter().map(|system| system.job()));
         options.carrier = self.carrier.as_ref().map(Carrier::url);
         options
     }

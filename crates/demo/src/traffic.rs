@@ -50,15 +50,25 @@ impl Traffic {
     ) -> Self {
         let task = match rate {
             TrafficRate::Off | TrafficRate::PerSecond(0) => None,
-            TrafficRate::PerSecond(rate) => {
-                Some(Task::spawn(flow(clients, provider, seed, Duration::from_secs(1) / rate, baskets)))
-            }
+            TrafficRate::PerSecond(rate) => Some(Task::spawn(flow(
+                clients,
+                provider,
+                seed,
+                Duration::from_secs(1) / rate,
+                baskets,
+            ))),
         };
         Self { _task: task }
     }
 }
 
-async fn flow(clients: Clients, provider: ProviderControl, seed: u64, every: Duration, baskets: Baskets) {
+async fn flow(
+    clients: Clients,
+    provider: ProviderControl,
+    seed: u64,
+    every: Duration,
+    baskets: Baskets,
+) {
     // Owned by this task: aborting it aborts every client.
     let mut running = JoinSet::new();
     let mut ticks = tokio::time::interval(every);
@@ -89,7 +99,10 @@ async fn one(clients: Clients, provider: ProviderControl, seed: u64, nth: u64) {
             clients.insist(pod, &purchase, TRIES).await;
         }
         6..14 => {
-            tokio::join!(clients.insist(pod, &purchase, TRIES), clients.insist(pod + 1, &purchase, TRIES));
+            tokio::join!(
+                clients.insist(pod, &purchase, TRIES),
+                clients.insist(pod + 1, &purchase, TRIES)
+            );
         }
         14..22 => {
             clients.insist(pod, &purchase, TRIES).await;
@@ -99,7 +112,10 @@ async fn one(clients: Clients, provider: ProviderControl, seed: u64, nth: u64) {
         22..100 => {
             clients.insist(pod, &purchase, TRIES).await;
             if purchase.scope == "partner-fit" && dice.u8(0..4) == 0 {
-                let changed = names::Purchase { amount: purchase.amount + 1000, ..purchase };
+                let changed = names::Purchase {
+                    amount: purchase.amount + 1000,
+                    ..purchase
+                };
                 clients.pay(pod, &changed).await;
             }
         }

@@ -113,15 +113,25 @@ pub struct TestServer {
 impl TestServer {
     /// Makes the databases.
     pub async fn open(cluster: &Cluster) -> Result<Self, LabError> {
-        let correct = cluster.create_database("lab verify, the correct service").await?;
-        let flawed = cluster.create_database("lab verify, the naive service").await?;
+        let correct = cluster
+            .create_database("lab verify, the correct service")
+            .await?;
+        let flawed = cluster
+            .create_database("lab verify, the naive service")
+            .await?;
         Service::create_schema(&correct.admin_options(), ServiceBehaviour::CORRECT).await?;
         Service::create_schema(&flawed.admin_options(), ServiceBehaviour::NAIVE).await?;
-        Ok(Self { correct, flawed, runs: AtomicU32::new(1) })
+        Ok(Self {
+            correct,
+            flawed,
+            runs: AtomicU32::new(1),
+        })
     }
 
     pub async fn run(&self, row: &Row, which: Which) -> Ended {
-        let Some(side) = row.side(which) else { return Ended::NotInTable };
+        let Some(side) = row.side(which) else {
+            return Ended::NotInTable;
+        };
         match self.see(row, side.conduct).await {
             Ok(seen) if seen.0.iter().eq(side.expected) => Ended::AsExpected(seen),
             Ok(seen) => Ended::Differs(seen),
@@ -131,7 +141,11 @@ impl TestServer {
 
     /// Runs a row's script against a service of that conduct, whatever the table says of it.
     pub async fn see(&self, row: &Row, conduct: ServiceBehaviour) -> Result<Seen, LabError> {
-        let database = if conduct == ServiceBehaviour::CORRECT { &self.correct } else { &self.flawed };
+        let database = if conduct == ServiceBehaviour::CORRECT {
+            &self.correct
+        } else {
+            &self.flawed
+        };
         let run = self.runs.fetch_add(1, Ordering::Relaxed);
         let mut stand = TestRun::open(&database.admin_options(), row, conduct, run).await?;
         (row.script)(&mut stand).await
@@ -139,7 +153,13 @@ impl TestServer {
 
     /// Whether the server still answers.
     pub async fn reach(&self) -> Result<(), LabError> {
-        Ok(self.correct.admin_options().connect().await?.close().await?)
+        Ok(self
+            .correct
+            .admin_options()
+            .connect()
+            .await?
+            .close()
+            .await?)
     }
 
     /// Removes the databases.

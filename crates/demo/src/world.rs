@@ -90,16 +90,30 @@ impl World {
         let login = ConsoleLogin::create(&mut database, cluster, Role::Operator).await?;
         let approver = ConsoleLogin::create(&mut database, cluster, Role::Approver).await?;
         let surroundings = Surroundings::start(&owner, systems(&options)).await?;
-        let provider = LabProvider::start_as(surroundings.habits(options.provider), options.seed).await?;
+        let provider =
+            LabProvider::start_as(surroundings.habits(options.provider), options.seed).await?;
         let recoverer = Service::recoverer_login(&mut database).await?;
-        let asked = surroundings.served_by(ServiceOptions { recoverer_as: Some(recoverer), ..behaves });
+        let asked = surroundings.served_by(ServiceOptions {
+            recoverer_as: Some(recoverer),
+            ..behaves
+        });
         let service = Service::start(&owner, &provider.url(), &asked).await?;
         if surroundings.has(System::Webhooks) {
             provider.desk().subscribe(service.webhook_urls());
         }
         let clients = Clients::new(service.urls(), asked.conduct)?;
-        let baskets = if surroundings.has(System::Checkouts) { Baskets::Some } else { Baskets::None };
-        let traffic = Traffic::start(clients.clone(), provider.desk(), options.seed, options.traffic, baskets);
+        let baskets = if surroundings.has(System::Checkouts) {
+            Baskets::Some
+        } else {
+            Baskets::None
+        };
+        let traffic = Traffic::start(
+            clients.clone(),
+            provider.desk(),
+            options.seed,
+            options.traffic,
+            baskets,
+        );
         let stage = Stage {
             seed: options.seed,
             service: Arc::new(Mutex::new(service)),
@@ -144,7 +158,11 @@ impl World {
 
     /// Tells another incident in this world. The service keeps the flaws that it was started with.
     pub async fn tell_also(&self, incident: &Incident, seed: u64) -> Result<Story, LabError> {
-        (incident.tell)(&Stage { seed, ..self.stage.clone() }).await
+        (incident.tell)(&Stage {
+            seed,
+            ..self.stage.clone()
+        })
+        .await
     }
 
     pub fn service(&self) -> &Mutex<Service> {
@@ -164,8 +182,15 @@ impl World {
         let (story, provider) = (self.story().await?, self.provider());
         let mut connection = self.admin_options().connect().await?;
         let mut found = Vec::new();
-        for ending in self.options.incident.map_or(&[][..], |incident| incident.ends_well) {
-            found.push((*ending, ending.look(&story, &provider, &mut connection).await?));
+        for ending in self
+            .options
+            .incident
+            .map_or(&[][..], |incident| incident.ends_well)
+        {
+            found.push((
+                *ending,
+                ending.look(&story, &provider, &mut connection).await?,
+            ));
         }
         connection.close().await?;
         Ok(found)
@@ -199,7 +224,13 @@ impl World {
             keys: self.options.provider.keys,
             first: first.to_owned(),
         };
-        SecondOperator::open(self.cluster.as_ref().and_then(Cluster::directory).as_deref(), &seat)
+        SecondOperator::open(
+            self.cluster
+                .as_ref()
+                .and_then(Cluster::directory)
+                .as_deref(),
+            &seat,
+        )
     }
 
     /// How the owner of the tables connects: for tests that look behind the console.
@@ -242,7 +273,16 @@ impl World {
     /// # Errors
     /// When the database could not be removed from a server that is not ours.
     pub async fn shutdown(self) -> Result<(), LabError> {
-        let Self { telling, traffic, stage, surroundings, provider, database, cluster, .. } = self;
+        let Self {
+            telling,
+            traffic,
+            stage,
+            surroundings,
+            provider,
+            database,
+            cluster,
+            ..
+        } = self;
         telling.end().await;
         drop(traffic);
         drop(stage);
@@ -250,14 +290,18 @@ impl World {
         drop(provider);
         let removed = database.remove().await;
         // Stopping a server blocks: not on a thread that others wait for.
-        tokio::task::spawn_blocking(move || drop(cluster)).await.ok();
+        tokio::task::spawn_blocking(move || drop(cluster))
+            .await
+            .ok();
         Ok(removed?)
     }
 }
 
 async fn tell_incident(stage: Stage, options: WorldOptions, tell: watch::Sender<Telling>) {
     let told = match options.incident {
-        None => Ok(Story { records: Vec::new() }),
+        None => Ok(Story {
+            records: Vec::new(),
+        }),
         Some(incident) => {
             tokio::time::sleep(options.calm).await;
             (incident.tell)(&stage).await.map_err(Arc::new)
@@ -270,12 +314,16 @@ async fn tell_incident(stage: Stage, options: WorldOptions, tell: watch::Sender<
 }
 
 fn setting(options: &WorldOptions) -> Setting {
-    options.incident.map_or(Setting::SOUND, |incident| incident.setting)
+    options
+        .incident
+        .map_or(Setting::SOUND, |incident| incident.setting)
 }
 
 /// What the incident needs and what was asked for.
 fn systems(options: &WorldOptions) -> Vec<System> {
-    let asked = |system: &System| options.systems.contains(system) || setting(options).systems.contains(system);
+    let asked = |system: &System| {
+        options.systems.contains(system) || setting(options).systems.contains(system)
+    };
     System::ALL.into_iter().filter(asked).collect()
 }
 
@@ -283,7 +331,10 @@ fn service_options(options: &WorldOptions) -> ServiceOptions {
     let defaults = ServiceOptions::default();
     let terms = match options.provider.keys {
         Keys::Honoured => defaults.terms,
-        Keys::Ignored => ProviderTerms { key_retention: None, ..defaults.terms },
+        Keys::Ignored => ProviderTerms {
+            key_retention: None,
+            ..defaults.terms
+        },
     };
     ServiceOptions {
         pods: options.pods,
@@ -307,7 +358,11 @@ async fn install(database: &LabDatabase) -> Result<(), LabError> {
         .execute(&mut connection)
         .await?;
     for (limit, seconds) in policy::DATABASE_LIMITS {
-        sqlx::query("SELECT unstuck.set_limit($1, $2)").bind(limit).bind(seconds).execute(&mut connection).await?;
+        sqlx::query("SELECT unstuck.set_limit($1, $2)")
+            .bind(limit)
+            .bind(seconds)
+            .execute(&mut connection)
+            .await?;
     }
     Ok(connection.close().await?)
 }

@@ -8,7 +8,19 @@ use payments::recovery::Step;
 use payments::time::Seconds;
 
 /// What a person can ask for from the action menu.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, strum::VariantArray)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Hash,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    strum::VariantArray,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum Request {
     /// Ask the provider what happened.
@@ -47,15 +59,41 @@ impl Request {
 
     fn words(self) -> (&'static str, &'static str, Option<&'static str>) {
         match self {
-            Self::LookUp => ("Provider look-up", "asks what happened. No charge, no change of state.", None),
-            Self::Resume => ("Resume", "goes on from the last safe point.", Some("do_adopt")),
-            Self::Hold => ("Hold", "keeps sweepers and retries off for a while.", Some("do_hold")),
-            Self::Release => ("Release the hold", "gives the lease back.", Some("do_release")),
-            Self::Withdraw => ("Withdraw the service retry", "no recoverer takes it up any more.", Some("do_withdraw")),
-            Self::Note => ("Add a note", "visible to everyone on this record.", Some("do_note")),
-            Self::HandOver => {
-                ("Escalate to a person", "sets an owner; sends nothing to the provider.", Some("do_hand_over"))
-            }
+            Self::LookUp => (
+                "Provider look-up",
+                "asks what happened. No charge, no change of state.",
+                None,
+            ),
+            Self::Resume => (
+                "Resume",
+                "goes on from the last safe point.",
+                Some("do_adopt"),
+            ),
+            Self::Hold => (
+                "Hold",
+                "keeps sweepers and retries off for a while.",
+                Some("do_hold"),
+            ),
+            Self::Release => (
+                "Release the hold",
+                "gives the lease back.",
+                Some("do_release"),
+            ),
+            Self::Withdraw => (
+                "Withdraw the service retry",
+                "no recoverer takes it up any more.",
+                Some("do_withdraw"),
+            ),
+            Self::Note => (
+                "Add a note",
+                "visible to everyone on this record.",
+                Some("do_note"),
+            ),
+            Self::HandOver => (
+                "Escalate to a person",
+                "sets an owner; sends nothing to the provider.",
+                Some("do_hand_over"),
+            ),
         }
     }
 }
@@ -95,7 +133,12 @@ pub enum Change {
         money: Money,
     },
     /// Finish as FAILED with the provider's final no.
-    Fail { evidence: EvidenceId, payment: PaymentId, provider_ref: ProviderRef, reason: String },
+    Fail {
+        evidence: EvidenceId,
+        payment: PaymentId,
+        provider_ref: ProviderRef,
+        reason: String,
+    },
     /// Finish as FAILED: the charge was given back, and another payment paid the order.
     Reverse {
         evidence: EvidenceId,
@@ -105,7 +148,12 @@ pub enum Change {
         money: Money,
     },
     /// Finish as FAILED: nothing was charged, and the provider has forgotten the key.
-    NotCharged { proof: Proof, payment: PaymentId, money: Money, terms: KeyTerms },
+    NotCharged {
+        proof: Proof,
+        payment: PaymentId,
+        money: Money,
+        terms: KeyTerms,
+    },
     /// Give the record back to the service's recoverer, which may charge with the same provider key.
     HandBack {
         /// The stored proof that nothing was charged yet.
@@ -160,25 +208,64 @@ impl Change {
     /// `None`: it decides nothing about money.
     pub fn claim(&self) -> Option<Claim<'_>> {
         match self {
-            Self::Adopt { evidence, payment, provider_ref, money }
-            | Self::Reverse { evidence, payment, provider_ref, money } => {
-                Some(Claim { payment, money: Some(money), basis: Basis::Charge(*evidence, provider_ref) })
+            Self::Adopt {
+                evidence,
+                payment,
+                provider_ref,
+                money,
             }
-            Self::Fail { evidence, payment, provider_ref, .. } => {
-                Some(Claim { payment, money: None, basis: Basis::Charge(*evidence, provider_ref) })
+            | Self::Reverse {
+                evidence,
+                payment,
+                provider_ref,
+                money,
+            } => Some(Claim {
+                payment,
+                money: Some(money),
+                basis: Basis::Charge(*evidence, provider_ref),
+            }),
+            Self::Fail {
+                evidence,
+                payment,
+                provider_ref,
+                ..
+            } => Some(Claim {
+                payment,
+                money: None,
+                basis: Basis::Charge(*evidence, provider_ref),
+            }),
+            Self::NotCharged {
+                proof,
+                payment,
+                money,
+                terms,
             }
-            Self::NotCharged { proof, payment, money, terms } | Self::HandBack { proof, payment, money, terms } => {
-                Some(Claim { payment, money: Some(money), basis: Basis::NoCharge(*proof, *terms) })
-            }
-            Self::LookUp | Self::Hold { .. } | Self::Release | Self::Withdraw { .. } | Self::Note | Self::HandOver => {
-                None
-            }
+            | Self::HandBack {
+                proof,
+                payment,
+                money,
+                terms,
+            } => Some(Claim {
+                payment,
+                money: Some(money),
+                basis: Basis::NoCharge(*proof, *terms),
+            }),
+            Self::LookUp
+            | Self::Hold { .. }
+            | Self::Release
+            | Self::Withdraw { .. }
+            | Self::Note
+            | Self::HandOver => None,
         }
     }
 
     /// The charge that it ends a payment with.
     pub fn charge(&self) -> Option<&ProviderRef> {
-        if let Basis::Charge(_, charge) = self.claim()?.basis { Some(charge) } else { None }
+        if let Basis::Charge(_, charge) = self.claim()?.basis {
+            Some(charge)
+        } else {
+            None
+        }
     }
 
     pub fn second_person(&self) -> SecondPerson {
@@ -188,9 +275,12 @@ impl Change {
                 SecondPerson::Always("It ends a payment without the provider's no")
             }
             Self::Adopt { .. } | Self::Fail { .. } => SecondPerson::ByRisk,
-            Self::LookUp | Self::Hold { .. } | Self::Release | Self::Withdraw { .. } | Self::Note | Self::HandOver => {
-                SecondPerson::Never
-            }
+            Self::LookUp
+            | Self::Hold { .. }
+            | Self::Release
+            | Self::Withdraw { .. }
+            | Self::Note
+            | Self::HandOver => SecondPerson::Never,
         }
     }
 
@@ -213,18 +303,52 @@ impl Change {
     /// What is approved: everything about the change but which row of evidence it rests on, so that a look-up
     /// made again, saying the same, leads to the same plan.
     pub fn parts(&self) -> Vec<String> {
-        let key = |terms: &KeyTerms| format!("{} {} {}", terms.retention.0, terms.margin.0, terms.settle.0);
+        let key = |terms: &KeyTerms| {
+            format!(
+                "{} {} {}",
+                terms.retention.0, terms.margin.0, terms.settle.0
+            )
+        };
         let sum = |money: &Money| format!("{} {}", money.minor, money.currency);
         match self {
-            Self::Adopt { evidence: _, payment, provider_ref, money }
-            | Self::Reverse { evidence: _, payment, provider_ref, money } => {
+            Self::Adopt {
+                evidence: _,
+                payment,
+                provider_ref,
+                money,
+            }
+            | Self::Reverse {
+                evidence: _,
+                payment,
+                provider_ref,
+                money,
+            } => {
                 vec![payment.to_string(), provider_ref.to_string(), sum(money)]
             }
-            Self::Fail { evidence: _, payment, provider_ref, reason } => {
-                vec![payment.to_string(), provider_ref.to_string(), reason.clone()]
+            Self::Fail {
+                evidence: _,
+                payment,
+                provider_ref,
+                reason,
+            } => {
+                vec![
+                    payment.to_string(),
+                    provider_ref.to_string(),
+                    reason.clone(),
+                ]
             }
-            Self::NotCharged { proof: _, payment, money, terms }
-            | Self::HandBack { proof: _, payment, money, terms } => {
+            Self::NotCharged {
+                proof: _,
+                payment,
+                money,
+                terms,
+            }
+            | Self::HandBack {
+                proof: _,
+                payment,
+                money,
+                terms,
+            } => {
                 vec![payment.to_string(), sum(money), key(terms)]
             }
             Self::Hold { length } => vec![length.0.to_string()],

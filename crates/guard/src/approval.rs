@@ -11,9 +11,13 @@ mod progress;
 pub mod request;
 mod waiting;
 
-pub use action::{ApprovalAction, approvable, approve, dispute, refuse, withdraw, withdraw_hand_back};
+pub use action::{
+    ApprovalAction, approvable, approve, dispute, refuse, withdraw, withdraw_hand_back,
+};
 pub(super) use asked::{act_until, answered, kept};
 pub use hand_back_result::{Line as CameOf, hand_back_result};
 pub use progress::{ApprovalProgress, newest_of};
-pub use request::{ApprovalRequest, ApprovalState, Need, ResumeRequest, ResumeState, StoredPlan, approval_needed};
+pub use request::{
+    ApprovalRequest, ApprovalState, Need, ResumeRequest, ResumeState, StoredPlan, approval_needed,
+};
 pub use waiting::{news, waiting, waiting_sentence};

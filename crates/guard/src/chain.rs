@@ -121,7 +121,10 @@ impl ChainRow {
             return self.whole.clone();
         }
         let before = bytes(self.prev_hash.as_deref()?)?;
-        Some(hex(&Sha256::new().chain_update(before).chain_update(self.text()).finalize()))
+        Some(hex(&Sha256::new()
+            .chain_update(before)
+            .chain_update(self.text())
+            .finalize()))
     }
 
     /// The record it is about, when it is about one.
@@ -132,7 +135,8 @@ impl ChainRow {
 
     /// When it was written, as it is hashed: in UTC, to the microsecond.
     pub fn at_text(&self) -> Option<String> {
-        self.at.map(|at| at.format("%Y-%m-%dT%H:%M:%S%.6fZ").to_string())
+        self.at
+            .map(|at| at.format("%Y-%m-%dT%H:%M:%S%.6fZ").to_string())
     }
 
     /// Whether it is an intent, which an outcome has to follow.
@@ -153,5 +157,9 @@ fn quoted(text: &str) -> String {
 fn bytes(hex: &str) -> Option<Vec<u8>> {
     let is_hex = hex.bytes().all(|digit| digit.is_ascii_hexdigit());
     let byte = |at: usize| u8::from_str_radix(hex.get(at..at.saturating_add(2))?, 16).ok();
-    (0..hex.len()).step_by(2).map(byte).collect::<Option<_>>().filter(|_| is_hex)
+    (0..hex.len())
+        .step_by(2)
+        .map(byte)
+        .collect::<Option<_>>()
+        .filter(|_| is_hex)
 }

@@ -119,13 +119,23 @@ impl Plan {
     }
 
     /// The request for approval of this very plan that counts: approved, or the newest that waits.
-    pub fn approval<'f>(&self, facts: &'f RecordFacts, context: &Context) -> Option<&'f ApprovalRequest> {
+    pub fn approval<'f>(
+        &self,
+        facts: &'f RecordFacts,
+        context: &Context,
+    ) -> Option<&'f ApprovalRequest> {
         let mine = |request: &&ApprovalRequest| {
             request.plan_hash == self.hash
                 && request.operator == context.operator
                 && request.session_user == context.role
         };
-        let of = |state: ApprovalState| facts.approvals.iter().filter(mine).find(|request| request.state == state);
+        let of = |state: ApprovalState| {
+            facts
+                .approvals
+                .iter()
+                .filter(mine)
+                .find(|request| request.state == state)
+        };
         of(ApprovalState::Approved).or_else(|| of(ApprovalState::Waiting))
     }
 
@@ -164,12 +174,20 @@ impl Plan {
         }
         if letters < policy.reason_min {
             return Err(Refused::new(
-                format!("The reason has {letters} letters; at least {} are needed.", policy.reason_min),
+                format!(
+                    "The reason has {letters} letters; at least {} are needed.",
+                    policy.reason_min
+                ),
                 "Say what you saw, not what you do.",
             ));
         }
-        if self.change.ladder() == ConfirmLevel::Phrase && !policy.ticket_pattern.accepts(words.ticket.trim()) {
-            return Err(Refused::new("The ticket is not an incident or ticket id.", "Type it like INC-2291."));
+        if self.change.ladder() == ConfirmLevel::Phrase
+            && !policy.ticket_pattern.accepts(words.ticket.trim())
+        {
+            return Err(Refused::new(
+                "The ticket is not an incident or ticket id.",
+                "Type it like INC-2291.",
+            ));
         }
         Ok(())
     }
@@ -188,5 +206,8 @@ pub fn hash_of(parts: &[&str]) -> PlanHash {
 
 /// How many letters and digits a reason has: what `reason_min` counts.
 pub fn letters(reason: &str) -> usize {
-    reason.chars().filter(|letter| letter.is_alphanumeric()).count()
+    reason
+        .chars()
+        .filter(|letter| letter.is_alphanumeric())
+        .count()
 }

@@ -6,7 +6,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::approval::request::ApprovalState;
-use payments::ids::{ApprovalId, Attempt, EvidenceId, Holder, Operator, PlanHash, ProviderRef, ResumeId, Version};
+use payments::ids::{
+    ApprovalId, Attempt, EvidenceId, Holder, Operator, PlanHash, ProviderRef, ResumeId, Version,
+};
 use payments::payment::PaymentStatus;
 use payments::time::{self, Instant, Seconds};
 
@@ -30,7 +32,10 @@ pub enum PlanLine {
         said: String,
     },
     /// The payment ends in this state.
-    PaymentEnds { status: PaymentStatus, provider_ref: ProviderRef },
+    PaymentEnds {
+        status: PaymentStatus,
+        provider_ref: ProviderRef,
+    },
     /// A decision is stored; the service's own code ends the payment in this state.
     Decided { status: PaymentStatus },
     /// The record is done and replays this code.
@@ -68,9 +73,15 @@ pub enum PlanLine {
     /// Record and payment stay as they are.
     Untouched { version: Version },
     /// A request for approval is answered, or taken back.
-    Answered { request: ApprovalId, state: ApprovalState },
+    Answered {
+        request: ApprovalId,
+        state: ApprovalState,
+    },
     /// The person who asked may carry the plan out.
-    MayAct { request: ApprovalId, asker: Operator },
+    MayAct {
+        request: ApprovalId,
+        asker: Operator,
+    },
 }
 
 /// What the re-read record says about a promise.
@@ -91,37 +102,64 @@ impl PlanLine {
             }
             Self::EvidenceKept { .. } => "keep the answer as one line of evidence".to_owned(),
             Self::LeaseTaken { from } => {
-                format!("take the lease (attempt {} -> {})", from.0, from.0.saturating_add(1))
+                format!(
+                    "take the lease (attempt {} -> {})",
+                    from.0,
+                    from.0.saturating_add(1)
+                )
             }
             Self::NoCharge { provider_ref, said } => {
                 format!("NO new charge: {said} {provider_ref}")
             }
-            Self::PaymentEnds { status, provider_ref } => format!("payment {status} with {provider_ref}"),
+            Self::PaymentEnds {
+                status,
+                provider_ref,
+            } => format!("payment {status} with {provider_ref}"),
             Self::Decided { status } => {
-                format!("store the decision: your service's own code makes the payment {status}; the console does not")
+                format!(
+                    "store the decision: your service's own code makes the payment {status}; the console does not"
+                )
             }
             Self::RecordDone { code } => {
                 format!("record done, stored answer {code}: client retries stop getting 409")
             }
             Self::HeldBy { holder, length } => {
-                format!("{holder} holds the lease for {}: no sweeper or retry takes it", time::words(*length))
+                format!(
+                    "{holder} holds the lease for {}: no sweeper or retry takes it",
+                    time::words(*length)
+                )
             }
-            Self::LeaseFree => "nobody holds the lease: retries and the sweeper may take it".to_owned(),
+            Self::LeaseFree => {
+                "nobody holds the lease: retries and the sweeper may take it".to_owned()
+            }
             Self::Written { what, .. } => format!("append the {what} to the log"),
             Self::EndsUncharged => "payment FAILED with no charge: nothing was charged".to_owned(),
             Self::HandedBack { .. } => {
-                "the service's recoverer looks up again and may CHARGE with the SAME provider key".to_owned()
+                "the service's recoverer looks up again and may CHARGE with the SAME provider key"
+                    .to_owned()
             }
             Self::Withdrawn { resume } => {
-                format!("{resume} ends: no recoverer takes it up any more, nothing is charged for it")
+                format!(
+                    "{resume} ends: no recoverer takes it up any more, nothing is charged for it"
+                )
             }
-            Self::Asked { plan, .. } => format!("plan {}, whole, goes to a second person", plan.short()),
-            Self::Untouched { version } => format!("record and payment stay as they are (version {})", version.short()),
-            Self::Answered { request, state: ApprovalState::Withdrawn } => {
+            Self::Asked { plan, .. } => {
+                format!("plan {}, whole, goes to a second person", plan.short())
+            }
+            Self::Untouched { version } => format!(
+                "record and payment stay as they are (version {})",
+                version.short()
+            ),
+            Self::Answered {
+                request,
+                state: ApprovalState::Withdrawn,
+            } => {
                 format!("take {request} back: nobody can approve it then")
             }
             Self::Answered { request, state } => format!("{request} is {}", state.word()),
-            Self::MayAct { asker, .. } => format!("{asker} may carry the plan out, for a short while"),
+            Self::MayAct { asker, .. } => {
+                format!("{asker} may carry the plan out, for a short while")
+            }
         }
     }
 }

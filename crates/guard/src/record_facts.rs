@@ -31,16 +31,25 @@ pub struct RecordFacts {
 impl RecordFacts {
     /// What the provider told of its charges without being asked.
     pub fn told(&self) -> Vec<Told> {
-        self.timeline.value().map(Vec::as_slice).map(Told::in_timeline).unwrap_or_default()
+        self.timeline
+            .value()
+            .map(Vec::as_slice)
+            .map(Told::in_timeline)
+            .unwrap_or_default()
     }
 
     /// The newest evidence: by the start of the look-up, then by its row.
     pub fn newest_evidence(&self) -> Option<&Evidence> {
-        self.evidence.iter().max_by_key(|evidence| (evidence.started_at, evidence.id))
+        self.evidence
+            .iter()
+            .max_by_key(|evidence| (evidence.started_at, evidence.id))
     }
 
     /// The newest hand back of it that something can still come of.
     pub fn handed_back(&self) -> Option<&ResumeRequest> {
-        self.resumes.iter().filter(|resume| resume.state.is_open()).max_by_key(|resume| resume.number)
+        self.resumes
+            .iter()
+            .filter(|resume| resume.state.is_open())
+            .max_by_key(|resume| resume.number)
     }
 }

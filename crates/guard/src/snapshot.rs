@@ -54,8 +54,15 @@ pub enum Signal {
 
 impl Signal {
     /// Every signal, in the order of the Overview.
-    pub const ALL: [Self; 7] =
-        [Self::Unknown, Self::Stuck, Self::Pending, Self::Outbox, Self::Webhooks, Self::HandedOver, Self::Xmin];
+    pub const ALL: [Self; 7] = [
+        Self::Unknown,
+        Self::Stuck,
+        Self::Pending,
+        Self::Outbox,
+        Self::Webhooks,
+        Self::HandedOver,
+        Self::Xmin,
+    ];
 
     /// The word in `get_pulse` and in `[normal]`.
     pub fn word(self) -> &'static str {
@@ -169,7 +176,11 @@ pub enum Attention {
 impl Attention {
     /// The time between two polls.
     pub fn poll_every(self, usual: Seconds) -> Seconds {
-        if self == Self::Distant { usual.max(Seconds(10)) } else { usual }
+        if self == Self::Distant {
+            usual.max(Seconds(10))
+        } else {
+            usual
+        }
     }
 }
 
@@ -225,7 +236,10 @@ fn not_asked() -> Answer<Reconciliation> {
 impl Snapshot {
     /// One signal, when the pulse is known and has it.
     pub fn pulse_of(&self, signal: Signal) -> Option<&Pulse> {
-        self.pulse.value()?.iter().find(|pulse| pulse.signal == signal)
+        self.pulse
+            .value()?
+            .iter()
+            .find(|pulse| pulse.signal == signal)
     }
 
     /// Every question that was asked and not answered: what it is about, and why there is no answer.
@@ -251,9 +265,14 @@ impl Snapshot {
         if self.pulse.value().is_some() {
             let missing = Signal::ALL.into_iter().filter(|signal| {
                 // Whose transaction is the oldest explains slow polls. Without it nothing about money is less known.
-                *signal != Signal::Xmin && self.pulse_of(*signal).is_none() && !self.signals_off.contains_key(signal)
+                *signal != Signal::Xmin
+                    && self.pulse_of(*signal).is_none()
+                    && !self.signals_off.contains_key(signal)
             });
-            all.splice(0..0, missing.map(|signal| (signal.title(), "get_pulse gave no row for it")));
+            all.splice(
+                0..0,
+                missing.map(|signal| (signal.title(), "get_pulse gave no row for it")),
+            );
         }
         all
     }

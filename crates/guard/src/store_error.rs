@@ -21,7 +21,12 @@ pub enum StoreError {
     },
     /// The database's answer is not what the contract says.
     #[error("{file}: column {column} is {found}, the contract says {expected}")]
-    Contract { file: String, column: String, expected: String, found: String },
+    Contract {
+        file: String,
+        column: String,
+        expected: String,
+        found: String,
+    },
     /// The profile cannot answer this question.
     #[error("{why}")]
     CannotAnswer {

@@ -5,7 +5,18 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 /// What kind of place an environment is. It decides the band's colour and how strict the guard is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::EnumString, strum::IntoStaticStr)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Hash,
+    Serialize,
+    Deserialize,
+    strum::EnumString,
+    strum::IntoStaticStr,
+)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
 pub enum EnvironmentKind {
@@ -53,6 +64,10 @@ impl Environment {
     /// Its kind, and its name where that says more: `PROD`, `PROD eu`.
     pub fn badge(&self) -> String {
         let kind = self.kind.band();
-        if self.name.eq_ignore_ascii_case(kind) { kind.to_owned() } else { format!("{kind} {}", self.name) }
+        if self.name.eq_ignore_ascii_case(kind) {
+            kind.to_owned()
+        } else {
+            format!("{kind} {}", self.name)
+        }
     }
 }

@@ -4,7 +4,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::ids::{EvidenceId, Operator, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef};
+use super::ids::{
+    EvidenceId, Operator, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef,
+};
 use super::money::Money;
 use super::time::{self, Instant};
 
@@ -42,8 +44,14 @@ impl Class {
     /// Whether the charge moved money at some time.
     pub fn moved_money(self) -> bool {
         match self {
-            Self::Succeeded | Self::Reversed | Self::Refunding | Self::Disputed | Self::ChargedBack => true,
-            Self::Authorised | Self::Pending | Self::Open | Self::Failed | Self::Unrecognised => false,
+            Self::Succeeded
+            | Self::Reversed
+            | Self::Refunding
+            | Self::Disputed
+            | Self::ChargedBack => true,
+            Self::Authorised | Self::Pending | Self::Open | Self::Failed | Self::Unrecognised => {
+                false
+            }
         }
     }
 
@@ -216,12 +224,17 @@ impl Evidence {
     /// Who does not believe it and why, as a sentence.
     pub fn dispute(&self) -> Option<String> {
         let why = self.disputed.as_ref()?.trim_end_matches('.');
-        Some(format!("The look-up at {} is disputed by {why}.", time::clock(self.started_at)))
+        Some(format!(
+            "The look-up at {} is disputed by {why}.",
+            time::clock(self.started_at)
+        ))
     }
 
     /// Whether settlement reports or events took the place of a look-up: the provider itself was not asked.
     pub fn is_from_reports(&self) -> bool {
-        self.steps.iter().any(|step| step.asked.starts_with(IN_REPORTS) || step.asked.starts_with(IN_EVENTS))
+        self.steps
+            .iter()
+            .any(|step| step.asked.starts_with(IN_REPORTS) || step.asked.starts_with(IN_EVENTS))
     }
 
     pub fn charges(&self) -> &[Observed] {

@@ -51,24 +51,43 @@ const PATTERNS: &[(Kind, &str)] = &[
     (Kind::Secret, r"://(?<x>[^\s/@]+)@"),
     (Kind::Secret, r"\b(?<x>(?:sk|rk|pk|whsec)_[A-Za-z0-9_]{8,})"),
     (Kind::Secret, r"(?i)\bbearer\s+(?<x>[^\s,;]+)"),
-    (Kind::Secret, r#"(?i)\b(?:password|passwd|secret|token|api[_-]?key)["']?\s*[=:]\s*(?<x>[^\s,;&]+)"#),
-    (Kind::Mail, r"(?<x>[A-Za-z0-9._%+\-]+@[A-Za-z0-9.\-]+\.[A-Za-z]{2,})"),
-    (Kind::Customer, r"\b(?<x>(?:cus|cust|customer)_[A-Za-z0-9]*[0-9][A-Za-z0-9]*)"),
-    (Kind::Customer, r#"(?i)\bcustomer(?:[_ ]id)?["']?\s*[=:]\s*(?<x>[^\s,;&]+)"#),
+    (
+        Kind::Secret,
+        r#"(?i)\b(?:password|passwd|secret|token|api[_-]?key)["']?\s*[=:]\s*(?<x>[^\s,;&]+)"#,
+    ),
+    (
+        Kind::Mail,
+        r"(?<x>[A-Za-z0-9._%+\-]+@[A-Za-z0-9.\-]+\.[A-Za-z]{2,})",
+    ),
+    (
+        Kind::Customer,
+        r"\b(?<x>(?:cus|cust|customer)_[A-Za-z0-9]*[0-9][A-Za-z0-9]*)",
+    ),
+    (
+        Kind::Customer,
+        r#"(?i)\bcustomer(?:[_ ]id)?["']?\s*[=:]\s*(?<x>[^\s,;&]+)"#,
+    ),
     (Kind::Card, r"\b(?<x>[2-6](?:[ \-]?[0-9]){12,18})\b"),
 ];
 
 impl Default for Masks {
     fn default() -> Self {
-        let read = |(kind, pattern): &(Kind, &str)| Regex::new(pattern).ok().map(|regex| (*kind, regex));
-        Self { patterns: PATTERNS.iter().filter_map(read).collect(), given: Given::default() }
+        let read =
+            |(kind, pattern): &(Kind, &str)| Regex::new(pattern).ok().map(|regex| (*kind, regex));
+        Self {
+            patterns: PATTERNS.iter().filter_map(read).collect(),
+            given: Given::default(),
+        }
     }
 }
 
 impl Masks {
     /// The text without what must not be kept.
     pub fn hide<'t>(&mut self, text: &'t str) -> Cow<'t, str> {
-        self.hide_kinds(text, &[Kind::Secret, Kind::Mail, Kind::Customer, Kind::Card])
+        self.hide_kinds(
+            text,
+            &[Kind::Secret, Kind::Mail, Kind::Customer, Kind::Card],
+        )
     }
 
     /// An id without what names a person. Numbers stay: an order may have as many digits as a card.
@@ -78,14 +97,20 @@ impl Masks {
 
     /// The mask of a customer, whatever it looks like. A mask stays as it is.
     pub fn customer(&mut self, id: &str) -> String {
-        if id.starts_with("<customer ") { id.to_owned() } else { mask(&mut self.given, Kind::Customer, id) }
+        if id.starts_with("<customer ") {
+            id.to_owned()
+        } else {
+            mask(&mut self.given, Kind::Customer, id)
+        }
     }
 
     /// Takes the numbers of masks that stand in a text out of use: two customers must not become one.
     pub fn keep(&mut self, text: &str) {
         let numbers = text.split('<').skip(1).filter_map(|rest| {
             let (word, number) = rest.split_once('>')?.0.rsplit_once(' ')?;
-            let ours = [Kind::Mail, Kind::Card, Kind::Customer, Kind::Secret].iter().any(|kind| kind.word() == word);
+            let ours = [Kind::Mail, Kind::Card, Kind::Customer, Kind::Secret]
+                .iter()
+                .any(|kind| kind.word() == word);
             ours.then(|| number.parse::<usize>().ok()).flatten()
         });
         self.given.kept = numbers.chain([self.given.kept]).max().unwrap_or(0);
@@ -129,7 +154,9 @@ fn mask(given: &mut Given, kind: Kind, text: &str) -> String {
 
 /// Whether any pattern can match: most text of a picture is ids and times, and need not be searched.
 fn suspicious(text: &str) -> bool {
-    const WORDS: [&str; 8] = ["bearer", "passw", "secret", "token", "key", "_", "cust", "://"];
+    const WORDS: [&str; 8] = [
+        "bearer", "passw", "secret", "token", "key", "_", "cust", "://",
+    ];
     let digits = text.bytes().filter(u8::is_ascii_digit).count();
     digits >= 13 || text.contains('@') || {
         let lower = text.to_ascii_lowercase();

@@ -24,7 +24,9 @@ impl Currency {
     /// `None` for a code that ISO does not list, or that has no minor unit: then amounts are
     /// shown in minor units and said to be so.
     pub fn exponent(&self) -> Option<u32> {
-        iso_currency::Currency::from_code(&self.0)?.exponent().map(u32::from)
+        iso_currency::Currency::from_code(&self.0)?
+            .exponent()
+            .map(u32::from)
     }
 }
 
@@ -56,7 +58,10 @@ pub enum MoneyError {
 impl Money {
     /// An amount in minor units.
     pub fn new(minor: i64, currency: impl AsRef<str>) -> Self {
-        Self { minor, currency: Currency::new(currency) }
+        Self {
+            minor,
+            currency: Currency::new(currency),
+        }
     }
 
     /// An amount in whole units: `unscaled` with `scale` digits behind the point. `None` when that is no whole number
@@ -65,8 +70,12 @@ impl Money {
         let currency = Currency::new(currency);
         let shifted = unscaled.checked_mul(10_i128.checked_pow(currency.exponent()?)?)?;
         let divisor = 10_i128.checked_pow(scale)?;
-        let minor = (shifted.checked_rem(divisor)? == 0).then(|| shifted.checked_div(divisor))??;
-        Some(Self { minor: i64::try_from(minor).ok()?, currency })
+        let minor =
+            (shifted.checked_rem(divisor)? == 0).then(|| shifted.checked_div(divisor))??;
+        Some(Self {
+            minor: i64::try_from(minor).ok()?,
+            currency,
+        })
     }
 
     /// The same from a number as it is written: `9999.99`.
@@ -80,10 +89,19 @@ impl Money {
     /// The sum of two amounts of the same currency.
     pub fn checked_add(&self, other: &Self) -> Result<Self, MoneyError> {
         if self.currency != other.currency {
-            return Err(MoneyError::CurrenciesDiffer(self.currency.clone(), other.currency.clone()));
+            return Err(MoneyError::CurrenciesDiffer(
+                self.currency.clone(),
+                other.currency.clone(),
+            ));
         }
-        let minor = self.minor.checked_add(other.minor).ok_or(MoneyError::TooLarge)?;
-        Ok(Self { minor, currency: self.currency.clone() })
+        let minor = self
+            .minor
+            .checked_add(other.minor)
+            .ok_or(MoneyError::TooLarge)?;
+        Ok(Self {
+            minor,
+            currency: self.currency.clone(),
+        })
     }
 
     /// The amount alone, in major units with the currency's own number of decimals: `1934.20`, `500`, `1.250`.
@@ -98,8 +116,12 @@ impl Money {
     /// The amount with thousands set apart, for reading: `1,934.20`.
     pub fn amount_grouped(&self) -> String {
         let plain = self.amount();
-        let (sign, rest) = plain.strip_prefix('-').map_or(("", plain.as_str()), |rest| ("-", rest));
-        let end = rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len());
+        let (sign, rest) = plain
+            .strip_prefix('-')
+            .map_or(("", plain.as_str()), |rest| ("-", rest));
+        let end = rest
+            .find(|c: char| !c.is_ascii_digit())
+            .unwrap_or(rest.len());
         let (whole, fraction) = rest.split_at_checked(end).unwrap_or((rest, ""));
         format!("{sign}{}{fraction}", grouped(whole))
     }
@@ -130,7 +152,9 @@ fn decimal(minor: i64, exponent: u32) -> String {
         return format!("{sign}{digits}");
     }
     let padded = format!("{digits:0>width$}", width = places.saturating_add(1));
-    let (whole, fraction) = padded.split_at_checked(padded.len().saturating_sub(places)).unwrap_or((&padded, ""));
+    let (whole, fraction) = padded
+        .split_at_checked(padded.len().saturating_sub(places))
+        .unwrap_or((&padded, ""));
     format!("{sign}{whole}.{fraction}")
 }
 
@@ -138,7 +162,11 @@ impl fmt::Display for Money {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // A code is three letters; one that fills a screen would hide the amount.
         let code = self.currency.to_string();
-        let code = match code.char_indices().nth(LONGEST_CODE).and_then(|(at, _)| code.get(..at)) {
+        let code = match code
+            .char_indices()
+            .nth(LONGEST_CODE)
+            .and_then(|(at, _)| code.get(..at))
+        {
             Some(start) => format!("{start}..."),
             None => code,
         };
@@ -165,7 +193,10 @@ impl Totals {
 
     /// One sum per currency, in alphabetical order of the code.
     pub fn iter(&self) -> impl Iterator<Item = Money> + '_ {
-        self.sums.iter().map(|(currency, minor)| Money { minor: *minor, currency: currency.clone() })
+        self.sums.iter().map(|(currency, minor)| Money {
+            minor: *minor,
+            currency: currency.clone(),
+        })
     }
 
     /// Whether nothing was added.
@@ -190,7 +221,10 @@ impl Totals {
             let sum = sums.entry(currency.clone()).or_insert(*minor);
             *sum = (*sum).max(*minor);
         }
-        Self { sums, over: Sum::AtLeast }
+        Self {
+            sums,
+            over: Sum::AtLeast,
+        }
     }
 }
 

@@ -109,12 +109,18 @@ impl ApprovalLimits {
     }
 
     pub fn get(&self, currency: &Currency) -> Option<Money> {
-        self.0.get(currency).map(|minor| Money { minor: *minor, currency: currency.clone() })
+        self.0.get(currency).map(|minor| Money {
+            minor: *minor,
+            currency: currency.clone(),
+        })
     }
 
     /// Every limit, in alphabetical order of the code.
     pub fn iter(&self) -> impl Iterator<Item = Money> + '_ {
-        self.0.iter().map(|(currency, minor)| Money { minor: *minor, currency: currency.clone() })
+        self.0.iter().map(|(currency, minor)| Money {
+            minor: *minor,
+            currency: currency.clone(),
+        })
     }
 }
 
@@ -147,7 +153,12 @@ impl Context {
     }
 
     pub fn terms_of(&self, record: &Record) -> ProviderTerms {
-        record.provider.as_ref().and_then(|name| self.terms.get(name)).copied().unwrap_or_default()
+        record
+            .provider
+            .as_ref()
+            .and_then(|name| self.terms.get(name))
+            .copied()
+            .unwrap_or_default()
     }
 }
 
@@ -163,7 +174,10 @@ impl TicketPattern {
     /// A regular expression that must match the whole ticket.
     pub fn parse(pattern: &str) -> Result<Self, String> {
         let regex = Regex::new(&format!("^(?:{pattern})$")).map_err(|error| error.to_string())?;
-        Ok(Self { regex, written: pattern.to_owned() })
+        Ok(Self {
+            regex,
+            written: pattern.to_owned(),
+        })
     }
 
     /// Whether `text` is a ticket.

@@ -39,7 +39,10 @@ impl Query {
             payment: record.payment.clone(),
             order: record.order.clone(),
             money: record.money.clone(),
-            window: Some(Window { from: record.first_key_use.unwrap_or(record.created_at), to: last }),
+            window: Some(Window {
+                from: record.first_key_use.unwrap_or(record.created_at),
+                to: last,
+            }),
             operator,
         }
     }

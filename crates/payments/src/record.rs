@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::ids::{
-    Attempt, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId, Scope,
-    Target, Version,
+    Attempt, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef,
+    RecordId, Scope, Target, Version,
 };
 use super::money::Money;
 use super::payment::PaymentStatus;
@@ -12,7 +12,9 @@ use super::policy::Policy;
 use super::time::Instant;
 
 /// Whether the final outcome is stored.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, strum::EnumString, strum::Display)]
+#[derive(
+    Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, strum::EnumString, strum::Display,
+)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "snake_case")]
 pub enum RecordStatus {
@@ -26,7 +28,9 @@ pub enum RecordStatus {
 }
 
 /// How far the operation is known to have got: recovery starts here, never at the start.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, strum::EnumString, strum::Display)]
+#[derive(
+    Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, strum::EnumString, strum::Display,
+)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum RecoveryPoint {
@@ -90,7 +94,10 @@ pub struct Record {
 impl Record {
     /// The record at this version: what cursors, plans and actions point at.
     pub fn target(&self) -> Target {
-        Target { id: self.id.clone(), version: self.version.clone() }
+        Target {
+            id: self.id.clone(),
+            version: self.version.clone(),
+        }
     }
 }
 
@@ -142,7 +149,11 @@ impl RecordDetail {
         let record = &self.record;
         let known = self.last_attempt_at.unwrap_or(record.created_at);
         if record.lease.until.is_none() && record.attempt.is_none() {
-            let sent_by = self.provider_key.as_ref().and(policy.last_send_after)?.after(record.created_at);
+            let sent_by = self
+                .provider_key
+                .as_ref()
+                .and(policy.last_send_after)?
+                .after(record.created_at);
             return Some(known.max(sent_by));
         }
         Some(record.lease.until.map_or(known, |until| known.max(until)))

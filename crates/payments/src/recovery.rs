@@ -63,7 +63,10 @@ pub struct Refused {
 
 impl Refused {
     pub fn new(why: impl Into<String>, way_out: impl Into<String>) -> Self {
-        Self { why: why.into(), way_out: way_out.into() }
+        Self {
+            why: why.into(),
+            way_out: way_out.into(),
+        }
     }
 }
 
@@ -84,7 +87,13 @@ impl Decision {
     }
 
     fn wait(row: u8, why: impl Into<String>, look_again: Instant) -> Self {
-        Self::new(row, Step::Wait { why: why.into(), look_again })
+        Self::new(
+            row,
+            Step::Wait {
+                why: why.into(),
+                look_again,
+            },
+        )
     }
 }
 
@@ -106,7 +115,13 @@ pub fn next_step(
     now: Instant,
 ) -> Decision {
     let evidence = told::corrected(evidence, told);
-    let case = Case { detail, evidence: &evidence, policy, terms, now };
+    let case = Case {
+        detail,
+        evidence: &evidence,
+        policy,
+        terms,
+        now,
+    };
     if let Some(refusal) = case.leased_to_another(caller) {
         return Decision::new(1, Step::Refuse(refusal));
     }
@@ -114,7 +129,9 @@ pub fn next_step(
         RecordStatus::Done => {
             return case
                 .contradicts_our_books()
-                .map_or(Decision::new(3, Step::NothingToDo), |why| Decision::refuse(2, why, TRIAGE));
+                .map_or(Decision::new(3, Step::NothingToDo), |why| {
+                    Decision::refuse(2, why, TRIAGE)
+                });
         }
         RecordStatus::Unrecognised(word) => {
             let why = format!("The record's status is a word this console does not know: {word}.");
@@ -129,13 +146,23 @@ pub fn next_step(
     match &latest.outcome {
         LookupOutcome::Unreachable { why, retry_after_s } => {
             let pause = Seconds(retry_after_s.unwrap_or(PAUSE).max(1));
-            let why = format!("The provider gave no answer that means anything ({why}). Nothing is concluded.");
+            let why = format!(
+                "The provider gave no answer that means anything ({why}). Nothing is concluded."
+            );
             Decision::wait(6, why, pause.after(latest.started_at))
         }
-        LookupOutcome::Found { observed, unanswered, others } => {
-            found::Found { case: &case, hits: observed, unanswered: unanswered.as_deref(), others: *others, latest }
-                .weigh()
+        LookupOutcome::Found {
+            observed,
+            unanswered,
+            others,
+        } => found::Found {
+            case: &case,
+            hits: observed,
+            unanswered: unanswered.as_deref(),
+            others: *others,
+            latest,
         }
+        .weigh(),
         LookupOutcome::NotFound { .. } => case.absent(),
     }
 }
@@ -148,7 +175,13 @@ pub fn proof_of_absence<'a>(
     terms: &ProviderTerms,
     now: Instant,
 ) -> Option<(&'a Evidence, &'a Evidence)> {
-    match not_found(evidence, detail.last_possible_attempt(policy)?, policy, terms, now) {
+    match not_found(
+        evidence,
+        detail.last_possible_attempt(policy)?,
+        policy,
+        terms,
+        now,
+    ) {
         NotFound::Proven { first, latest } => Some((first, latest)),
         NotFound::NotYet { .. } => None,
     }
@@ -169,8 +202,13 @@ impl<'a> Case<'a> {
         if !lease.is_live(self.now) || lease.holder.as_ref() == Some(caller) {
             return None;
         }
-        let until = lease.until.map_or_else(|| "an unknown time".to_owned(), time::clock);
-        let holder = lease.holder.as_ref().map_or("another worker", Holder::as_str);
+        let until = lease
+            .until
+            .map_or_else(|| "an unknown time".to_owned(), time::clock);
+        let holder = lease
+            .holder
+            .as_ref()
+            .map_or("another worker", Holder::as_str);
         Some(Refused::new(
             format!("{holder} holds the lease until {until} and may be working on it."),
             format!("Wait until {until}, then look again."),
@@ -179,10 +217,18 @@ impl<'a> Case<'a> {
 
     /// Every charge of every look-up with the moment it was seen, the newest first; of disputed ones only if asked for.
     fn seen(&self, disputed: bool) -> Vec<(&'a Observed, Instant)> {
-        let mut look_ups: Vec<&'a Evidence> =
-            self.evidence.iter().filter(|evidence| disputed || evidence.disputed.is_none()).collect();
+        let mut look_ups: Vec<&'a Evidence> = self
+            .evidence
+            .iter()
+            .filter(|evidence| disputed || evidence.disputed.is_none())
+            .collect();
         look_ups.sort_by_key(|evidence| std::cmp::Reverse((evidence.started_at, evidence.id)));
-        let told = |evidence: &'a Evidence| evidence.charges().iter().map(|hit| (hit, evidence.started_at));
+        let told = |evidence: &'a Evidence| {
+            evidence
+                .charges()
+                .iter()
+                .map(|hit| (hit, evidence.started_at))
+        };
         look_ups.into_iter().flat_map(told).collect()
     }
 
@@ -190,7 +236,9 @@ impl<'a> Case<'a> {
     /// missed only where nothing else is left. What a disputed look-up saw does not keep a charge from being adopted.
     fn vanished(&self, latest: &[Observed], adopts: bool) -> Option<String> {
         let concerns_us = |hit: &Observed| match hit.owner(self.detail) {
-            ChargeOwner::ThisPayment | ChargeOwner::ThisOrder | ChargeOwner::Contested { .. } => true,
+            ChargeOwner::ThisPayment | ChargeOwner::ThisOrder | ChargeOwner::Contested { .. } => {
+                true
+            }
             // Beside a charge with our ids one without any is not told again.
             ChargeOwner::Unnamed => latest.is_empty(),
             ChargeOwner::Another { .. } => false,
@@ -200,13 +248,23 @@ impl<'a> Case<'a> {
                 && !latest.iter().any(|seen| seen.is_same_charge(hit))
                 && concerns_us(hit)
         })?;
-        let (name, class, money, at) = (&gone.provider_ref, gone.class, gone.money(), time::clock(at));
-        Some(format!("The look-up at {at} saw {name} ({class}, {money}), and the latest does not show it."))
+        let (name, class, money, at) = (
+            &gone.provider_ref,
+            gone.class,
+            gone.money(),
+            time::clock(at),
+        );
+        Some(format!(
+            "The look-up at {at} saw {name} ({class}, {money}), and the latest does not show it."
+        ))
     }
 
     /// The latest evidence, if it may decide; else why not.
     fn fresh_evidence(&self) -> Result<&Evidence, String> {
-        let latest = self.evidence.iter().max_by_key(|evidence| (evidence.started_at, evidence.id));
+        let latest = self
+            .evidence
+            .iter()
+            .max_by_key(|evidence| (evidence.started_at, evidence.id));
         let latest = latest.ok_or("No look-up has been made.")?;
         if let Some(why) = latest.dispute() {
             return Err(why);
@@ -222,7 +280,11 @@ impl<'a> Case<'a> {
         if time::until(latest.started_at, self.now) > self.policy.skew {
             return Err("The last look-up claims to be from the future.".to_owned());
         }
-        if self.detail.last_attempt_at.is_some_and(|attempt| attempt > latest.started_at) {
+        if self
+            .detail
+            .last_attempt_at
+            .is_some_and(|attempt| attempt > latest.started_at)
+        {
             return Err("The provider was called again after the last look-up.".to_owned());
         }
         Ok(latest)

@@ -9,7 +9,19 @@ use super::time::{Instant, Seconds};
 /// As many rows of one rule are read and kept; its query's own limit. There may be more.
 pub const MOST_BREACHES: usize = 200;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::EnumString)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    Deserialize,
+    strum::EnumString,
+)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
 pub enum Severity {
@@ -100,7 +112,15 @@ impl RuleReport {
 
     /// Back to when it was read, while older rows are not known.
     pub fn since(&self) -> Option<Instant> {
-        if let RuleState::Holds { reach: Reach::Since(since), .. } = &self.state { Some(*since) } else { None }
+        if let RuleState::Holds {
+            reach: Reach::Since(since),
+            ..
+        } = &self.state
+        {
+            Some(*since)
+        } else {
+            None
+        }
     }
 
     /// How many rows break it, as far as they were read: `3`, `200+`.
@@ -113,6 +133,9 @@ impl RuleReport {
 
     /// The money its breaches are about, by currency; of those that were read.
     pub fn money(&self) -> Totals {
-        self.breaches().iter().filter_map(|breach| breach.money.clone()).collect()
+        self.breaches()
+            .iter()
+            .filter_map(|breach| breach.money.clone())
+            .collect()
     }
 }

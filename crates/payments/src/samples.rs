@@ -5,8 +5,8 @@ use chrono::DateTime;
 use super::environment::{Environment, EnvironmentKind};
 use super::evidence::{Absence, Class, Evidence, LookupOutcome, Mode, Observed, ObservedMoney};
 use super::ids::{
-    Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId,
-    Scope, Version,
+    Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName,
+    ProviderRef, RecordId, Scope, Version,
 };
 use super::money::Money;
 use super::payment::PaymentStatus;
@@ -36,7 +36,10 @@ pub fn stuck() -> RecordDetail {
             status: RecordStatus::Processing,
             payment_status: Some(PaymentStatus::Unknown),
             recovery_point: Some(RecoveryPoint::ProviderCalled),
-            lease: Lease { until: Some(ago(1_200)), holder: Some(Holder::new("pod-a")) },
+            lease: Lease {
+                until: Some(ago(1_200)),
+                holder: Some(Holder::new("pod-a")),
+            },
             attempt: Some(Attempt(1)),
             provider: Some(ProviderName::new("acme")),
             provider_ref: None,
@@ -59,7 +62,11 @@ pub fn stuck() -> RecordDetail {
 /// A charge that carries the sample record's provider key.
 pub fn hit(provider_ref: &str, class: Class) -> Observed {
     let took = match class {
-        Class::Succeeded | Class::Reversed | Class::Refunding | Class::Disputed | Class::ChargedBack => 12_840,
+        Class::Succeeded
+        | Class::Reversed
+        | Class::Refunding
+        | Class::Disputed
+        | Class::ChargedBack => 12_840,
         Class::Authorised | Class::Pending | Class::Open | Class::Failed | Class::Unrecognised => 0,
     };
     Observed {
@@ -105,26 +112,48 @@ pub fn asked(seconds: u64, outcome: LookupOutcome) -> Evidence {
 
 /// A look-up that found these charges.
 pub fn found(seconds: u64, observed: Vec<Observed>) -> Evidence {
-    asked(seconds, LookupOutcome::Found { observed, unanswered: None, others: Absence::Consistent })
+    asked(
+        seconds,
+        LookupOutcome::Found {
+            observed,
+            unanswered: None,
+            others: Absence::Consistent,
+        },
+    )
 }
 
 /// A look-up that found nothing and could not have missed anything.
 pub fn nothing(seconds: u64) -> Evidence {
-    asked(seconds, LookupOutcome::NotFound { absence: Absence::Consistent, why: "empty list".to_owned() })
+    asked(
+        seconds,
+        LookupOutcome::NotFound {
+            absence: Absence::Consistent,
+            why: "empty list".to_owned(),
+        },
+    )
 }
 
 /// A provider with keys kept for a day.
 pub fn terms() -> ProviderTerms {
-    ProviderTerms { key_retention: Some(Seconds(86_400)), settle: Seconds(60) }
+    ProviderTerms {
+        key_retention: Some(Seconds(86_400)),
+        settle: Seconds(60),
+    }
 }
 
 /// dana at the console of `prod`.
 pub fn context() -> Context {
     Context {
-        environment: Environment { name: "prod".to_owned(), kind: EnvironmentKind::Production },
+        environment: Environment {
+            name: "prod".to_owned(),
+            kind: EnvironmentKind::Production,
+        },
         operator: Operator::new("dana"),
         role: "ops_dana".to_owned(),
-        policy: Policy { approval_limits: [Money::new(1_000_000, "EUR")].into_iter().collect(), ..Policy::default() },
+        policy: Policy {
+            approval_limits: [Money::new(1_000_000, "EUR")].into_iter().collect(),
+            ..Policy::default()
+        },
         terms: [(ProviderName::new("acme"), terms())].into_iter().collect(),
     }
 }
@@ -143,5 +172,8 @@ pub fn paid(payment: &str, charge: &str) -> Sibling {
 
 /// A charge that names another order, whatever else it carries.
 pub fn foreign(charge: Observed) -> Observed {
-    Observed { order: Some(OrderId::new("ord_1")), ..charge }
+    Observed {
+        order: Some(OrderId::new("ord_1")),
+        ..charge
+    }
 }

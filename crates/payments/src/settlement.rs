@@ -10,7 +10,19 @@ use super::money::{Money, Totals};
 use super::time::Instant;
 
 /// How the two sides disagree.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::IntoStaticStr)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    Deserialize,
+    strum::IntoStaticStr,
+)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum BreakKind {
@@ -26,7 +38,13 @@ pub enum BreakKind {
 
 impl BreakKind {
     /// Every kind, in the order of the screen.
-    pub const ALL: [Self; 5] = [Self::Orphan, Self::Duplicate, Self::Missing, Self::Amount, Self::Currency];
+    pub const ALL: [Self; 5] = [
+        Self::Orphan,
+        Self::Duplicate,
+        Self::Missing,
+        Self::Amount,
+        Self::Currency,
+    ];
 
     pub fn word(self) -> &'static str {
         self.into()

@@ -20,21 +20,36 @@ pub fn same_order(one: &str, other: &str) -> Spelling {
         return Spelling::Similar;
     }
     let (one, other) = (parts(one), parts(other));
-    let (short, long) = if one.len() <= other.len() { (one, other) } else { (other, one) };
+    let (short, long) = if one.len() <= other.len() {
+        (one, other)
+    } else {
+        (other, one)
+    };
     // A name without a letter or digit says nothing about either.
     let added = short.is_empty() || long.windows(short.len()).any(|run| run == short.as_slice());
-    if added { Spelling::Similar } else { Spelling::Other }
+    if added {
+        Spelling::Similar
+    } else {
+        Spelling::Other
+    }
 }
 
 /// Only the letters and digits, in one case.
 fn bare(name: &str) -> String {
-    name.chars().filter(|sign| sign.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+    name.chars()
+        .filter(|sign| sign.is_alphanumeric())
+        .flat_map(char::to_lowercase)
+        .collect()
 }
 
 /// The letters and the numbers of a name, without case, signs between them and leading zeros.
 fn parts(name: &str) -> Vec<String> {
-    let words = name.split(|sign: char| !sign.is_alphanumeric()).filter(|word| !word.is_empty());
-    words.flat_map(|word| letters_and_number(&word.to_lowercase())).collect()
+    let words = name
+        .split(|sign: char| !sign.is_alphanumeric())
+        .filter(|word| !word.is_empty());
+    words
+        .flat_map(|word| letters_and_number(&word.to_lowercase()))
+        .collect()
 }
 
 /// `o1001` is a prefix and a number. Anything more mixed, such as a group of a UUID, stays whole.
@@ -46,5 +61,9 @@ fn letters_and_number(word: &str) -> Vec<String> {
     let letters = word.strip_suffix(number).unwrap_or_default();
     let value = number.trim_start_matches('0');
     let value = if value.is_empty() { "0" } else { value };
-    [letters, value].into_iter().filter(|part| !part.is_empty()).map(ToOwned::to_owned).collect()
+    [letters, value]
+        .into_iter()
+        .filter(|part| !part.is_empty())
+        .map(ToOwned::to_owned)
+        .collect()
 }

@@ -34,9 +34,14 @@ pub struct Booked {
 impl Booked {
     /// An order id alone, or a payment id, may be in use in another database too.
     fn is_surely_of(&self, charge: &Observed) -> bool {
-        let is_named =
-            charge.reference.as_ref() == Some(&self.payment) && self.order.is_some() && charge.order == self.order;
-        is_named || self.provider_ref.as_ref().is_some_and(|stored| charge.is(stored))
+        let is_named = charge.reference.as_ref() == Some(&self.payment)
+            && self.order.is_some()
+            && charge.order == self.order;
+        is_named
+            || self
+                .provider_ref
+                .as_ref()
+                .is_some_and(|stored| charge.is(stored))
     }
 }
 
@@ -77,7 +82,14 @@ impl Found {
     pub fn keep(&mut self, stays: impl Fn(Option<usize>) -> bool) -> usize {
         let before = self.unbooked.len() + self.twice.len();
         for rows in [&mut self.unbooked, &mut self.twice] {
-            rows.retain(|row| stays(row.reference.as_ref().and_then(|id| self.homes.get(id)).copied()));
+            rows.retain(|row| {
+                stays(
+                    row.reference
+                        .as_ref()
+                        .and_then(|id| self.homes.get(id))
+                        .copied(),
+                )
+            });
         }
         before - self.unbooked.len() - self.twice.len()
     }
@@ -101,7 +113,9 @@ struct LastCharged(Vec<([u8; 8], u32)>);
 impl LastCharged {
     /// Notes a charge, and returns the second of an earlier one of the same purchase.
     fn note(&mut self, purchase: impl Hash, made: Instant) -> Option<Instant> {
-        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(purchase).to_le_bytes();
+        let hash = BuildHasherDefault::<DefaultHasher>::new()
+            .hash_one(purchase)
+            .to_le_bytes();
         let made = u32::try_from(made.timestamp()).ok()?;
         let place = self.0.partition_point(|(other, _)| *other < hash);
         let Some((_, last)) = self.0.get_mut(place).filter(|(other, _)| *other == hash) else {
@@ -113,7 +127,8 @@ impl LastCharged {
     }
 
     fn forget_before(&mut self, oldest: Instant) {
-        self.0.retain(|(_, made)| i64::from(*made) >= oldest.timestamp());
+        self.0
+            .retain(|(_, made)| i64::from(*made) >= oldest.timestamp());
     }
 }
 
@@ -137,19 +152,35 @@ impl Listed {
     pub fn add(&mut self, charges: Vec<Observed>, all: &[Books]) -> Vec<Observed> {
         let (mut plain, mut known) = (BTreeSet::new(), BTreeSet::new());
         let all_answer = all.iter().all(|books| books.at.is_some());
-        for (books, row) in all.iter().flat_map(|books| books.rows.iter().map(move |row| (books, row))) {
+        for (books, row) in all
+            .iter()
+            .flat_map(|books| books.rows.iter().map(move |row| (books, row)))
+        {
             known.insert(row.charge);
-            let is_stored =
-                |charge: &&Observed| row.is_paid && row.provider_ref.as_ref().is_some_and(|id| charge.is(id));
-            let Some(made) = charges.get(row.charge).filter(is_stored).and_then(|one| one.created_at) else { continue };
+            let is_stored = |charge: &&Observed| {
+                row.is_paid && row.provider_ref.as_ref().is_some_and(|id| charge.is(id))
+            };
+            let Some(made) = charges
+                .get(row.charge)
+                .filter(is_stored)
+                .and_then(|one| one.created_at)
+            else {
+                continue;
+            };
             plain.extend((!(row.has_twin && books.paid_once)).then_some(row.charge));
-            let purchase = row.order.as_ref().filter(|_| books.paid_once).ok_or(&row.payment);
+            let purchase = row
+                .order
+                .as_ref()
+                .filter(|_| books.paid_once)
+                .ok_or(&row.payment);
             // Paid again: the earlier charge has a twin now, or its id was overwritten.
             self.doubted.extend(self.charged.note(purchase, made));
         }
         let mut unsettled = Vec::new();
         for (place, charge) in charges.into_iter().enumerate() {
-            let is_kept = self.open.remove(&charge.provider_ref).is_some() || all_answer || known.contains(&place);
+            let is_kept = self.open.remove(&charge.provider_ref).is_some()
+                || all_answer
+                || known.contains(&place);
             if !plain.contains(&place) {
                 unsettled.extend((!all_answer).then(|| charge.clone()));
                 if is_kept && charge.class == Class::Succeeded {
@@ -163,7 +194,8 @@ impl Listed {
     /// Forgets older charges. Those of a finding stay: it ends when it is mended, not when it is old.
     pub fn forget_before(&mut self, oldest: Instant) {
         let stays = |at: &Instant| *at >= oldest || self.doubted.contains(at);
-        self.open.retain(|_, charge| charge.created_at.as_ref().is_some_and(stays));
+        self.open
+            .retain(|_, charge| charge.created_at.as_ref().is_some_and(stays));
         self.charged.forget_before(oldest);
         let findings = self.found.rows().filter_map(|row| row.at);
         self.forgotten = self.forgotten.max(findings.filter(|at| !stays(at)).max());
@@ -182,7 +214,10 @@ impl Listed {
     pub fn meanwhile(&mut self, found: Found) -> Found {
         let found = self.with_last(found);
         let named: BTreeSet<_> = found.rows().map(|row| &row.reference).collect();
-        for (kept, new) in [(&mut self.found.unbooked, &found.unbooked), (&mut self.found.twice, &found.twice)] {
+        for (kept, new) in [
+            (&mut self.found.unbooked, &found.unbooked),
+            (&mut self.found.twice, &found.twice),
+        ] {
             kept.retain(|row| !named.contains(&row.reference));
             kept.extend(new.iter().cloned());
         }
@@ -194,36 +229,60 @@ impl Listed {
 
     /// Returns the last comparison, also when the next one `failed`: what was wrong is wrong until it is seen mended.
     pub fn found(&self, failed: Option<String>) -> Found {
-        self.with_forgotten(Found { cut: failed.or_else(|| self.found.cut.clone()), ..self.found.clone() })
+        self.with_forgotten(Found {
+            cut: failed.or_else(|| self.found.cut.clone()),
+            ..self.found.clone()
+        })
     }
 
     /// Adds the last findings that this comparison could not see mended.
     fn with_last(&self, mut found: Found) -> Found {
         let skipped = std::mem::take(&mut found.skipped);
-        for (rows, last) in [(&mut found.unbooked, &self.found.unbooked), (&mut found.twice, &self.found.twice)] {
-            for (row, id) in last.iter().filter_map(|row| Some((row, skipped.get(row.reference.as_ref()?)?))) {
+        for (rows, last) in [
+            (&mut found.unbooked, &self.found.unbooked),
+            (&mut found.twice, &self.found.twice),
+        ] {
+            for (row, id) in last
+                .iter()
+                .filter_map(|row| Some((row, skipped.get(row.reference.as_ref()?)?)))
+            {
                 rows.push(row.clone());
-                found.homes.extend(self.found.homes.get(id).map(|home| (id.clone(), *home)));
+                found
+                    .homes
+                    .extend(self.found.homes.get(id).map(|home| (id.clone(), *home)));
             }
         }
         if !skipped.is_empty() {
             found.made.extend(&self.found.made);
         }
         let still: BTreeSet<_> = found.rows().map(|row| &row.reference).collect();
-        let gone = self.found.unbooked.iter().filter(|row| !still.contains(&row.reference));
+        let gone = self
+            .found
+            .unbooked
+            .iter()
+            .filter(|row| !still.contains(&row.reference));
         // Its order is paid now, and the books do not plainly say by which charge.
-        let unsure =
-            gone.filter_map(|row| row.reference.as_ref()).find(|id| self.open.contains_key(&ProviderRef::new(*id)));
-        found.cut = found.cut.or(unsure.map(|id| format!("a second charge may have paid the order of {id} just now")));
+        let unsure = gone
+            .filter_map(|row| row.reference.as_ref())
+            .find(|id| self.open.contains_key(&ProviderRef::new(*id)));
+        found.cut =
+            found.cut.or(unsure
+                .map(|id| format!("a second charge may have paid the order of {id} just now")));
         found
     }
 
     fn with_forgotten(&self, found: Found) -> Found {
         let forgotten = self.forgotten.map(|at| {
-            let what = format!("over {FOLLOWED} did not fit our books, and those up to {} are forgotten", stamp(at));
+            let what = format!(
+                "over {FOLLOWED} did not fit our books, and those up to {} are forgotten",
+                stamp(at)
+            );
             format!("{what}. Check them by a settlement report, then start the console again")
         });
-        Found { cut: found.cut.or(forgotten), ..found }
+        Found {
+            cut: found.cut.or(forgotten),
+            ..found
+        }
     }
 }
 
@@ -233,7 +292,11 @@ impl Listed {
 pub fn compare(provider: &ProviderName, charges: &[Observed], all: &[Books]) -> Found {
     let (mut found, mut firsts) = (Found::default(), Vec::new());
     let mut hits: BTreeMap<usize, Vec<(usize, &Booked)>> = BTreeMap::new();
-    for (home, row) in all.iter().enumerate().flat_map(|(nth, books)| books.rows.iter().map(move |row| (nth, row))) {
+    for (home, row) in all
+        .iter()
+        .enumerate()
+        .flat_map(|(nth, books)| books.rows.iter().map(move |row| (nth, row)))
+    {
         hits.entry(row.charge).or_default().push((home, row));
     }
     // The first charge that pays an order; those after it are too many.
@@ -244,17 +307,29 @@ pub fn compare(provider: &ProviderName, charges: &[Observed], all: &[Books]) -> 
     charges.sort_by_key(|(_, charge)| charge.created_at);
     for (place, charge) in charges {
         let mut read = all.iter().filter_map(|books| books.at);
-        let young = charge.created_at.is_none_or(|made| read.any(|at| GRACE.after(made) > at));
+        let young = charge
+            .created_at
+            .is_none_or(|made| read.any(|at| GRACE.after(made) > at));
         if charge.class != Class::Succeeded || young {
             continue;
         }
         let fit = |(home, row): &&(usize, &Booked)| {
             let is_stored = row.provider_ref.as_ref().map(|stored| charge.is(stored));
-            let is_free = is_stored.is_none() && row.order.iter().all(|order| !paid.contains_key(&(*home, order)));
-            (is_stored == Some(true), charge.reference.as_ref() == Some(&row.payment), is_free)
+            let is_free = is_stored.is_none()
+                && row
+                    .order
+                    .iter()
+                    .all(|order| !paid.contains_key(&(*home, order)));
+            (
+                is_stored == Some(true),
+                charge.reference.as_ref() == Some(&row.payment),
+                is_free,
+            )
         };
         let hits = hits.remove(&place).unwrap_or_default();
-        let orders = hits.iter().filter_map(|(home, row)| Some((*home, row.order.as_ref()?)));
+        let orders = hits
+            .iter()
+            .filter_map(|(home, row)| Some((*home, row.order.as_ref()?)));
         if all.iter().any(|books| books.at.is_none())
             && (!hits.iter().any(|(_, row)| row.is_surely_of(charge))
                 || orders.clone().any(|one| unsure.contains(&one)))
@@ -265,19 +340,41 @@ pub fn compare(provider: &ProviderName, charges: &[Observed], all: &[Books]) -> 
         }
         let home = hits.iter().max_by_key(fit).map_or(0, |(home, _)| *home);
         let paid_once = all.get(home).is_some_and(|books| books.paid_once);
-        let ours: Vec<&Booked> = hits.iter().filter(|(nth, _)| *nth == home).map(|(_, row)| *row).collect();
-        let carries = |row: &&&Booked| row.provider_ref.as_ref().is_none_or(|stored| charge.is(stored));
+        let ours: Vec<&Booked> = hits
+            .iter()
+            .filter(|(nth, _)| *nth == home)
+            .map(|(_, row)| *row)
+            .collect();
+        let carries = |row: &&&Booked| {
+            row.provider_ref
+                .as_ref()
+                .is_none_or(|stored| charge.is(stored))
+        };
         let pays = ours.iter().filter(|row| row.is_paid).find(carries);
-        let order = ours.iter().find_map(|row| row.order.as_ref()).or(charge.order.as_ref()).map(|order| (home, order));
+        let order = ours
+            .iter()
+            .find_map(|row| row.order.as_ref())
+            .or(charge.order.as_ref())
+            .map(|order| (home, order));
         let of_order = ours.iter().find(|row| row.is_paid);
-        let first = order.and_then(|order| paid.get(&order).copied()).filter(|_| paid_once);
+        let first = order
+            .and_then(|order| paid.get(&order).copied())
+            .filter(|_| paid_once);
         let (rows, row, detail) = if let (Some(row), Some(first)) = (pays, first) {
-            (&mut found.twice, Some(row), format!("{} pays the order already", first.provider_ref))
+            (
+                &mut found.twice,
+                Some(row),
+                format!("{} pays the order already", first.provider_ref),
+            )
         } else if pays.is_some() {
             paid.extend(order.map(|order| (order, charge)));
             continue;
         } else if let Some(row) = of_order.filter(|_| paid_once) {
-            (&mut found.twice, Some(row), format!("payment {} pays the order already", row.payment))
+            (
+                &mut found.twice,
+                Some(row),
+                format!("payment {} pays the order already", row.payment),
+            )
         } else {
             let detail = match ours.first() {
                 Some(row) => format!("payment {} is not paid in our books", row.payment),
@@ -286,23 +383,38 @@ pub fn compare(provider: &ProviderName, charges: &[Observed], all: &[Books]) -> 
             (&mut found.unbooked, ours.first(), detail)
         };
         rows.push(breach(provider, charge, row, &detail));
-        found.homes.extend(row.map(|_| (charge.provider_ref.to_string(), home)));
+        found
+            .homes
+            .extend(row.map(|_| (charge.provider_ref.to_string(), home)));
         firsts.extend(first.and_then(|first| first.created_at));
     }
     let times = |rows: &[Breach]| rows.iter().filter_map(|row| row.at).collect::<Vec<_>>();
     let kinds = [times(&found.unbooked), times(&found.twice), firsts];
-    found.made = kinds.into_iter().flat_map(|made| made.into_iter().rev().take(FOLLOWED)).collect();
+    found.made = kinds
+        .into_iter()
+        .flat_map(|made| made.into_iter().rev().take(FOLLOWED))
+        .collect();
     found
 }
 
 /// A charge that our books do not know is named by its provider and its own id.
-fn breach(provider: &ProviderName, charge: &Observed, row: Option<&&Booked>, detail: &str) -> Breach {
-    let unknown = || RecordId { scope: Scope::new(provider.as_str()), key: Key::new(charge.provider_ref.as_str()) };
+fn breach(
+    provider: &ProviderName,
+    charge: &Observed,
+    row: Option<&&Booked>,
+    detail: &str,
+) -> Breach {
+    let unknown = || RecordId {
+        scope: Scope::new(provider.as_str()),
+        key: Key::new(charge.provider_ref.as_str()),
+    };
     let id = row.map_or_else(unknown, |row| row.id.clone());
     Breach {
         scope: Some(id.scope),
         key: Some(id.key),
-        order: row.and_then(|row| row.order.clone()).or_else(|| charge.order.clone()),
+        order: row
+            .and_then(|row| row.order.clone())
+            .or_else(|| charge.order.clone()),
         payment: row.map(|row| row.payment.clone()),
         reference: Some(charge.provider_ref.to_string()),
         money: Some(charge.money()),
@@ -333,25 +445,47 @@ pub fn reports(sweeps: &[Sweep]) -> Vec<RuleReport> {
         "Open triage for the order: whether a charge is still to be given back, and what the customer was told.",
     );
     vec![
-        RuleReport { state: state(sweeps, |found| &found.unbooked), rule: unbooked },
-        RuleReport { state: state(sweeps, |found| &found.twice), rule: twice },
+        RuleReport {
+            state: state(sweeps, |found| &found.unbooked),
+            rule: unbooked,
+        },
+        RuleReport {
+            state: state(sweeps, |found| &found.twice),
+            rule: twice,
+        },
     ]
 }
 
 fn state(sweeps: &[Sweep], rows: impl Fn(&Found) -> &Vec<Breach>) -> RuleState {
-    let breaches: Vec<Breach> = sweeps.iter().flat_map(|sweep| rows(&sweep.found)).cloned().collect();
+    let breaches: Vec<Breach> = sweeps
+        .iter()
+        .flat_map(|sweep| rows(&sweep.found))
+        .cloned()
+        .collect();
     let Some(checked_at) = sweeps.iter().map(|sweep| sweep.at).min() else {
-        return RuleState::Off { why: "no provider was asked".to_owned() };
+        return RuleState::Off {
+            why: "no provider was asked".to_owned(),
+        };
     };
     if let Some(since) = breaches.iter().filter_map(|breach| breach.at).min() {
-        return RuleState::Violated { checked_at, breaches, since };
+        return RuleState::Violated {
+            checked_at,
+            breaches,
+            since,
+        };
     }
-    let cut = sweeps.iter().find_map(|sweep| Some((&sweep.provider, sweep.found.cut.as_ref()?)));
-    let reach = sweeps.iter().filter_map(|sweep| sweep.since).max().map_or(Reach::All(checked_at), Reach::Since);
+    let cut = sweeps
+        .iter()
+        .find_map(|sweep| Some((&sweep.provider, sweep.found.cut.as_ref()?)));
+    let reach = sweeps
+        .iter()
+        .filter_map(|sweep| sweep.since)
+        .max()
+        .map_or(Reach::All(checked_at), Reach::Since);
     match cut {
-        Some((provider, why)) => {
-            RuleState::NotKnown { why: format!("not all charges of {provider} are compared: {why}") }
-        }
+        Some((provider, why)) => RuleState::NotKnown {
+            why: format!("not all charges of {provider} are compared: {why}"),
+        },
         None => RuleState::Holds { checked_at, reach },
     }
 }

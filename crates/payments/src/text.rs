@@ -30,7 +30,9 @@ const MARKS_PER_CHARACTER: usize = 4;
 
 /// Bytes in lower-case hex, such as a hash.
 pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |hex, byte| hex + &format!("{byte:02x}"))
+    bytes
+        .iter()
+        .fold(String::new(), |hex, byte| hex + &format!("{byte:02x}"))
 }
 
 /// Makes hidden and active characters visible. Safe to apply twice.
@@ -45,7 +47,11 @@ pub fn safe_value(raw: &str) -> Cow<'_, str> {
         None => safe_text(raw),
         Some((at, _)) => {
             let (head, rest) = raw.split_at(at);
-            Cow::Owned(format!("{}<+{} more>", safe_text(head), rest.chars().count()))
+            Cow::Owned(format!(
+                "{}<+{} more>",
+                safe_text(head),
+                rest.chars().count()
+            ))
         }
     }
 }

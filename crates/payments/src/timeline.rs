@@ -21,8 +21,17 @@ impl TimelineEntry {
     /// Whether its words tell that something went wrong.
     pub fn is_error(&self) -> bool {
         let what = self.what.to_lowercase();
-        ["timeout", "time-out", "timed out", "failed", "error", "refused", "crash", "lost"]
-            .iter()
-            .any(|word| what.contains(word))
+        [
+            "timeout",
+            "time-out",
+            "timed out",
+            "failed",
+            "error",
+            "refused",
+            "crash",
+            "lost",
+        ]
+        .iter()
+        .any(|word| what.contains(word))
     }
 }

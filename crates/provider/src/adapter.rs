@@ -49,7 +49,11 @@ pub struct Adapter {
 impl Adapter {
     /// The list of all charges of a time; `None`: the provider has none.
     pub fn by_time(&self) -> Option<&LookUp> {
-        self.sweep.as_ref().or_else(|| self.look_ups.iter().find(|look_up| look_up.matched.is_none()))
+        self.sweep.as_ref().or_else(|| {
+            self.look_ups
+                .iter()
+                .find(|look_up| look_up.matched.is_none())
+        })
     }
 
     /// The same adapter under the name the service uses.
@@ -131,9 +135,12 @@ impl State {
             Wanted::Any => true,
             Wanted::Value(value) => value == found,
         };
-        self.when
-            .iter()
-            .all(|(at, listed)| charge.all(at).into_iter().any(|found| listed.iter().any(|wanted| is(wanted, found))))
+        self.when.iter().all(|(at, listed)| {
+            charge
+                .all(at)
+                .into_iter()
+                .any(|found| listed.iter().any(|wanted| is(wanted, found)))
+        })
     }
 }
 
@@ -171,7 +178,10 @@ impl KeyEncoding {
             Self::Quoted => stored
                 .strip_prefix('"')
                 .and_then(|rest| rest.strip_suffix('"'))
-                .map_or_else(|| ProviderKey::new(format!("{stored} (sent without quotation marks)")), ProviderKey::new),
+                .map_or_else(
+                    || ProviderKey::new(format!("{stored} (sent without quotation marks)")),
+                    ProviderKey::new,
+                ),
         }
     }
 }
@@ -195,7 +205,8 @@ pub struct LookUp {
 impl LookUp {
     /// Whether one answer to its end tells all charges of a payment: those of a ref or an order are not all.
     pub fn is_complete(&self) -> bool {
-        self.consistency == Consistency::Strong && matches!(self.matched, None | Some(Id::ProviderKey | Id::Payment))
+        self.consistency == Consistency::Strong
+            && matches!(self.matched, None | Some(Id::ProviderKey | Id::Payment))
     }
 }
 

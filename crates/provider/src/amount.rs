@@ -38,18 +38,26 @@ impl Counting {
             return Err("an amount has a decimal point where whole units are declared".to_owned());
         }
         let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));
-        if ![whole, fraction].iter().all(|part| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit())) {
+        if ![whole, fraction]
+            .iter()
+            .all(|part| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit()))
+        {
             // Also signs and exponents such as 1e3: no real provider sends them for an amount.
             return Err("an amount is not a plain number".to_owned());
         }
         let money = match (self.notation, theirs) {
-            (Notation::Minor, None) => return text.parse().map_err(|_| format!("an amount {TOO_LARGE}")),
+            (Notation::Minor, None) => {
+                return text.parse().map_err(|_| format!("an amount {TOO_LARGE}"));
+            }
             (Notation::Minor | Notation::Decimal, _) if currency.exponent().is_none() => {
-                return Err("an amount is in a currency whose number of decimals is not known".to_owned());
+                return Err(
+                    "an amount is in a currency whose number of decimals is not known".to_owned(),
+                );
             }
-            (Notation::Minor, Some(theirs)) => {
-                text.parse().ok().and_then(|whole| Money::from_whole(whole, theirs, currency.code()))
-            }
+            (Notation::Minor, Some(theirs)) => text
+                .parse()
+                .ok()
+                .and_then(|whole| Money::from_whole(whole, theirs, currency.code())),
             (Notation::Decimal, _) => Money::from_whole_text(text, currency.code()),
         };
         let wrong = || format!("an amount has more decimals than its currency, or {TOO_LARGE}");
@@ -64,7 +72,10 @@ mod tests {
     use super::*;
 
     fn read(notation: Notation, text: &str, currency: &str) -> Result<i64, String> {
-        let counting = Counting { notation, exponents: BTreeMap::from([("CLP".to_owned(), 2), ("ISK".to_owned(), 2)]) };
+        let counting = Counting {
+            notation,
+            exponents: BTreeMap::from([("CLP".to_owned(), 2), ("ISK".to_owned(), 2)]),
+        };
         counting.minor(&Json::Number(text.to_owned()), &Currency::new(currency))
     }
 
@@ -79,7 +90,11 @@ mod tests {
         assert_eq!(read(Decimal, "500.00", "JPY"), Ok(500));
         assert_eq!(read(Decimal, "1.250", "KWD"), Ok(1250));
         assert_eq!(read(Decimal, "0", "EUR"), Ok(0));
-        assert_eq!(read(Decimal, "0.1", "EUR"), Ok(10), "a float would not be 10 after a sum");
+        assert_eq!(
+            read(Decimal, "0.1", "EUR"),
+            Ok(10),
+            "a float would not be 10 after a sum"
+        );
         for (bad, currency) in [
             ("19.345", "EUR"),
             ("1.5", "JPY"),
@@ -112,13 +127,20 @@ mod tests {
     #[test]
     fn a_provider_with_other_exponents_is_brought_to_iso() {
         use Notation::Minor;
-        assert_eq!(read(Minor, "50000", "CLP"), Ok(500), "two decimals there, none in ISO 4217");
+        assert_eq!(
+            read(Minor, "50000", "CLP"),
+            Ok(500),
+            "two decimals there, none in ISO 4217"
+        );
         assert!(read(Minor, "50050", "CLP").is_err());
     }
 
     #[test]
     fn what_is_not_a_number_is_refused() {
-        let counting = Counting { notation: Notation::Minor, exponents: BTreeMap::new() };
+        let counting = Counting {
+            notation: Notation::Minor,
+            exponents: BTreeMap::new(),
+        };
         let euro = Currency::new("EUR");
         assert_eq!(counting.minor(&Json::Text("12".to_owned()), &euro), Ok(12));
         for bad in [Json::Truth(true), Json::List(Vec::new())] {

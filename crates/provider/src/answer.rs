@@ -17,7 +17,10 @@ pub fn understand(
     error: Option<&Pointer>,
     client: &GetOnly,
 ) -> Result<Option<Json>, String> {
-    let declared = look_up.absent.as_ref().filter(|absent| absent.status == reply.status);
+    let declared = look_up
+        .absent
+        .as_ref()
+        .filter(|absent| absent.status == reply.status);
     let json = body(reply);
     if let (Some(absent), Ok(json)) = (declared, &json)
         && says_absent(absent, json)
@@ -39,7 +42,11 @@ pub fn understand(
         },
         _ => "not an answer to a look-up",
     };
-    let said = json.as_ref().ok().zip(error).and_then(|(json, at)| sentence(json, at, client));
+    let said = json
+        .as_ref()
+        .ok()
+        .zip(error)
+        .and_then(|(json, at)| sentence(json, at, client));
     Err(match said {
         Some(said) if status == 400 => format!("{status}: {said}"),
         Some(said) => format!("{status}: {meaning}. It says: {said}"),
@@ -68,8 +75,12 @@ fn sentence(json: &Json, at: &Pointer, client: &GetOnly) -> Option<String> {
         return None;
     };
     let plain = |c: char| if c.is_control() { ' ' } else { c };
-    let line =
-        client.without_secret(text).chars().take(LONGEST_SENTENCE.saturating_mul(4)).map(plain).collect::<String>();
+    let line = client
+        .without_secret(text)
+        .chars()
+        .take(LONGEST_SENTENCE.saturating_mul(4))
+        .map(plain)
+        .collect::<String>();
     let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
     let hidden = Masks::default().hide(&line).into_owned();
     let mut shown: String = hidden.chars().take(LONGEST_SENTENCE).collect();

@@ -61,7 +61,13 @@ struct Listed {
 
 impl Listed {
     fn from_page(cursor: Option<String>) -> Self {
-        Self { charges: Vec::new(), rest: Rest::None, steps: Vec::new(), started_at: clock::now(), cursor }
+        Self {
+            charges: Vec::new(),
+            rest: Rest::None,
+            steps: Vec::new(),
+            started_at: clock::now(),
+            cursor,
+        }
     }
 }
 
@@ -77,7 +83,10 @@ pub struct ChargeList {
 
 impl From<Window> for ChargeList {
     fn from(window: Window) -> Self {
-        Self { window, cursor: None }
+        Self {
+            window,
+            cursor: None,
+        }
     }
 }
 
@@ -112,12 +121,20 @@ pub struct Trace {
 }
 
 fn silent(why: impl Into<String>) -> Rest {
-    Rest::Silent { why: why.into(), retry_after_s: None }
+    Rest::Silent {
+        why: why.into(),
+        retry_after_s: None,
+    }
 }
 
 impl<'a> Asking<'a> {
     /// Gets ready to ask about these records.
-    pub fn about(queries: &'a [Query], adapter: &'a Adapter, client: &'a GetOnly, limits: Limits) -> Self {
+    pub fn about(
+        queries: &'a [Query],
+        adapter: &'a Adapter,
+        client: &'a GetOnly,
+        limits: Limits,
+    ) -> Self {
         let records = u32::try_from(queries.len()).unwrap_or(u32::MAX).max(1);
         let now = Moment::now();
         Self {
@@ -126,7 +143,9 @@ impl<'a> Asking<'a> {
             limits,
             queries,
             spans: Spans::covering(queries, adapter.terms.settle),
-            deadline: now.checked_add(limits.whole.saturating_mul(records)).unwrap_or(now),
+            deadline: now
+                .checked_add(limits.whole.saturating_mul(records))
+                .unwrap_or(now),
             lists: BTreeMap::new(),
         }
     }
@@ -138,7 +157,12 @@ impl<'a> Asking<'a> {
         let ids = |id: Id| id.value(query, self.adapter.key_encoding);
         let target = match look_up.path.fill(ids, window, look_up.values) {
             Ok(target) => target,
-            Err(why) => return Heard { hits: Vec::new(), rest: Rest::NotAsked(why) },
+            Err(why) => {
+                return Heard {
+                    hits: Vec::new(),
+                    rest: Rest::NotAsked(why),
+                };
+            }
         };
         let (items, paging) = match &look_up.shape {
             Shape::One => {
@@ -156,7 +180,10 @@ impl<'a> Asking<'a> {
                 (None, Some(span)) => self.limits.pages.saturating_mul(span.records),
                 (Some(_), _) | (_, None) => self.limits.pages,
             };
-            list.rest = match self.read(look_up, &target, (items, paging, pages), window, &mut list).await {
+            list.rest = match self
+                .read(look_up, &target, (items, paging, pages), window, &mut list)
+                .await
+            {
                 Ok(rest) | Err(rest) => rest,
             };
             self.lists.insert(target.clone(), list);
@@ -167,7 +194,10 @@ impl<'a> Asking<'a> {
                 trace.steps.extend(list.steps.iter().cloned());
                 judge(look_up, list, query)
             }
-            None => Heard { hits: Vec::new(), rest: silent("its list was not kept") },
+            None => Heard {
+                hits: Vec::new(),
+                rest: silent("its list was not kept"),
+            },
         }
     }
 
@@ -188,7 +218,9 @@ impl<'a> Asking<'a> {
             (matched, _) => charge.may_be_of(query, matched),
         };
         match charge.whole {
-            Ok(_) if !is_asked_for => Err(silent("it answered with another charge than the one asked for")),
+            Ok(_) if !is_asked_for => Err(silent(
+                "it answered with another charge than the one asked for",
+            )),
             Ok(hit) => Ok(Some(hit)),
             Err(why) => Err(silent(why)),
         }
@@ -207,7 +239,11 @@ impl<'a> Asking<'a> {
         for _ in 0..pages {
             let mut page = target.to_owned();
             if let Some((paging, cursor)) = paging.zip(list.cursor.take()) {
-                page.extend([if target.contains('?') { "&" } else { "?" }, &paging.parameter, "="]);
+                page.extend([
+                    if target.contains('?') { "&" } else { "?" },
+                    &paging.parameter,
+                    "=",
+                ]);
                 page.extend(template::encoded(&cursor));
                 seen_cursors.push(cursor);
             }
@@ -215,7 +251,9 @@ impl<'a> Asking<'a> {
                 return Ok(Rest::None);
             };
             let Some(Json::List(found)) = json.at(items) else {
-                return Err(silent("the answer has no list where the adapter expects one"));
+                return Err(silent(
+                    "the answer has no list where the adapter expects one",
+                ));
             };
             let mut last = None;
             for item in found {
@@ -231,7 +269,12 @@ impl<'a> Asking<'a> {
                     return Err(Rest::Foreign);
                 }
                 // A busy hour has thousands of charges that are no business of these records. Who asks about none wants all.
-                if !by_time || self.queries.is_empty() || self.queries.iter().any(|query| charge.may_be_of(query, None))
+                if !by_time
+                    || self.queries.is_empty()
+                    || self
+                        .queries
+                        .iter()
+                        .any(|query| charge.may_be_of(query, None))
                 {
                     list.charges.push(charge);
                 }
@@ -260,13 +303,26 @@ impl<'a> Asking<'a> {
         ChargeList { window, cursor }: ChargeList,
         pace: &Pace,
     ) -> Result<Pages, String> {
-        let Shape::List { items, paging } = &look_up.shape else { return Err("it answers with one charge".to_owned()) };
-        let target = look_up.path.at(window).map_err(|_| "its list asks for an id".to_owned())?;
-        let (mut list, shape) = (Listed::from_page(cursor), (items, paging.as_ref(), PAGES_AT_ONCE));
-        let (Ok(rest) | Err(rest)) = self.read(look_up, &target, shape, Some(window), &mut list).await;
+        let Shape::List { items, paging } = &look_up.shape else {
+            return Err("it answers with one charge".to_owned());
+        };
+        let target = look_up
+            .path
+            .at(window)
+            .map_err(|_| "its list asks for an id".to_owned())?;
+        let (mut list, shape) = (
+            Listed::from_page(cursor),
+            (items, paging.as_ref(), PAGES_AT_ONCE),
+        );
+        let (Ok(rest) | Err(rest)) = self
+            .read(look_up, &target, shape, Some(window), &mut list)
+            .await;
         let rest = match rest {
             Rest::None => None,
-            Rest::TooLong(_) => Some(ChargeList { window, cursor: list.cursor }),
+            Rest::TooLong(_) => Some(ChargeList {
+                window,
+                cursor: list.cursor,
+            }),
             Rest::Silent { why, retry_after_s } => {
                 pace.quiet(retry_after_s.unwrap_or(0));
                 return Err(why);
@@ -274,12 +330,25 @@ impl<'a> Asking<'a> {
             Rest::Foreign => return Err("it listed charges of another time".to_owned()),
             Rest::Unpaged | Rest::NotAsked(_) => return Err("its list may not be whole".to_owned()),
         };
-        let charges = list.charges.into_iter().map(|charge| charge.whole).collect::<Result<_, _>>()?;
-        Ok(Pages { charges, requests: list.steps.len(), rest })
+        let charges = list
+            .charges
+            .into_iter()
+            .map(|charge| charge.whole)
+            .collect::<Result<_, _>>()?;
+        Ok(Pages {
+            charges,
+            requests: list.steps.len(),
+            rest,
+        })
     }
 
     /// One request. `None`: the provider truly says that there is no such object.
-    async fn request(&self, look_up: &LookUp, target: &str, steps: &mut Vec<LookupStep>) -> Result<Option<Json>, Rest> {
+    async fn request(
+        &self,
+        look_up: &LookUp,
+        target: &str,
+        steps: &mut Vec<LookupStep>,
+    ) -> Result<Option<Json>, Rest> {
         let asked = format!("GET {target}");
         let reply = match timeout_at(self.deadline, self.client.get(target)).await {
             Ok(reply) => reply.map_err(|why| why.to_string()),
@@ -308,14 +377,23 @@ impl<'a> Asking<'a> {
         };
         let retry_after_s = reply.retry_after_s.filter(|_| answer.is_err());
         let body_sha256 = Some(hex(&Sha256::digest(&reply.body)));
-        steps.push(LookupStep { asked, answered, body_sha256, retry_after_s, request_id: reply.request_id });
+        steps.push(LookupStep {
+            asked,
+            answered,
+            body_sha256,
+            retry_after_s,
+            request_id: reply.request_id,
+        });
         answer.map_err(|why| Rest::Silent { why, retry_after_s })
     }
 }
 
 /// What a list says about one record. Nothing of it is believed that is not checked on our side.
 fn judge(look_up: &LookUp, list: &Listed, query: &Query) -> Heard {
-    let mut heard = Heard { hits: Vec::new(), rest: list.rest.clone() };
+    let mut heard = Heard {
+        hits: Vec::new(),
+        rest: list.rest.clone(),
+    };
     for charge in &list.charges {
         let worse = match (&charge.whole, charge.may_be_of(query, look_up.matched)) {
             (Ok(hit), true) => {
@@ -338,7 +416,10 @@ fn next(json: &Json, paging: &Paging, last: Option<String>) -> Result<Option<Str
         match json.at(more) {
             Some(Json::Truth(false)) => return Ok(None),
             Some(Json::Truth(true)) => {}
-            Some(Json::Null | Json::Number(_) | Json::Text(_) | Json::List(_) | Json::Object(_)) | None => {
+            Some(
+                Json::Null | Json::Number(_) | Json::Text(_) | Json::List(_) | Json::Object(_),
+            )
+            | None => {
                 return Err("the answer does not say whether its list is whole".to_owned());
             }
         }

@@ -21,35 +21,62 @@ pub fn conclude(query: &Query, heard: &[Part<'_>]) -> LookupOutcome {
     let (complete, failed) = (is_complete(heard), failed(query, heard, &observed));
     // A declined charge of another payment takes no money: with all charges known, this payment has none.
     let declined = |hit: &Observed| hit.class == Class::Failed;
-    let none_of_it = complete && observed.iter().all(|hit| declined(hit) && !is_own(hit, query));
+    let none_of_it = complete
+        && observed
+            .iter()
+            .all(|hit| declined(hit) && !is_own(hit, query));
     if !observed.is_empty() && !none_of_it {
-        return LookupOutcome::Found { observed, unanswered: failed.map(|(why, _)| why), others: absence(heard) };
+        return LookupOutcome::Found {
+            observed,
+            unanswered: failed.map(|(why, _)| why),
+            others: absence(heard),
+        };
     }
     if let Some((why, retry_after_s)) = failed {
         return LookupOutcome::Unreachable { why, retry_after_s };
     }
-    if heard.iter().all(|(_, part)| matches!(part.rest, Rest::NotAsked(_))) {
+    if heard
+        .iter()
+        .all(|(_, part)| matches!(part.rest, Rest::NotAsked(_)))
+    {
         return unreachable("the record carries no id this provider can be asked by");
     }
-    let mut why: Vec<String> = heard.iter().map(|(look_up, part)| in_words(look_up, part)).collect();
-    why.extend(observed.iter().map(|hit| format!("{} is another payment's, and declined", hit.provider_ref)));
-    LookupOutcome::NotFound { absence: absence(heard), why: why.join("; ") }
+    let mut why: Vec<String> = heard
+        .iter()
+        .map(|(look_up, part)| in_words(look_up, part))
+        .collect();
+    why.extend(
+        observed
+            .iter()
+            .map(|hit| format!("{} is another payment's, and declined", hit.provider_ref)),
+    );
+    LookupOutcome::NotFound {
+        absence: absence(heard),
+        why: why.join("; "),
+    }
 }
 
 fn unreachable(why: &str) -> LookupOutcome {
-    LookupOutcome::Unreachable { why: why.to_owned(), retry_after_s: None }
+    LookupOutcome::Unreachable {
+        why: why.to_owned(),
+        retry_after_s: None,
+    }
 }
 
 /// Whether one answer told all charges of the payment, and could not miss one.
 pub fn is_complete(heard: &[Part<'_>]) -> bool {
-    heard.iter().any(|(look_up, part)| look_up.is_complete() && part.rest == Rest::None)
+    heard
+        .iter()
+        .any(|(look_up, part)| look_up.is_complete() && part.rest == Rest::None)
 }
 
 /// Every charge once. `None`: two answers of the same worth describe one charge differently.
 fn merged(query: &Query, heard: &[Part<'_>]) -> Option<Vec<Observed>> {
     // A charge without any id of ours may be ours as long as nothing that surely is may have paid.
-    let paid_by_its_own =
-        heard.iter().flat_map(|(_, part)| &part.hits).any(|hit| is_own(hit, query) && hit.class != Class::Failed);
+    let paid_by_its_own = heard
+        .iter()
+        .flat_map(|(_, part)| &part.hits)
+        .any(|hit| is_own(hit, query) && hit.class != Class::Failed);
     let mut hits: BTreeMap<&ProviderRef, (Consistency, &Observed)> = BTreeMap::new();
     for (look_up, part) in heard {
         for hit in &part.hits {
@@ -59,7 +86,9 @@ fn merged(query: &Query, heard: &[Part<'_>]) -> Option<Vec<Observed>> {
             }
             match hits.get(&hit.provider_ref) {
                 Some((Consistency::Strong, _)) if look_up.consistency == Consistency::Search => {}
-                Some((known, before)) if *known == look_up.consistency && *before != hit => return None,
+                Some((known, before)) if *known == look_up.consistency && *before != hit => {
+                    return None;
+                }
                 Some(_) | None => {
                     hits.insert(&hit.provider_ref, (look_up.consistency, hit));
                 }
@@ -72,7 +101,10 @@ fn merged(query: &Query, heard: &[Part<'_>]) -> Option<Vec<Observed>> {
 fn is_own(hit: &Observed, query: &Query) -> bool {
     (query.provider_key.is_some() && hit.provider_key == query.provider_key)
         || (query.payment.is_some() && hit.reference == query.payment)
-        || query.provider_ref.as_ref().is_some_and(|wanted| carries(hit, wanted))
+        || query
+            .provider_ref
+            .as_ref()
+            .is_some_and(|wanted| carries(hit, wanted))
 }
 
 fn carries(hit: &Observed, wanted: &ProviderRef) -> bool {
@@ -80,7 +112,11 @@ fn carries(hit: &Observed, wanted: &ProviderRef) -> bool {
 }
 
 /// The questions without an answer that could have found more, and why they had none.
-fn failed(query: &Query, heard: &[Part<'_>], observed: &[Observed]) -> Option<(String, Option<u64>)> {
+fn failed(
+    query: &Query,
+    heard: &[Part<'_>],
+    observed: &[Observed],
+) -> Option<(String, Option<u64>)> {
     let complete = is_complete(heard);
     let stored_is_there = || {
         let stored = query.provider_ref.as_ref();
@@ -88,7 +124,8 @@ fn failed(query: &Query, heard: &[Part<'_>], observed: &[Observed]) -> Option<(S
     };
     let needed = |look_up: &LookUp| match (look_up.matched, look_up.consistency) {
         _ if !complete => true,
-        (_, Consistency::Search) | (None | Some(Id::ProviderKey | Id::Payment), Consistency::Strong) => false,
+        (_, Consistency::Search)
+        | (None | Some(Id::ProviderKey | Id::Payment), Consistency::Strong) => false,
         (Some(Id::ProviderRef), Consistency::Strong) => !stored_is_there(),
         (Some(Id::Order), Consistency::Strong) => true,
     };
@@ -105,15 +142,22 @@ fn failed(query: &Query, heard: &[Part<'_>], observed: &[Observed]) -> Option<(S
                 longest = longest.max(*retry_after_s);
                 why.clone()
             }
-            Rest::TooLong(pages) if !by_id => format!("its list goes on after {pages} pages: cut off"),
-            Rest::TooLong(_) | Rest::None | Rest::Unpaged | Rest::Foreign | Rest::NotAsked(_) => continue,
+            Rest::TooLong(pages) if !by_id => {
+                format!("its list goes on after {pages} pages: cut off")
+            }
+            Rest::TooLong(_) | Rest::None | Rest::Unpaged | Rest::Foreign | Rest::NotAsked(_) => {
+                continue;
+            }
         };
         match reasons.iter_mut().find(|(_, known)| *known == why) {
             Some((names, _)) => names.push(&look_up.name),
             None => reasons.push((vec![&look_up.name], why)),
         }
     }
-    let said: Vec<String> = reasons.iter().map(|(names, why)| format!("{}: {why}", names.join(", "))).collect();
+    let said: Vec<String> = reasons
+        .iter()
+        .map(|(names, why)| format!("{}: {why}", names.join(", ")))
+        .collect();
     (!said.is_empty()).then(|| (said.join("; "), longest))
 }
 
@@ -121,19 +165,32 @@ fn failed(query: &Query, heard: &[Part<'_>], observed: &[Observed]) -> Option<(S
 /// end. A missing ref says nothing about other charges, and an order is not this record alone.
 fn absence(heard: &[Part<'_>]) -> Absence {
     let foreign = heard.iter().any(|(_, part)| part.rest == Rest::Foreign);
-    if is_complete(heard) && !foreign { Absence::Consistent } else { Absence::MayHaveMissed }
+    if is_complete(heard) && !foreign {
+        Absence::Consistent
+    } else {
+        Absence::MayHaveMissed
+    }
 }
 
 fn in_words(look_up: &LookUp, part: &Heard) -> String {
     let name = &look_up.name;
     match &part.rest {
-        Rest::NotAsked(NotAsked::Absent(id)) => format!("{name}: not asked, no {} stored", id.word()),
-        Rest::NotAsked(NotAsked::Unfit(id)) => {
-            format!("{name}: not asked, the {} has characters it cannot take", id.word())
+        Rest::NotAsked(NotAsked::Absent(id)) => {
+            format!("{name}: not asked, no {} stored", id.word())
         }
-        Rest::NotAsked(NotAsked::NoTime) => format!("{name}: not asked, nobody knows when it was charged"),
+        Rest::NotAsked(NotAsked::Unfit(id)) => {
+            format!(
+                "{name}: not asked, the {} has characters it cannot take",
+                id.word()
+            )
+        }
+        Rest::NotAsked(NotAsked::NoTime) => {
+            format!("{name}: not asked, nobody knows when it was charged")
+        }
         Rest::Silent { why, .. } => format!("{name}: {why}"),
-        Rest::Foreign => format!("{name}: charges that were not asked for, so its filter cannot be trusted"),
+        Rest::Foreign => {
+            format!("{name}: charges that were not asked for, so its filter cannot be trusted")
+        }
         Rest::TooLong(pages) => format!("{name}: none on {pages} pages, and it goes on"),
         Rest::Unpaged => format!("{name}: none, in a list that may be cut off"),
         Rest::None if !part.hits.is_empty() => format!("{name}: none of this payment"),

@@ -45,7 +45,10 @@ pub struct Reading<'t> {
 
 impl<'t> Reading<'t> {
     pub fn new(text: &'t str) -> Self {
-        Self { text, mistakes: RefCell::default() }
+        Self {
+            text,
+            mistakes: RefCell::default(),
+        }
     }
 
     /// The file's top level. What cannot be parsed is a mistake; the rest is still read.
@@ -60,13 +63,20 @@ impl<'t> Reading<'t> {
 
     /// Notes a mistake at a place.
     pub fn wrong(&self, at: &Range<usize>, what: impl Into<String>) {
-        self.mistakes.borrow_mut().push(Mistake { line: self.line_of(at), what: what.into() });
+        self.mistakes.borrow_mut().push(Mistake {
+            line: self.line_of(at),
+            what: what.into(),
+        });
     }
 
     /// The line of a place, from 1.
     fn line_of(&self, at: &Range<usize>) -> usize {
         let before = self.text.get(..at.start).unwrap_or(self.text);
-        before.bytes().filter(|byte| *byte == b'\n').count().saturating_add(1)
+        before
+            .bytes()
+            .filter(|byte| *byte == b'\n')
+            .count()
+            .saturating_add(1)
     }
 
     /// Everything that was wrong, in the order of the file.
@@ -80,14 +90,20 @@ impl<'t> Reading<'t> {
 
 /// One letter wrong, missing, added or swapped with its neighbour.
 fn is_near(known: &str, typed: &str) -> bool {
-    let (known, typed): (Vec<char>, Vec<char>) =
-        (known.chars().collect(), typed.to_lowercase().replace('-', "_").chars().collect());
-    let head = known.iter().zip(&typed).take_while(|(left, right)| left == right).count();
+    let (known, typed): (Vec<char>, Vec<char>) = (
+        known.chars().collect(),
+        typed.to_lowercase().replace('-', "_").chars().collect(),
+    );
+    let head = known
+        .iter()
+        .zip(&typed)
+        .take_while(|(left, right)| left == right)
+        .count();
     let tail = |from_known: usize, from_typed: usize| {
         known.get(head.saturating_add(from_known)..) == typed.get(head.saturating_add(from_typed)..)
     };
-    let swapped =
-        known.get(head) == typed.get(head.saturating_add(1)) && known.get(head.saturating_add(1)) == typed.get(head);
+    let swapped = known.get(head) == typed.get(head.saturating_add(1))
+        && known.get(head.saturating_add(1)) == typed.get(head);
     tail(0, 0) || tail(1, 1) || tail(1, 0) || tail(0, 1) || (swapped && tail(2, 2))
 }
 

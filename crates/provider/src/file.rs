@@ -22,13 +22,20 @@ pub fn read(text: &str) -> Result<Adapter, Vec<Mistake>> {
     let reading = Reading::new(text);
     let adapter = adapter(reading.top());
     let mistakes = reading.mistakes();
-    if mistakes.is_empty() { Ok(adapter) } else { Err(mistakes) }
+    if mistakes.is_empty() {
+        Ok(adapter)
+    } else {
+        Err(mistakes)
+    }
 }
 
 fn adapter(mut top: Section<'_>) -> Adapter {
     let auth = top.section("auth").map(auth);
     let own_header = auth.as_ref().map(|auth| auth.header.as_str());
-    let headers = top.section("headers").map(|section| headers::read(section, own_header)).unwrap_or_default();
+    let headers = top
+        .section("headers")
+        .map(|section| headers::read(section, own_header))
+        .unwrap_or_default();
     let absent = top.section("not_found").map(look_up::no_such_object);
     let look_ups = top.sections("lookup");
     if look_ups.is_empty() {
@@ -36,29 +43,59 @@ fn adapter(mut top: Section<'_>) -> Adapter {
     }
     let adapter = Adapter {
         name: ProviderName::new(required(&mut top, "name", text)),
-        address: value(&mut top, "base_url", |text| address::check(text).map(|_| Some(text.to_owned()))),
+        address: value(&mut top, "base_url", |text| {
+            address::check(text).map(|_| Some(text.to_owned()))
+        }),
         counting: counting(&mut top),
         key_encoding: value(&mut top, "key_encoding", |word| {
-            one_of(word, &[("raw", KeyEncoding::Raw), ("quoted", KeyEncoding::Quoted)])
+            one_of(
+                word,
+                &[("raw", KeyEncoding::Raw), ("quoted", KeyEncoding::Quoted)],
+            )
         }),
         terms: ProviderTerms {
             key_retention: top.length("key_retention").map(toml::Spanned::into_inner),
-            settle: top.length("settle").map(toml::Spanned::into_inner).unwrap_or_default(),
+            settle: top
+                .length("settle")
+                .map(toml::Spanned::into_inner)
+                .unwrap_or_default(),
         },
         uncaptured: value(&mut top, "uncaptured", |word| {
-            one_of(word, &[("falls_off", Uncaptured::FallsOff), ("counts_as_refunded", Uncaptured::CountsAsRefunded)])
+            one_of(
+                word,
+                &[
+                    ("falls_off", Uncaptured::FallsOff),
+                    ("counts_as_refunded", Uncaptured::CountsAsRefunded),
+                ],
+            )
         }),
         error: pointer(&mut top, "error"),
-        fields: required_section(&mut top, "fields").map(fields).unwrap_or_default(),
-        words: required_section(&mut top, "status").map(state::words).unwrap_or_default(),
-        states: top.sections("state").into_iter().filter_map(state::read).collect(),
-        look_ups: look_ups.into_iter().map(|section| look_up::read(section, absent.as_ref())).collect(),
-        sweep: top.section("sweep").map(|section| look_up::read(section, absent.as_ref())),
+        fields: required_section(&mut top, "fields")
+            .map(fields)
+            .unwrap_or_default(),
+        words: required_section(&mut top, "status")
+            .map(state::words)
+            .unwrap_or_default(),
+        states: top
+            .sections("state")
+            .into_iter()
+            .filter_map(state::read)
+            .collect(),
+        look_ups: look_ups
+            .into_iter()
+            .map(|section| look_up::read(section, absent.as_ref()))
+            .collect(),
+        sweep: top
+            .section("sweep")
+            .map(|section| look_up::read(section, absent.as_ref())),
         auth,
         headers,
     };
     if adapter.by_time().is_some() && adapter.fields.created.is_none() {
-        top.wrong(&top.place(), "a list by time needs `fields.created`: its charges are checked against that time");
+        top.wrong(
+            &top.place(),
+            "a list by time needs `fields.created`: its charges are checked against that time",
+        );
     }
     top.close();
     adapter
@@ -73,8 +110,15 @@ fn required_section<'r>(top: &mut Section<'r>, key: &'static str) -> Option<Sect
 }
 
 /// A value that `parse` understands; its error says what would be right.
-fn value<T: Default>(section: &mut Section<'_>, key: &'static str, parse: impl FnOnce(&str) -> Result<T, String>) -> T {
-    section.parsed(key, parse).map(toml::Spanned::into_inner).unwrap_or_default()
+fn value<T: Default>(
+    section: &mut Section<'_>,
+    key: &'static str,
+    parse: impl FnOnce(&str) -> Result<T, String>,
+) -> T {
+    section
+        .parsed(key, parse)
+        .map(toml::Spanned::into_inner)
+        .unwrap_or_default()
 }
 
 /// The same for one that must be there.
@@ -98,15 +142,23 @@ fn pointer(section: &mut Section<'_>, key: &'static str) -> Option<Pointer> {
 
 /// The value of a word, or a mistake that lists the words.
 fn one_of<T: Copy>(word: &str, known: &[(&str, T)]) -> Result<T, String> {
-    known.iter().find(|(known, _)| *known == word).map(|(_, value)| *value).ok_or_else(|| {
-        let words: Vec<&str> = known.iter().map(|(word, _)| *word).collect();
-        format!("must be one of: {}", words.join(", "))
-    })
+    known
+        .iter()
+        .find(|(known, _)| *known == word)
+        .map(|(_, value)| *value)
+        .ok_or_else(|| {
+            let words: Vec<&str> = known.iter().map(|(word, _)| *word).collect();
+            format!("must be one of: {}", words.join(", "))
+        })
 }
 
 fn counting(top: &mut Section<'_>) -> Counting {
-    let notation =
-        required(top, "amounts", |word| one_of(word, &[("minor", Notation::Minor), ("decimal", Notation::Decimal)]));
+    let notation = required(top, "amounts", |word| {
+        one_of(
+            word,
+            &[("minor", Notation::Minor), ("decimal", Notation::Decimal)],
+        )
+    });
     let mut exponents = BTreeMap::new();
     if let Some(mut section) = top.section("exponents") {
         for (code, exponent) in section.rest_numbers() {
@@ -118,15 +170,23 @@ fn counting(top: &mut Section<'_>) -> Counting {
             }
         }
     }
-    Counting { notation, exponents }
+    Counting {
+        notation,
+        exponents,
+    }
 }
 
 fn auth(mut section: Section<'_>) -> Auth {
     let auth = Auth {
         variable: required(&mut section, "env", text),
-        header: section.text("header").map_or_else(|| "Authorization".to_owned(), toml::Spanned::into_inner),
+        header: section
+            .text("header")
+            .map_or_else(|| "Authorization".to_owned(), toml::Spanned::into_inner),
         prefix: value(&mut section, "prefix", text),
-        refused: section.texts("refuse").map(toml::Spanned::into_inner).unwrap_or_default(),
+        refused: section
+            .texts("refuse")
+            .map(toml::Spanned::into_inner)
+            .unwrap_or_default(),
     };
     section.close();
     auth

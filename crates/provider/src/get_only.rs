@@ -81,7 +81,9 @@ pub struct GetOnly {
 
 impl fmt::Debug for GetOnly {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("GetOnly").field("base", &self.base.as_str()).finish_non_exhaustive()
+        f.debug_struct("GetOnly")
+            .field("base", &self.base.as_str())
+            .finish_non_exhaustive()
     }
 }
 
@@ -113,53 +115,92 @@ impl GetOnly {
         } else {
             builder = builder.https_only(true);
         }
-        Some(Self { client: builder.build().ok()?, base, secret, body_limit: limits.body })
+        Some(Self {
+            client: builder.build().ok()?,
+            base,
+            secret,
+            body_limit: limits.body,
+        })
     }
 
     /// Asks for `target`, a path with query below the base URL.
     pub async fn get(&self, target: &str) -> Result<Reply, NoReply> {
         let url = self.below_base(target)?;
-        let mut request = self.client.get(url).header(ACCEPT, HeaderValue::from_static("application/json"));
+        let mut request = self
+            .client
+            .get(url)
+            .header(ACCEPT, HeaderValue::from_static("application/json"));
         if let Some((name, secret)) = &self.secret {
-            let mut value = HeaderValue::from_str(secret.expose_secret()).map_err(|_| NoReply::NotSent)?;
+            let mut value =
+                HeaderValue::from_str(secret.expose_secret()).map_err(|_| NoReply::NotSent)?;
             value.set_sensitive(true);
             request = request.header(name, value);
         }
-        let mut response = step("GET", "head", request.send()).await.map_err(|error| meaning(&error))?;
+        let mut response = step("GET", "head", request.send())
+            .await
+            .map_err(|error| meaning(&error))?;
         let header = |name: HeaderName| {
             let value = response.headers().get(name)?;
             value.to_str().ok().map(str::to_owned)
         };
-        let html = header(CONTENT_TYPE).is_some_and(|kind| kind.to_ascii_lowercase().contains("html"));
+        let html =
+            header(CONTENT_TYPE).is_some_and(|kind| kind.to_ascii_lowercase().contains("html"));
         let retry_after_s = header(RETRY_AFTER).and_then(|text| seconds_to_wait(&text));
-        let named = ["request-id", "x-request-id", "paypal-debug-id", "cko-request-id"].map(HeaderName::from_static);
-        let request_id = named.into_iter().find_map(header).filter(|id| id.len() <= 64);
+        let named = [
+            "request-id",
+            "x-request-id",
+            "paypal-debug-id",
+            "cko-request-id",
+        ]
+        .map(HeaderName::from_static);
+        let request_id = named
+            .into_iter()
+            .find_map(header)
+            .filter(|id| id.len() <= 64);
         let status = response.status().as_u16();
         let mut body = Vec::new();
-        while let Some(chunk) = step("GET", "body", response.chunk()).await.map_err(|error| meaning(&error))? {
+        while let Some(chunk) = step("GET", "body", response.chunk())
+            .await
+            .map_err(|error| meaning(&error))?
+        {
             if body.len().saturating_add(chunk.len()) > self.body_limit {
                 return Err(NoReply::TooLarge);
             }
             body.extend_from_slice(&chunk);
         }
-        Ok(Reply { status, body, html, retry_after_s, request_id })
+        Ok(Reply {
+            status,
+            body,
+            html,
+            retry_after_s,
+            request_id,
+        })
     }
 
     /// A text without our secret: some providers repeat it in their errors.
     pub fn without_secret(&self, text: &str) -> String {
-        let bare = self.secret.as_ref().and_then(|(_, secret)| secret.expose_secret().split_whitespace().last());
+        let bare = self
+            .secret
+            .as_ref()
+            .and_then(|(_, secret)| secret.expose_secret().split_whitespace().last());
         bare.map_or_else(|| text.to_owned(), |bare| text.replace(bare, "<secret>"))
     }
 
     /// The full URL, if it reads back exactly as it was meant.
     fn below_base(&self, target: &str) -> Result<Url, NoReply> {
         let base_path = self.base.path().trim_end_matches('/');
-        let (path, query) = target.split_once('?').map_or((target, None), |(path, query)| (path, Some(query)));
+        let (path, query) = target
+            .split_once('?')
+            .map_or((target, None), |(path, query)| (path, Some(query)));
         let wanted = format!("{base_path}{path}");
         let mut url = self.base.clone();
         url.set_path(&wanted);
         url.set_query(query);
-        if url.path() == wanted && url.origin() == self.base.origin() { Ok(url) } else { Err(NoReply::NotSent) }
+        if url.path() == wanted && url.origin() == self.base.origin() {
+            Ok(url)
+        } else {
+            Err(NoReply::NotSent)
+        }
     }
 }
 

@@ -25,20 +25,36 @@ pub enum OpenError {
     NoAddress(ProviderName),
     #[error("provider {name}: `base_url` {why}")]
     BadAddress { name: ProviderName, why: String },
-    #[error("provider {name} needs a read-only key in the environment variable {variable}, which is not set")]
-    SecretMissing { name: ProviderName, variable: String },
+    #[error(
+        "provider {name} needs a read-only key in the environment variable {variable}, which is not set"
+    )]
+    SecretMissing {
+        name: ProviderName,
+        variable: String,
+    },
     #[error(
         "provider {name}: the key in {variable} begins with {prefix}, so it may do more than read; \
          use a restricted, read-only key"
     )]
-    SecretTooStrong { name: ProviderName, variable: String, prefix: String },
+    SecretTooStrong {
+        name: ProviderName,
+        variable: String,
+        prefix: String,
+    },
     /// The secret cannot stand in a header.
-    #[error("provider {name}: the key in {variable} has characters that cannot be sent (a line end?)")]
-    SecretUnusable { name: ProviderName, variable: String },
+    #[error(
+        "provider {name}: the key in {variable} has characters that cannot be sent (a line end?)"
+    )]
+    SecretUnusable {
+        name: ProviderName,
+        variable: String,
+    },
     #[error("provider {0}: `auth.header` is not the name of an HTTP header")]
     BadHeader(ProviderName),
     /// TLS cannot be set up on this machine.
-    #[error("provider {0}: no trusted certificates were found on this machine; install ca-certificates")]
+    #[error(
+        "provider {0}: no trusted certificates were found on this machine; install ca-certificates"
+    )]
     NoTls(ProviderName),
 }
 
@@ -52,7 +68,9 @@ pub struct HttpProvider {
 
 impl fmt::Debug for HttpProvider {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("HttpProvider").field("name", &self.adapter.name).finish_non_exhaustive()
+        f.debug_struct("HttpProvider")
+            .field("name", &self.adapter.name)
+            .finish_non_exhaustive()
     }
 }
 
@@ -64,11 +82,27 @@ impl HttpProvider {
         limits: Limits,
     ) -> Result<Self, OpenError> {
         let name = adapter.name.clone();
-        let address = adapter.address.as_deref().ok_or_else(|| OpenError::NoAddress(name.clone()))?;
-        let base = address::check(address).map_err(|why| OpenError::BadAddress { name: name.clone(), why })?;
-        let secret = adapter.auth.as_ref().map(|auth| secret(&name, auth, variable)).transpose()?;
-        let client = GetOnly::new(base, adapter.headers.clone(), secret, limits).ok_or(OpenError::NoTls(name))?;
-        Ok(Self { adapter, client, limits, pace: Pace::new(limits.per_second) })
+        let address = adapter
+            .address
+            .as_deref()
+            .ok_or_else(|| OpenError::NoAddress(name.clone()))?;
+        let base = address::check(address).map_err(|why| OpenError::BadAddress {
+            name: name.clone(),
+            why,
+        })?;
+        let secret = adapter
+            .auth
+            .as_ref()
+            .map(|auth| secret(&name, auth, variable))
+            .transpose()?;
+        let client = GetOnly::new(base, adapter.headers.clone(), secret, limits)
+            .ok_or(OpenError::NoTls(name))?;
+        Ok(Self {
+            adapter,
+            client,
+            limits,
+            pace: Pace::new(limits.per_second),
+        })
     }
 
     /// What the provider promises about keys and delays.
@@ -87,7 +121,12 @@ impl HttpProvider {
         all
     }
 
-    async fn outcome(&self, query: &Query, asking: &mut Asking<'_>, trace: &mut Trace) -> LookupOutcome {
+    async fn outcome(
+        &self,
+        query: &Query,
+        asking: &mut Asking<'_>,
+        trace: &mut Trace,
+    ) -> LookupOutcome {
         let mut heard = Vec::new();
         let mut searched = false;
         for look_up in &self.adapter.look_ups {
@@ -105,7 +144,10 @@ impl HttpProvider {
 
     async fn ask(&self, query: &Query, asking: &mut Asking<'_>) -> Evidence {
         let turn = self.pace.turn().await;
-        let mut trace = Trace { started_at: clock::now(), steps: Vec::new() };
+        let mut trace = Trace {
+            started_at: clock::now(),
+            steps: Vec::new(),
+        };
         let outcome = if let Err(too_soon) = turn {
             let why = "not asked: it wants to be left alone, or too many look-ups are waiting";
             let retry_after_s = Some(too_soon.wait_s);
@@ -116,10 +158,18 @@ impl HttpProvider {
                 retry_after_s,
                 request_id: None,
             });
-            LookupOutcome::Unreachable { why: why.to_owned(), retry_after_s }
+            LookupOutcome::Unreachable {
+                why: why.to_owned(),
+                retry_after_s,
+            }
         } else {
             let outcome = self.outcome(query, asking, &mut trace).await;
-            if let Some(seconds) = trace.steps.iter().filter_map(|step| step.retry_after_s).max() {
+            if let Some(seconds) = trace
+                .steps
+                .iter()
+                .filter_map(|step| step.retry_after_s)
+                .max()
+            {
                 self.pace.quiet(seconds);
             }
             outcome
@@ -142,10 +192,16 @@ impl HttpProvider {
 
     /// Returns the next few pages of the charges made in a time, whosever they are.
     pub async fn charges_made(&self, list: ChargeList) -> Result<Pages, String> {
-        let look_up = self.adapter.by_time().ok_or("it does not list charges by time")?;
-        let wait = |too_soon: TooSoon| format!("it wants to be left alone for {} s", too_soon.wait_s);
+        let look_up = self
+            .adapter
+            .by_time()
+            .ok_or("it does not list charges by time")?;
+        let wait =
+            |too_soon: TooSoon| format!("it wants to be left alone for {} s", too_soon.wait_s);
         self.pace.turn().await.map_err(wait)?;
-        Asking::about(&[], &self.adapter, &self.client, self.limits).pages(look_up, list, &self.pace).await
+        Asking::about(&[], &self.adapter, &self.client, self.limits)
+            .pages(look_up, list, &self.pace)
+            .await
     }
 
     /// Returns the provider's name, as the service writes it.
@@ -155,7 +211,12 @@ impl HttpProvider {
 
     /// Asks by ref, then by our key and reference. A failure is an answer too: `Unreachable`.
     pub async fn lookup(&self, query: &Query) -> Evidence {
-        let mut asking = Asking::about(std::slice::from_ref(query), &self.adapter, &self.client, self.limits);
+        let mut asking = Asking::about(
+            std::slice::from_ref(query),
+            &self.adapter,
+            &self.client,
+            self.limits,
+        );
         self.ask(query, &mut asking).await
     }
 }
@@ -166,7 +227,10 @@ fn secret(
     auth: &Auth,
     variable: &dyn Fn(&str) -> Option<String>,
 ) -> Result<(HeaderName, SecretString), OpenError> {
-    let missing = || OpenError::SecretMissing { name: name.clone(), variable: auth.variable.clone() };
+    let missing = || OpenError::SecretMissing {
+        name: name.clone(),
+        variable: auth.variable.clone(),
+    };
     let secret = SecretString::from(variable(&auth.variable).ok_or_else(missing)?);
     let bare = secret.expose_secret().trim();
     if bare.is_empty() {
@@ -181,8 +245,12 @@ fn secret(
     }
     let whole = SecretString::from(format!("{}{bare}", auth.prefix));
     if HeaderValue::from_str(whole.expose_secret()).is_err() {
-        return Err(OpenError::SecretUnusable { name: name.clone(), variable: auth.variable.clone() });
+        return Err(OpenError::SecretUnusable {
+            name: name.clone(),
+            variable: auth.variable.clone(),
+        });
     }
-    let header = HeaderName::from_bytes(auth.header.as_bytes()).map_err(|_| OpenError::BadHeader(name.clone()))?;
+    let header = HeaderName::from_bytes(auth.header.as_bytes())
+        .map_err(|_| OpenError::BadHeader(name.clone()))?;
     Ok((header, whole))
 }

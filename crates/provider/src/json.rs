@@ -41,16 +41,23 @@ impl Json {
         match text.bytes().next() {
             Some(b'{') => {
                 let Members(members) = serde_json::from_str(text).map_err(|e| reason(&e))?;
-                let object: Result<_, String> =
-                    members.into_iter().map(|(key, value)| Ok((key, Self::read(value, below)?))).collect();
+                let object: Result<_, String> = members
+                    .into_iter()
+                    .map(|(key, value)| Ok((key, Self::read(value, below)?)))
+                    .collect();
                 object.map(Self::Object)
             }
             Some(b'[') => {
                 let items: Vec<&RawValue> = serde_json::from_str(text).map_err(|e| reason(&e))?;
-                let list: Result<_, String> = items.into_iter().map(|item| Self::read(item, below)).collect();
+                let list: Result<_, String> = items
+                    .into_iter()
+                    .map(|item| Self::read(item, below))
+                    .collect();
                 list.map(Self::List)
             }
-            Some(b'"') => serde_json::from_str(text).map(Self::Text).map_err(|error| reason(&error)),
+            Some(b'"') => serde_json::from_str(text)
+                .map(Self::Text)
+                .map_err(|error| reason(&error)),
             Some(b't' | b'f') => Ok(Self::Truth(text == "true")),
             Some(b'n') => Ok(Self::Null),
             Some(_) => Ok(Self::Number(text.to_owned())),
@@ -79,9 +86,15 @@ impl Json {
                 .into_iter()
                 .flat_map(|value| match value {
                     Self::List(items) if step == "*" => items.iter().collect(),
-                    Self::List(_) | Self::Object(_) | Self::Null | Self::Truth(_) | Self::Number(_) | Self::Text(_) => {
-                        value.at(&Pointer(vec![step.clone()])).into_iter().collect::<Vec<_>>()
-                    }
+                    Self::List(_)
+                    | Self::Object(_)
+                    | Self::Null
+                    | Self::Truth(_)
+                    | Self::Number(_)
+                    | Self::Text(_) => value
+                        .at(&Pointer(vec![step.clone()]))
+                        .into_iter()
+                        .collect::<Vec<_>>(),
                 })
                 .collect();
         }
@@ -104,7 +117,11 @@ impl Json {
 
 /// Where a parser stopped, without the text it stopped at.
 fn reason(error: &serde_json::Error) -> String {
-    if error.is_data() { error.to_string() } else { format!("line {} column {}", error.line(), error.column()) }
+    if error.is_data() {
+        error.to_string()
+    } else {
+        format!("line {} column {}", error.line(), error.column())
+    }
 }
 
 /// The members of an object, in order, every key once.
@@ -145,7 +162,11 @@ impl Pointer {
         let Some(rest) = text.strip_prefix('/') else {
             return Err("a JSON pointer starts with /, such as \"/error/code\"".to_owned());
         };
-        Ok(Self(rest.split('/').map(|step| step.replace("~1", "/").replace("~0", "~")).collect()))
+        Ok(Self(
+            rest.split('/')
+                .map(|step| step.replace("~1", "/").replace("~0", "~"))
+                .collect(),
+        ))
     }
 }
 
@@ -167,7 +188,10 @@ mod tests {
     #[test]
     fn a_key_named_twice_is_refused_at_any_depth() {
         assert!(Json::parse(r#"{"a":{"status":"failed","status":"succeeded"}}"#).is_err());
-        assert!(Json::parse(r#"{"a":1,"\u0061":2}"#).is_err(), "also when spelled differently");
+        assert!(
+            Json::parse(r#"{"a":1,"\u0061":2}"#).is_err(),
+            "also when spelled differently"
+        );
     }
 
     #[test]
@@ -188,7 +212,9 @@ mod tests {
 
     #[test]
     fn a_star_is_every_item_of_a_list() {
-        let json = Json::parse(r#"{"refunds":{"data":[{"status":"succeeded"},{"status":null},{"status":"pending"}]}}"#);
+        let json = Json::parse(
+            r#"{"refunds":{"data":[{"status":"succeeded"},{"status":null},{"status":"pending"}]}}"#,
+        );
         let json = json.unwrap();
         let all = |pointer: &str| json.all(&Pointer::parse(pointer).unwrap()).len();
         assert_eq!(all("/refunds/data/*/status"), 2, "null is absent");

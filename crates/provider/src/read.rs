@@ -35,7 +35,8 @@ pub fn charge(adapter: &Adapter, json: &Json) -> Charge {
     let main = read(Some(&fields.provider_ref)).map(ProviderRef::new);
     Charge {
         refs: main.into_iter().chain(aliases(adapter, json)).collect(),
-        provider_key: read(fields.provider_key.as_ref()).map(|stored| adapter.key_encoding.read(stored)),
+        provider_key: read(fields.provider_key.as_ref())
+            .map(|stored| adapter.key_encoding.read(stored)),
         reference: read(fields.reference.as_ref()).map(PaymentId::new),
         order: read(fields.order.as_ref()).map(OrderId::new),
         money: asked_for(adapter, json).ok(),
@@ -46,14 +47,26 @@ pub fn charge(adapter: &Adapter, json: &Json) -> Charge {
 
 fn observed(adapter: &Adapter, json: &Json) -> Result<Observed, String> {
     let fields = &adapter.fields;
-    let provider_ref = text(json, Some(&fields.provider_ref), "id")?.ok_or("a charge without its id")?;
+    let provider_ref =
+        text(json, Some(&fields.provider_ref), "id")?.ok_or("a charge without its id")?;
     let raw = text(json, Some(&fields.status), "status")?.unwrap_or_default();
     let money = money(adapter, json)?;
-    let told = adapter.states.iter().find(|state| state.holds(json)).map(|state| state.class);
-    let class = told.or_else(|| adapter.words.get(&raw).copied()).unwrap_or(Class::Unrecognised);
+    let told = adapter
+        .states
+        .iter()
+        .find(|state| state.holds(json))
+        .map(|state| state.class);
+    let class = told
+        .or_else(|| adapter.words.get(&raw).copied())
+        .unwrap_or(Class::Unrecognised);
     // A status word alone does not tell why.
-    let reason = text(json, fields.reason.as_ref(), "").ok().flatten().filter(|_| class == Class::Failed);
-    let raw = reason.into_iter().fold(raw, |raw, reason| format!("{raw}, {reason}"));
+    let reason = text(json, fields.reason.as_ref(), "")
+        .ok()
+        .flatten()
+        .filter(|_| class == Class::Failed);
+    let raw = reason
+        .into_iter()
+        .fold(raw, |raw, reason| format!("{raw}, {reason}"));
     let taken = money.captured.unwrap_or(money.amount);
     let given_back = taken > 0 && money.refunded.is_some_and(|refunded| refunded >= taken);
     Ok(Observed {
@@ -61,9 +74,14 @@ fn observed(adapter: &Adapter, json: &Json) -> Result<Observed, String> {
         aliases: aliases(adapter, json).collect(),
         reference: text(json, fields.reference.as_ref(), "reference")?.map(PaymentId::new),
         order: text(json, fields.order.as_ref(), "order")?.map(OrderId::new),
-        provider_key: text(json, fields.provider_key.as_ref(), "key")?.map(|stored| adapter.key_encoding.read(stored)),
+        provider_key: text(json, fields.provider_key.as_ref(), "key")?
+            .map(|stored| adapter.key_encoding.read(stored)),
         // Many providers leave the word for a paid charge when all of it went back.
-        class: if class == Class::Succeeded && given_back { Class::Reversed } else { class },
+        class: if class == Class::Succeeded && given_back {
+            Class::Reversed
+        } else {
+            class
+        },
         raw,
         money,
         created_at: fields.created.as_ref().and_then(|at| instant(json.at(at)?)),
@@ -72,10 +90,22 @@ fn observed(adapter: &Adapter, json: &Json) -> Result<Observed, String> {
 }
 
 fn aliases(adapter: &Adapter, json: &Json) -> impl Iterator<Item = ProviderRef> {
-    adapter.fields.aliases.iter().flat_map(|at| json.all(at)).filter_map(|value| match value {
-        Json::Text(id) if !id.is_empty() && id.chars().count() <= LONGEST => Some(ProviderRef::new(id.as_str())),
-        Json::Text(_) | Json::Number(_) | Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_) => None,
-    })
+    adapter
+        .fields
+        .aliases
+        .iter()
+        .flat_map(|at| json.all(at))
+        .filter_map(|value| match value {
+            Json::Text(id) if !id.is_empty() && id.chars().count() <= LONGEST => {
+                Some(ProviderRef::new(id.as_str()))
+            }
+            Json::Text(_)
+            | Json::Number(_)
+            | Json::Null
+            | Json::Truth(_)
+            | Json::List(_)
+            | Json::Object(_) => None,
+        })
 }
 
 /// An id or a word; absent when it is null or empty.
@@ -97,26 +127,49 @@ fn text(json: &Json, at: Option<&Pointer>, field: &str) -> Result<Option<String>
 
 fn asked_for(adapter: &Adapter, json: &Json) -> Result<Money, String> {
     let fields = &adapter.fields;
-    let code = text(json, Some(&fields.currency), "currency")?.ok_or("a charge without its currency")?;
-    let value = json.at(&fields.amount).ok_or("a charge without its amount")?;
-    Ok(Money::new(adapter.counting.minor(value, &Currency::new(&code))?, code))
+    let code =
+        text(json, Some(&fields.currency), "currency")?.ok_or("a charge without its currency")?;
+    let value = json
+        .at(&fields.amount)
+        .ok_or("a charge without its amount")?;
+    Ok(Money::new(
+        adapter.counting.minor(value, &Currency::new(&code))?,
+        code,
+    ))
 }
 
 fn money(adapter: &Adapter, json: &Json) -> Result<ObservedMoney, String> {
     let fields = &adapter.fields;
-    let Money { minor: amount, currency } = asked_for(adapter, json)?;
+    let Money {
+        minor: amount,
+        currency,
+    } = asked_for(adapter, json)?;
     let part = |at: Option<&Pointer>| match at.and_then(|at| json.at(at)) {
         None => Ok(None),
         // Some providers only say whether all of it was captured.
         Some(Json::Truth(all)) => Ok(Some(if *all { amount } else { 0 })),
         Some(value) => adapter.counting.minor(value, &currency).map(Some),
     };
-    let (captured, mut refunded) = (part(fields.captured.as_ref())?, part(fields.refunded.as_ref())?);
-    if let (Uncaptured::CountsAsRefunded, Some(taken), Some(back)) = (adapter.uncaptured, captured, refunded) {
+    let (captured, mut refunded) = (
+        part(fields.captured.as_ref())?,
+        part(fields.refunded.as_ref())?,
+    );
+    if let (Uncaptured::CountsAsRefunded, Some(taken), Some(back)) =
+        (adapter.uncaptured, captured, refunded)
+    {
         let never_taken = amount.saturating_sub(taken);
-        refunded = Some(if back >= never_taken { back.saturating_sub(never_taken) } else { back });
+        refunded = Some(if back >= never_taken {
+            back.saturating_sub(never_taken)
+        } else {
+            back
+        });
     }
-    Ok(ObservedMoney { amount, captured, refunded, currency: currency.code().to_owned() })
+    Ok(ObservedMoney {
+        amount,
+        captured,
+        refunded,
+        currency: currency.code().to_owned(),
+    })
 }
 
 fn instant(value: &Json) -> Option<Instant> {
@@ -141,7 +194,10 @@ impl Charge {
     /// the provider was asked; `None`: it was asked for all charges of a time.
     pub fn may_be_of(&self, query: &Query, matched: Option<Id>) -> bool {
         let says = |id: Id| match id {
-            Id::ProviderRef => query.provider_ref.as_ref().map(|wanted| self.refs.contains(wanted)),
+            Id::ProviderRef => query
+                .provider_ref
+                .as_ref()
+                .map(|wanted| self.refs.contains(wanted)),
             Id::ProviderKey => both(query.provider_key.as_ref(), self.provider_key.as_ref()),
             Id::Payment => both(query.payment.as_ref(), self.reference.as_ref()),
             Id::Order => both(query.order.as_ref(), self.order.as_ref()),
@@ -151,18 +207,27 @@ impl Charge {
         }
         match matched {
             Some(id) => says(id).is_none(),
-            None => !self.is_anothers(query) && both(query.money.as_ref(), self.money.as_ref()) != Some(false),
+            None => {
+                !self.is_anothers(query)
+                    && both(query.money.as_ref(), self.money.as_ref()) != Some(false)
+            }
         }
     }
 
     /// Whether it names another payment or order. Another key alone does not: a retry may have brought a new one.
     fn is_anothers(&self, query: &Query) -> bool {
         let differs = |ours: Option<&str>, theirs: Option<&str>| {
-            ours.zip(theirs)
-                .is_some_and(|(ours, theirs)| !ours.eq_ignore_ascii_case(theirs) && kind(ours) == kind(theirs))
+            ours.zip(theirs).is_some_and(|(ours, theirs)| {
+                !ours.eq_ignore_ascii_case(theirs) && kind(ours) == kind(theirs)
+            })
         };
-        differs(query.payment.as_ref().map(PaymentId::as_str), self.reference.as_ref().map(PaymentId::as_str))
-            || differs(query.order.as_ref().map(OrderId::as_str), self.order.as_ref().map(OrderId::as_str))
+        differs(
+            query.payment.as_ref().map(PaymentId::as_str),
+            self.reference.as_ref().map(PaymentId::as_str),
+        ) || differs(
+            query.order.as_ref().map(OrderId::as_str),
+            self.order.as_ref().map(OrderId::as_str),
+        )
     }
 }
 
@@ -170,7 +235,10 @@ impl Charge {
 /// kind says nothing about ours: `#1001` may be our 1001, and an order's number is never its UUID.
 fn kind(id: &str) -> (bool, String) {
     let mut signs = String::new();
-    for c in id.chars().map(|c| if c.is_alphanumeric() { 'x' } else { c }) {
+    for c in id
+        .chars()
+        .map(|c| if c.is_alphanumeric() { 'x' } else { c })
+    {
         if c != 'x' || !signs.ends_with('x') {
             signs.push(c);
         }

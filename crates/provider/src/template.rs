@@ -19,7 +19,12 @@ pub enum Id {
 }
 
 impl Id {
-    pub const ALL: [Self; 4] = [Self::ProviderRef, Self::ProviderKey, Self::Payment, Self::Order];
+    pub const ALL: [Self; 4] = [
+        Self::ProviderRef,
+        Self::ProviderKey,
+        Self::Payment,
+        Self::Order,
+    ];
 
     /// The word between the braces.
     pub fn word(self) -> &'static str {
@@ -106,19 +111,31 @@ impl Template {
             let Some((word, tail)) = after.split_once('}') else {
                 return Err("a { without its }".to_owned());
             };
-            let id = Id::ALL.into_iter().find(|id| id.word() == word).map(Piece::Id);
+            let id = Id::ALL
+                .into_iter()
+                .find(|id| id.word() == word)
+                .map(Piece::Id);
             let time = TIMES.into_iter().find(|(known, ..)| *known == word);
             let Some(piece) = id.or(time.map(|(_, edge, form)| Piece::Time(edge, form))) else {
                 let ids = Id::ALL.into_iter().map(Id::word);
-                let known: Vec<&str> = ids.chain(TIMES.into_iter().map(|(known, ..)| known)).collect();
-                return Err(format!("{{{word}}} is not an id; known: {}", known.join(", ")));
+                let known: Vec<&str> = ids
+                    .chain(TIMES.into_iter().map(|(known, ..)| known))
+                    .collect();
+                return Err(format!(
+                    "{{{word}}} is not an id; known: {}",
+                    known.join(", ")
+                ));
             };
             pieces.push(Piece::Literal(literal.to_owned()));
             pieces.push(piece);
             rest = tail;
         }
         pieces.push(Piece::Literal(rest.to_owned()));
-        let ends = |wanted| pieces.iter().any(|piece| matches!(piece, Piece::Time(edge, _) if *edge == wanted));
+        let ends = |wanted| {
+            pieces
+                .iter()
+                .any(|piece| matches!(piece, Piece::Time(edge, _) if *edge == wanted))
+        };
         let by_id = pieces.iter().any(|piece| matches!(piece, Piece::Id(_)));
         match (ends(Edge::From), ends(Edge::To), by_id) {
             (true, true, _) | (false, false, true) => Ok(Self(pieces)),
@@ -160,15 +177,21 @@ impl Template {
                     };
                     match form {
                         Form::UnixSeconds => target.push_str(&at.timestamp().to_string()),
-                        Form::Rfc3339 => target.extend(encoded(&at.to_rfc3339_opts(SecondsFormat::Secs, true))),
+                        Form::Rfc3339 => {
+                            target.extend(encoded(&at.to_rfc3339_opts(SecondsFormat::Secs, true)))
+                        }
                     }
                 }
                 Piece::Id(id) => {
-                    let value = ids(*id).filter(|value| !value.is_empty()).ok_or(NotAsked::Absent(*id))?;
+                    let value = ids(*id)
+                        .filter(|value| !value.is_empty())
+                        .ok_or(NotAsked::Absent(*id))?;
                     // A URL reader takes these for "here" and "one up", encoded or not.
                     let walks = value == "." || value == "..";
                     let odd = values == Values::Plain
-                        && !value.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:/@+=~".contains(c));
+                        && !value
+                            .chars()
+                            .all(|c| c.is_ascii_alphanumeric() || "-_.:/@+=~".contains(c));
                     if walks || odd || value.chars().count() > 512 {
                         return Err(NotAsked::Unfit(*id));
                     }
@@ -182,7 +205,11 @@ impl Template {
 
 /// Percent-encodes everything but the unreserved characters of RFC 3986.
 pub fn encoded(value: &str) -> PercentEncode<'_> {
-    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'-')
+        .remove(b'_')
+        .remove(b'.')
+        .remove(b'~');
     utf8_percent_encode(value, RESERVED)
 }
 
@@ -204,13 +231,27 @@ mod tests {
         }
     }
 
-    fn fill(path: &str, text: &str, encoding: KeyEncoding, values: Values) -> Result<String, NotAsked> {
-        Template::parse(path).unwrap().fill(|id| id.value(&query(text), encoding), None, values)
+    fn fill(
+        path: &str,
+        text: &str,
+        encoding: KeyEncoding,
+        values: Values,
+    ) -> Result<String, NotAsked> {
+        Template::parse(path)
+            .unwrap()
+            .fill(|id| id.value(&query(text), encoding), None, values)
     }
 
     #[test]
     fn an_id_can_only_be_an_id() {
-        let at = |text| fill("/v1/charges/{provider_ref}?x=1", text, KeyEncoding::Raw, Values::Any);
+        let at = |text| {
+            fill(
+                "/v1/charges/{provider_ref}?x=1",
+                text,
+                KeyEncoding::Raw,
+                Values::Any,
+            )
+        };
         assert_eq!(at("ch_1").unwrap(), "/v1/charges/ch_1?x=1");
         assert_eq!(
             at("../refunds?a=b#c&d e%2f\u{202e}").unwrap(),
@@ -233,26 +274,53 @@ mod tests {
     fn a_query_language_gets_plain_values_only() {
         let at = |text| fill("/s?q='{payment}'", text, KeyEncoding::Raw, Values::Plain);
         assert_eq!(at("pay_1").unwrap(), "/s?q='pay_1'");
-        assert_eq!(at("x' OR status:'succeeded"), Err(NotAsked::Unfit(Id::Payment)));
+        assert_eq!(
+            at("x' OR status:'succeeded"),
+            Err(NotAsked::Unfit(Id::Payment))
+        );
     }
 
     #[test]
     fn templates_are_checked() {
-        for bad in ["v1", "/v1/{customer}", "/v1/{order", "/v1/charges", "/v1/ {order}", "/{order}#x", "/v1?a={from}"] {
+        for bad in [
+            "v1",
+            "/v1/{customer}",
+            "/v1/{order",
+            "/v1/charges",
+            "/v1/ {order}",
+            "/{order}#x",
+            "/v1?a={from}",
+        ] {
             assert!(Template::parse(bad).is_err(), "{bad}");
         }
-        let ids: Vec<Id> = Template::parse("/{order}/{payment}").unwrap().ids().collect();
+        let ids: Vec<Id> = Template::parse("/{order}/{payment}")
+            .unwrap()
+            .ids()
+            .collect();
         assert_eq!(ids, [Id::Order, Id::Payment]);
     }
 
     #[test]
     fn a_time_is_written_as_the_provider_reads_it() {
         let at = |seconds| chrono::DateTime::from_timestamp(seconds, 0).unwrap();
-        let window = Some(Window { from: at(1_764_511_200), to: at(1_764_511_260) });
-        let fill = |path: &str, window| Template::parse(path).unwrap().fill(|_| None, window, Values::Any);
-        assert_eq!(fill("/c?a={from}&b={to}", window).unwrap(), "/c?a=1764511200&b=1764511260");
+        let window = Some(Window {
+            from: at(1_764_511_200),
+            to: at(1_764_511_260),
+        });
+        let fill = |path: &str, window| {
+            Template::parse(path)
+                .unwrap()
+                .fill(|_| None, window, Values::Any)
+        };
+        assert_eq!(
+            fill("/c?a={from}&b={to}", window).unwrap(),
+            "/c?a=1764511200&b=1764511260"
+        );
         let written = fill("/c?a={from_rfc3339}&b={to_rfc3339}", window).unwrap();
-        assert_eq!(written, "/c?a=2025-11-30T14%3A00%3A00Z&b=2025-11-30T14%3A01%3A00Z");
+        assert_eq!(
+            written,
+            "/c?a=2025-11-30T14%3A00%3A00Z&b=2025-11-30T14%3A01%3A00Z"
+        );
         assert_eq!(fill("/c?a={from}&b={to}", None), Err(NotAsked::NoTime));
     }
 }

@@ -21,11 +21,17 @@ pub struct Spans(Vec<Span>);
 impl Spans {
     /// Of all these records. `settle` is how long after a call a charge may still appear.
     pub fn covering(queries: &[Query], settle: Seconds) -> Self {
-        let mut windows: Vec<Window> = queries.iter().filter_map(|query| around(query, settle)).collect();
+        let mut windows: Vec<Window> = queries
+            .iter()
+            .filter_map(|query| around(query, settle))
+            .collect();
         windows.sort_by_key(|window| window.from);
         let mut spans: Vec<Span> = Vec::new();
         for window in windows {
-            match spans.last_mut().filter(|last| window.from <= last.window.to) {
+            match spans
+                .last_mut()
+                .filter(|last| window.from <= last.window.to)
+            {
                 Some(last) => {
                     last.window.to = last.window.to.max(window.to);
                     last.records = last.records.saturating_add(1);
@@ -39,11 +45,17 @@ impl Spans {
     /// The stretch that holds all the time of a record; `None` when nobody knows its time.
     pub fn holding(&self, query: &Query) -> Option<Span> {
         let from = query.window?.from;
-        self.0.iter().find(|span| span.window.from <= from && from <= span.window.to).copied()
+        self.0
+            .iter()
+            .find(|span| span.window.from <= from && from <= span.window.to)
+            .copied()
     }
 }
 
 fn around(query: &Query, settle: Seconds) -> Option<Window> {
     let Window { from, to } = query.window?;
-    Some(Window { from: SKEW.before(from), to: SKEW.after(settle.after(to.max(from))) })
+    Some(Window {
+        from: SKEW.before(from),
+        to: SKEW.after(settle.after(to.max(from))),
+    })
 }

@@ -27,9 +27,12 @@ impl PgStore {
     pub async fn act(&self, armed: Armed) -> Outcome {
         // A look-up changes nothing of the database's; what is withdrawn is a consent.
         if matches!(armed.change(), Change::LookUp | Change::Withdraw { .. }) {
-            return Outcome::Refused { why: "This is not a change of the database. Nothing was sent.".to_owned() };
+            return Outcome::Refused {
+                why: "This is not a change of the database. Nothing was sent.".to_owned(),
+            };
         }
-        self.carry_out(&format!("do_{}", armed.change().word()), armed.order()).await
+        self.carry_out(&format!("do_{}", armed.change().word()), armed.order())
+            .await
     }
 
     /// Asks for approval, answers, or takes back.
@@ -47,10 +50,26 @@ impl PgStore {
     async fn carry_out(&self, function: &str, order: &Command) -> Outcome {
         let mut line = match ready(self).await {
             Ok(line) => line,
-            Err(why) => return Outcome::Refused { why: format!("{why}. Nothing was sent.") },
+            Err(why) => {
+                return Outcome::Refused {
+                    why: format!("{why}. Nothing was sent."),
+                };
+            }
         };
         match begin(self, &mut line, order).await {
-            Ok(intent) => finish(self, line, function, &Follows { intent, evidence: None, order }).await,
+            Ok(intent) => {
+                finish(
+                    self,
+                    line,
+                    function,
+                    &Follows {
+                        intent,
+                        evidence: None,
+                        order,
+                    },
+                )
+                .await
+            }
             Err(outcome) => outcome,
         }
     }
@@ -62,7 +81,9 @@ impl PgStore {
         line.close().await;
         begun.map_err(|outcome| StoreError::CannotAnswer {
             why: match outcome {
-                Outcome::Refused { why } | Outcome::Conflict { why } | Outcome::Unknown { why, .. } => why,
+                Outcome::Refused { why }
+                | Outcome::Conflict { why }
+                | Outcome::Unknown { why, .. } => why,
                 Outcome::Done { .. } => "The intent was not written.".to_owned(),
             },
         })
@@ -74,10 +95,16 @@ impl PgStore {
             Ok(line) => line,
             Err(why) => {
                 self.note_cut_off(armed.order());
-                return Outcome::Refused { why: format!("{why}. The answer is kept for this session only.") };
+                return Outcome::Refused {
+                    why: format!("{why}. The answer is kept for this session only."),
+                };
             }
         };
-        let order = Follows { intent, evidence: Some(stored(evidence)), order: armed.order() };
+        let order = Follows {
+            intent,
+            evidence: Some(stored(evidence)),
+            order: armed.order(),
+        };
         finish(self, line, "do_evidence", &order).await
     }
 
@@ -109,7 +136,9 @@ impl PgStore {
         let answer = call(self, &mut line, "do_refusal", order).await;
         line.close().await;
         match answer? {
-            Answered { word: Word::Done, .. } => Ok(()),
+            Answered {
+                word: Word::Done, ..
+            } => Ok(()),
             Answered { why, .. } => Err(StoreError::CannotAnswer { why: sentence(why) }),
         }
     }
@@ -119,7 +148,9 @@ impl PgStore {
 async fn ready(store: &PgStore) -> Result<Session, StoreError> {
     let bound = store.bound().await?;
     if let Some(why) = &bound.facts.read_only {
-        return Err(StoreError::CannotAnswer { why: why.trim_end_matches('.').to_owned() });
+        return Err(StoreError::CannotAnswer {
+            why: why.trim_end_matches('.').to_owned(),
+        });
     }
     reading::open(&store.options).await
 }
@@ -128,34 +159,76 @@ async fn ready(store: &PgStore) -> Result<Session, StoreError> {
 async fn begin(store: &PgStore, line: &mut Session, order: &Command) -> Result<LogId, Outcome> {
     let refused = |why: String| Outcome::Refused { why };
     match call(store, line, "do_intent", json!(order)).await {
-        Ok(Answered { word: Word::Done, log: Some(intent), .. }) => Ok(intent),
-        Ok(Answered { word: Word::Conflict, why, .. }) => Err(Outcome::Conflict { why: sentence(why) }),
+        Ok(Answered {
+            word: Word::Done,
+            log: Some(intent),
+            ..
+        }) => Ok(intent),
+        Ok(Answered {
+            word: Word::Conflict,
+            why,
+            ..
+        }) => Err(Outcome::Conflict { why: sentence(why) }),
         Ok(Answered { why, .. }) => Err(refused(sentence(why))),
-        Err(Failed::Conflict(why)) => Err(Outcome::Conflict { why: format!("{why} Nothing was changed.") }),
+        Err(Failed::Conflict(why)) => Err(Outcome::Conflict {
+            why: format!("{why} Nothing was changed."),
+        }),
         Err(Failed::Nothing(why)) => Err(refused(format!("{why} Nothing was changed."))),
         Err(Failed::Lost(why)) => {
             store.note_cut_off(order);
-            Err(refused(format!("{why} It was lost before the change was sent: nothing was changed.")))
+            Err(refused(format!(
+                "{why} It was lost before the change was sent: nothing was changed."
+            )))
         }
     }
 }
 
 /// Sends the call that follows an intent, and says what came of it.
-async fn finish(store: &PgStore, mut line: Session, function: &str, order: &Follows<'_>) -> Outcome {
+async fn finish(
+    store: &PgStore,
+    mut line: Session,
+    function: &str,
+    order: &Follows<'_>,
+) -> Outcome {
     let (outcome, is_open) = match call(store, &mut line, function, json!(order)).await {
         // What the function read back stays in the log: the console reads the record back on its own.
-        Ok(Answered { word: Word::Done, why, log, .. }) => (Outcome::Done { log, detail: why }, false),
-        Ok(Answered { word: Word::Refused, why, .. }) => (Outcome::Refused { why: sentence(why) }, false),
-        Ok(Answered { word: Word::Conflict, why, log, .. }) => {
-            (Outcome::Conflict { why: sentence(why) }, log.is_none())
-        }
-        Err(Failed::Conflict(why)) => (Outcome::Conflict { why: format!("{why} Nothing was changed.") }, true),
-        Err(Failed::Nothing(why)) => (Outcome::Refused { why: format!("{why} Nothing was changed.") }, true),
+        Ok(Answered {
+            word: Word::Done,
+            why,
+            log,
+            ..
+        }) => (Outcome::Done { log, detail: why }, false),
+        Ok(Answered {
+            word: Word::Refused,
+            why,
+            ..
+        }) => (Outcome::Refused { why: sentence(why) }, false),
+        Ok(Answered {
+            word: Word::Conflict,
+            why,
+            log,
+            ..
+        }) => (Outcome::Conflict { why: sentence(why) }, log.is_none()),
+        Err(Failed::Conflict(why)) => (
+            Outcome::Conflict {
+                why: format!("{why} Nothing was changed."),
+            },
+            true,
+        ),
+        Err(Failed::Nothing(why)) => (
+            Outcome::Refused {
+                why: format!("{why} Nothing was changed."),
+            },
+            true,
+        ),
         // The line is of no more use, and what it carried must not be cancelled.
         Err(Failed::Lost(why)) => {
             store.note_cut_off(order.order);
             let why = format!("{why} It may or may not have been done.");
-            return Outcome::Unknown { why, intent: Some(order.intent) };
+            return Outcome::Unknown {
+                why,
+                intent: Some(order.intent),
+            };
         }
     };
     if is_open {
@@ -168,15 +241,25 @@ async fn finish(store: &PgStore, mut line: Session, function: &str, order: &Foll
 /// Gives an intent its outcome "not done". When that fails it stays open, and is read back later.
 async fn close(store: &PgStore, line: &mut Session, order: &Follows<'_>) {
     let (intent, who) = (order.intent, &order.order.operator);
-    let closing =
-        json!({ "intent": intent, "operator": who, "reason": "the server reported an error: nothing was changed" });
-    if !matches!(call(store, line, "do_close", closing).await, Ok(Answered { word: Word::Done, .. })) {
+    let closing = json!({ "intent": intent, "operator": who, "reason": "the server reported an error: nothing was changed" });
+    if !matches!(
+        call(store, line, "do_close", closing).await,
+        Ok(Answered {
+            word: Word::Done,
+            ..
+        })
+    ) {
         store.note_cut_off(order.order);
     }
 }
 
 async fn outcome_of(store: &PgStore, intent: LogId) -> Result<Option<LogEntry>, StoreError> {
-    Ok(store.ask(Question::Outcome, &[Given::Int(intent.0)]).await?.0.into_iter().next())
+    Ok(store
+        .ask(Question::Outcome, &[Given::Int(intent.0)])
+        .await?
+        .0
+        .into_iter()
+        .next())
 }
 
 /// An order after its intent was written.
@@ -192,10 +275,14 @@ struct Follows<'a> {
 /// Evidence as the database keeps it.
 fn stored(evidence: &Evidence) -> Value {
     let (outcome, absence, why, observed) = match &evidence.outcome {
-        LookupOutcome::Found { observed, unanswered, others } => {
-            ("found", Some(*others), unanswered.as_ref(), json!(observed))
+        LookupOutcome::Found {
+            observed,
+            unanswered,
+            others,
+        } => ("found", Some(*others), unanswered.as_ref(), json!(observed)),
+        LookupOutcome::NotFound { absence, why } => {
+            ("not_found", Some(*absence), Some(why), json!([]))
         }
-        LookupOutcome::NotFound { absence, why } => ("not_found", Some(*absence), Some(why), json!([])),
         LookupOutcome::Unreachable { why, .. } => ("unreachable", None, Some(why), json!([])),
     };
     json!({
@@ -239,13 +326,22 @@ mod tests {
 
     #[test]
     fn evidence_is_stored_in_the_words_of_the_contract() {
-        let absent = LookupOutcome::NotFound { absence: Absence::Consistent, why: "no such object".to_owned() };
+        let absent = LookupOutcome::NotFound {
+            absence: Absence::Consistent,
+            why: "no such object".to_owned(),
+        };
         let stored_absent = stored(&evidence(absent));
         assert_eq!(stored_absent["outcome"], "not_found");
         assert_eq!(stored_absent["definitive"], true);
-        let silent = LookupOutcome::Unreachable { why: "503".to_owned(), retry_after_s: Some(3) };
+        let silent = LookupOutcome::Unreachable {
+            why: "503".to_owned(),
+            retry_after_s: Some(3),
+        };
         let stored_silent = stored(&evidence(silent));
-        assert_eq!((&stored_silent["outcome"], &stored_silent["definitive"]), (&json!("unreachable"), &json!(false)));
+        assert_eq!(
+            (&stored_silent["outcome"], &stored_silent["definitive"]),
+            (&json!("unreachable"), &json!(false))
+        );
         assert_eq!(stored_silent["steps"][0]["asked"], "GET /charges");
     }
 }

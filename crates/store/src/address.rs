@@ -90,8 +90,12 @@ impl Address {
     pub fn read(text: Option<&SecretString>, variable: Variable<'_>) -> Result<Self, AddressError> {
         let pairs = text::read(text.map_or("", |text| text.expose_secret()))?;
         let parameters = Parameters::gather(pairs, variable)?;
-        let seconds = parameters.text("connect_timeout").map(|text| text.trim().parse::<i64>());
-        let seconds = seconds.transpose().map_err(|_| AddressError::new("connect_timeout must be whole seconds"))?;
+        let seconds = parameters
+            .text("connect_timeout")
+            .map(|text| text.trim().parse::<i64>());
+        let seconds = seconds
+            .transpose()
+            .map_err(|_| AddressError::new("connect_timeout must be whole seconds"))?;
         Ok(Self {
             places: Place::all(&parameters)?,
             user: parameters.text("user").map(str::to_owned),
@@ -99,7 +103,10 @@ impl Address {
             passwords: Passwords::new(&parameters, variable),
             encryption: Encryption::new(&parameters, variable)?,
             wanted: parameters.word("target_session_attrs")?.unwrap_or_default(),
-            connect_timeout: seconds.and_then(|s| u64::try_from(s).ok()).filter(|s| *s > 0).map(Duration::from_secs),
+            connect_timeout: seconds
+                .and_then(|s| u64::try_from(s).ok())
+                .filter(|s| *s > 0)
+                .map(Duration::from_secs),
             settings: settings(parameters.text("options").unwrap_or_default())?,
         })
     }
@@ -113,12 +120,16 @@ impl Address {
 
     /// The first variable that says where a database is: with one of them `psql` needs no address.
     pub fn in_environment(variable: Variable<'_>) -> Option<&'static str> {
-        parameters::PLACES.into_iter().find(|name| variable(name).is_some_and(|value| !value.trim().is_empty()))
+        parameters::PLACES
+            .into_iter()
+            .find(|name| variable(name).is_some_and(|value| !value.trim().is_empty()))
     }
 }
 
 fn home(variable: Variable<'_>) -> Option<PathBuf> {
-    variable("HOME").filter(|home| !home.is_empty()).map(PathBuf::from)
+    variable("HOME")
+        .filter(|home| !home.is_empty())
+        .map(PathBuf::from)
 }
 
 /// `-c name=value` and `--name=value`, as `options` and `PGOPTIONS` hold them.

@@ -88,15 +88,32 @@ impl PgStore {
         if self.attention() != Attention::Distant {
             return self.read(kept, Plans::Kept, time, what, work).await;
         }
-        let lost = || Err(StoreError::Unreachable { why: "the connection was lost".to_owned() });
-        self.between_polls(time, what, work).await.unwrap_or_else(lost)
+        let lost = || {
+            Err(StoreError::Unreachable {
+                why: "the connection was lost".to_owned(),
+            })
+        };
+        self.between_polls(time, what, work)
+            .await
+            .unwrap_or_else(lost)
     }
 
-    async fn one_slice(&self, kept: &mut Option<Reading>, bound: &Bound) -> Result<Background, StoreError> {
-        let work = async |reading: &mut Reading| back_fill(&mut Asking { bound, reading }, &self.books).await;
-        match self.read_beside(kept, self.options.read_within, "the last hour", work).await {
+    async fn one_slice(
+        &self,
+        kept: &mut Option<Reading>,
+        bound: &Bound,
+    ) -> Result<Background, StoreError> {
+        let work = async |reading: &mut Reading| {
+            back_fill(&mut Asking { bound, reading }, &self.books).await
+        };
+        match self
+            .read_beside(kept, self.options.read_within, "the last hour", work)
+            .await
+        {
             Ok(()) => Ok(Background::Worked { rest: SHORT_REST }),
-            Err(error @ (StoreError::TimedOut { .. } | StoreError::Unreachable { .. })) => Err(error),
+            Err(error @ (StoreError::TimedOut { .. } | StoreError::Unreachable { .. })) => {
+                Err(error)
+            }
             Err(error) => {
                 give_up_back_fill(&mut locked(&self.books));
                 Err(error)
@@ -105,8 +122,16 @@ impl PgStore {
     }
 
     /// Reads a little of the past for the rules whose turn it is, in one transaction.
-    async fn some_slices(&self, kept: &mut Option<Reading>, bound: &Bound) -> Result<Background, StoreError> {
-        let next = || locked(&self.books).rules.next_slice(&bound.profile.rules, &self.options);
+    async fn some_slices(
+        &self,
+        kept: &mut Option<Reading>,
+        bound: &Bound,
+    ) -> Result<Background, StoreError> {
+        let next = || {
+            locked(&self.books)
+                .rules
+                .next_slice(&bound.profile.rules, &self.options)
+        };
         if next().is_none() {
             return Ok(Background::Idle);
         }
@@ -118,16 +143,32 @@ impl PgStore {
             while clock().duration_since(began) < at_once.clamp(SITTING, FIRST_SITTINGS) {
                 let Some((file, slice)) = next() else { break };
                 let (asked, now) = (clock(), reading.now);
-                let found = rules::ask(file, slice.stretch(), &self.options.policy.rules, reading).await;
+                let found =
+                    rules::ask(file, slice.stretch(), &self.options.policy.rules, reading).await;
                 reading.lost()?;
-                let found = found.map_err(|why| format!("the past of {} could not be read: {why}", file.rule.id));
-                locked(&self.books).rules.entry(file).sliced(slice, found, now, clock().duration_since(asked));
+                let found = found.map_err(|why| {
+                    format!("the past of {} could not be read: {why}", file.rule.id)
+                });
+                locked(&self.books).rules.entry(file).sliced(
+                    slice,
+                    found,
+                    now,
+                    clock().duration_since(asked),
+                );
             }
-            Ok((u32::try_from(consoles).unwrap_or(u32::MAX), clock().duration_since(began)))
+            Ok((
+                u32::try_from(consoles).unwrap_or(u32::MAX),
+                clock().duration_since(began),
+            ))
         };
         let (consoles, took) = self.read_beside(kept, time, "the past", work).await?;
         locked(&self.books).rules.spent += took;
         let shares = consoles.clamp(1, MOST_CONSOLES).saturating_mul(BUDGET);
-        Ok(Background::Worked { rest: took.saturating_sub(at_once).saturating_mul(shares).max(SHORT_REST) })
+        Ok(Background::Worked {
+            rest: took
+                .saturating_sub(at_once)
+                .saturating_mul(shares)
+                .max(SHORT_REST),
+        })
     }
 }

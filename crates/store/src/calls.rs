@@ -27,11 +27,22 @@ pub const CALLS: &[&str] = &[
 /// Functions that are not called on some tables, and why.
 pub(super) type CallsOff = (&'static [&'static str], &'static str);
 
-pub(super) const MAPPED: CallsOff =
-    (&["do_hold", "do_release", "do_settle"], "Holds and settlement reports need the reference tables.");
+pub(super) const MAPPED: CallsOff = (
+    &["do_hold", "do_release", "do_settle"],
+    "Holds and settlement reports need the reference tables.",
+);
 
 pub(super) const REMOTE: CallsOff = (
-    &["do_adopt", "do_fail", "do_reverse", "do_not_charged", "do_hand_back", "do_ask", "do_hold", "do_release"],
+    &[
+        "do_adopt",
+        "do_fail",
+        "do_reverse",
+        "do_not_charged",
+        "do_hand_back",
+        "do_ask",
+        "do_hold",
+        "do_release",
+    ],
     "The tables are on other servers, where a change and its row in the log are not one commit.",
 );
 
@@ -58,6 +69,10 @@ pub(super) fn call(name: &str, off: Option<CallsOff>) -> Result<Checked, String>
     match off {
         Some((names, why)) if names.contains(&name) => Err(why.to_owned()),
         _ if !CALLS.contains(&name) => Err(format!("{name} is no guarded function.")),
-        _ => Ok(Checked::written(name, format!("{answer} FROM unstuck.{name}($1::jsonb) AS d"), "$1")),
+        _ => Ok(Checked::written(
+            name,
+            format!("{answer} FROM unstuck.{name}($1::jsonb) AS d"),
+            "$1",
+        )),
     }
 }

@@ -34,13 +34,22 @@ impl PgStore {
     pub async fn case(&self, id: &RecordId) -> Result<Option<Box<Case>>, StoreError> {
         let bound = self.bound().await?;
         let work = async |reading: &mut Reading| {
-            let asking = &mut Asking { bound: &bound, reading };
+            let asking = &mut Asking {
+                bound: &bound,
+                reading,
+            };
             let mut case = read(asking, id).await?;
             let doubts = doubt::about_rows(&self.books, asking).await;
-            case.cut.extend(doubts.iter().map(|what| what.trim_end_matches('.').to_owned()));
+            case.cut.extend(
+                doubts
+                    .iter()
+                    .map(|what| what.trim_end_matches('.').to_owned()),
+            );
             Ok(case)
         };
-        let mut case = self.at_desk(self.options.read_within, "the case", work).await?;
+        let mut case = self
+            .at_desk(self.options.read_within, "the case", work)
+            .await?;
         // What the service really does goes before what it promises.
         case.retention_s = case.retention_s.or(self.options.policy.rules.retention_s);
         let known = case.payments.as_ref().is_some_and(|rows| !rows.is_empty())
@@ -55,10 +64,25 @@ impl PgStore {
     pub async fn sees_all_rows(&self) -> Result<(), StoreError> {
         let bound = self.bound().await?;
         let work = async |reading: &mut Reading| {
-            Ok(doubt::about_rows(&self.books, &mut Asking { bound: &bound, reading }).await)
+            Ok(doubt::about_rows(
+                &self.books,
+                &mut Asking {
+                    bound: &bound,
+                    reading,
+                },
+            )
+            .await)
         };
-        let doubts = self.at_desk(self.options.read_within, "the server", work).await?;
-        if doubts.is_empty() { Ok(()) } else { Err(StoreError::CannotAnswer { why: doubts.join(" ") }) }
+        let doubts = self
+            .at_desk(self.options.read_within, "the server", work)
+            .await?;
+        if doubts.is_empty() {
+            Ok(())
+        } else {
+            Err(StoreError::CannotAnswer {
+                why: doubts.join(" "),
+            })
+        }
     }
 
     /// Returns what loaded settlement reports say about a payment whose provider cannot be asked. `None`: nothing that
@@ -68,7 +92,9 @@ impl PgStore {
         query: &Query,
         provider: &ProviderName,
     ) -> Result<Option<Evidence>, StoreError> {
-        let Some(case) = self.case(&query.id).await? else { return Ok(None) };
+        let Some(case) = self.case(&query.id).await? else {
+            return Ok(None);
+        };
         let evidence = |now| report_evidence(&case, query, provider, self.options.policy.mode, now);
         Ok(case.now.and_then(evidence))
     }
@@ -77,18 +103,33 @@ impl PgStore {
 async fn read(asking: &mut Asking<'_>, id: &RecordId) -> Result<Case, StoreError> {
     let mut rows: Vec<Told> = asking.ask(Question::Case, &Given::record(id, ROWS)).await?;
     if asking.bound.unit == Unit::Whole {
-        rows.iter_mut().filter(|(source, _)| source == "payment").for_each(|(_, data)| in_minor_units(data));
+        rows.iter_mut()
+            .filter(|(source, _)| source == "payment")
+            .for_each(|(_, data)| in_minor_units(data));
     }
     let mut case = sorted(rows);
-    (case.now, case.order_paid) = (Some(asking.reading.now), Some(asking.bound.profile.order_paid));
-    let keys: Vec<RecordId> = case.keys().into_iter().filter(|key| key.scope == id.scope).collect();
+    (case.now, case.order_paid) = (
+        Some(asking.reading.now),
+        Some(asking.bound.profile.order_paid),
+    );
+    let keys: Vec<RecordId> = case
+        .keys()
+        .into_iter()
+        .filter(|key| key.scope == id.scope)
+        .collect();
     case.not_asked.clone_from(&keys);
     if keys.len() > KEYS {
-        case.cut.push(format!("the evidence of {} of {} keys was read", KEYS, keys.len()));
+        case.cut.push(format!(
+            "the evidence of {} of {} keys was read",
+            KEYS,
+            keys.len()
+        ));
     }
     for key in keys.iter().take(KEYS) {
         // Without schema `unstuck` nobody stored any: the provider was not asked.
-        let evidence: Vec<Evidence> = asking.any(Question::Evidence, &Given::record(key, EVIDENCE)).await?;
+        let evidence: Vec<Evidence> = asking
+            .any(Question::Evidence, &Given::record(key, EVIDENCE))
+            .await?;
         for one in evidence.iter().rev() {
             case.add_look_up(key, one);
         }
@@ -98,10 +139,17 @@ async fn read(asking: &mut Asking<'_>, id: &RecordId) -> Result<Case, StoreError
 
 /// A payment's amount in whole units, as minor ones; without a currency that says how many, it is not known.
 fn in_minor_units(data: &mut Option<Value>) {
-    let Some(fields) = data.as_mut().and_then(Value::as_object_mut) else { return };
-    let currency = fields.get("currency").and_then(Value::as_str).unwrap_or_default().to_owned();
+    let Some(fields) = data.as_mut().and_then(Value::as_object_mut) else {
+        return;
+    };
+    let currency = fields
+        .get("currency")
+        .and_then(Value::as_str)
+        .unwrap_or_default()
+        .to_owned();
     if let Some(amount) = fields.get_mut("amount") {
-        *amount = Money::from_whole_text(&amount.to_string(), currency).map_or(Value::Null, |money| money.minor.into());
+        *amount = Money::from_whole_text(&amount.to_string(), currency)
+            .map_or(Value::Null, |money| money.minor.into());
     }
 }
 
@@ -125,12 +173,18 @@ fn sorted(rows: Vec<Told>) -> Case {
     case.settlements = whole(take("settlement"), &mut cut);
     case.cut = cut;
     let kept = sources.remove("retention").unwrap_or_default();
-    case.retention_s = kept.first().and_then(|row| row.get("s")).and_then(Value::as_u64);
+    case.retention_s = kept
+        .first()
+        .and_then(|row| row.get("s"))
+        .and_then(Value::as_u64);
     case
 }
 
 /// The rows of one source. One that cannot be read is not left out in silence.
-fn whole<T: DeserializeOwned>(source: Option<(String, Vec<Value>)>, cut: &mut Vec<String>) -> Option<Vec<T>> {
+fn whole<T: DeserializeOwned>(
+    source: Option<(String, Vec<Value>)>,
+    cut: &mut Vec<String>,
+) -> Option<Vec<T>> {
     let (source, rows) = source?;
     if rows.len() >= usize::try_from(ROWS).unwrap_or(usize::MAX) {
         cut.push(format!("of {source} only the latest {ROWS} rows were read"));
@@ -148,9 +202,19 @@ fn whole<T: DeserializeOwned>(source: Option<(String, Vec<Value>)>, cut: &mut Ve
 
 /// A database knows times that no calendar does, such as infinity: then the time is not known.
 fn forget_impossible_times(row: &mut Value) {
-    let Some(fields) = row.as_object_mut() else { return };
-    for name in ["at", "created_at", "updated_at", "locked_until", "applied_at"] {
-        let Some(value) = fields.get_mut(name) else { continue };
+    let Some(fields) = row.as_object_mut() else {
+        return;
+    };
+    for name in [
+        "at",
+        "created_at",
+        "updated_at",
+        "locked_until",
+        "applied_at",
+    ] {
+        let Some(value) = fields.get_mut(name) else {
+            continue;
+        };
         if !value.is_null() && serde_json::from_value::<Instant>(value.clone()).is_err() {
             *value = Value::Null;
         }
@@ -165,7 +229,10 @@ mod tests {
 
     #[test]
     fn a_source_without_rows_is_there_and_one_that_is_not_told_of_is_not() {
-        let case = sorted(vec![("payment".to_owned(), None), ("record".to_owned(), Some(json!({"key": "k"})))]);
+        let case = sorted(vec![
+            ("payment".to_owned(), None),
+            ("record".to_owned(), Some(json!({"key": "k"}))),
+        ]);
         assert_eq!(case.payments, Some(Vec::new()));
         assert_eq!(case.records.as_ref().map(Vec::len), Some(1));
         assert_eq!(case.requests, None);
@@ -174,11 +241,24 @@ mod tests {
     #[test]
     fn what_cannot_be_read_is_said_and_an_impossible_time_is_not_known() {
         let case = sorted(vec![
-            ("record".to_owned(), Some(json!({"key": "k", "created_at": "infinity", "attempt": 2}))),
-            ("record".to_owned(), Some(json!({"key": "k", "attempt": -1}))),
+            (
+                "record".to_owned(),
+                Some(json!({"key": "k", "created_at": "infinity", "attempt": 2})),
+            ),
+            (
+                "record".to_owned(),
+                Some(json!({"key": "k", "attempt": -1})),
+            ),
         ]);
         let records = case.records.expect("the source");
-        assert_eq!((records.len(), records[0].created_at, records[0].attempt), (1, None, Some(2)));
-        assert!(case.cut[0].contains("a row of record cannot be read"), "{:?}", case.cut);
+        assert_eq!(
+            (records.len(), records[0].created_at, records[0].attempt),
+            (1, None, Some(2))
+        );
+        assert!(
+            case.cut[0].contains("a row of record cannot be read"),
+            "{:?}",
+            case.cut
+        );
     }
 }

@@ -28,8 +28,15 @@ impl PgStore {
     /// # Errors
     /// No connection, no schema `unstuck`, or an answer that does not fit the contract.
     pub async fn chain(&self, after: Option<LogId>) -> Result<ChainPage, StoreError> {
-        let given = [Given::Int(after.map_or(i64::MIN, |id| id.0)), Given::Int(PAGE)];
+        let given = [
+            Given::Int(after.map_or(i64::MIN, |id| id.0)),
+            Given::Int(PAGE),
+        ];
         let (rows, at) = self.ask::<ChainRow>(Question::Chain, &given).await?;
-        Ok(ChainPage { next: rows.last().map(|row| row.id), rows, at })
+        Ok(ChainPage {
+            next: rows.last().map(|row| row.id),
+            rows,
+            at,
+        })
     }
 }

@@ -16,13 +16,20 @@ use payments::rule::Severity;
 ///
 /// # Errors
 /// With a mapping: no connection, or a table that is not there.
-pub async fn script(mapping: Option<&Mapping>, options: &StoreOptions) -> Result<Script, StoreError> {
+pub async fn script(
+    mapping: Option<&Mapping>,
+    options: &StoreOptions,
+) -> Result<Script, StoreError> {
     let grants = match mapping {
         Some(mapping) => mapping::install::grants_to_readers(mapping, options).await?,
         None => library::install(&["readers"]),
     };
     Ok(Script {
-        text: [library::install(&["citus_first", "roles", "log", "evidence", "citus", "rights"]), grants].join("\n"),
+        text: [
+            library::install(&["citus_first", "roles", "log", "evidence", "citus", "rights"]),
+            grants,
+        ]
+        .join("\n"),
     })
 }
 
@@ -42,19 +49,31 @@ pub(super) fn copy_when_needed(profile: &mut Profile) {
 /// Turns off what Citus refuses to plan.
 /// Signals, critical rules and what people wrote stay NOT KNOWN: without them nothing is OK.
 pub(super) fn turn_off_refused(profile: &mut Profile) {
-    let may_be_off = |question: Question| question != Question::Pulse && question.needs() == Installed::No;
-    for (_, statement) in profile.questions.iter_mut().filter(|(question, _)| may_be_off(**question)) {
+    let may_be_off =
+        |question: Question| question != Question::Pulse && question.needs() == Installed::No;
+    for (_, statement) in profile
+        .questions
+        .iter_mut()
+        .filter(|(question, _)| may_be_off(**question))
+    {
         if let Some(why) = statement.as_ref().err().and_then(refusal) {
             *statement = Err(StoreError::CannotAnswer { why });
         }
     }
     profile.rules.retain(|file| {
-        let why = file.unfit.as_ref().filter(|_| file.rule.severity != Severity::Critical).and_then(refusal);
-        why.map(|why| profile.rules_off.push((file.rule.clone(), why))).is_none()
+        let why = file
+            .unfit
+            .as_ref()
+            .filter(|_| file.rule.severity != Severity::Critical)
+            .and_then(refusal);
+        why.map(|why| profile.rules_off.push((file.rule.clone(), why)))
+            .is_none()
     });
 }
 
 fn refusal(error: &StoreError) -> Option<String> {
-    let StoreError::Database { sqlstate, meaning } = error else { return None };
+    let StoreError::Database { sqlstate, meaning } = error else {
+        return None;
+    };
     (sqlstate == "0A000").then(|| meaning.clone())
 }

@@ -58,12 +58,22 @@ pub(super) struct Asking<'a> {
 }
 
 impl Asking<'_> {
-    pub(super) async fn ask<T: Field>(&mut self, question: Question, given: &[Given]) -> Result<Vec<T>, StoreError> {
-        self.reading.ask(self.bound.profile.question(question)?, given).await
+    pub(super) async fn ask<T: Field>(
+        &mut self,
+        question: Question,
+        given: &[Given],
+    ) -> Result<Vec<T>, StoreError> {
+        self.reading
+            .ask(self.bound.profile.question(question)?, given)
+            .await
     }
 
     /// A question that is off has no rows; any other failure stays one.
-    pub(super) async fn any<T: Field>(&mut self, question: Question, given: &[Given]) -> Result<Vec<T>, StoreError> {
+    pub(super) async fn any<T: Field>(
+        &mut self,
+        question: Question,
+        given: &[Given],
+    ) -> Result<Vec<T>, StoreError> {
         match self.ask(question, given).await {
             Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
             other => other,
@@ -71,7 +81,11 @@ impl Asking<'_> {
     }
 
     /// A failure is an answer.
-    pub(super) async fn panel<T: Field>(&mut self, question: Question, given: &[Given]) -> Answer<Vec<T>> {
+    pub(super) async fn panel<T: Field>(
+        &mut self,
+        question: Question,
+        given: &[Given],
+    ) -> Answer<Vec<T>> {
         let rows = self.ask(question, given).await;
         self.answer(rows)
     }
@@ -123,11 +137,18 @@ struct Server {
 rows! { Server { version, database, role, standby, installed, citus } }
 
 /// Learns what the first poll needs, and nothing else.
-pub(super) async fn glance(options: &StoreOptions, reading: &mut Reading) -> Result<Bound, StoreError> {
+pub(super) async fn glance(
+    options: &StoreOptions,
+    reading: &mut Reading,
+) -> Result<Bound, StoreError> {
     let server: Server = only(reading.own(SERVER, &[]).await?)?;
     let installed = match server {
-        Server { installed: false, .. } => Installed::No,
-        Server { citus: true, .. } if !only::<bool>(reading.own(DECIDES, &[]).await?)? => Installed::Notes,
+        Server {
+            installed: false, ..
+        } => Installed::No,
+        Server { citus: true, .. } if !only::<bool>(reading.own(DECIDES, &[]).await?)? => {
+            Installed::Notes
+        }
         Server { .. } => Installed::Yes,
     };
     let mut profile = match &options.mapping {
@@ -143,7 +164,10 @@ pub(super) async fn glance(options: &StoreOptions, reading: &mut Reading) -> Res
     let not_yet = "The tables were not looked at yet.";
     let facts = ServerFacts {
         profile: profile.name.clone(),
-        server: format!("PostgreSQL {}", server.version.split(' ').next().unwrap_or("")),
+        server: format!(
+            "PostgreSQL {}",
+            server.version.split(' ').next().unwrap_or("")
+        ),
         database: server.database.clone(),
         role: server.role.clone(),
         environment: None,
@@ -153,36 +177,78 @@ pub(super) async fn glance(options: &StoreOptions, reading: &mut Reading) -> Res
         read_only: Some(not_yet.to_owned()),
         closed: BTreeMap::new(),
     };
-    Ok(Bound { profile, facts, unit: Unit::Minor, standing: Standing::Glanced, installed, server })
+    Ok(Bound {
+        profile,
+        facts,
+        unit: Unit::Minor,
+        standing: Standing::Glanced,
+        installed,
+        server,
+    })
 }
 
 /// Compares every question with the tables, and finds out whether anything may be changed.
-pub(super) async fn look_around(options: &StoreOptions, reading: &mut Reading) -> Result<Bound, StoreError> {
+pub(super) async fn look_around(
+    options: &StoreOptions,
+    reading: &mut Reading,
+) -> Result<Bound, StoreError> {
     let mut bound = glance(options, reading).await?;
-    if let Ok(priced) = bound.profile.question(Question::Unknown).or(bound.profile.question(Question::Record))
-        && reading.describe(priced).await.unwrap_or_default().get("amount").is_some_and(|kind| kind == "numeric")
+    if let Ok(priced) = bound
+        .profile
+        .question(Question::Unknown)
+        .or(bound.profile.question(Question::Record))
+        && reading
+            .describe(priced)
+            .await
+            .unwrap_or_default()
+            .get("amount")
+            .is_some_and(|kind| kind == "numeric")
     {
         bound.unit = Unit::Whole;
         if options.mapping.is_none() {
-            let why = "amounts are whole units (numeric) here: find the payment by an id".to_owned();
-            bound.profile.questions.insert(Question::FindPaid, Err(StoreError::CannotAnswer { why }));
+            let why =
+                "amounts are whole units (numeric) here: find the payment by an id".to_owned();
+            bound
+                .profile
+                .questions
+                .insert(Question::FindPaid, Err(StoreError::CannotAnswer { why }));
         }
     }
-    let remote: Vec<String> = reading.own(REMOTE, &[Given::Texts(bound.profile.tables.clone())]).await?;
+    let remote: Vec<String> = reading
+        .own(REMOTE, &[Given::Texts(bound.profile.tables.clone())])
+        .await?;
     let denied: Vec<String> = reading.own(DENIED, &[]).await?;
     bound.plan(reading).await;
     bound.list_off(&remote);
-    let mut asking = Asking { bound: &bound, reading };
-    let environment = asking.ask(Question::Environment, &[]).await.map(|mut named| named.pop());
+    let mut asking = Asking {
+        bound: &bound,
+        reading,
+    };
+    let environment = asking
+        .ask(Question::Environment, &[])
+        .await
+        .map(|mut named| named.pop());
     bound.facts.excess_rights = rights::read(&mut asking).await;
     bound.facts.environment = environment.clone().ok().flatten();
-    let no_right = format!("Login {} is no operator. Ask for the role unstuck_operator.", bound.server.role);
+    let no_right = format!(
+        "Login {} is no operator. Ask for the role unstuck_operator.",
+        bound.server.role
+    );
     let why_not = |name: &str| {
         let is_denied = denied.iter().any(|denied| denied == name);
-        calls::call(name, bound.profile.calls_off).err().or(is_denied.then(|| no_right.clone()))
+        calls::call(name, bound.profile.calls_off)
+            .err()
+            .or(is_denied.then(|| no_right.clone()))
     };
-    bound.facts.closed = Request::ALL.iter().filter_map(|asked| Some((*asked, why_not(asked.function()?)?))).collect();
-    bound.facts.read_only = bound.may_change(options, environment, reading).await.err().or(why_not("do_intent"));
+    bound.facts.closed = Request::ALL
+        .iter()
+        .filter_map(|asked| Some((*asked, why_not(asked.function()?)?)))
+        .collect();
+    bound.facts.read_only = bound
+        .may_change(options, environment, reading)
+        .await
+        .err()
+        .or(why_not("do_intent"));
     Ok(bound)
 }
 
@@ -193,15 +259,31 @@ impl Bound {
 
     /// Lists what is off besides questions, with these tables on other servers.
     fn list_off(&mut self, remote: &[String]) {
-        let off = |name: &str, why: &str| PanelOff { question: name.to_owned(), why: why.to_owned(), lack: Lack::Off };
+        let off = |name: &str, why: &str| PanelOff {
+            question: name.to_owned(),
+            why: why.to_owned(),
+            lack: Lack::Off,
+        };
         if !remote.is_empty() {
             self.profile.calls_off.get_or_insert(calls::REMOTE);
-            let why = format!("rows of {} are on other servers: run unstuck doctor on each", remote.join(", "));
-            self.facts.off.push(off("the look at indexes and row security", &why));
+            let why = format!(
+                "rows of {} are on other servers: run unstuck doctor on each",
+                remote.join(", ")
+            );
+            self.facts
+                .off
+                .push(off("the look at indexes and row security", &why));
         }
         let (names, why) = self.profile.calls_off.unwrap_or_default();
-        self.facts.off.extend(names.iter().map(|name| off(name, why)));
-        self.facts.off.extend(self.profile.rules_off.iter().map(|(rule, why)| off(&rule.id, why)));
+        self.facts
+            .off
+            .extend(names.iter().map(|name| off(name, why)));
+        self.facts.off.extend(
+            self.profile
+                .rules_off
+                .iter()
+                .map(|(rule, why)| off(&rule.id, why)),
+        );
     }
 
     /// Lets the server plan every question and rule. A file's own fault takes only its panel away.
@@ -223,20 +305,38 @@ impl Bound {
         if self.server.citus {
             citus::turn_off_refused(&mut self.profile);
         }
-        let questions = self.profile.questions.iter().map(|(question, asked)| (question.word(), asked.as_ref().err()));
-        let rules = self.profile.rules.iter().map(|file| (file.rule.id.as_str(), file.unfit.as_ref()));
-        let troubles = questions.chain(rules).filter_map(|(name, why)| Some((name.to_owned(), why?)));
+        let questions = self
+            .profile
+            .questions
+            .iter()
+            .map(|(question, asked)| (question.word(), asked.as_ref().err()));
+        let rules = self
+            .profile
+            .rules
+            .iter()
+            .map(|file| (file.rule.id.as_str(), file.unfit.as_ref()));
+        let troubles = questions
+            .chain(rules)
+            .filter_map(|(name, why)| Some((name.to_owned(), why?)));
         self.standing = Standing::Whole;
         for (question, why) in troubles {
             self.standing = self.standing.max(match why {
                 StoreError::TimedOut { .. } | StoreError::Unreachable { .. } => Standing::CutShort,
-                StoreError::Contract { .. } | StoreError::Database { .. } | StoreError::Denied { .. } => {
-                    Standing::Unfit
-                }
+                StoreError::Contract { .. }
+                | StoreError::Database { .. }
+                | StoreError::Denied { .. } => Standing::Unfit,
                 StoreError::CannotAnswer { .. } => Standing::Whole,
             });
-            let lack = if matches!(why, StoreError::CannotAnswer { .. }) { Lack::Off } else { Lack::Failed };
-            self.facts.off.push(PanelOff { question, why: why.to_string(), lack });
+            let lack = if matches!(why, StoreError::CannotAnswer { .. }) {
+                Lack::Off
+            } else {
+                Lack::Failed
+            };
+            self.facts.off.push(PanelOff {
+                question,
+                why: why.to_string(),
+                lack,
+            });
         }
     }
 
@@ -254,13 +354,20 @@ impl Bound {
             return Err("This server is a standby: it only reads.".to_owned());
         }
         let theirs = environment.map_err(|why| why.to_string())?;
-        let theirs = theirs.ok_or("This database does not say which environment it is. See: unstuck install")?;
+        let theirs = theirs
+            .ok_or("This database does not say which environment it is. See: unstuck install")?;
         if let Some(ours) = options.environment.as_ref().filter(|ours| **ours != theirs) {
-            let [theirs, ours] = [&theirs, ours].map(|place| format!("{} ({})", place.name, place.kind.band()));
-            return Err(format!("The database says it is {theirs}, the configuration says {ours}."));
+            let [theirs, ours] =
+                [&theirs, ours].map(|place| format!("{} ({})", place.name, place.kind.band()));
+            return Err(format!(
+                "The database says it is {theirs}, the configuration says {ours}."
+            ));
         }
         if let Some(mapping) = options.mapping.as_ref().filter(|_| !self.server.citus) {
-            let made: Vec<String> = reading.own(MAPPING, &[]).await.map_err(|why| why.to_string())?;
+            let made: Vec<String> = reading
+                .own(MAPPING, &[])
+                .await
+                .map_err(|why| why.to_string())?;
             if !made.iter().any(|text| text.contains(&mapping.mark())) {
                 let why = "Schema unstuck was installed for another description of these tables";
                 return Err(format!("{why}. See: unstuck install --print"));
@@ -272,7 +379,10 @@ impl Bound {
         }
         for name in calls::CALLS {
             if let Ok(checked) = calls::call(name, self.profile.calls_off) {
-                reading.describe(&checked).await.map_err(|why| why.to_string())?;
+                reading
+                    .describe(&checked)
+                    .await
+                    .map_err(|why| why.to_string())?;
             }
         }
         rights::too_many(&theirs, &self.facts.excess_rights).map_or(Ok(()), Err)

@@ -13,60 +13,106 @@ pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
     tracing::warn!(what, error = %error, "the database answered with an error");
     if let Some(said) = error.as_database_error() {
         if is_about_another_server(error) {
-            let meaning = format!("{what}: a server that holds a part of the tables is away: {}", said.message());
-            return StoreError::Database { sqlstate: sqlstate(error).unwrap_or_default(), meaning };
+            let meaning = format!(
+                "{what}: a server that holds a part of the tables is away: {}",
+                said.message()
+            );
+            return StoreError::Database {
+                sqlstate: sqlstate(error).unwrap_or_default(),
+                meaning,
+            };
         }
         return database(said, what);
     }
-    let how = if let sqlx::Error::Io(why) = error { format!(" ({})", why.kind()) } else { String::new() };
-    StoreError::Unreachable { why: format!("the connection was lost{how}") }
+    let how = if let sqlx::Error::Io(why) = error {
+        format!(" ({})", why.kind())
+    } else {
+        String::new()
+    };
+    StoreError::Unreachable {
+        why: format!("the connection was lost{how}"),
+    }
 }
 
 /// What the server said.
 fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
     let code = said.code().unwrap_or_default();
-    let timed_out = |why: &str| StoreError::TimedOut { what: format!("{what}: {why}") };
-    let unreachable = |why: &str| StoreError::Unreachable { why: why.to_owned() };
+    let timed_out = |why: &str| StoreError::TimedOut {
+        what: format!("{what}: {why}"),
+    };
+    let unreachable = |why: &str| StoreError::Unreachable {
+        why: why.to_owned(),
+    };
     match code.as_ref() {
         "57014" => timed_out("the server stopped it at the time limit"),
         "55P03" => timed_out("somebody holds a lock on the table"),
         "25P03" => timed_out("the transaction was idle for too long"),
-        "42501" => StoreError::Denied { what: format!("{what}: {}", said.message()) },
+        "42501" => StoreError::Denied {
+            what: format!("{what}: {}", said.message()),
+        },
         "53300" => unreachable("the server has no free connection slot"),
         "57P01" => unreachable("the server closed our connection"),
         "57P02" => unreachable("the server crashed or was stopped"),
         "57P03" => unreachable("the server is starting up"),
         other if other.starts_with("08") => unreachable("the connection was lost"),
-        "XX000" if said.message().contains("citus.max_intermediate_result_size") => StoreError::Database {
-            sqlstate: code.to_string(),
-            meaning: format!("{what}: Citus would copy more than 16 MB to one server for it. See docs/your-schema.md"),
-        },
+        "XX000"
+            if said
+                .message()
+                .contains("citus.max_intermediate_result_size") =>
+        {
+            StoreError::Database {
+                sqlstate: code.to_string(),
+                meaning: format!(
+                    "{what}: Citus would copy more than 16 MB to one server for it. See docs/your-schema.md"
+                ),
+            }
+        }
         other => {
             // These classes name objects and settings; the words of others may repeat a customer's data.
-            let words =
-                ["0A", "25", "42", "53", "54"].iter().any(|class| other.starts_with(class)).then(|| said.message());
+            let words = ["0A", "25", "42", "53", "54"]
+                .iter()
+                .any(|class| other.starts_with(class))
+                .then(|| said.message());
             let words = words.map(|words| format!(": {words}")).unwrap_or_default();
-            StoreError::Database { sqlstate: other.to_owned(), meaning: format!("{what}: {}{words}", class(other)) }
+            StoreError::Database {
+                sqlstate: other.to_owned(),
+                meaning: format!("{what}: {}{words}", class(other)),
+            }
         }
     }
 }
 
 /// Adds the statement that gives `role` the right it lacks.
 pub(super) fn with_grant(error: StoreError, role: &str) -> StoreError {
-    let StoreError::Denied { what } = error else { return error };
-    let object = what.split_once("permission denied for ").and_then(|(_, object)| object.rsplit_once(' '));
+    let StoreError::Denied { what } = error else {
+        return error;
+    };
+    let object = what
+        .split_once("permission denied for ")
+        .and_then(|(_, object)| object.rsplit_once(' '));
     let right = match object {
         None => return StoreError::Denied { what },
         Some(("function", _) | ("schema", "unstuck")) => "unstuck_operator".to_owned(),
         Some(("schema", name)) => format!("USAGE ON SCHEMA {}", quoted(name)),
         Some((_, name)) => ["SELECT ON ", &quoted(name)].concat(),
     };
-    StoreError::Denied { what: format!("{what}. An administrator runs: GRANT {right} TO {}", quoted(role)) }
+    StoreError::Denied {
+        what: format!(
+            "{what}. An administrator runs: GRANT {right} TO {}",
+            quoted(role)
+        ),
+    }
 }
 
 fn quoted(name: &str) -> String {
-    let plain = name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
-    if plain { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
+    let plain = name
+        .chars()
+        .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
+    if plain {
+        name.to_owned()
+    } else {
+        format!("\"{}\"", name.replace('"', "\"\""))
+    }
 }
 
 fn class(code: &str) -> &'static str {
@@ -87,13 +133,17 @@ fn class(code: &str) -> &'static str {
 
 /// Whether the connection cannot be used again after this.
 pub(super) fn is_lost(error: &sqlx::Error) -> bool {
-    sqlstate(error).is_none_or(|code| code.starts_with("57P") || code.starts_with("08") || code == "25P03")
+    sqlstate(error)
+        .is_none_or(|code| code.starts_with("57P") || code.starts_with("08") || code == "25P03")
 }
 
 /// Whether the server lost a connection of its own, to a shard. What ends ours is FATAL, or a pooler's 08P01.
 pub(super) fn is_about_another_server(error: &sqlx::Error) -> bool {
-    let said = error.as_database_error().and_then(|said| said.try_downcast_ref::<PgDatabaseError>());
-    is_lost(error) && said.is_some_and(|said| said.severity() == PgSeverity::Error && said.code() != "08P01")
+    let said = error
+        .as_database_error()
+        .and_then(|said| said.try_downcast_ref::<PgDatabaseError>());
+    is_lost(error)
+        && said.is_some_and(|said| said.severity() == PgSeverity::Error && said.code() != "08P01")
 }
 
 /// Whether tables, columns or types are not what they were when the statement was prepared: somebody changed
@@ -121,16 +171,34 @@ mod tests {
         let error = sqlx::Error::Io(std::io::Error::other("secret host name"));
         assert!(is_lost(&error));
         let why = "the connection was lost (other error)".to_owned();
-        assert_eq!(meaning(&error, "get_stuck"), StoreError::Unreachable { why });
+        assert_eq!(
+            meaning(&error, "get_stuck"),
+            StoreError::Unreachable { why }
+        );
     }
 
     #[test]
     fn a_missing_right_comes_with_its_grant() {
-        let told = |what: &str| with_grant(StoreError::Denied { what: what.to_owned() }, "on-call").to_string();
+        let told = |what: &str| {
+            with_grant(
+                StoreError::Denied {
+                    what: what.to_owned(),
+                },
+                "on-call",
+            )
+            .to_string()
+        };
         let table = told("get_stuck: permission denied for table Payments");
-        assert!(table.ends_with("GRANT SELECT ON \"Payments\" TO \"on-call\""), "{table}");
-        assert!(told("x: permission denied for schema shop").contains("GRANT USAGE ON SCHEMA shop TO"));
-        assert!(told("x: permission denied for function do_note").contains("GRANT unstuck_operator TO"));
+        assert!(
+            table.ends_with("GRANT SELECT ON \"Payments\" TO \"on-call\""),
+            "{table}"
+        );
+        assert!(
+            told("x: permission denied for schema shop").contains("GRANT USAGE ON SCHEMA shop TO")
+        );
+        assert!(
+            told("x: permission denied for function do_note").contains("GRANT unstuck_operator TO")
+        );
         assert!(!told("x: must be owner").contains("GRANT"));
     }
 }

@@ -49,7 +49,8 @@ const MOST_WORDS: usize = 2_000;
 const DEEPEST: usize = 12;
 
 /// Words of change that no read needs, not even as a name.
-const VERBS: &str = "CALL COPY DELETE DO EXECUTE INSERT INTO MERGE OPERATOR PREPARE SHARE TRUNCATE UPDATE";
+const VERBS: &str =
+    "CALL COPY DELETE DO EXECUTE INSERT INTO MERGE OPERATOR PREPARE SHARE TRUNCATE UPDATE";
 
 /// Reads a text of a mapping.
 ///
@@ -57,16 +58,27 @@ const VERBS: &str = "CALL COPY DELETE DO EXECUTE INSERT INTO MERGE OPERATOR PREP
 /// It is not one SELECT, condition or name, or holds what PostgreSQL could read in another way.
 pub fn read(form: Form, text: &str) -> Result<Passed, Refused> {
     // Texts stay as they are written, with their doubled quotes.
-    let tokens = Tokenizer::new(&PostgreSqlDialect {}, text).with_unescape(false).tokenize_with_location();
+    let tokens = Tokenizer::new(&PostgreSqlDialect {}, text)
+        .with_unescape(false)
+        .tokenize_with_location();
     let tokens = tokens.map_err(|error| refused(error.location, error.message))?;
     small_enough(&tokens)?;
-    let passed = Passed { text: joined(&tokens)?, calls: calls(&tokens) };
+    let passed = Passed {
+        text: joined(&tokens)?,
+        calls: calls(&tokens),
+    };
     parse(form, tokens)?;
     Ok(passed)
 }
 
 fn refused(at: Location, why: impl Into<String>) -> Refused {
-    Refused { at: Place { line: at.line.max(1), column: at.column.max(1) }, why: why.into() }
+    Refused {
+        at: Place {
+            line: at.line.max(1),
+            column: at.column.max(1),
+        },
+        why: why.into(),
+    }
 }
 
 fn small_enough(tokens: &[TokenWithSpan]) -> Result<(), Refused> {
@@ -94,14 +106,24 @@ fn joined(tokens: &[TokenWithSpan]) -> Result<String, Refused> {
         let wrong = |why: String| Err(refused(token.span.start, why));
         let comment = matches!(
             token.token,
-            Token::Whitespace(Whitespace::SingleLineComment { .. } | Whitespace::MultiLineComment(_))
+            Token::Whitespace(
+                Whitespace::SingleLineComment { .. } | Whitespace::MultiLineComment(_)
+            )
         );
-        let word = if comment { " ".to_owned() } else { token.token.to_string() };
+        let word = if comment {
+            " ".to_owned()
+        } else {
+            token.token.to_string()
+        };
         if let Some(why) = doubt(&token.token, &unquoted) {
             return wrong(why);
         }
         text.push_str(&word);
-        unquoted.push_str(if word.starts_with(['\'', '"']) { "''" } else { &word });
+        unquoted.push_str(if word.starts_with(['\'', '"']) {
+            "''"
+        } else {
+            &word
+        });
         if unquoted.ends_with("--") || unquoted.ends_with("/*") {
             return wrong("this would begin a comment: put a space between".to_owned());
         }
@@ -116,10 +138,13 @@ fn doubt(token: &Token, before: &str) -> Option<String> {
         return text.contains(['\\', '\0']).then(|| why.to_owned());
     }
     let Token::Word(word) = token else {
-        return (!is_plain(token)).then(|| format!("{token} is not understood here; a view can hold what this cannot"));
+        return (!is_plain(token))
+            .then(|| format!("{token} is not understood here; a view can hold what this cannot"));
     };
     if word.quote_style.is_some() {
-        return before.ends_with('&').then(|| "write the name itself, without U&".to_owned());
+        return before
+            .ends_with('&')
+            .then(|| "write the name itself, without U&".to_owned());
     }
     let word = word.value.to_uppercase();
     VERBS
@@ -129,29 +154,49 @@ fn doubt(token: &Token, before: &str) -> Option<String> {
 }
 
 /// What may stand between names, numbers and texts: no semicolon, no parameter, no operator of others.
-const MARKS: &str = ", . ( ) [ ] :: = <> < > <= >= + - * / % & | || && ~ ~* !~ !~* -> ->> #> #>> @> <@ ? =>";
+const MARKS: &str =
+    ", . ( ) [ ] :: = <> < > <= >= + - * / % & | || && ~ ~* !~ !~* -> ->> #> #>> @> <@ ? =>";
 
 fn is_plain(token: &Token) -> bool {
     let written = token.to_string();
-    matches!(token, Token::Number(_, false) | Token::Whitespace(_)) || MARKS.split(' ').any(|mark| mark == written)
+    matches!(token, Token::Number(_, false) | Token::Whitespace(_))
+        || MARKS.split(' ').any(|mark| mark == written)
 }
 
 /// Every name with a parenthesis after it, with its schema, as the catalogue spells them.
 fn calls(tokens: &[TokenWithSpan]) -> Vec<Call> {
-    let words: Vec<&TokenWithSpan> =
-        tokens.iter().filter(|token| !matches!(token.token, Token::Whitespace(_))).collect();
+    let words: Vec<&TokenWithSpan> = tokens
+        .iter()
+        .filter(|token| !matches!(token.token, Token::Whitespace(_)))
+        .collect();
     let name = |token: Option<&&TokenWithSpan>| {
-        let Token::Word(word) = &token?.token else { return None };
+        let Token::Word(word) = &token?.token else {
+            return None;
+        };
         let quoted = word.quote_style.is_some();
-        Some(if quoted { word.value.replace("\"\"", "\"") } else { word.value.to_lowercase() })
+        Some(if quoted {
+            word.value.replace("\"\"", "\"")
+        } else {
+            word.value.to_lowercase()
+        })
     };
     let mut calls = Vec::new();
-    for (nth, _) in words.iter().enumerate().filter(|(_, token)| token.token == Token::LParen) {
+    for (nth, _) in words
+        .iter()
+        .enumerate()
+        .filter(|(_, token)| token.token == Token::LParen)
+    {
         let before = |back: usize| nth.checked_sub(back).and_then(|at| words.get(at));
-        let (Some(called), Some(at)) = (name(before(1)), before(1)) else { continue };
+        let (Some(called), Some(at)) = (name(before(1)), before(1)) else {
+            continue;
+        };
         let qualified = before(2).is_some_and(|token| token.token == Token::Period);
         let schema = if qualified { name(before(3)) } else { None };
-        calls.push(Call { schema, name: called, at: refused(at.span.start, "").at });
+        calls.push(Call {
+            schema,
+            name: called,
+            at: refused(at.span.start, "").at,
+        });
     }
     calls
 }
@@ -162,18 +207,29 @@ fn parse(form: Form, tokens: Vec<TokenWithSpan>) -> Result<(), Refused> {
     let (parsed, wanted) = match form {
         Form::Select => (parser.parse_query().map(drop), "one SELECT"),
         Form::Condition => (parser.parse_expr().map(drop), "one condition"),
-        Form::Table => (parser.parse_object_name(false).map(drop), "the name of a table or view, or one SELECT"),
+        Form::Table => (
+            parser.parse_object_name(false).map(drop),
+            "the name of a table or view, or one SELECT",
+        ),
     };
     let at = parser.peek_token_ref();
     match parsed {
         Ok(()) if at.token == Token::EOF => Ok(()),
-        Ok(()) => Err(refused(at.span.start, format!("{} is too much: write {wanted}", at.token))),
-        Err(ParserError::RecursionLimitExceeded) => {
-            Err(refused(at.span.start, "this is too deep: make a view of it, and name the view"))
-        }
+        Ok(()) => Err(refused(
+            at.span.start,
+            format!("{} is too much: write {wanted}", at.token),
+        )),
+        Err(ParserError::RecursionLimitExceeded) => Err(refused(
+            at.span.start,
+            "this is too deep: make a view of it, and name the view",
+        )),
         Err(error) => {
             let said = error.to_string();
-            let said = said.trim_start_matches("sql parser error: ").split(" at Line").next().unwrap_or_default();
+            let said = said
+                .trim_start_matches("sql parser error: ")
+                .split(" at Line")
+                .next()
+                .unwrap_or_default();
             Err(refused(at.span.start, format!("{said}. Write {wanted}")))
         }
     }

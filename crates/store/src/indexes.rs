@@ -23,18 +23,40 @@ impl PgStore {
             None if is_remote => Ok(Vec::new()),
             None => of_reference(reading).await,
         };
-        self.at_desk(self.options.read_within, "the indexes", work).await
+        self.at_desk(self.options.read_within, "the indexes", work)
+            .await
     }
 }
 
 /// `indexes.sql` has a comment and a statement for each.
 async fn of_reference(reading: &mut Reading) -> Result<Vec<Index>, StoreError> {
-    let lines = library::text("reference/indexes.sql").unwrap_or_default().lines();
-    let all = lines.clone().zip(lines.skip(1)).filter_map(|(comment, statement)| {
-        let (definition, why) = (statement.strip_suffix(';')?.to_owned(), comment.strip_prefix("-- ")?.to_owned());
-        Some((statement.split_once(" CONCURRENTLY ")?.1.split(' ').next()?.to_owned(), Index { definition, why }))
-    });
+    let lines = library::text("reference/indexes.sql")
+        .unwrap_or_default()
+        .lines();
+    let all = lines
+        .clone()
+        .zip(lines.skip(1))
+        .filter_map(|(comment, statement)| {
+            let (definition, why) = (
+                statement.strip_suffix(';')?.to_owned(),
+                comment.strip_prefix("-- ")?.to_owned(),
+            );
+            Some((
+                statement
+                    .split_once(" CONCURRENTLY ")?
+                    .1
+                    .split(' ')
+                    .next()?
+                    .to_owned(),
+                Index { definition, why },
+            ))
+        });
     let (names, all): (Vec<String>, Vec<Index>) = all.unzip();
     let found: Vec<String> = reading.own(NAMED, &[Given::Texts(names.clone())]).await?;
-    Ok(names.iter().zip(all).filter(|(name, _)| !found.contains(name)).map(|(_, index)| index).collect())
+    Ok(names
+        .iter()
+        .zip(all)
+        .filter(|(name, _)| !found.contains(name))
+        .map(|(_, index)| index)
+        .collect())
 }

@@ -26,10 +26,18 @@ const ROLES: &str = "SELECT coalesce( \
         WHERE s.refclassid = 'pg_catalog.pg_authid'::regclass AND s.refobjid = to_regrole('unstuck_definer')::oid AND s.dbid NOT IN (0, d.oid))), \
     '')";
 
-const CITUS: &str = "SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus')";
+const CITUS: &str =
+    "SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus')";
 
 /// The roles of a script. No other word begins with one of them.
-const OWN_ROLES: &[&str] = &["definer", "books", "reader", "operator", "approver", "recoverer"];
+const OWN_ROLES: &[&str] = &[
+    "definer",
+    "books",
+    "reader",
+    "operator",
+    "approver",
+    "recoverer",
+];
 
 /// An install script, built in or made from a mapping. The console never runs it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,14 +55,27 @@ impl Script {
     #[must_use]
     pub fn with_roles(&self, suffix: &str) -> Self {
         let roles = OWN_ROLES.iter().map(|role| format!("unstuck_{role}"));
-        Self { text: roles.fold(self.text.clone(), |text, role| text.replace(&role, &format!("{role}{suffix}"))) }
+        Self {
+            text: roles.fold(self.text.clone(), |text, role| {
+                text.replace(&role, &format!("{role}{suffix}"))
+            }),
+        }
     }
 }
 
 /// The install script for the reference tables.
 pub fn script() -> Script {
     Script {
-        text: library::install(&["roles", "log", "evidence", "actions", "readers", "service", "settlement", "rights"]),
+        text: library::install(&[
+            "roles",
+            "log",
+            "evidence",
+            "actions",
+            "readers",
+            "service",
+            "settlement",
+            "rights",
+        ]),
     }
 }
 
@@ -79,7 +100,9 @@ where
     T: for<'r> Decode<'r, Postgres> + Type<Postgres> + Send + Unpin,
 {
     let mut session = options.open(INSTALLER).await?;
-    let asked = sqlx::query_scalar(question).fetch_one(&mut session.connection).await;
+    let asked = sqlx::query_scalar(question)
+        .fetch_one(&mut session.connection)
+        .await;
     session.close().await;
     asked.map_err(|error| meaning(&error, "install"))
 }
@@ -88,7 +111,11 @@ where
 ///
 /// # Errors
 /// No connection, or not the rights of the owner; nothing was applied then.
-pub async fn apply(options: &StoreOptions, script: &Script, environment: &Environment) -> Result<(), StoreError> {
+pub async fn apply(
+    options: &StoreOptions,
+    script: &Script,
+    environment: &Environment,
+) -> Result<(), StoreError> {
     const WHAT: &str = "install";
     // Not the console: whoever reads the server's log must be able to tell them apart.
     let mut session = options.open(INSTALLER).await?;
@@ -96,11 +123,14 @@ pub async fn apply(options: &StoreOptions, script: &Script, environment: &Enviro
     let work = async {
         connection.execute("BEGIN").await?;
         connection.execute(sqlx::raw_sql(scripted(script))).await?;
-        let name = sqlx::query(NAME).bind(&environment.name).bind(environment.kind.word());
+        let name = sqlx::query(NAME)
+            .bind(&environment.name)
+            .bind(environment.kind.word());
         name.execute(&mut *connection).await?;
         connection.execute("COMMIT").await
     };
-    work.await.map_err(|error| refused(&error).unwrap_or_else(|| meaning(&error, WHAT)))?;
+    work.await
+        .map_err(|error| refused(&error).unwrap_or_else(|| meaning(&error, WHAT)))?;
     session.close().await;
     Ok(())
 }
@@ -108,6 +138,10 @@ pub async fn apply(options: &StoreOptions, script: &Script, environment: &Enviro
 /// What the script itself says when it will not go on: its own sentence, with the way out.
 fn refused(error: &sqlx::Error) -> Option<StoreError> {
     let raised = sqlstate(error).as_deref() == Some("P0001");
-    let why = error.as_database_error().filter(|_| raised)?.message().to_owned();
+    let why = error
+        .as_database_error()
+        .filter(|_| raised)?
+        .message()
+        .to_owned();
     Some(StoreError::CannotAnswer { why })
 }

@@ -48,30 +48,49 @@ impl PgStore {
     /// Every object of schema `unstuck` with its hash.
     pub async fn installed(&self) -> Result<BTreeMap<String, String>, StoreError> {
         let work = async |reading: &mut Reading| {
-            let made =
-                if let Some(mapping) = &self.options.mapping { bodies(mapping, reading).await?.1 } else { vec![] };
+            let made = if let Some(mapping) = &self.options.mapping {
+                bodies(mapping, reading).await?.1
+            } else {
+                vec![]
+            };
             reading.own::<String>(PLAIN, &[]).await?;
-            reading.own::<(String, String)>(FOUND, &[Given::json(&BTreeMap::from_iter(made))]).await
+            reading
+                .own::<(String, String)>(FOUND, &[Given::json(&BTreeMap::from_iter(made))])
+                .await
         };
-        Ok(self.at_desk(self.options.audit_within, "schema unstuck", work).await?.into_iter().collect())
+        Ok(self
+            .at_desk(self.options.audit_within, "schema unstuck", work)
+            .await?
+            .into_iter()
+            .collect())
     }
 }
 
 fn listed(text: &str) -> BTreeMap<String, String> {
     let lines = text.lines().filter_map(|line| line.rsplit_once(' '));
-    lines.map(|(what, hash)| (what.to_owned(), hash.to_owned())).collect()
+    lines
+        .map(|(what, hash)| (what.to_owned(), hash.to_owned()))
+        .collect()
 }
 
 fn compare(listed: &BTreeMap<String, String>, found: &BTreeMap<String, String>) -> Vec<String> {
-    let gone = listed.iter().filter_map(|(what, hash)| match found.get(what) {
-        None => Some(format!("{what}: missing")),
-        Some(other) if other != hash => Some(format!("{what}: changed")),
-        Some(_) => None,
-    });
+    let gone = listed
+        .iter()
+        .filter_map(|(what, hash)| match found.get(what) {
+            None => Some(format!("{what}: missing")),
+            Some(other) if other != hash => Some(format!("{what}: changed")),
+            Some(_) => None,
+        });
     let more = found
         .keys()
         .filter(|what| !listed.contains_key(*what))
-        .map(|what| if what.starts_with("limit ") { what.clone() } else { format!("{what}: not of this version") });
+        .map(|what| {
+            if what.starts_with("limit ") {
+                what.clone()
+            } else {
+                format!("{what}: not of this version")
+            }
+        });
     gone.chain(more).collect()
 }
 
@@ -83,8 +102,9 @@ mod tests {
     fn what_differs_is_named_and_how() {
         let ours = listed("function a(text) 01\ntrigger t on x 02\ntable x 03\n");
         assert_eq!(compare(&ours, &ours), Vec::<String>::new());
-        let theirs =
-            listed("function a(text) 99\ntable x 03\nfunction b() 04\nlimit s is 0, and no row of the log says so 05");
+        let theirs = listed(
+            "function a(text) 99\ntable x 03\nfunction b() 04\nlimit s is 0, and no row of the log says so 05",
+        );
         assert_eq!(
             compare(&ours, &theirs),
             [

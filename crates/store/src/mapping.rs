@@ -32,7 +32,16 @@ pub struct Mapping {
 
 /// What the console knows questions about.
 #[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::EnumString, strum::IntoStaticStr, strum::VariantArray,
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    strum::EnumString,
+    strum::IntoStaticStr,
+    strum::VariantArray,
 )]
 #[strum(serialize_all = "snake_case")]
 pub enum Relation {
@@ -105,7 +114,10 @@ impl Relation {
     }
 
     pub fn words() -> Vec<&'static str> {
-        Self::VARIANTS.iter().map(|relation| relation.word()).collect()
+        Self::VARIANTS
+            .iter()
+            .map(|relation| relation.word())
+            .collect()
     }
 }
 
@@ -126,7 +138,10 @@ impl Source {
 impl Table {
     /// Whether it is a SELECT and no table or view.
     pub(crate) fn is_select(&self) -> bool {
-        self.from.trim_start().get(..6).is_some_and(|word| word.eq_ignore_ascii_case("select"))
+        self.from
+            .trim_start()
+            .get(..6)
+            .is_some_and(|word| word.eq_ignore_ascii_case("select"))
     }
 
     pub fn source(&self, role: &str) -> Option<&Source> {
@@ -153,11 +168,20 @@ impl Mapping {
     /// Rows with a status that nobody named may be stuck, and no signal counts them.
     pub(crate) fn doubts(&self) -> impl Iterator<Item = Doubt> {
         self.tables.values().filter_map(|table| {
-            let Placed { source, line } =
-                table.roles.get("not_named").filter(|role| !role.source.words().is_empty())?;
+            let Placed { source, line } = table
+                .roles
+                .get("not_named")
+                .filter(|role| !role.source.words().is_empty())?;
             Some(Doubt {
-                what: format!("What status {} of {} means is NOT KNOWN.", source.words().join(", "), table.from),
-                next: format!("{}:{line}: move each word from not_named to its state.", self.file),
+                what: format!(
+                    "What status {} of {} means is NOT KNOWN.",
+                    source.words().join(", "),
+                    table.from
+                ),
+                next: format!(
+                    "{}:{line}: move each word from not_named to its state.",
+                    self.file
+                ),
             })
         })
     }
@@ -165,23 +189,39 @@ impl Mapping {
     /// Names the provider of all payments, where no column says which it is.
     pub fn set_provider(&mut self, name: &str) {
         if let Some(payments) = self.tables.get_mut(&Relation::Payments) {
-            let only = Placed { source: Source::Value(name.to_owned()), line: payments.line };
+            let only = Placed {
+                source: Source::Value(name.to_owned()),
+                line: payments.line,
+            };
             payments.roles.entry("provider".to_owned()).or_insert(only);
         }
     }
 
     /// The line by which a console knows that schema `unstuck` is made from its own mapping: a hash over payments and keys.
     pub(crate) fn mark(&self) -> String {
-        let described = self.tables.iter().filter(|(relation, _)| !relation.is_only_watched()).map(|(_, table)| {
-            let roles: Vec<_> = table.roles.iter().map(|(role, placed)| (role, &placed.source)).collect();
-            format!("{} {roles:?}", table.from)
-        });
+        let described = self
+            .tables
+            .iter()
+            .filter(|(relation, _)| !relation.is_only_watched())
+            .map(|(_, table)| {
+                let roles: Vec<_> = table
+                    .roles
+                    .iter()
+                    .map(|(role, placed)| (role, &placed.source))
+                    .collect();
+                format!("{} {roles:?}", table.from)
+            });
         let described: Vec<String> = described.collect();
-        format!("-- mapping {}", guard::plan::hash_of(&described.iter().map(String::as_str).collect::<Vec<&str>>()))
+        format!(
+            "-- mapping {}",
+            guard::plan::hash_of(&described.iter().map(String::as_str).collect::<Vec<&str>>())
+        )
     }
 
     /// Whether the payment row carries its own idempotency key.
     pub fn key_is_on_payment(&self) -> bool {
-        self.tables.get(&Relation::IdempotencyKeys).is_some_and(|table| table.from == SAME_ROW)
+        self.tables
+            .get(&Relation::IdempotencyKeys)
+            .is_some_and(|table| table.from == SAME_ROW)
     }
 }

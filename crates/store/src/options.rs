@@ -78,8 +78,12 @@ impl StoreOptions {
     pub(super) async fn open(&self, application: &str) -> Result<Session, StoreError> {
         match &self.server {
             // Boxed: everything that ever connects would carry its size.
-            Server::Address(address) => Box::pin(address.open(application, self.connect_within)).await,
-            Server::Options(options) => Box::pin(address::open(options, application, self.connect_within)).await,
+            Server::Address(address) => {
+                Box::pin(address.open(application, self.connect_within)).await
+            }
+            Server::Options(options) => {
+                Box::pin(address::open(options, application, self.connect_within)).await
+            }
         }
     }
 
@@ -105,6 +109,8 @@ impl StoreOptions {
 impl std::fmt::Debug for StoreOptions {
     /// Without the server: its options hold the password.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("StoreOptions").field("pooling", &self.pooling).finish_non_exhaustive()
+        f.debug_struct("StoreOptions")
+            .field("pooling", &self.pooling)
+            .finish_non_exhaustive()
     }
 }

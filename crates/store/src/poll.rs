@@ -92,16 +92,29 @@ pub(super) async fn poll(
     let (began, db_now, profile) = (clock(), asking.reading.now, &asking.bound.profile);
     let doubt::Doubts { behind, mut doubts } = doubt::read(books, asking).await;
     doubts.extend(options.mapping.iter().flat_map(|mapping| mapping.doubts()));
-    let limits = [options.policy.stuck_after.0, options.policy.rules.outbox_limit_s.unwrap_or(60)].map(Given::int);
-    let counted = asking.ask(Question::Pulse, &limits).await.map(|lines| rows::pulses(&lines));
-    let at_risk = counted.as_ref().ok().and_then(|(_, at_risk)| at_risk.clone());
+    let limits = [
+        options.policy.stuck_after.0,
+        options.policy.rules.outbox_limit_s.unwrap_or(60),
+    ]
+    .map(Given::int);
+    let counted = asking
+        .ask(Question::Pulse, &limits)
+        .await
+        .map(|lines| rows::pulses(&lines));
+    let at_risk = counted
+        .as_ref()
+        .ok()
+        .and_then(|(_, at_risk)| at_risk.clone());
     let mut pulse = asking.answer(counted.map(|(pulse, _)| pulse));
     let (later, page) = match locked(books).attention {
         Attention::Close => (Duration::ZERO, options.page),
         Attention::Unattended => (UNATTENDED, options.page),
         Attention::Distant => (DISTANT, SHORT),
     };
-    let last = state.lists.take().filter(|last| clock() < last.due + later && last.page == page);
+    let last = state
+        .lists
+        .take()
+        .filter(|last| clock() < last.due + later && last.page == page);
     let lists = lists(asking, last, &pulse, options.policy.stuck_after, page).await;
     let Lists { stuck, unknown, .. } = state.lists.insert(lists).clone();
     let rates = rates::tail(asking, books).await;
@@ -112,20 +125,55 @@ pub(super) async fn poll(
     };
     state.slow = Some((due, slow.clone()));
     if let (Some(_), Answer::Known { value: pulse, .. }) = (&options.mapping, &mut pulse) {
-        pulse.extend(slow.handed_over.value().map(|listed| escalated(listed, options.page)));
+        pulse.extend(
+            slow.handed_over
+                .value()
+                .map(|listed| escalated(listed, options.page)),
+        );
     }
     rules::windows(&options.policy.rules, asking, books).await;
-    let rules = locked(books).rules.reports(&profile.rules, &profile.rules_off, &options.policy.rules);
+    let rules =
+        locked(books)
+            .rules
+            .reports(&profile.rules, &profile.rules_off, &options.policy.rules);
     let millis = u64::try_from(clock().duration_since(began).as_millis()).unwrap_or(u64::MAX);
-    let (cost, signals_off) = (Cost { queries: asking.reading.asked, millis }, profile.signals_off.clone());
-    Snapshot { db_now, behind, doubts, pulse, signals_off, at_risk, stuck, unknown, rates, rules, cost, ..slow }
+    let (cost, signals_off) = (
+        Cost {
+            queries: asking.reading.asked,
+            millis,
+        },
+        profile.signals_off.clone(),
+    );
+    Snapshot {
+        db_now,
+        behind,
+        doubts,
+        pulse,
+        signals_off,
+        at_risk,
+        stuck,
+        unknown,
+        rates,
+        rules,
+        cost,
+        ..slow
+    }
 }
 
 /// Over a mapping, what was escalated is counted on its list.
 fn escalated(listed: &[HandedOver], page: i64) -> Pulse {
     let many = u64::try_from(listed.len()).unwrap_or(u64::MAX);
-    let count = if many < page.unsigned_abs() { Count::Exactly(many) } else { Count::MoreThan(many.saturating_sub(1)) };
-    Pulse { signal: Signal::HandedOver, count, money: Totals::default(), oldest: listed.iter().map(|one| one.at).min() }
+    let count = if many < page.unsigned_abs() {
+        Count::Exactly(many)
+    } else {
+        Count::MoreThan(many.saturating_sub(1))
+    };
+    Pulse {
+        signal: Signal::HandedOver,
+        count,
+        money: Totals::default(),
+        oldest: listed.iter().map(|one| one.at).min(),
+    }
 }
 
 /// Reads the lists when a signal changed, when the signals are not known, and when there are no `last` ones.
@@ -137,15 +185,24 @@ async fn lists(
     page: i64,
 ) -> Lists {
     // The oldest transaction is another one all the time.
-    let signals = pulse.value().into_iter().flatten().filter(|one| one.signal != Signal::Xmin);
+    let signals = pulse
+        .value()
+        .into_iter()
+        .flatten()
+        .filter(|one| one.signal != Signal::Xmin);
     let signals: Vec<Pulse> = signals.cloned().collect();
     if let Some(last) = last.filter(|last| !signals.is_empty() && last.signals == signals) {
         return last;
     }
     let began = clock();
-    let stuck = asking.panel(Question::Stuck, &[Given::int(late.0), Given::Int(page)]).await;
+    let stuck = asking
+        .panel(Question::Stuck, &[Given::int(late.0), Given::Int(page)])
+        .await;
     let unknown = asking.panel(Question::Unknown, &[Given::Int(page)]).await;
-    let rest = clock().duration_since(began).saturating_mul(1_000).clamp(SAME_LISTS, SAME_LISTS * 3);
+    let rest = clock()
+        .duration_since(began)
+        .saturating_mul(1_000)
+        .clamp(SAME_LISTS, SAME_LISTS * 3);
     let failed = stuck.unanswered().or(unknown.unanswered()).is_some();
     Lists {
         due: if failed { began } else { began + rest },
@@ -157,9 +214,16 @@ async fn lists(
 }
 
 /// The reports and what is open of them: known together or not at all.
-async fn reconciliation(asking: &mut Asking<'_>, page: &[Given]) -> Result<Reconciliation, StoreError> {
+async fn reconciliation(
+    asking: &mut Asking<'_>,
+    page: &[Given],
+) -> Result<Reconciliation, StoreError> {
     let reports = asking.ask(Question::Reports, page).await?;
-    let breaks = if reports.is_empty() { Vec::new() } else { asking.ask(Question::Breaks, page).await? };
+    let breaks = if reports.is_empty() {
+        Vec::new()
+    } else {
+        asking.ask(Question::Breaks, page).await?
+    };
     Ok(Reconciliation { reports, breaks })
 }
 
@@ -172,14 +236,22 @@ async fn slow_panels(asking: &mut Asking<'_>, options: &StoreOptions) -> Snapsho
     Snapshot {
         recoverer: asking.answer(recoverer),
         reconciliation: asking.answer(reconciliation),
-        providers: asking.panel(Question::Providers, &back(PROVIDERS_BACK)).await,
-        offenders: asking.panel(Question::Offenders, &back(OFFENDERS_BACK)).await,
+        providers: asking
+            .panel(Question::Providers, &back(PROVIDERS_BACK))
+            .await,
+        offenders: asking
+            .panel(Question::Offenders, &back(OFFENDERS_BACK))
+            .await,
         changes: asking.panel(Question::Changes, &back(CHANGES_BACK)).await,
         log: asking.panel(Question::Log, &short).await,
         approvals: asking.panel(Question::Approvals, &short).await,
         resumes: asking.panel(Question::Requests, &short).await,
         handed_over: asking.panel(Question::HandedOver, page).await,
-        remarks: options.mapping.iter().filter_map(|mapping| mapping.guesses()).collect(),
+        remarks: options
+            .mapping
+            .iter()
+            .filter_map(|mapping| mapping.guesses())
+            .collect(),
         ..Snapshot::default()
     }
 }

@@ -44,7 +44,9 @@ struct Known {
 
 impl std::fmt::Debug for PgStore {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("PgStore").field("options", &self.options).finish_non_exhaustive()
+        f.debug_struct("PgStore")
+            .field("options", &self.options)
+            .finish_non_exhaustive()
     }
 }
 
@@ -95,7 +97,9 @@ impl PgStore {
             reading.fit = Fit::Fine;
             bound
         };
-        let bound = self.read(&mut line, Plans::AsNeeded, time, "looking around", look).await;
+        let bound = self
+            .read(&mut line, Plans::AsNeeded, time, "looking around", look)
+            .await;
         if let Some(line) = line {
             line.close().await;
         }
@@ -104,13 +108,19 @@ impl PgStore {
 
     fn learn(&self, bound: Bound) -> Arc<Bound> {
         let bound = Arc::new(bound);
-        *locked(&self.bound) = Some(Known { looked: clock(), bound: Arc::clone(&bound), used: false });
+        *locked(&self.bound) = Some(Known {
+            looked: clock(),
+            bound: Arc::clone(&bound),
+            used: false,
+        });
         bound
     }
 
     /// What is known of the database, and since when.
     pub(super) fn known(&self) -> Option<(Instant, Arc<Bound>)> {
-        locked(&self.bound).as_ref().map(|known| (known.looked, Arc::clone(&known.bound)))
+        locked(&self.bound)
+            .as_ref()
+            .map(|known| (known.looked, Arc::clone(&known.bound)))
     }
 
     /// What is known, or else is learned now.
@@ -128,14 +138,23 @@ impl PgStore {
             return Ok(Arc::clone(&known.bound));
         }
         let look = async |reading: &mut Reading| connect::glance(&self.options, reading).await;
-        Ok(self.learn(line.read(&self.options, self.options.connect_within, "looking around", look).await?))
+        Ok(self.learn(
+            line.read(
+                &self.options,
+                self.options.connect_within,
+                "looking around",
+                look,
+            )
+            .await?,
+        ))
     }
 
     /// A connection to keep. After a statement that no longer fits the tables, everything is looked at anew with the
     /// next question, and what then does not fit is named; not more often than every few seconds.
     fn kept(&self, line: Reading) -> Option<Reading> {
         let mut known = locked(&self.bound);
-        let is_old = |known: &Known| clock().duration_since(known.looked) >= self.options.look_again;
+        let is_old =
+            |known: &Known| clock().duration_since(known.looked) >= self.options.look_again;
         if line.fit == Fit::InDoubt && known.as_ref().is_none_or(is_old) {
             *known = None;
             return None;
@@ -146,7 +165,8 @@ impl PgStore {
     /// Polls once: one read-only transaction.
     pub async fn poll(&self) -> Result<Snapshot, StoreError> {
         let polled = self.poll_on_own_line().await;
-        self.polls.send_replace(Some(polled.as_ref().map(drop).map_err(Clone::clone)));
+        self.polls
+            .send_replace(Some(polled.as_ref().map(drop).map_err(Clone::clone)));
         polled
     }
 
@@ -173,21 +193,33 @@ impl PgStore {
 
     async fn poll_on_own_line(&self) -> Result<Snapshot, StoreError> {
         let mut polling = self.polling.lock().await;
-        let (mut line, mut state, bound) = if let Some(((line, state), (_, bound))) = polling.take().zip(self.known()) {
-            (line, state, bound)
-        } else {
-            let mut line = Reading::open(&self.options, Plans::Kept).await?;
-            let bound = self.bound_anew(&mut line).await?;
-            locked(&self.books).begin_again();
-            (line, PollState::default(), bound)
-        };
+        let (mut line, mut state, bound) =
+            if let Some(((line, state), (_, bound))) = polling.take().zip(self.known()) {
+                (line, state, bound)
+            } else {
+                let mut line = Reading::open(&self.options, Plans::Kept).await?;
+                let bound = self.bound_anew(&mut line).await?;
+                locked(&self.books).begin_again();
+                (line, PollState::default(), bound)
+            };
         if let Some(known) = locked(&self.bound).as_mut() {
             known.used = true;
         }
         let work = async |reading: &mut Reading| {
-            Ok(poll::poll(&self.options, &mut state, &self.books, &mut Asking { bound: &bound, reading }).await)
+            Ok(poll::poll(
+                &self.options,
+                &mut state,
+                &self.books,
+                &mut Asking {
+                    bound: &bound,
+                    reading,
+                },
+            )
+            .await)
         };
-        let polled = line.read(&self.options, self.options.poll_within, "the poll", work).await;
+        let polled = line
+            .read(&self.options, self.options.poll_within, "the poll", work)
+            .await;
         *polling = self.kept(line).map(|line| (line, state));
         polled
     }
@@ -201,14 +233,21 @@ impl PgStore {
         what: &str,
         work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        let opened = if let Some(line) = kept.take() { Ok(line) } else { Reading::open(&self.options, plans).await };
+        let opened = if let Some(line) = kept.take() {
+            Ok(line)
+        } else {
+            Reading::open(&self.options, plans).await
+        };
         match opened {
             Ok(mut line) => {
                 let read = line.read(&self.options, time, what, work).await;
                 *kept = self.kept(line);
                 read
             }
-            Err(why @ StoreError::Unreachable { .. }) => self.between_polls(time, what, work).await.unwrap_or(Err(why)),
+            Err(why @ StoreError::Unreachable { .. }) => self
+                .between_polls(time, what, work)
+                .await
+                .unwrap_or(Err(why)),
             Err(why) => Err(why),
         }
     }
@@ -238,15 +277,25 @@ impl PgStore {
         if let Some(mut line) = desk.take() {
             *desk = line.is_alive().await.then_some(line);
         }
-        self.read(&mut desk, Plans::AsNeeded, time, what, work).await
+        self.read(&mut desk, Plans::AsNeeded, time, what, work)
+            .await
     }
 
     /// Asks one question for a person. Returns its rows and the database's time.
-    pub(super) async fn ask<T: Field>(&self, question: Question, given: &[Given]) -> Result<Rows<T>, StoreError> {
+    pub(super) async fn ask<T: Field>(
+        &self,
+        question: Question,
+        given: &[Given],
+    ) -> Result<Rows<T>, StoreError> {
         let bound = self.bound().await?;
         let checked = bound.profile.question(question)?;
-        let time = if question == Question::Chain { self.options.audit_within } else { self.options.read_within };
-        let ask = async |reading: &mut Reading| Ok((reading.ask(checked, given).await?, reading.now));
+        let time = if question == Question::Chain {
+            self.options.audit_within
+        } else {
+            self.options.read_within
+        };
+        let ask =
+            async |reading: &mut Reading| Ok((reading.ask(checked, given).await?, reading.now));
         self.at_desk(time, question.word(), ask).await
     }
 }

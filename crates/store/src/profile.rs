@@ -16,7 +16,8 @@ use payments::rule::Rule;
 use triage::case::OrderPaid;
 
 /// What is said of everything that only schema `unstuck` can answer.
-pub(super) const NOT_INSTALLED: &str = "This database has no schema unstuck. See: unstuck install --print";
+pub(super) const NOT_INSTALLED: &str =
+    "This database has no schema unstuck. See: unstuck install --print";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RuleFile {
@@ -52,8 +53,14 @@ pub enum Installed {
 
 /// The tables and columns that the reference schema is recognised by.
 pub(super) const RECOGNISED_BY: &[(&str, &str)] = &[
-    ("idempotency_keys", "scope key fingerprint status recovery_point locked_until locked_by attempt response_code"),
-    ("payments", "id order_id scope key status amount currency provider_ref"),
+    (
+        "idempotency_keys",
+        "scope key fingerprint status recovery_point locked_until locked_by attempt response_code",
+    ),
+    (
+        "payments",
+        "id order_id scope key status amount currency provider_ref",
+    ),
     ("payment_transitions", "to_status"),
     ("provider_calls", "provider_key"),
     ("api_requests", "replayed"),
@@ -83,8 +90,10 @@ pub struct Profile {
 impl Profile {
     /// The questions over the reference tables. All databases share their texts.
     pub fn reference(installed: Installed) -> Self {
-        static WITH: LazyLock<Profile> = LazyLock::new(|| Profile::new(Tables::Reference, Installed::Yes));
-        static WITHOUT: LazyLock<Profile> = LazyLock::new(|| Profile::new(Tables::Reference, Installed::No));
+        static WITH: LazyLock<Profile> =
+            LazyLock::new(|| Profile::new(Tables::Reference, Installed::Yes));
+        static WITHOUT: LazyLock<Profile> =
+            LazyLock::new(|| Profile::new(Tables::Reference, Installed::No));
         match installed {
             Installed::Yes => WITH.clone(),
             Installed::Notes => Self::new(Tables::Reference, installed),
@@ -94,32 +103,70 @@ impl Profile {
 
     /// Writes down what answers every question and rule, or why nothing does.
     pub(super) fn new(tables: Tables<'_>, installed: Installed) -> Self {
-        let answer = |question: Question| tables.fill(&format!("questions/{}.sql", question.word()), installed);
+        let answer = |question: Question| {
+            tables.fill(&format!("questions/{}.sql", question.word()), installed)
+        };
         let (mut rules, mut rules_off) = (Vec::new(), Vec::new());
         for (file, text) in library::rules() {
-            let Some((rule, needs, proof)) = header::parse(file, text) else { continue };
+            let Some((rule, needs, proof)) = header::parse(file, text) else {
+                continue;
+            };
             match tables.fill(file, installed) {
-                Ok(checked) => rules.push(RuleFile { rule, needs, checked, proof, unfit: None }),
+                Ok(checked) => rules.push(RuleFile {
+                    rule,
+                    needs,
+                    checked,
+                    proof,
+                    unfit: None,
+                }),
                 Err(why) => rules_off.push((rule, why)),
             }
         }
-        let lack = if installed == Installed::Notes { calls::CITUS.1 } else { NOT_INSTALLED };
+        let lack = if installed == Installed::Notes {
+            calls::CITUS.1
+        } else {
+            NOT_INSTALLED
+        };
         let statement = |question: Question| match answer(question) {
-            Ok(_) if installed < question.needs() => Err(StoreError::CannotAnswer { why: lack.to_owned() }),
+            Ok(_) if installed < question.needs() => Err(StoreError::CannotAnswer {
+                why: lack.to_owned(),
+            }),
             answer => answer.map_err(|why| StoreError::CannotAnswer { why }),
         };
-        let questions = Question::all().map(|question| (question, statement(question))).collect();
-        let signals_off =
-            (installed == Installed::No).then(|| (Signal::HandedOver, lack.to_owned())).into_iter().collect();
+        let questions = Question::all()
+            .map(|question| (question, statement(question)))
+            .collect();
+        let signals_off = (installed == Installed::No)
+            .then(|| (Signal::HandedOver, lack.to_owned()))
+            .into_iter()
+            .collect();
         let (name, order_paid) = ("reference".to_owned(), OrderPaid::Once);
-        let tables = RECOGNISED_BY.iter().map(|(table, _)| *table).chain(["payment_attempts", "service_events"]);
+        let tables = RECOGNISED_BY
+            .iter()
+            .map(|(table, _)| *table)
+            .chain(["payment_attempts", "service_events"]);
         let tables = tables.map(str::to_owned).collect();
-        Self { name, tables, rules, rules_off, order_paid, calls_off: None, signals_off, questions }
+        Self {
+            name,
+            tables,
+            rules,
+            rules_off,
+            order_paid,
+            calls_off: None,
+            signals_off,
+            questions,
+        }
     }
 
     /// The query that answers, or the reason why there is none.
     pub fn question(&self, question: Question) -> Result<&Checked, StoreError> {
-        let none = || StoreError::CannotAnswer { why: "nothing can be looked for without a cause".to_owned() };
-        self.questions.get(&question).ok_or_else(none)?.as_ref().map_err(Clone::clone)
+        let none = || StoreError::CannotAnswer {
+            why: "nothing can be looked for without a cause".to_owned(),
+        };
+        self.questions
+            .get(&question)
+            .ok_or_else(none)?
+            .as_ref()
+            .map_err(Clone::clone)
     }
 }

@@ -6,7 +6,9 @@ use super::profile::Installed;
 use triage::verdict::Cause;
 
 /// A question the console knows. `<word>.sql` asks it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::EnumIter, strum::IntoStaticStr)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::EnumIter, strum::IntoStaticStr,
+)]
 #[strum(serialize_all = "snake_case", prefix = "get_")]
 pub enum Question {
     /// One line per signal and currency.
@@ -65,16 +67,28 @@ impl Question {
 
     /// The name of its file, without `.sql`.
     pub fn word(self) -> &'static str {
-        if let Self::Others(cause) = self { cause.question() } else { self.into() }
+        if let Self::Others(cause) = self {
+            cause.question()
+        } else {
+            self.into()
+        }
     }
 
     /// How much of schema `unstuck` it reads.
     pub(super) fn needs(self) -> Installed {
-        if matches!(self, Self::Reports | Self::Breaks | Self::Approvals | Self::Requests) {
+        if matches!(
+            self,
+            Self::Reports | Self::Breaks | Self::Approvals | Self::Requests
+        ) {
             Installed::Yes
         } else if matches!(
             self,
-            Self::Evidence | Self::Log | Self::Chain | Self::Outcome | Self::Environment | Self::HandedOver
+            Self::Evidence
+                | Self::Log
+                | Self::Chain
+                | Self::Outcome
+                | Self::Environment
+                | Self::HandedOver
         ) {
             Installed::Notes
         } else {

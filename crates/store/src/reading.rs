@@ -73,7 +73,11 @@ impl Given {
 
     /// A record, and how many rows about it at most.
     pub(super) fn record(id: &RecordId, most: i64) -> [Self; 3] {
-        [Self::Text(id.scope.as_str().to_owned()), Self::Text(id.key.as_str().to_owned()), Self::Int(most)]
+        [
+            Self::Text(id.scope.as_str().to_owned()),
+            Self::Text(id.key.as_str().to_owned()),
+            Self::Int(most),
+        ]
     }
 }
 
@@ -135,15 +139,37 @@ pub(super) struct Reading {
 impl Reading {
     pub(super) async fn open(options: &StoreOptions, plans: Plans) -> Result<Self, StoreError> {
         // Nobody has seen the plans over a team's own tables.
-        let plans = if options.mapping.is_some() { Plans::AsNeeded } else { plans };
+        let plans = if options.mapping.is_some() {
+            Plans::AsNeeded
+        } else {
+            plans
+        };
         let (session, limit, now) = (open(options).await?, Duration::ZERO, DateTime::UNIX_EPOCH);
-        Ok(Self { session, pid: None, deadline: clock(), limit, now, asked: 0, fit: Fit::Fine, plans, lost: None })
+        Ok(Self {
+            session,
+            pid: None,
+            deadline: clock(),
+            limit,
+            now,
+            asked: 0,
+            fit: Fit::Fine,
+            plans,
+            lost: None,
+        })
     }
 
     /// Whether the server still answers.
     pub(super) async fn is_alive(&mut self) -> bool {
         let asking = self.session.connection.execute("SELECT 1");
-        matches!(step("alive", "", tokio::time::timeout(Duration::from_secs(1), asking)).await, Ok(Ok(_)))
+        matches!(
+            step(
+                "alive",
+                "",
+                tokio::time::timeout(Duration::from_secs(1), asking)
+            )
+            .await,
+            Ok(Ok(_))
+        )
     }
 
     pub(super) async fn close(self) {
@@ -163,7 +189,9 @@ impl Reading {
         // The server's own limit comes first; ours is for a server that does not answer at all.
         let patience = self.deadline + Duration::from_millis(500);
         let working = async {
-            self.start().await.map_err(|error| self.lose(&error, what))?;
+            self.start()
+                .await
+                .map_err(|error| self.lose(&error, what))?;
             let result = work(self).await;
             self.lost()?;
             let ended = step("end", "reading", self.session.connection.execute("COMMIT")).await;
@@ -174,7 +202,12 @@ impl Reading {
             return result;
         }
         self.stop(options).await;
-        Err(self.lost.insert(StoreError::TimedOut { what: format!("{what}: the server does not answer") }).clone())
+        Err(self
+            .lost
+            .insert(StoreError::TimedOut {
+                what: format!("{what}: the server does not answer"),
+            })
+            .clone())
     }
 
     /// Stops what the server still does for us, from a second connection.
@@ -182,12 +215,27 @@ impl Reading {
         let Some(pid) = self.pid else { return };
         let cancelling = async {
             let mut other = options.open(APPLICATION).await?;
-            let cancel = sqlx::query(CANCEL).persistent(false).bind(pid).execute(&mut other.connection).await;
+            let cancel = sqlx::query(CANCEL)
+                .persistent(false)
+                .bind(pid)
+                .execute(&mut other.connection)
+                .await;
             other.close().await;
-            cancel.map(drop).map_err(|error| meaning(&error, "cancelling"))
+            cancel
+                .map(drop)
+                .map_err(|error| meaning(&error, "cancelling"))
         };
-        let cancelled = step("cancel", "", tokio::time::timeout(Duration::from_secs(2), cancelling)).await;
-        tracing::warn!(pid, ?cancelled, "the server did not stop our statement by itself");
+        let cancelled = step(
+            "cancel",
+            "",
+            tokio::time::timeout(Duration::from_secs(2), cancelling),
+        )
+        .await;
+        tracing::warn!(
+            pid,
+            ?cancelled,
+            "the server did not stop our statement by itself"
+        );
     }
 
     /// Starts the transaction. One statement gets two thirds of the time, so that a slow one leaves some to the others.
@@ -195,9 +243,21 @@ impl Reading {
         self.pid = None;
         step("begin", "reading", self.session.connection.execute(BEGIN)).await?;
         self.limit = left(self.deadline).mul_f64(2.0 / 3.0);
-        let plans = if self.plans == Plans::Kept { "force_generic_plan" } else { "auto" };
-        let first = sqlx::query(FIRST).persistent(self.keeps_statements()).bind(limit(self.limit)).bind(plans);
-        let row = step("first", "reading", first.fetch_one(&mut self.session.connection)).await?;
+        let plans = if self.plans == Plans::Kept {
+            "force_generic_plan"
+        } else {
+            "auto"
+        };
+        let first = sqlx::query(FIRST)
+            .persistent(self.keeps_statements())
+            .bind(limit(self.limit))
+            .bind(plans);
+        let row = step(
+            "first",
+            "reading",
+            first.fetch_one(&mut self.session.connection),
+        )
+        .await?;
         self.asked = self.asked.saturating_add(1);
         (self.pid, self.now) = (row.try_get("pid")?, row.try_get("now")?);
         Ok(())
@@ -215,13 +275,23 @@ impl Reading {
     /// Asks one question. A failure concerns this question only, unless the connection went away.
     ///
     /// One row that cannot be read fails all of them: a list with a hole looks like a list without.
-    pub(super) async fn ask<T: Field>(&mut self, checked: &Checked, given: &[Given]) -> Result<Vec<T>, StoreError> {
+    pub(super) async fn ask<T: Field>(
+        &mut self,
+        checked: &Checked,
+        given: &[Given],
+    ) -> Result<Vec<T>, StoreError> {
         self.fetch(checked, given, Asked::Often).await
     }
 
-    async fn fetch<T: Field>(&mut self, checked: &Checked, given: &[Given], how: Asked) -> Result<Vec<T>, StoreError> {
+    async fn fetch<T: Field>(
+        &mut self,
+        checked: &Checked,
+        given: &[Given],
+        how: Asked,
+    ) -> Result<Vec<T>, StoreError> {
         let what = checked.file();
-        let mut query = sqlx::query(vouched(checked)).persistent(how == Asked::Often && self.keeps_statements());
+        let mut query = sqlx::query(vouched(checked))
+            .persistent(how == Asked::Often && self.keeps_statements());
         for nth in 0..usize::from(checked.parameters()) {
             query = match given.get(nth) {
                 Some(Given::Int(number)) => query.bind(number),
@@ -237,15 +307,25 @@ impl Reading {
         match step("ask", what, query.fetch_all(&mut self.session.connection)).await {
             Ok(rows) => {
                 let mut read = Vec::with_capacity(rows.len());
-                rows.iter().try_for_each(|row| Reader::new(what, row).nth(0).map(|one| read.push(one))).and(Ok(read))
+                rows.iter()
+                    .try_for_each(|row| Reader::new(what, row).nth(0).map(|one| read.push(one)))
+                    .and(Ok(read))
             }
             Err(error) => Err(self.undo(&error, checked).await),
         }
     }
 
     /// Asks the server about itself, with a statement that is a literal of ours.
-    pub(super) async fn own<T: Field>(&mut self, sql: &'static str, given: &[Given]) -> Result<Vec<T>, StoreError> {
-        self.ask(&Checked::written("the catalogue", sql.to_owned(), sql), given).await
+    pub(super) async fn own<T: Field>(
+        &mut self,
+        sql: &'static str,
+        given: &[Given],
+    ) -> Result<Vec<T>, StoreError> {
+        self.ask(
+            &Checked::written("the catalogue", sql.to_owned(), sql),
+            given,
+        )
+        .await
     }
 
     /// Lets the server plan a question: then it looks up every name in it, and our right to read each table.
@@ -258,20 +338,39 @@ impl Reading {
         let what = checked.file();
         let statement = loop {
             self.ready(what).await?;
-            match step("prepare", what, self.session.connection.prepare(vouched(checked))).await {
+            match step(
+                "prepare",
+                what,
+                self.session.connection.prepare(vouched(checked)),
+            )
+            .await
+            {
                 Ok(statement) => break statement,
                 // Behind a pooler somebody else has a statement of that name; the driver's next name is another.
-                Err(error) if sqlstate(&error).as_deref() == Some("42P05") => drop(self.undo(&error, checked).await),
+                Err(error) if sqlstate(&error).as_deref() == Some("42P05") => {
+                    drop(self.undo(&error, checked).await)
+                }
                 Err(error) => return Err(self.undo(&error, checked).await),
             }
         };
         // Others get the server connection after us: the name that preparing gave is taken back.
         if !self.keeps_statements() {
-            let forgetting = step("forget", what, self.session.connection.clear_cached_statements());
+            let forgetting = step(
+                "forget",
+                what,
+                self.session.connection.clear_cached_statements(),
+            );
             forgetting.await.map_err(|error| self.lose(&error, what))?;
         }
         let columns = statement.columns().iter();
-        Ok(columns.map(|column| (column.name().to_owned(), column.type_info().name().to_ascii_lowercase())).collect())
+        Ok(columns
+            .map(|column| {
+                (
+                    column.name().to_owned(),
+                    column.type_info().name().to_ascii_lowercase(),
+                )
+            })
+            .collect())
     }
 
     /// Makes sure that the next statement ends in time.
@@ -279,10 +378,14 @@ impl Reading {
         self.lost()?;
         let left = left(self.deadline);
         if left.is_zero() {
-            return Err(StoreError::TimedOut { what: format!("{what}: the time was used up before it was asked") });
+            return Err(StoreError::TimedOut {
+                what: format!("{what}: the time was used up before it was asked"),
+            });
         }
         if self.limit > left.saturating_add(SLACK) {
-            let time = sqlx::query(TIME_LEFT).persistent(self.keeps_statements()).bind(limit(left));
+            let time = sqlx::query(TIME_LEFT)
+                .persistent(self.keeps_statements())
+                .bind(limit(left));
             let told = step("time", what, time.execute(&mut self.session.connection)).await;
             told.map_err(|error| self.lose(&error, what))?;
             self.limit = left;
@@ -305,11 +408,20 @@ impl Reading {
             if sqlstate(error).as_deref() != Some("55P03") {
                 return Ok(None::<String>);
             }
-            let locker = sqlx::query_scalar(LOCKER).persistent(false).bind(checked.sql());
-            step("ask", "the locks", locker.fetch_optional(&mut self.session.connection)).await
+            let locker = sqlx::query_scalar(LOCKER)
+                .persistent(false)
+                .bind(checked.sql());
+            step(
+                "ask",
+                "the locks",
+                locker.fetch_optional(&mut self.session.connection),
+            )
+            .await
         };
         match again.await {
-            Ok(Some(who)) => StoreError::TimedOut { what: format!("{what}: somebody holds a lock on the table {who}") },
+            Ok(Some(who)) => StoreError::TimedOut {
+                what: format!("{what}: somebody holds a lock on the table {who}"),
+            },
             Ok(None) => with_grant(meaning(error, what), &self.session.role),
             Err(error) => self.lose(&error, what),
         }
@@ -323,7 +435,9 @@ impl Reading {
 
 /// The row of a question that always has one.
 pub(super) fn only<T>(rows: Vec<T>) -> Result<T, StoreError> {
-    let why = || StoreError::Unreachable { why: "it gave no row where there always is one".to_owned() };
+    let why = || StoreError::Unreachable {
+        why: "it gave no row where there always is one".to_owned(),
+    };
     rows.into_iter().next().ok_or_else(why)
 }
 

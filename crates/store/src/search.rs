@@ -46,7 +46,12 @@ impl PgStore {
     async fn by_amount(&self, paid: &Paid) -> Result<Vec<Candidate>, StoreError> {
         let mut all: Vec<Candidate> = Vec::new();
         for span in &paid.spans {
-            let given = [Given::json(&paid.amounts), Given::At(span.from), Given::At(span.to), Given::Int(PAID)];
+            let given = [
+                Given::json(&paid.amounts),
+                Given::At(span.from),
+                Given::At(span.to),
+                Given::Int(PAID),
+            ];
             let mut found: Vec<Candidate> = self.ask(Question::FindPaid, &given).await?.0;
             found.retain(|one| one.money.as_ref().is_some_and(|money| paid.means(money)));
             found.retain(|one| !all.iter().any(|known| known.payment == one.payment));
@@ -63,15 +68,28 @@ impl PgStore {
             return Err(StoreError::CannotAnswer { why });
         }
         self.sees_all_rows().await?;
-        let given = [Given::At(since), Given::int(MOST_OTHERS), Given::int(kept.unwrap_or_default())];
+        let given = [
+            Given::At(since),
+            Given::int(MOST_OTHERS),
+            Given::int(kept.unwrap_or_default()),
+        ];
         Ok(self.ask(Question::Others(cause), &given).await?.0)
     }
 
     /// Returns the payments that carry an id of these charges or are of their orders.
     pub async fn booked(&self, charges: &[Observed]) -> Result<Books, StoreError> {
         let asked = charges.iter().enumerate().map(|(n, charge)| {
-            let refs = charge.aliases.iter().chain([&charge.provider_ref]).collect();
-            Wanted { n, refs, payment: charge.reference.as_ref(), order: charge.order.as_ref() }
+            let refs = charge
+                .aliases
+                .iter()
+                .chain([&charge.provider_ref])
+                .collect();
+            Wanted {
+                n,
+                refs,
+                payment: charge.reference.as_ref(),
+                order: charge.order.as_ref(),
+            }
         });
         let given = [Given::json(&asked.collect::<Vec<_>>()), Given::int(BOOKED)];
         let (rows, at) = self.ask(Question::Booked, &given).await?;
@@ -80,6 +98,10 @@ impl PgStore {
                 why: format!("more than {BOOKED} payments belong to these charges"),
             });
         }
-        Ok(Books { rows, paid_once: self.bound().await?.profile.order_paid == OrderPaid::Once, at: Some(at) })
+        Ok(Books {
+            rows,
+            paid_once: self.bound().await?.profile.order_paid == OrderPaid::Once,
+            at: Some(at),
+        })
     }
 }

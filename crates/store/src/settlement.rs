@@ -25,7 +25,10 @@ impl PgStore {
     /// The same store with the patience that a large report needs.
     #[must_use]
     pub fn for_reports(self) -> Self {
-        Self::new(StoreOptions { act_within: PATIENCE, ..self.options })
+        Self::new(StoreOptions {
+            act_within: PATIENCE,
+            ..self.options
+        })
     }
 }
 
@@ -48,9 +51,16 @@ pub struct Settled {
 impl Settled {
     /// How many charges name nothing by which they could be ours: they were not compared, which is no agreement.
     pub fn not_compared(&self) -> u64 {
-        let missing = self.breaks.get(BreakKind::Missing.word()).copied().unwrap_or(0);
+        let missing = self
+            .breaks
+            .get(BreakKind::Missing.word())
+            .copied()
+            .unwrap_or(0);
         let broken = self.breaks.values().sum::<u64>().saturating_sub(missing);
-        self.report.lines.saturating_sub(self.report.matched).saturating_sub(broken)
+        self.report
+            .lines
+            .saturating_sub(self.report.matched)
+            .saturating_sub(broken)
     }
 }
 
@@ -75,14 +85,28 @@ impl<'s> Settling<'s> {
     pub async fn open(store: &'s PgStore, operator: Operator) -> Result<Self, StoreError> {
         let bound = store.bound().await?;
         let place = bound.facts.environment.as_ref();
-        let environment = place.map(|place| place.name.clone()).ok_or_else(|| StoreError::CannotAnswer {
-            why: "the database has no schema unstuck, or no name: unstuck install".to_owned(),
-        })?;
-        Ok(Self { store, line: reading::open(&store.options).await?, environment, operator })
+        let environment =
+            place
+                .map(|place| place.name.clone())
+                .ok_or_else(|| StoreError::CannotAnswer {
+                    why: "the database has no schema unstuck, or no name: unstuck install"
+                        .to_owned(),
+                })?;
+        Ok(Self {
+            store,
+            line: reading::open(&store.options).await?,
+            environment,
+            operator,
+        })
     }
 
     /// Begins a load. The same file, by its hash, is loaded once.
-    pub async fn begin(&mut self, provider: &ProviderName, name: &str, hash: &str) -> Result<Begun, NotSettled> {
+    pub async fn begin(
+        &mut self,
+        provider: &ProviderName,
+        name: &str,
+        hash: &str,
+    ) -> Result<Begun, NotSettled> {
         let order = json!({"step": "begin", "provider": provider, "name": name, "hash": hash});
         let said = self.send(order).await?;
         match said.get("number").and_then(Value::as_i64) {
@@ -92,12 +116,21 @@ impl<'s> Settling<'s> {
     }
 
     pub async fn rows(&mut self, load: Load, rows: Vec<Value>) -> Result<(), NotSettled> {
-        self.send(json!({"step": "rows", "number": load.0, "rows": rows})).await.map(|_| ())
+        self.send(json!({"step": "rows", "number": load.0, "rows": rows}))
+            .await
+            .map(|_| ())
     }
 
     /// Compares the whole report with the books and makes it visible.
-    pub async fn finish(&mut self, load: Load, lines: u64, stated: Option<&Totals>) -> Result<Settled, NotSettled> {
-        let said = self.send(json!({"step": "finish", "number": load.0, "lines": lines, "stated": stated})).await?;
+    pub async fn finish(
+        &mut self,
+        load: Load,
+        lines: u64,
+        stated: Option<&Totals>,
+    ) -> Result<Settled, NotSettled> {
+        let said = self
+            .send(json!({"step": "finish", "number": load.0, "lines": lines, "stated": stated}))
+            .await?;
         settled(said)
     }
 
@@ -111,8 +144,14 @@ impl<'s> Settling<'s> {
             order.insert("operator".to_owned(), json!(self.operator));
         }
         match call(self.store, &mut self.line, "do_settle", order).await {
-            Ok(Answered { word: Word::Done, read_back, .. }) => Ok(read_back.unwrap_or(Value::Null)),
-            Ok(Answered { why, .. }) => Err(NotSettled::Refused(why.unwrap_or_else(|| "it was refused".to_owned()))),
+            Ok(Answered {
+                word: Word::Done,
+                read_back,
+                ..
+            }) => Ok(read_back.unwrap_or(Value::Null)),
+            Ok(Answered { why, .. }) => Err(NotSettled::Refused(
+                why.unwrap_or_else(|| "it was refused".to_owned()),
+            )),
             Err(Failed::Nothing(why) | Failed::Conflict(why)) => Err(NotSettled::Refused(why)),
             // What was staged stays unseen; the file can be loaded again.
             Err(Failed::Lost(why)) => Err(StoreError::Unreachable { why }.into()),

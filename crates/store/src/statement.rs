@@ -13,13 +13,23 @@ pub struct Checked {
 impl Checked {
     /// One that was written around `own`, in which the parameters stand. A text of others may hold a `$1` that is none.
     pub(super) fn written(file: &str, sql: String, own: &str) -> Self {
-        let parameters = (1..=9).rev().find(|number| own.contains(&format!("${number}"))).unwrap_or(0);
-        Self { file: file.to_owned(), sql: sql.into(), parameters }
+        let parameters = (1..=9)
+            .rev()
+            .find(|number| own.contains(&format!("${number}")))
+            .unwrap_or(0);
+        Self {
+            file: file.to_owned(),
+            sql: sql.into(),
+            parameters,
+        }
     }
 
     /// The same, only planned: nothing is read.
     pub(super) fn explained(&self) -> Self {
-        Self { sql: ["EXPLAIN ", &self.sql].concat().into(), ..self.clone() }
+        Self {
+            sql: ["EXPLAIN ", &self.sql].concat().into(),
+            ..self.clone()
+        }
     }
 
     /// The file it came from, as messages name it.

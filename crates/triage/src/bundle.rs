@@ -45,7 +45,8 @@ pub fn from_bytes(bytes: Vec<u8>) -> Result<FromFile, NoBundle> {
     if u64::try_from(bytes.len()).unwrap_or(u64::MAX) > LARGEST {
         return Err(NoBundle::TooLarge);
     }
-    let text = String::from_utf8(bytes).map_err(|error| NoBundle::NoText(error.utf8_error().valid_up_to()))?;
+    let text = String::from_utf8(bytes)
+        .map_err(|error| NoBundle::NoText(error.utf8_error().valid_up_to()))?;
     parse(&text)
 }
 
@@ -56,7 +57,9 @@ pub fn parse(text: &str) -> Result<FromFile, NoBundle> {
         return Err(NoBundle::TooMuch);
     }
     let document = match Form::detect(text) {
-        Form::Json => serde_json::from_str(text).map(|Strict(document)| document).map_err(|why| not(&why))?,
+        Form::Json => serde_json::from_str(text)
+            .map(|Strict(document)| document)
+            .map_err(|why| not(&why))?,
         Form::Toml => {
             let table: toml::Table = toml::from_str(text).map_err(|why| not(&why))?;
             from_toml(toml::Value::Table(table)).map_err(|why| not(&why))?
@@ -76,7 +79,9 @@ fn not(why: &dyn std::fmt::Display) -> NoBundle {
 
 /// At least as many as there are values: every one but the first follows one of these.
 fn pieces(text: &str) -> usize {
-    text.bytes().filter(|byte| matches!(byte, b'{' | b'[' | b',' | b'=')).count()
+    text.bytes()
+        .filter(|byte| matches!(byte, b'{' | b'[' | b',' | b'='))
+        .count()
 }
 
 enum Form {
@@ -90,7 +95,11 @@ impl Form {
         let start = text.trim_start();
         let list = start.strip_prefix('[').map(str::trim_start);
         let json_list = list.is_some_and(|rest| rest.starts_with(['{', ']', '"', '-']));
-        if start.starts_with('{') || json_list { Self::Json } else { Self::Toml }
+        if start.starts_with('{') || json_list {
+            Self::Json
+        } else {
+            Self::Toml
+        }
     }
 }
 
@@ -99,14 +108,18 @@ fn from_toml(value: toml::Value) -> Result<Value, String> {
     Ok(match value {
         toml::Value::String(text) => Value::String(text),
         toml::Value::Integer(number) => Value::from(number),
-        toml::Value::Float(number) => {
-            Number::from_f64(number).map(Value::Number).ok_or_else(|| format!("{number} is not a number"))?
-        }
+        toml::Value::Float(number) => Number::from_f64(number)
+            .map(Value::Number)
+            .ok_or_else(|| format!("{number} is not a number"))?,
         toml::Value::Boolean(truth) => Value::Bool(truth),
         toml::Value::Datetime(at) => Value::String(at.to_string()),
-        toml::Value::Array(all) => Value::Array(all.into_iter().map(from_toml).collect::<Result<_, _>>()?),
+        toml::Value::Array(all) => {
+            Value::Array(all.into_iter().map(from_toml).collect::<Result<_, _>>()?)
+        }
         toml::Value::Table(all) => Value::Object(
-            all.into_iter().map(|(name, value)| Ok((name, from_toml(value)?))).collect::<Result<_, String>>()?,
+            all.into_iter()
+                .map(|(name, value)| Ok((name, from_toml(value)?)))
+                .collect::<Result<_, String>>()?,
         ),
     })
 }

@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::next::Next;
 use payments::evidence::Class;
-use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId, Scope};
+use payments::ids::{
+    Key, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId, Scope,
+};
 use payments::money::Money;
 use payments::payment::PaymentStatus;
 use payments::time::{Instant, Seconds};
@@ -297,8 +299,19 @@ impl PaymentRow {
 impl Case {
     /// The keys of its payments and records, each once.
     pub fn keys(&self) -> BTreeSet<RecordId> {
-        let payments = self.payments.iter().flatten().filter_map(PaymentRow::record_id);
-        payments.chain(self.records.iter().flatten().filter_map(KeyRecord::record_id)).collect()
+        let payments = self
+            .payments
+            .iter()
+            .flatten()
+            .filter_map(PaymentRow::record_id);
+        payments
+            .chain(
+                self.records
+                    .iter()
+                    .flatten()
+                    .filter_map(KeyRecord::record_id),
+            )
+            .collect()
     }
 
     /// Takes in the rows of another order. A source that one of the two does not have is not had for both.

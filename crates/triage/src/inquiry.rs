@@ -26,7 +26,12 @@ pub struct KeyFile<'a> {
 }
 
 /// Takes into a case what the provider said of its keys and what may be done with each record, and judges it.
-pub fn answer(read: &Case, keys: &[KeyFile<'_>], context: &Context, now: Instant) -> (Case, Triage) {
+pub fn answer(
+    read: &Case,
+    keys: &[KeyFile<'_>],
+    context: &Context,
+    now: Instant,
+) -> (Case, Triage) {
     let mut case = read.clone();
     for key in keys {
         let mut evidence: Vec<&Evidence> = key.evidence.iter().collect();
@@ -58,7 +63,9 @@ fn mark_doubtful(case: &mut Case, keys: &[KeyFile<'_>]) {
         for hit in key.evidence.iter().flat_map(Evidence::charges) {
             let doubt = match hit.owner(detail) {
                 ChargeOwner::ThisPayment => None,
-                ChargeOwner::Contested { ours, theirs } => Some(format!("the charge names {theirs} as well as {ours}")),
+                ChargeOwner::Contested { ours, theirs } => {
+                    Some(format!("the charge names {theirs} as well as {ours}"))
+                }
                 ChargeOwner::Unnamed => Some("nothing on the charge says whose it is".to_owned()),
                 ChargeOwner::ThisOrder | ChargeOwner::Another { .. } => continue,
             };
@@ -70,20 +77,33 @@ fn mark_doubtful(case: &mut Case, keys: &[KeyFile<'_>]) {
         }
     }
     for row in case.charges.iter_mut().flatten() {
-        row.doubt = row.provider_ref.as_ref().and_then(|of| doubts.remove(of)).flatten();
+        row.doubt = row
+            .provider_ref
+            .as_ref()
+            .and_then(|of| doubts.remove(of))
+            .flatten();
     }
 }
 
 /// Where databases share a provider, a charge that only its order ties to us may pay an order of another one.
 fn mark_foreign(case: &mut Case, keys: &[KeyFile<'_>]) {
     let carries = |row: &PaymentRow, hit: &Observed| {
-        row.provider_ref.as_ref().is_some_and(|stored| hit.is(stored)) || (row.id.is_some() && row.id == hit.reference)
+        row.provider_ref
+            .as_ref()
+            .is_some_and(|stored| hit.is(stored))
+            || (row.id.is_some() && row.id == hit.reference)
     };
     let is_ours = |hit: &Observed| {
-        keys.iter().filter_map(|key| key.detail).any(|detail| hit.owner(detail) == ChargeOwner::ThisPayment)
+        keys.iter()
+            .filter_map(|key| key.detail)
+            .any(|detail| hit.owner(detail) == ChargeOwner::ThisPayment)
             || case.payments.iter().flatten().any(|row| carries(row, hit))
     };
-    let hits = || keys.iter().flat_map(|key| key.evidence).flat_map(Evidence::charges);
+    let hits = || {
+        keys.iter()
+            .flat_map(|key| key.evidence)
+            .flat_map(Evidence::charges)
+    };
     for row in case.charges.iter_mut().flatten() {
         if !hits().any(|hit| row.provider_ref.as_ref() == Some(&hit.provider_ref) && is_ours(hit)) {
             row.doubt = Some(MAY_BE_FOREIGN.to_owned());
@@ -92,16 +112,32 @@ fn mark_foreign(case: &mut Case, keys: &[KeyFile<'_>]) {
 }
 
 fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> RecordStep {
-    let mut step =
-        RecordStep { scope: Some(key.id.scope.clone()), key: Some(key.id.key.clone()), ..RecordStep::default() };
+    let mut step = RecordStep {
+        scope: Some(key.id.scope.clone()),
+        key: Some(key.id.key.clone()),
+        ..RecordStep::default()
+    };
     let terms = terms(case, key, context);
     if let Some(detail) = key.detail {
-        let decision =
-            recovery::next_step(detail, key.evidence, &told(case), &context.holder(), &context.policy, &terms, now);
+        let decision = recovery::next_step(
+            detail,
+            key.evidence,
+            &told(case),
+            &context.holder(),
+            &context.policy,
+            &terms,
+            now,
+        );
         (step.next, step.why, step.look_again) = in_words(decision.row, decision.step);
     }
-    let found_nothing = key.evidence.iter().any(|one| matches!(one.outcome, LookupOutcome::NotFound { .. }))
-        && !key.evidence.iter().any(|one| matches!(one.outcome, LookupOutcome::Found { .. }));
+    let found_nothing = key
+        .evidence
+        .iter()
+        .any(|one| matches!(one.outcome, LookupOutcome::NotFound { .. }))
+        && !key
+            .evidence
+            .iter()
+            .any(|one| matches!(one.outcome, LookupOutcome::Found { .. }));
     if found_nothing && let Some(last) = last_attempt(case, key, context) {
         match not_found(key.evidence, last, &context.policy, &terms, now) {
             NotFound::Proven { .. } => step.not_charged = Some(true),
@@ -116,22 +152,47 @@ fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> Reco
 
 /// Whether the provider found a charge, and may not have listed another one yet: a search index lags behind.
 fn missed_another(case: &Case, key: &KeyFile<'_>, context: &Context) -> bool {
-    let answered = key.evidence.iter().filter(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. }));
-    let Some(latest) = answered.max_by_key(|one| (one.started_at, one.id)) else { return false };
-    let settle = context.policy.skew.0.saturating_add(terms(case, key, context).settle.0);
-    matches!(latest.outcome, LookupOutcome::Found { others: Absence::MayHaveMissed, .. })
-        && last_attempt(case, key, context).is_none_or(|last| latest.started_at <= Seconds(settle).after(last))
+    let answered = key
+        .evidence
+        .iter()
+        .filter(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. }));
+    let Some(latest) = answered.max_by_key(|one| (one.started_at, one.id)) else {
+        return false;
+    };
+    let settle = context
+        .policy
+        .skew
+        .0
+        .saturating_add(terms(case, key, context).settle.0);
+    matches!(
+        latest.outcome,
+        LookupOutcome::Found {
+            others: Absence::MayHaveMissed,
+            ..
+        }
+    ) && last_attempt(case, key, context)
+        .is_none_or(|last| latest.started_at <= Seconds(settle).after(last))
 }
 
 /// What the provider's events and settlement reports say of the charges of a case.
 pub fn told(case: &Case) -> Vec<Told> {
     let events = case.webhooks.iter().flatten().filter_map(|event| {
-        Some(Told { provider_ref: event.provider_ref.clone()?, says: says(event.kind.as_deref()?)?, at: event.at? })
+        Some(Told {
+            provider_ref: event.provider_ref.clone()?,
+            says: says(event.kind.as_deref()?)?,
+            at: event.at?,
+        })
     });
     let lines = case.settlements.iter().flatten().flat_map(|line| {
         let meaning = line.kind.as_deref().and_then(line_says).zip(line.at);
         let ids = line.provider_ref.iter().chain(&line.aliases);
-        ids.filter_map(move |id| meaning.map(|(says, at)| Told { provider_ref: id.clone(), says, at }))
+        ids.filter_map(move |id| {
+            meaning.map(|(says, at)| Told {
+                provider_ref: id.clone(),
+                says,
+                at,
+            })
+        })
     });
     events.chain(lines).collect()
 }
@@ -157,16 +218,32 @@ fn terms(case: &Case, key: &KeyFile<'_>, context: &Context) -> ProviderTerms {
     let of = |name: &ProviderName| context.terms.get(name).copied();
     let of_payment = || {
         let mut rows = case.payments.iter().flatten();
-        rows.find(|row| row.is_of(key.id)).and_then(|row| of(row.provider.as_ref()?))
+        rows.find(|row| row.is_of(key.id))
+            .and_then(|row| of(row.provider.as_ref()?))
     };
-    key.detail.and_then(|detail| of(detail.record.provider.as_ref()?)).or_else(of_payment).unwrap_or_default()
+    key.detail
+        .and_then(|detail| of(detail.record.provider.as_ref()?))
+        .or_else(of_payment)
+        .unwrap_or_default()
 }
 
 /// The last moment at which a call to charge may have been sent, as far as any source tells.
 fn last_attempt(case: &Case, key: &KeyFile<'_>, context: &Context) -> Option<Instant> {
-    let record = key.detail.and_then(|detail| detail.last_possible_attempt(&context.policy));
-    let payments = case.payments.iter().flatten().filter(|row| row.is_of(key.id));
-    let requests = case.requests.iter().flatten().filter(|row| row.is_of(key.id));
-    let others = payments.filter_map(|row| row.created_at).chain(requests.filter_map(|row| row.at));
+    let record = key
+        .detail
+        .and_then(|detail| detail.last_possible_attempt(&context.policy));
+    let payments = case
+        .payments
+        .iter()
+        .flatten()
+        .filter(|row| row.is_of(key.id));
+    let requests = case
+        .requests
+        .iter()
+        .flatten()
+        .filter(|row| row.is_of(key.id));
+    let others = payments
+        .filter_map(|row| row.created_at)
+        .chain(requests.filter_map(|row| row.at));
     record.into_iter().chain(others).max()
 }

@@ -22,7 +22,14 @@ pub enum Lane {
 }
 
 impl Lane {
-    pub const ALL: [Self; 6] = [Self::Client, Self::Api, Self::Record, Self::Provider, Self::Webhook, Self::Settlement];
+    pub const ALL: [Self; 6] = [
+        Self::Client,
+        Self::Api,
+        Self::Record,
+        Self::Provider,
+        Self::Webhook,
+        Self::Settlement,
+    ];
 
     pub fn word(self) -> &'static str {
         match self {
@@ -92,23 +99,52 @@ pub struct Lanes {
 impl Lanes {
     pub fn from_case(case: &Case) -> Self {
         let mut found = Found::new();
-        case.requests.iter().flatten().for_each(|row| request(case, row, &mut found));
+        case.requests
+            .iter()
+            .flatten()
+            .for_each(|row| request(case, row, &mut found));
         records(case, &mut found);
         payments(case, &mut found);
-        found.extend(case.charges.iter().flatten().map(|row| (Step::Charged, charge(case, row))));
+        found.extend(
+            case.charges
+                .iter()
+                .flatten()
+                .map(|row| (Step::Charged, charge(case, row))),
+        );
         hooks(case, &mut found);
         found.extend(case.settlements.iter().flatten().map(|line| {
             let what = format!("{} settled", line.kind.as_deref().unwrap_or("line"));
             let what = with_money(&what, line.amount, line.currency.as_ref());
             let reference = line.provider_ref.as_ref().map(ToString::to_string);
-            (Step::Settled, Entry { at: line.at, lane: Lane::Settlement, what, reference })
+            (
+                Step::Settled,
+                Entry {
+                    at: line.at,
+                    lane: Lane::Settlement,
+                    what,
+                    reference,
+                },
+            )
         }));
-        let place = |(step, entry): &(Step, Entry)| (entry.at.is_none(), entry.at, entry.lane, *step);
+        let place =
+            |(step, entry): &(Step, Entry)| (entry.at.is_none(), entry.at, entry.lane, *step);
         found.sort_by(|a, b| place(a).cmp(&place(b)).then_with(|| a.1.cmp(&b.1)));
         let entries: Vec<Entry> = found.into_iter().map(|(_, entry)| entry).collect();
-        let gaps = Lane::ALL.into_iter().filter(|lane| !entries.iter().any(|entry| entry.lane == *lane));
-        let gaps =
-            gaps.map(|lane| (lane, if has_source(case, lane) { Gap::NotReached } else { Gap::NoSource })).collect();
+        let gaps = Lane::ALL
+            .into_iter()
+            .filter(|lane| !entries.iter().any(|entry| entry.lane == *lane));
+        let gaps = gaps
+            .map(|lane| {
+                (
+                    lane,
+                    if has_source(case, lane) {
+                        Gap::NotReached
+                    } else {
+                        Gap::NoSource
+                    },
+                )
+            })
+            .collect();
         Self { entries, gaps }
     }
 
@@ -140,13 +176,21 @@ fn with_money(what: &str, amount: Option<i64>, currency: Option<&String>) -> Str
 
 /// A service may note a request when it answers. The first of a key was there when its record was stored.
 fn asked_at(case: &Case, row: &Request) -> Option<Instant> {
-    let mut of_key =
-        case.requests.iter().flatten().filter(|other| (&other.scope, &other.key) == (&row.scope, &row.key));
-    let is_first =
-        of_key.all(|other| other.at >= row.at) && row.replayed != Some(true) && !matches!(row.status, Some(409 | 422));
+    let mut of_key = case
+        .requests
+        .iter()
+        .flatten()
+        .filter(|other| (&other.scope, &other.key) == (&row.scope, &row.key));
+    let is_first = of_key.all(|other| other.at >= row.at)
+        && row.replayed != Some(true)
+        && !matches!(row.status, Some(409 | 422));
     let mut records = case.records.iter().flatten().filter(|_| is_first);
     let stored = records.find(|record| (&record.scope, &record.key) == (&row.scope, &row.key));
-    row.at.map(|at| stored.and_then(|record| record.created_at).map_or(at, |stored| stored.min(at)))
+    row.at.map(|at| {
+        stored
+            .and_then(|record| record.created_at)
+            .map_or(at, |stored| stored.min(at))
+    })
 }
 
 fn request(case: &Case, row: &Request, found: &mut Found) {
@@ -154,18 +198,41 @@ fn request(case: &Case, row: &Request, found: &mut Found) {
         Some(scope) => format!("{scope}/{key}"),
         None => key.to_string(),
     });
-    let asked = [row.method.as_deref(), row.path.as_deref()].into_iter().flatten().collect::<Vec<_>>().join(" ");
-    let asked = if asked.is_empty() { "request".to_owned() } else { asked };
+    let asked = [row.method.as_deref(), row.path.as_deref()]
+        .into_iter()
+        .flatten()
+        .collect::<Vec<_>>()
+        .join(" ");
+    let asked = if asked.is_empty() {
+        "request".to_owned()
+    } else {
+        asked
+    };
     let what = with_money(&asked, row.amount, row.currency.as_ref());
-    found
-        .push((Step::Asked, Entry { at: asked_at(case, row), lane: Lane::Client, what, reference: reference.clone() }));
+    found.push((
+        Step::Asked,
+        Entry {
+            at: asked_at(case, row),
+            lane: Lane::Client,
+            what,
+            reference: reference.clone(),
+        },
+    ));
     // A request whose answer nobody noted is not one that was never answered.
     let what = match (row.status, row.replayed) {
         (Some(status), Some(true)) => format!("answered {status}, the stored answer"),
         (Some(status), Some(false) | None) => format!("answered {status}"),
         (None, Some(_) | None) => "answer not known".to_owned(),
     };
-    found.push((Step::Answered, Entry { at: row.at, lane: Lane::Api, what, reference }));
+    found.push((
+        Step::Answered,
+        Entry {
+            at: row.at,
+            lane: Lane::Api,
+            what,
+            reference,
+        },
+    ));
 }
 
 fn records(case: &Case, found: &mut Found) {
@@ -174,33 +241,65 @@ fn records(case: &Case, found: &mut Found) {
     for row in case.requests.iter().flatten() {
         if let Some(id) = row.record_id() {
             if let Some(at) = row.at {
-                first.entry(id.clone()).and_modify(|known| *known = at.min(*known)).or_insert(at);
+                first
+                    .entry(id.clone())
+                    .and_modify(|known| *known = at.min(*known))
+                    .or_insert(at);
             }
             used.insert(id);
         }
     }
     for row in case.records.iter().flatten() {
         let (scope, key) = (row.scope.as_ref(), row.key.as_ref());
-        let id = RecordId::new(scope.map_or("", |scope| scope.as_str()), key.map_or("", |key| key.as_str()));
+        let id = RecordId::new(
+            scope.map_or("", |scope| scope.as_str()),
+            key.map_or("", |key| key.as_str()),
+        );
         // What a removed record leaves behind: a request that is older than it.
-        let younger = row.created_at.zip(first.get(&id).copied()).filter(|(stored, used)| age(*used, *stored).0 > 5);
+        let younger = row
+            .created_at
+            .zip(first.get(&id).copied())
+            .filter(|(stored, used)| age(*used, *stored).0 > 5);
         let younger = younger
             .map(|(stored, used)| format!(", {} after its first request", words(age(used, stored))))
             .unwrap_or_default();
         let reference = Some(id.to_string());
         let what = format!("record stored{younger}");
-        found
-            .push((Step::Stored, Entry { at: row.created_at, lane: Lane::Record, what, reference: reference.clone() }));
+        found.push((
+            Step::Stored,
+            Entry {
+                at: row.created_at,
+                lane: Lane::Record,
+                what,
+                reference: reference.clone(),
+            },
+        ));
         if let Some(what) = not_done(row) {
             let what = what.to_owned();
-            found.push((Step::LeaseEnds, Entry { at: row.locked_until, lane: Lane::Record, what, reference }));
+            found.push((
+                Step::LeaseEnds,
+                Entry {
+                    at: row.locked_until,
+                    lane: Lane::Record,
+                    what,
+                    reference,
+                },
+            ));
         }
         used.remove(&id);
     }
     // A key that was used and has no record left is a gap, and may be the cause: where we have the records.
     for id in used.into_iter().filter(|_| case.records.is_some()) {
         let what = "no record of this key".to_owned();
-        found.push((Step::StandsNow, Entry { at: None, lane: Lane::Record, what, reference: Some(id.to_string()) }));
+        found.push((
+            Step::StandsNow,
+            Entry {
+                at: None,
+                lane: Lane::Record,
+                what,
+                reference: Some(id.to_string()),
+            },
+        ));
     }
 }
 
@@ -219,12 +318,34 @@ fn payments(case: &Case, found: &mut Found) {
     let name = |row: &PaymentRow| row.id.as_ref().map(ToString::to_string);
     for row in case.payments.iter().flatten() {
         let what = with_money("payment created", row.amount, row.currency.as_ref());
-        found.push((Step::Made, Entry { at: row.created_at, lane: Lane::Record, what, reference: name(row) }));
+        found.push((
+            Step::Made,
+            Entry {
+                at: row.created_at,
+                lane: Lane::Record,
+                what,
+                reference: name(row),
+            },
+        ));
         // Without the changes, where it stands now is all there is.
         if case.transitions.is_none() {
-            let status = row.status.as_ref().map_or_else(|| "not known".to_owned(), ToString::to_string);
-            let (at, what) = (row.updated_at.or(row.created_at), format!("payment is {status}"));
-            found.push((Step::StandsNow, Entry { at, lane: Lane::Record, what, reference: name(row) }));
+            let status = row
+                .status
+                .as_ref()
+                .map_or_else(|| "not known".to_owned(), ToString::to_string);
+            let (at, what) = (
+                row.updated_at.or(row.created_at),
+                format!("payment is {status}"),
+            );
+            found.push((
+                Step::StandsNow,
+                Entry {
+                    at,
+                    lane: Lane::Record,
+                    what,
+                    reference: name(row),
+                },
+            ));
         }
     }
     for change in case
@@ -233,47 +354,90 @@ fn payments(case: &Case, found: &mut Found) {
         .flatten()
         .filter(|change| change.from.is_some() || change.to != Some(PaymentStatus::Created))
     {
-        let word = |status: &Option<PaymentStatus>| status.as_ref().map_or_else(|| "?".to_owned(), ToString::to_string);
-        let by = change.by.as_deref().map(|by| format!(" ({by})")).unwrap_or_default();
+        let word = |status: &Option<PaymentStatus>| {
+            status
+                .as_ref()
+                .map_or_else(|| "?".to_owned(), ToString::to_string)
+        };
+        let by = change
+            .by
+            .as_deref()
+            .map(|by| format!(" ({by})"))
+            .unwrap_or_default();
         let what = format!("payment {} to {}{by}", word(&change.from), word(&change.to));
         let reference = change.payment.as_ref().map(ToString::to_string);
-        found.push((Step::Changed, Entry { at: change.at, lane: Lane::Record, what, reference }));
+        found.push((
+            Step::Changed,
+            Entry {
+                at: change.at,
+                lane: Lane::Record,
+                what,
+                reference,
+            },
+        ));
     }
 }
 
 /// Providers count whole seconds. Within its second, a charge comes after its payment was made and sent.
 fn charged_at(case: &Case, row: &Charge) -> Option<Instant> {
     let (at, mut payments) = (row.created_at?, case.payments.iter().flatten());
-    let Some(payment) =
-        payments.find(|payment| payment.id.as_ref().is_some_and(|id| Some(id.as_str()) == row.reference.as_deref()))
-    else {
+    let Some(payment) = payments.find(|payment| {
+        payment
+            .id
+            .as_ref()
+            .is_some_and(|id| Some(id.as_str()) == row.reference.as_deref())
+    }) else {
         return Some(at);
     };
-    let sent = case
-        .transitions
-        .iter()
-        .flatten()
-        .filter(|change| change.payment == payment.id && change.to == Some(PaymentStatus::Pending));
-    let before = sent.filter_map(|change| change.at).chain(payment.created_at);
-    before.filter(|other| other.timestamp() == at.timestamp()).chain([at]).max()
+    let sent =
+        case.transitions.iter().flatten().filter(|change| {
+            change.payment == payment.id && change.to == Some(PaymentStatus::Pending)
+        });
+    let before = sent
+        .filter_map(|change| change.at)
+        .chain(payment.created_at);
+    before
+        .filter(|other| other.timestamp() == at.timestamp())
+        .chain([at])
+        .max()
 }
 
 fn charge(case: &Case, row: &Charge) -> Entry {
-    let class = row.class.map_or("state not known", payments::evidence::Class::word);
-    let key = match row.provider_key.as_ref().map(payments::ids::ProviderKey::as_str) {
+    let class = row
+        .class
+        .map_or("state not known", payments::evidence::Class::word);
+    let key = match row
+        .provider_key
+        .as_ref()
+        .map(payments::ids::ProviderKey::as_str)
+    {
         Some("") => ", sent without a key".to_owned(),
         Some(key) => format!(", key {key}"),
         None => String::new(),
     };
     let back = row.refunded.filter(|back| *back > 0);
-    let back = back.map(|back| with_money(", given back", Some(back), row.currency.as_ref())).unwrap_or_default();
+    let back = back
+        .map(|back| with_money(", given back", Some(back), row.currency.as_ref()))
+        .unwrap_or_default();
     // What was taken counts, and it may be less than what was asked for.
-    let moved = row.class.is_some_and(payments::evidence::Class::moved_money);
-    let what = match row.captured.filter(|taken| moved && Some(*taken) != row.amount) {
+    let moved = row
+        .class
+        .is_some_and(payments::evidence::Class::moved_money);
+    let what = match row
+        .captured
+        .filter(|taken| moved && Some(*taken) != row.amount)
+    {
         Some(taken) => {
             let of = with_money("", row.amount, row.currency.as_ref());
-            let of = if of.is_empty() { of } else { format!(" of{of}") };
-            format!("{}{of}", with_money(class, Some(taken), row.currency.as_ref()))
+            let of = if of.is_empty() {
+                of
+            } else {
+                format!(" of{of}")
+            };
+            format!(
+                "{}{of}",
+                with_money(class, Some(taken), row.currency.as_ref())
+            )
         }
         None => with_money(class, row.amount, row.currency.as_ref()),
     };
@@ -287,15 +451,37 @@ fn charge(case: &Case, row: &Charge) -> Entry {
 
 fn hooks(case: &Case, found: &mut Found) {
     for row in case.webhooks.iter().flatten() {
-        let reference = row.provider_ref.as_ref().map(ToString::to_string).or_else(|| row.event.clone());
+        let reference = row
+            .provider_ref
+            .as_ref()
+            .map(ToString::to_string)
+            .or_else(|| row.event.clone());
         let kind = row.kind.as_deref().unwrap_or("event");
         let what = format!("{kind} received");
-        found.push((Step::Received, Entry { at: row.at, lane: Lane::Webhook, what, reference: reference.clone() }));
+        found.push((
+            Step::Received,
+            Entry {
+                at: row.at,
+                lane: Lane::Webhook,
+                what,
+                reference: reference.clone(),
+            },
+        ));
         if row.applied_at.is_some() || row.times_applied.is_some_and(|times| times > 0) {
             let times = row.times_applied.filter(|times| *times > 1);
-            let times = times.map(|times| format!(" {times} times")).unwrap_or_default();
+            let times = times
+                .map(|times| format!(" {times} times"))
+                .unwrap_or_default();
             let (at, what) = (row.applied_at.or(row.at), format!("{kind} applied{times}"));
-            found.push((Step::Applied, Entry { at, lane: Lane::Webhook, what, reference }));
+            found.push((
+                Step::Applied,
+                Entry {
+                    at,
+                    lane: Lane::Webhook,
+                    what,
+                    reference,
+                },
+            ));
         }
     }
 }

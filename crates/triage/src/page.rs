@@ -37,7 +37,11 @@ pub fn stamp(lanes: &Lanes, entry: &Entry) -> String {
 /// On which days a timeline lies: `2026-03-02`, or the first and the last.
 pub fn days(lanes: &Lanes) -> Option<String> {
     let (first, last) = ends(lanes)?;
-    Some(if first == last { first } else { format!("{first} to {last}") })
+    Some(if first == last {
+        first
+    } else {
+        format!("{first} to {last}")
+    })
 }
 
 /// The charges that stand, and "not known" where nobody told us of any: that is not "none".
@@ -52,10 +56,16 @@ pub fn standing(case: &Case, triage: &Triage) -> Vec<String> {
 }
 
 fn ends(lanes: &Lanes) -> Option<(String, String)> {
-    Some((lanes.entries.iter().find_map(day)?, lanes.entries.iter().rev().find_map(day)?))
+    Some((
+        lanes.entries.iter().find_map(day)?,
+        lanes.entries.iter().rev().find_map(day)?,
+    ))
 }
 
 /// The day of an entry; the end of time has none.
 fn day(entry: &Entry) -> Option<String> {
-    entry.at.filter(|_| time(entry) != FAR).map(|at| at.format("%Y-%m-%d").to_string())
+    entry
+        .at
+        .filter(|_| time(entry) != FAR)
+        .map(|at| at.format("%Y-%m-%d").to_string())
 }

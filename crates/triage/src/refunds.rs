@@ -44,9 +44,14 @@ impl Refunds {
     pub fn add(&mut self, case: &Case, triage: &Triage) {
         for answer in &triage.orders {
             match rows(case, answer) {
-                Ok(rows) => self.rows.extend(rows.into_iter().map(|row| (row.back.charge.clone(), row))),
+                Ok(rows) => self
+                    .rows
+                    .extend(rows.into_iter().map(|row| (row.back.charge.clone(), row))),
                 Err(why) => {
-                    let name = answer.order.as_ref().map_or("without an order", |order| order.as_str());
+                    let name = answer
+                        .order
+                        .as_ref()
+                        .map_or("without an order", |order| order.as_str());
                     self.leave_out(why, name);
                 }
             }
@@ -63,7 +68,9 @@ impl Refunds {
     }
 
     pub fn sum(&self) -> Totals {
-        self.rows().map(|row| row.back.money.clone()).collect::<Totals>()
+        self.rows()
+            .map(|row| row.back.money.clone())
+            .collect::<Totals>()
     }
 
     /// The orders that were left out for this reason.
@@ -75,14 +82,22 @@ impl Refunds {
 fn rows(case: &Case, answer: &OrderAnswer) -> Result<Vec<Refund>, LeftOut> {
     let sure = answer.confidence == Confidence::High;
     match answer.verdict {
-        Verdict::ChargedTwice if sure && answer.next == Next::RefundOne && !answer.give_back.is_empty() => {
+        Verdict::ChargedTwice
+            if sure && answer.next == Next::RefundOne && !answer.give_back.is_empty() =>
+        {
             let refund = |back: &GiveBack| {
                 let provider = provider(case, &back.charge).ok_or(LeftOut::InDoubt)?;
-                Ok(Refund { provider, order: answer.order.clone(), back: back.clone() })
+                Ok(Refund {
+                    provider,
+                    order: answer.order.clone(),
+                    back: back.clone(),
+                })
             };
             answer.give_back.iter().map(refund).collect()
         }
-        Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders if sure => Err(LeftOut::NotTwice),
+        Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders if sure => {
+            Err(LeftOut::NotTwice)
+        }
         Verdict::ChargedOnce
         | Verdict::NotCharged
         | Verdict::TwoOrders
@@ -97,7 +112,9 @@ fn rows(case: &Case, answer: &OrderAnswer) -> Result<Vec<Refund>, LeftOut> {
 /// Who made a charge: the provider of its payment, or that of all payments of the case.
 fn provider(case: &Case, charge: &ProviderRef) -> Option<ProviderName> {
     let payments = || case.payments.iter().flatten();
-    let own = payments().find(|row| row.provider_ref.as_ref() == Some(charge)).and_then(|row| row.provider.clone());
+    let own = payments()
+        .find(|row| row.provider_ref.as_ref() == Some(charge))
+        .and_then(|row| row.provider.clone());
     own.or_else(|| {
         let mut all = payments().filter_map(|row| row.provider.as_ref());
         let first = all.next()?;

@@ -17,11 +17,22 @@ pub use language::{Language, Languages};
 /// The text for the customer: one paragraph. It names no id of ours or the provider's and promises nothing.
 pub fn customer(case: &Case, triage: &Triage, language: &Language) -> String {
     let message = message(case, triage);
-    let made: Option<Vec<Instant>> = triage.charges.iter().map(|name| row(case, name)?.created_at).collect();
+    let made: Option<Vec<Instant>> = triage
+        .charges
+        .iter()
+        .map(|name| row(case, name)?.created_at)
+        .collect();
     let first = made.and_then(|made| made.into_iter().min());
     // Whatever a team's file says, a text that promises nothing names no amount and no day.
-    let names_money = !matches!(message, Message::Checking | Message::TwoOrders | Message::Refunding);
-    language.say(message, paid(case, triage).filter(|paid| names_money && sayable(paid)), first.filter(|_| names_money))
+    let names_money = !matches!(
+        message,
+        Message::Checking | Message::TwoOrders | Message::Refunding
+    );
+    language.say(
+        message,
+        paid(case, triage).filter(|paid| names_money && sayable(paid)),
+        first.filter(|_| names_money),
+    )
 }
 
 /// Whether an amount can be said to somebody who knows no minor units, and no currency but those of banks.
@@ -33,8 +44,13 @@ fn message(case: &Case, triage: &Triage) -> Message {
     // Nobody is told anything before the provider was asked, and lists what the answer rests on. Without our payments
     // there may be keys that nobody asked it about.
     let asked = case.payments.is_some() || triage.confidence == Confidence::High;
-    let listed = asked && case.charges.is_some() && triage.charges.iter().all(|name| row(case, name).is_some());
-    if !listed || triage.confidence == Confidence::Low || matches!(triage.next, Next::HandOver | Next::Lookup) {
+    let listed = asked
+        && case.charges.is_some()
+        && triage.charges.iter().all(|name| row(case, name).is_some());
+    if !listed
+        || triage.confidence == Confidence::Low
+        || matches!(triage.next, Next::HandOver | Next::Lookup)
+    {
         return Message::Checking;
     }
     match (triage.verdict, triage.note) {
@@ -47,26 +63,40 @@ fn message(case: &Case, triage: &Triage) -> Message {
             (_, Confidence::High) => Message::Refunded,
             (_, Confidence::Medium | Confidence::Low) => Message::Checking,
         },
-        (Verdict::ChargedOnce, Some(Note::Replayed | Note::EventAppliedTwice)) => Message::ShownTwice,
+        (Verdict::ChargedOnce, Some(Note::Replayed | Note::EventAppliedTwice)) => {
+            Message::ShownTwice
+        }
         (Verdict::ChargedOnce, None) => Message::Once,
         (Verdict::ChargedTwice, _) => Message::Twice,
-        (Verdict::NotCharged, _) if ever_taken(case) && triage.confidence == Confidence::High => Message::AllBack,
+        (Verdict::NotCharged, _) if ever_taken(case) && triage.confidence == Confidence::High => {
+            Message::AllBack
+        }
         (Verdict::NotCharged, _) if ever_taken(case) => Message::Checking,
         (Verdict::NotCharged, _) => Message::Nothing,
         (Verdict::TwoOrders, _) => Message::TwoOrders,
-        (Verdict::PaidNotRecorded, _) if triage.confidence == Confidence::High && triage.charges.len() == 1 => {
+        (Verdict::PaidNotRecorded, _)
+            if triage.confidence == Confidence::High && triage.charges.len() == 1 =>
+        {
             Message::PaidNotShown
         }
-        (Verdict::PaidNotRecorded | Verdict::InDoubt | Verdict::LatentDouble | Verdict::NotKnown, _) => {
-            Message::Checking
-        }
+        (
+            Verdict::PaidNotRecorded | Verdict::InDoubt | Verdict::LatentDouble | Verdict::NotKnown,
+            _,
+        ) => Message::Checking,
     }
 }
 
 /// Whether any charge of the case took money at some time: then "we found no charge" would not be true.
 fn ever_taken(case: &Case) -> bool {
-    case.charges.iter().flatten().any(|row| row.class.is_some_and(Class::moved_money))
-        || case.settlements.iter().flatten().any(|line| line.kind.as_deref() == Some("charge"))
+    case.charges
+        .iter()
+        .flatten()
+        .any(|row| row.class.is_some_and(Class::moved_money))
+        || case
+            .settlements
+            .iter()
+            .flatten()
+            .any(|line| line.kind.as_deref() == Some("charge"))
 }
 
 /// How much of a charge that stands was given back, as far as one source tells.
@@ -80,36 +110,58 @@ enum Back {
 /// The charges that stand, and of which a part was given back.
 fn reduced(case: &Case, triage: &Triage) -> Vec<Back> {
     let of = |name: &ProviderRef| {
-        let mut lines = case.settlements.iter().flatten().filter(|line| line.provider_ref.as_ref() == Some(name));
-        let reported = lines.any(|line| matches!(line.kind.as_deref(), Some("refund" | "chargeback")));
-        let back = row(case, name).and_then(|row| row.refunded).filter(|back| *back > 0);
-        if reported { Some(Back::InReport) } else { back.map(Back::Of) }
+        let mut lines = case
+            .settlements
+            .iter()
+            .flatten()
+            .filter(|line| line.provider_ref.as_ref() == Some(name));
+        let reported =
+            lines.any(|line| matches!(line.kind.as_deref(), Some("refund" | "chargeback")));
+        let back = row(case, name)
+            .and_then(|row| row.refunded)
+            .filter(|back| *back > 0);
+        if reported {
+            Some(Back::InReport)
+        } else {
+            back.map(Back::Of)
+        }
     };
     triage.charges.iter().filter_map(of).collect()
 }
 
 fn row<'a>(case: &'a Case, name: &ProviderRef) -> Option<&'a Charge> {
-    case.charges.iter().flatten().find(|row| row.provider_ref.as_ref() == Some(name))
+    case.charges
+        .iter()
+        .flatten()
+        .find(|row| row.provider_ref.as_ref() == Some(name))
 }
 
 /// What stands of a customer who was charged once, in one piece or in parts; else what each charge took, if all took the same.
 fn paid(case: &Case, triage: &Triage) -> Option<Money> {
     let took = |name: &ProviderRef| {
         let charge = row(case, name)?;
-        money(charge.captured.or(charge.amount), charge.currency.as_ref()).filter(|money| money.minor > 0)
+        money(charge.captured.or(charge.amount), charge.currency.as_ref())
+            .filter(|money| money.minor > 0)
     };
     let mut parts = triage.charges.iter().map(took);
     let first = parts.next()??;
     if triage.verdict != Verdict::ChargedOnce {
-        let same = parts.all(|other| other.as_ref() == Some(&first)) && reduced(case, triage).is_empty();
+        let same =
+            parts.all(|other| other.as_ref() == Some(&first)) && reduced(case, triage).is_empty();
         return (same && triage.confidence == Confidence::High).then_some(first);
     }
     let taken = parts.try_fold(first, |sum, part| sum.checked_add(&part?).ok())?;
-    let left = reduced(case, triage).into_iter().try_fold(taken.minor, |left, back| match back {
-        Back::Of(back) => left.checked_sub(back).filter(|left| *left > 0),
-        Back::InReport => None,
-    })?;
-    Some(Money { minor: left, ..taken })
+    let left =
+        reduced(case, triage)
+            .into_iter()
+            .try_fold(taken.minor, |left, back| match back {
+                Back::Of(back) => left.checked_sub(back).filter(|left| *left > 0),
+                Back::InReport => None,
+            })?;
+    Some(Money {
+        minor: left,
+        ..taken
+    })
 }
 
 /// The text for engineering: facts with UTC times, refs and the way back (`link`).
@@ -117,10 +169,17 @@ pub fn engineering(case: &Case, triage: &Triage, link: &str, now: Instant) -> St
     let mut text = String::new();
     let mut line = |said: String| {
         // One fact, one line: a line end inside an id must not begin a fact of its own. Writing to a String cannot fail.
-        let said: String = said.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
+        let said: String = said
+            .chars()
+            .map(|c| if c.is_control() { ' ' } else { c })
+            .collect();
         let _ = writeln!(text, "{said}");
     };
-    line(format!("Verdict: {}. Confidence: {}.", triage.verdict.word(), triage.confidence.word()));
+    line(format!(
+        "Verdict: {}. Confidence: {}.",
+        triage.verdict.word(),
+        triage.confidence.word()
+    ));
     if let Some(cause) = triage.cause {
         line(format!("Cause: {}.", cause.word()));
     }
@@ -147,8 +206,16 @@ pub fn engineering(case: &Case, triage: &Triage, link: &str, now: Instant) -> St
         line(format!("- {said}"));
     }
     line(format!("Next: {}.", triage.next.word()));
-    let asked = case.asked.as_deref().map(|asked| format!("Asked: {asked}. ")).unwrap_or_default();
+    let asked = case
+        .asked
+        .as_deref()
+        .map(|asked| format!("Asked: {asked}. "))
+        .unwrap_or_default();
     let looked = case.now.unwrap_or(now);
-    line(format!("{asked}As of {} {}. Look again: {link}", looked.format("%Y-%m-%d"), clock(looked)));
+    line(format!(
+        "{asked}As of {} {}. Look again: {link}",
+        looked.format("%Y-%m-%d"),
+        clock(looked)
+    ));
     text
 }

@@ -73,23 +73,47 @@ impl SearchTerms {
         let paid = (!given.amounts.is_empty()).then(|| SearchTerm::Paid(given.clone()));
         // What is a day or an amount is no id: an order with that number is somebody else's.
         let ids = words(&rest, text).into_iter().map(SearchTerm::Id);
-        let more = ids.chain(hints.into_iter().map(SearchTerm::Hint)).chain(paid).collect();
-        Self { whole: Some(SearchTerm::Id(text.to_owned())), more, tried: 0, dated, given: Some(given) }
+        let more = ids
+            .chain(hints.into_iter().map(SearchTerm::Hint))
+            .chain(paid)
+            .collect();
+        Self {
+            whole: Some(SearchTerm::Id(text.to_owned())),
+            more,
+            tried: 0,
+            dated,
+            given: Some(given),
+        }
     }
 
     /// Marks what was found by a word, and has another amount or day than the text gives: it may be anybody's.
     pub fn check(&self, found: Vec<Candidate>) -> Vec<Candidate> {
-        let Some(given) = &self.given else { return found };
+        let Some(given) = &self.given else {
+            return found;
+        };
         let fits = |one: &Candidate| {
-            let amount = given.amounts.is_empty() || one.money.as_ref().is_none_or(|money| given.means(money));
-            let inside = |at: Instant| given.spans.iter().any(|span| span.from <= at && at < span.to);
+            let amount = given.amounts.is_empty()
+                || one.money.as_ref().is_none_or(|money| given.means(money));
+            let inside = |at: Instant| {
+                given
+                    .spans
+                    .iter()
+                    .any(|span| span.from <= at && at < span.to)
+            };
             amount && (!self.dated || one.at.is_none_or(inside))
         };
         let mark = |one: Candidate| match one.matched {
-            Matched::Id if !fits(&one) => Candidate { matched: Matched::Word, ..one },
+            Matched::Id if !fits(&one) => Candidate {
+                matched: Matched::Word,
+                ..one
+            },
             Matched::Id | Matched::Word | Matched::Amount | Matched::Hint => one,
         };
-        found.into_iter().filter(|one| one.matched != Matched::Hint || fits(one)).map(mark).collect()
+        found
+            .into_iter()
+            .filter(|one| one.matched != Matched::Hint || fits(one))
+            .map(mark)
+            .collect()
     }
 
     /// What to look for next, when so much was found so far; `None`: that is all.
@@ -98,7 +122,10 @@ impl SearchTerms {
             return Some(whole);
         }
         let whole_was_it = self.tried == 0 && found > 0;
-        let no_id_is_left = matches!(self.more.front(), Some(SearchTerm::Hint(_) | SearchTerm::Paid(_)));
+        let no_id_is_left = matches!(
+            self.more.front(),
+            Some(SearchTerm::Hint(_) | SearchTerm::Paid(_))
+        );
         if whole_was_it || found >= MOST_CANDIDATES || (no_id_is_left && found > 0) {
             self.more.clear();
         }
@@ -110,7 +137,11 @@ impl SearchTerms {
 /// The ids that a text may name: a single word is one.
 pub fn ids_in(text: &str) -> Vec<String> {
     let text = text.trim();
-    if text.contains(char::is_whitespace) { words(text, "") } else { vec![text.to_owned()] }
+    if text.contains(char::is_whitespace) {
+        words(text, "")
+    } else {
+        vec![text.to_owned()]
+    }
 }
 
 /// The words of a text that may be ids, each once, without what stands around words.

@@ -63,21 +63,49 @@ const PROVIDER: &str = "provider";
 
 impl Sequence {
     /// Reads the timeline of a record. `deaths`: when which worker ended, and how.
-    pub fn from_timeline(entries: &[TimelineEntry], provider: &str, deaths: &[(Instant, String, String)]) -> Self {
-        let mut steps: Vec<Step> = entries.iter().map(|entry| step(entry, entries, provider)).collect();
+    pub fn from_timeline(
+        entries: &[TimelineEntry],
+        provider: &str,
+        deaths: &[(Instant, String, String)],
+    ) -> Self {
+        let mut steps: Vec<Step> = entries
+            .iter()
+            .map(|entry| step(entry, entries, provider))
+            .collect();
         let lanes = lanes(&steps, provider);
         for (at, who, how) in deaths.iter().filter(|(_, who, _)| lanes.contains(who)) {
-            steps.push(Step { at: *at, way: Way::Dies(who.clone()), words: how.clone(), tone: Tone::Bad, times: 1 });
+            steps.push(Step {
+                at: *at,
+                way: Way::Dies(who.clone()),
+                words: how.clone(),
+                tone: Tone::Bad,
+                times: 1,
+            });
         }
         // A request is older than what it led to, though both may carry the same moment.
         let sent = |step: &Step| matches!(&step.way, Way::Arrow(from, _) if from == CLIENT);
-        steps.sort_by_key(|step| if sent(step) { step.at - TimeDelta::milliseconds(20) } else { step.at });
-        Self { lanes, steps: folded(steps), notes: Vec::new() }
+        steps.sort_by_key(|step| {
+            if sent(step) {
+                step.at - TimeDelta::milliseconds(20)
+            } else {
+                step.at
+            }
+        });
+        Self {
+            lanes,
+            steps: folded(steps),
+            notes: Vec::new(),
+        }
     }
 
     /// Reads the timeline of a case. Its rows name no pod: one lane stands for the service.
     pub fn from_lanes(case: &Lanes) -> Self {
-        let words = |entry: &Entry| entry.reference.iter().fold(entry.what.clone(), |what, id| format!("{what}  {id}"));
+        let words = |entry: &Entry| {
+            entry
+                .reference
+                .iter()
+                .fold(entry.what.clone(), |what, id| format!("{what}  {id}"))
+        };
         let step = |entry: &Entry| {
             let (from, to) = match entry.lane {
                 Lane::Client => (CLIENT, SERVICE),
@@ -86,16 +114,45 @@ impl Sequence {
                 Lane::Provider => (PROVIDER, PROVIDER),
                 Lane::Webhook | Lane::Settlement => (PROVIDER, RECORD),
             };
-            let way = if from == to { Way::At(to.into()) } else { Way::Arrow(from.into(), to.into()) };
-            let tone = if entry.lane == Lane::Provider { Tone::Caution } else { Tone::Plain };
-            Some(Step { at: entry.at?, way, words: words(entry), tone, times: 1 })
+            let way = if from == to {
+                Way::At(to.into())
+            } else {
+                Way::Arrow(from.into(), to.into())
+            };
+            let tone = if entry.lane == Lane::Provider {
+                Tone::Caution
+            } else {
+                Tone::Plain
+            };
+            Some(Step {
+                at: entry.at?,
+                way,
+                words: words(entry),
+                tone,
+                times: 1,
+            })
         };
         let shown = case.entries.iter().take(SHOWN);
         let steps: Vec<Step> = shown.clone().filter_map(step).collect();
-        let mut notes: Vec<String> = shown.filter(|entry| entry.at.is_none()).map(words).collect();
-        notes.extend(case.entries.get(SHOWN).map(|_| format!("and {} more entries", case.entries.len() - SHOWN)));
-        notes.extend(case.gaps.iter().map(|(lane, gap)| format!("{}: {}", lane.word(), gap.word())));
-        Self { lanes: lanes(&steps, PROVIDER), steps: folded(steps), notes }
+        let mut notes: Vec<String> = shown
+            .filter(|entry| entry.at.is_none())
+            .map(words)
+            .collect();
+        notes.extend(
+            case.entries
+                .get(SHOWN)
+                .map(|_| format!("and {} more entries", case.entries.len() - SHOWN)),
+        );
+        notes.extend(
+            case.gaps
+                .iter()
+                .map(|(lane, gap)| format!("{}: {}", lane.word(), gap.word())),
+        );
+        Self {
+            lanes: lanes(&steps, PROVIDER),
+            steps: folded(steps),
+            notes,
+        }
     }
 
     /// When the first of it happened.
@@ -111,13 +168,22 @@ impl Sequence {
     /// Draws it at a width: the names of the lanes, then a row for each step.
     pub fn draw(&self, width: usize, charset: Charset) -> Vec<Drawn> {
         let gap = width.saturating_sub(TIME) / self.lanes.len().max(1);
-        let names: String = self.lanes.iter().map(|lane| fit(lane, gap, Align::Left, Keep::Start, charset)).collect();
-        let mut rows = vec![vec![(Tone::Line, format!("{:>7}  ", "s")), (Tone::Plain, names)]];
+        let names: String = self
+            .lanes
+            .iter()
+            .map(|lane| fit(lane, gap, Align::Left, Keep::Start, charset))
+            .collect();
+        let mut rows = vec![vec![
+            (Tone::Line, format!("{:>7}  ", "s")),
+            (Tone::Plain, names),
+        ]];
         let start = self.start();
         let mut dead: Vec<usize> = Vec::new();
         let mut last = String::new();
         for step in &self.steps {
-            let passed = start.map_or(0, |start| step.at.signed_duration_since(start).num_milliseconds() / 100);
+            let passed = start.map_or(0, |start| {
+                step.at.signed_duration_since(start).num_milliseconds() / 100
+            });
             let mut time = match u64::try_from(passed).unwrap_or(0) {
                 tenths @ ..6_000 => format!("{}.{}", tenths / 10, tenths % 10),
                 tenths => payments::time::words(payments::time::Seconds(tenths / 10)),
@@ -134,8 +200,15 @@ impl Sequence {
                 dead.extend(self.place(who));
             }
         }
-        let note = |text| vec![(Tone::Line, cut(&format!("{:TIME$}{text}", ""), width, Keep::Start, charset))];
-        rows.into_iter().chain(self.notes.iter().map(note)).collect()
+        let note = |text| {
+            vec![(
+                Tone::Line,
+                cut(&format!("{:TIME$}{text}", ""), width, Keep::Start, charset),
+            )]
+        };
+        rows.into_iter()
+            .chain(self.notes.iter().map(note))
+            .collect()
     }
 
     fn place(&self, lane: &str) -> Option<usize> {
@@ -145,16 +218,35 @@ impl Sequence {
     /// The lines of the lanes from one column to another.
     fn lines(&self, from: usize, to: usize, gap: usize, dead: &[usize]) -> (Tone, String) {
         let stands = |column: usize| {
-            column.is_multiple_of(gap) && column / gap < self.lanes.len() && !dead.contains(&(column / gap))
+            column.is_multiple_of(gap)
+                && column / gap < self.lanes.len()
+                && !dead.contains(&(column / gap))
         };
-        (Tone::Line, (from..to).map(|column| if stands(column) { '│' } else { ' ' }).collect())
+        (
+            Tone::Line,
+            (from..to)
+                .map(|column| if stands(column) { '│' } else { ' ' })
+                .collect(),
+        )
     }
 
     fn row(&self, step: &Step, gap: usize, dead: &[usize], charset: Charset) -> Drawn {
         // How often stays, however little of the words fits.
-        let times = if step.times > 1 { format!("  ×{}", step.times) } else { String::new() };
+        let times = if step.times > 1 {
+            format!("  ×{}", step.times)
+        } else {
+            String::new()
+        };
         let cut = |room: usize| {
-            format!("{}{times}", cut(&step.words, room.saturating_sub(columns(&times, charset)), Keep::Start, charset))
+            format!(
+                "{}{times}",
+                cut(
+                    &step.words,
+                    room.saturating_sub(columns(&times, charset)),
+                    Keep::Start,
+                    charset
+                )
+            )
         };
         let all = self.lanes.len() * gap;
         let width = |text: &str| columns(text, charset);
@@ -173,12 +265,18 @@ impl Sequence {
             (_, Ordering::Greater) => ("│◀─", "─", "─┤"),
         };
         // The words stand on the arrow where they fit, else behind it, else before it.
-        let (on, behind, before) =
-            ((right - left).saturating_sub(6), all.saturating_sub(right + 2), left.saturating_sub(1));
+        let (on, behind, before) = (
+            (right - left).saturating_sub(6),
+            all.saturating_sub(right + 2),
+            left.saturating_sub(1),
+        );
         let text = cut(on.max(behind).max(before));
         let bare = format!("{start}{}{end}", dash.repeat(on + 2));
         let (x, drawn) = match width(&text) {
-            needs if needs <= on => (left, format!("{start} {text} {}{end}", dash.repeat(on - needs))),
+            needs if needs <= on => (
+                left,
+                format!("{start} {text} {}{end}", dash.repeat(on - needs)),
+            ),
             needs if needs <= behind => (left, format!("{bare} {text}")),
             needs => (before.saturating_sub(needs), format!("{text} {bare}")),
         };
@@ -222,9 +320,20 @@ fn lanes(steps: &[Step], provider: &str) -> Vec<String> {
 
 /// What one entry of the timeline is: from whom to whom.
 fn step(entry: &TimelineEntry, all: &[TimelineEntry], provider: &str) -> Step {
-    let parts: Vec<&str> = entry.detail.as_deref().unwrap_or_default().split(", ").collect();
-    let by = parts.iter().find_map(|part| part.strip_prefix("by ")).map(str::to_owned);
-    let money = entry.money.as_ref().map_or_else(String::new, |money| format!(" {money}"));
+    let parts: Vec<&str> = entry
+        .detail
+        .as_deref()
+        .unwrap_or_default()
+        .split(", ")
+        .collect();
+    let by = parts
+        .iter()
+        .find_map(|part| part.strip_prefix("by "))
+        .map(str::to_owned);
+    let money = entry
+        .money
+        .as_ref()
+        .map_or_else(String::new, |money| format!(" {money}"));
     let what = entry.what.as_str();
     let bad = entry.is_error();
     let (way, words, tone) = match entry.lane.as_str() {
@@ -238,30 +347,63 @@ fn step(entry: &TimelineEntry, all: &[TimelineEntry], provider: &str) -> Step {
         }
         "api" => {
             let code = what.trim_start_matches("answered ");
-            let tone = if code.starts_with('2') { Tone::Plain } else { Tone::Caution };
-            (Way::Arrow(worker(entry).unwrap_or_else(|| "API".to_owned()), CLIENT.to_owned()), code.to_owned(), tone)
+            let tone = if code.starts_with('2') {
+                Tone::Plain
+            } else {
+                Tone::Caution
+            };
+            (
+                Way::Arrow(
+                    worker(entry).unwrap_or_else(|| "API".to_owned()),
+                    CLIENT.to_owned(),
+                ),
+                code.to_owned(),
+                tone,
+            )
         }
         "provider" if what.ends_with(" sent") => {
-            let pod = parts.last().filter(|_| parts.len() > 2).map_or_else(|| "API".to_owned(), ToString::to_string);
-            let key =
-                parts.iter().find(|part| part.starts_with("key ")).map_or_else(String::new, |key| format!(", {key}"));
-            (Way::Arrow(pod, provider.to_owned()), format!("{}{key}", what.trim_end_matches(" sent")), Tone::Plain)
+            let pod = parts
+                .last()
+                .filter(|_| parts.len() > 2)
+                .map_or_else(|| "API".to_owned(), ToString::to_string);
+            let key = parts
+                .iter()
+                .find(|part| part.starts_with("key "))
+                .map_or_else(String::new, |key| format!(", {key}"));
+            (
+                Way::Arrow(pod, provider.to_owned()),
+                format!("{}{key}", what.trim_end_matches(" sent")),
+                Tone::Plain,
+            )
         }
         "provider" => {
-            let sent = all
-                .iter()
-                .rev()
-                .find(|other| other.lane == "provider" && other.what.ends_with(" sent") && other.at <= entry.at);
-            let pod = sent.and_then(|sent| sent.detail.as_deref()?.rsplit(", ").next()).unwrap_or("API").to_owned();
+            let sent = all.iter().rev().find(|other| {
+                other.lane == "provider" && other.what.ends_with(" sent") && other.at <= entry.at
+            });
+            let pod = sent
+                .and_then(|sent| sent.detail.as_deref()?.rsplit(", ").next())
+                .unwrap_or("API")
+                .to_owned();
             let way = if bad { Way::Lost } else { Way::Arrow };
-            (way(provider.to_owned(), pod), what.to_owned(), if bad { Tone::Bad } else { Tone::Plain })
+            (
+                way(provider.to_owned(), pod),
+                what.to_owned(),
+                if bad { Tone::Bad } else { Tone::Plain },
+            )
         }
-        "webhook" | "settlement" => {
-            (Way::Arrow(provider.to_owned(), RECORD.to_owned()), format!("{what}{money}"), Tone::Plain)
-        }
-        "operator" => {
-            (Way::Arrow(by.unwrap_or_else(|| "operator".to_owned()), RECORD.to_owned()), what.to_owned(), Tone::Person)
-        }
+        "webhook" | "settlement" => (
+            Way::Arrow(provider.to_owned(), RECORD.to_owned()),
+            format!("{what}{money}"),
+            Tone::Plain,
+        ),
+        "operator" => (
+            Way::Arrow(
+                by.unwrap_or_else(|| "operator".to_owned()),
+                RECORD.to_owned(),
+            ),
+            what.to_owned(),
+            Tone::Person,
+        ),
         _ => {
             let unknown = what.ends_with("unknown");
             let tone = if unknown {
@@ -274,20 +416,35 @@ fn step(entry: &TimelineEntry, all: &[TimelineEntry], provider: &str) -> Step {
             match by {
                 Some(by) => {
                     let what = what.replace("lease taken", "lease");
-                    (Way::Arrow(by, RECORD.to_owned()), format!("{what}{money}"), tone)
+                    (
+                        Way::Arrow(by, RECORD.to_owned()),
+                        format!("{what}{money}"),
+                        tone,
+                    )
                 }
                 None => (Way::At(RECORD.to_owned()), format!("{what}{money}"), tone),
             }
         }
     };
-    Step { at: entry.at, way, words, tone, times: 1 }
+    Step {
+        at: entry.at,
+        way,
+        words,
+        tone,
+        times: 1,
+    }
 }
 
 /// The pod that a request reached. Its answer is the same row: so many milliseconds later, by that pod. Without exactly
 /// one such answer nobody knows.
 fn received(entry: &TimelineEntry, all: &[TimelineEntry]) -> Option<String> {
     let is_answer = |other: &&TimelineEntry| {
-        let took = other.detail.as_deref().unwrap_or_default().split(", ").find_map(|part| part.strip_suffix(" ms"));
+        let took = other
+            .detail
+            .as_deref()
+            .unwrap_or_default()
+            .split(", ")
+            .find_map(|part| part.strip_suffix(" ms"));
         let took: Option<i64> = took.and_then(|ms| ms.parse().ok());
         let passed = other.at.signed_duration_since(entry.at).num_milliseconds();
         other.lane == "api" && took.is_some_and(|took| took.abs_diff(passed) <= 1)

@@ -28,12 +28,18 @@ impl Since {
 
 pub(super) fn intent(text: &str) -> Result<LogId, String> {
     let number = text.strip_prefix("au_").unwrap_or(text);
-    number.parse().map(LogId).map_err(|_| "not the number of a row of the log, such as au_17".to_owned())
+    number
+        .parse()
+        .map(LogId)
+        .map_err(|_| "not the number of a row of the log, such as au_17".to_owned())
 }
 
 pub(super) fn look_up(text: &str) -> Result<EvidenceId, String> {
     let number = text.strip_prefix("ev_").unwrap_or(text);
-    number.parse().map(EvidenceId).map_err(|_| "not the number of a look-up, such as ev_17".to_owned())
+    number
+        .parse()
+        .map(EvidenceId)
+        .map_err(|_| "not the number of a look-up, such as ev_17".to_owned())
 }
 
 /// What is said wherever somebody still names a folder of query files.
@@ -47,9 +53,9 @@ pub(super) fn since(text: &str) -> Result<Since, String> {
     if let Ok(at) = DateTime::parse_from_rfc3339(text) {
         return Ok(Since::At(at.to_utc()));
     }
-    declared::length(text)
-        .map(Since::Back)
-        .map_err(|_| "neither a time such as 2026-07-01T12:00:00Z nor a length of time such as 2h".to_owned())
+    declared::length(text).map(Since::Back).map_err(|_| {
+        "neither a time such as 2026-07-01T12:00:00Z nor a length of time such as 2h".to_owned()
+    })
 }
 
 #[cfg(test)]
@@ -58,9 +64,14 @@ mod tests {
 
     #[test]
     fn a_time_is_an_instant_or_a_length() {
-        let noon = DateTime::parse_from_rfc3339("2026-07-01T12:00:00Z").unwrap().to_utc();
+        let noon = DateTime::parse_from_rfc3339("2026-07-01T12:00:00Z")
+            .unwrap()
+            .to_utc();
         assert_eq!(since("2026-07-01T14:00:00+02:00"), Ok(Since::At(noon)));
-        assert_eq!(since("2h").map(|since| since.from(noon).to_rfc3339()), Ok("2026-07-01T10:00:00+00:00".to_owned()));
+        assert_eq!(
+            since("2h").map(|since| since.from(noon).to_rfc3339()),
+            Ok("2026-07-01T10:00:00+00:00".to_owned())
+        );
         for wrong in ["", "yesterday", "2026-07-01", "-2h", "2"] {
             assert!(since(wrong).is_err(), "{wrong}");
         }
@@ -68,7 +79,10 @@ mod tests {
 
     #[test]
     fn an_intent_is_named_as_it_is_shown() {
-        assert_eq!((intent("au_17"), intent("17")), (Ok(LogId(17)), Ok(LogId(17))));
+        assert_eq!(
+            (intent("au_17"), intent("17")),
+            (Ok(LogId(17)), Ok(LogId(17)))
+        );
         assert!(intent("ap_17").is_err() && intent("").is_err());
     }
 }

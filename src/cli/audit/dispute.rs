@@ -14,20 +14,37 @@ use payments::ids::RecordId;
 use payments::policy::Context;
 
 /// Marks it, or says why not.
-pub(super) async fn run(args: &DisputeArgs, log: &Log, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
+pub(super) async fn run(
+    args: &DisputeArgs,
+    log: &Log,
+    settings: &Settings,
+    out: &mut Out<'_>,
+) -> CommandResult {
     if settings.environment.is_none() || settings.acting == Acting::Off {
-        let why = "nothing was sent: it needs --act, and an environment that the configuration names";
+        let why =
+            "nothing was sent: it needs --act, and an environment that the configuration names";
         return Err(Failure::finding(why));
     }
     let id = RecordId::new(args.scope.as_str(), args.key.as_str());
-    let read = log.store.record_facts(&id).await.map_err(Failure::no_answer)?;
+    let read = log
+        .store
+        .record_facts(&id)
+        .await
+        .map_err(Failure::no_answer)?;
     let dossier = read.ok_or_else(|| Failure::finding(format!("there is no record {id}")))?;
-    let context = Context { role: log.facts.role.clone(), ..settings.context() };
-    let consent = approval::dispute(args.look_up, &dossier, &args.reason, &args.ticket, &context)
-        .map_err(|refused| Failure::finding(format!("{} {}", refused.why, refused.way_out)))?;
+    let context = Context {
+        role: log.facts.role.clone(),
+        ..settings.context()
+    };
+    let consent =
+        approval::dispute(args.look_up, &dossier, &args.reason, &args.ticket, &context)
+            .map_err(|refused| Failure::finding(format!("{} {}", refused.why, refused.way_out)))?;
     match log.store.consent(consent).await {
         Outcome::Done { detail, .. } => {
-            out.line(&format!("done: {}", detail.as_deref().unwrap_or("it is disputed")));
+            out.line(&format!(
+                "done: {}",
+                detail.as_deref().unwrap_or("it is disputed")
+            ));
             Ok(ExitCode::Ok)
         }
         Outcome::Refused { why } | Outcome::Conflict { why } => Err(Failure::finding(why)),

@@ -44,17 +44,28 @@ pub(super) async fn run(args: &ExportArgs, log: &Log, out: &mut Out<'_>) -> Comm
     });
     let result = walking.await.map_err(|error| error.to_string());
     // Nothing was begun: the reason alone is the answer.
-    let Some((paper, wanted)) = paper else { return result.map(|()| ExitCode::NotKnown).map_err(Failure::no_answer) };
+    let Some((paper, wanted)) = paper else {
+        return result
+            .map(|()| ExitCode::NotKnown)
+            .map_err(Failure::no_answer);
+    };
     if out.hearing() != Hearing::Listens {
         return Ok(ExitCode::Ok);
     }
     let walked = log.finish(walk);
-    let end = End { printed, at: read_at, walked: result.as_ref().map(|()| &walked).map_err(String::as_str) };
+    let end = End {
+        printed,
+        at: read_at,
+        walked: result.as_ref().map(|()| &walked).map_err(String::as_str),
+    };
     paper.end(&end, &wanted, out);
     result.map_err(Failure::no_answer)?;
     match &walked.broken {
         None => Ok(ExitCode::Ok),
-        Some(broken) => Err(Failure::finding(format!("BROKEN at {}: {broken}. See: unstuck audit verify", broken.id))),
+        Some(broken) => Err(Failure::finding(format!(
+            "BROKEN at {}: {broken}. See: unstuck audit verify",
+            broken.id
+        ))),
     }
 }
 
@@ -66,12 +77,16 @@ pub(super) struct Wanted<'a> {
 
 impl<'a> Wanted<'a> {
     fn from_args(args: &'a ExportArgs, now: Instant) -> Self {
-        Self { args, since: args.since.map(|since| since.from(now)) }
+        Self {
+            args,
+            since: args.since.map(|since| since.from(now)),
+        }
     }
 
     /// Whether a row is asked for. One whose time cannot be read is never left out for its time.
     pub(super) fn has(&self, row: &ChainRow) -> bool {
-        let same = |asked: &Option<String>, found: &Option<String>| asked.is_none() || asked == found;
+        let same =
+            |asked: &Option<String>, found: &Option<String>| asked.is_none() || asked == found;
         let late = self.since.zip(row.at).is_none_or(|(since, at)| at >= since);
         late && same(&self.args.ticket, &row.ticket)
             && same(&self.args.scope, &row.scope)
@@ -80,7 +95,9 @@ impl<'a> Wanted<'a> {
 
     /// The filters in words; empty when there are none.
     pub(super) fn words(&self) -> Vec<String> {
-        let named = |name: &str, value: &Option<String>| value.as_ref().map(|value| format!("{name} {value}"));
+        let named = |name: &str, value: &Option<String>| {
+            value.as_ref().map(|value| format!("{name} {value}"))
+        };
         [
             self.since.map(|since| format!("since {}", stamp(since))),
             named("ticket", &self.args.ticket),
@@ -100,7 +117,13 @@ enum Paper {
 }
 
 impl Paper {
-    fn begin(args: &ExportArgs, log: &Log, wanted: &Wanted<'_>, at: Instant, out: &mut Out<'_>) -> Self {
+    fn begin(
+        args: &ExportArgs,
+        log: &Log,
+        wanted: &Wanted<'_>,
+        at: Instant,
+        out: &mut Out<'_>,
+    ) -> Self {
         match args.format {
             Format::Ndjson => {
                 out.json(&header(args, &log.facts, wanted, at));
@@ -149,7 +172,10 @@ fn header(args: &ExportArgs, facts: &ServerFacts, wanted: &Wanted<'_>, at: Insta
 /// Every field of a row. What is absent is null.
 fn whole(row: &ChainRow) -> Value {
     // The document as a document; what is none stays the text it is.
-    let data = row.data.as_ref().map(|data| serde_json::from_str(data).unwrap_or_else(|_| Value::from(data.as_str())));
+    let data = row
+        .data
+        .as_ref()
+        .map(|data| serde_json::from_str(data).unwrap_or_else(|_| Value::from(data.as_str())));
     json!({
         "line": "row",
         "id": row.id,

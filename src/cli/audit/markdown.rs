@@ -21,18 +21,32 @@ pub(super) struct Sheet {
 impl Sheet {
     /// The head of the page and of the table.
     pub(super) fn begin(log: &Log, wanted: &Wanted<'_>, at: Instant, out: &mut Out<'_>) -> Self {
-        let name = log.facts.environment.as_ref().map_or("an environment that has no name", |place| &place.name);
+        let name = log
+            .facts
+            .environment
+            .as_ref()
+            .map_or("an environment that has no name", |place| &place.name);
         let filters = wanted.words();
-        let shows = if filters.is_empty() { "everything".to_owned() } else { filters.join(", ") };
+        let shows = if filters.is_empty() {
+            "everything".to_owned()
+        } else {
+            filters.join(", ")
+        };
         out.line(&format!("# What was done in {}", plain(name)));
         out.line("");
         out.line(&format!("- Where: {}", plain(&log.place())));
         out.line(&format!("- Shows: {}", plain(&shows)));
-        out.line(&format!("- Read: {} by the database's clock, with unstuck {}", stamp(at), env!("CARGO_PKG_VERSION")));
+        out.line(&format!(
+            "- Read: {} by the database's clock, with unstuck {}",
+            stamp(at),
+            env!("CARGO_PKG_VERSION")
+        ));
         out.line("");
         out.line("| UTC | who | what | record | result | reason | ticket | log |");
         out.line("|---|---|---|---|---|---|---|---|");
-        Self { open: BTreeMap::new() }
+        Self {
+            open: BTreeMap::new(),
+        }
     }
 
     /// Takes a row; says how many rows of the log it printed.
@@ -53,9 +67,17 @@ impl Sheet {
     pub(super) fn end(self, end: &End<'_>, wanted: &Wanted<'_>, out: &mut Out<'_>) {
         let mut printed = end.printed;
         for intent in self.open.values().filter(|intent| wanted.has(intent)) {
-            let age = intent.at.zip(end.at).map(|(then, now)| time::words(time::age(then, now)));
+            let age = intent
+                .at
+                .zip(end.at)
+                .map(|(then, now)| time::words(time::age(then, now)));
             let age = age.map_or_else(String::new, |age| format!(" (for {age})"));
-            line(intent, None, &format!("**UNKNOWN** until read back{age}"), out);
+            line(
+                intent,
+                None,
+                &format!("**UNKNOWN** until read back{age}"),
+                out,
+            );
             printed = printed.saturating_add(1);
         }
         out.line("");
@@ -73,9 +95,17 @@ impl Sheet {
 fn chain(walked: &Walked) -> String {
     match (&walked.broken, walked.last) {
         (Some(broken), _) => {
-            format!("- Hash chain: **BROKEN at {}**: {}", plain(&broken.id.to_string()), plain(&broken.to_string()))
+            format!(
+                "- Hash chain: **BROKEN at {}**: {}",
+                plain(&broken.id.to_string()),
+                plain(&broken.to_string())
+            )
         }
-        (None, Some(last)) => format!("- Hash chain: intact, {} to {}", plain("au_1"), plain(&last.to_string())),
+        (None, Some(last)) => format!(
+            "- Hash chain: intact, {} to {}",
+            plain("au_1"),
+            plain(&last.to_string())
+        ),
         (None, None) => "- Hash chain: the log is empty".to_owned(),
     }
 }
@@ -84,8 +114,14 @@ fn chain(walked: &Walked) -> String {
 fn line(row: &ChainRow, intent: Option<&ChainRow>, result: &str, out: &mut Out<'_>) {
     let asked = intent.unwrap_or(row);
     let when = row.at.map_or_else(|| "not known".to_owned(), stamp);
-    let record = asked.target().map_or_else(|| "–".to_owned(), |target| plain(&target.to_string()));
-    let what = asked.action.as_deref().unwrap_or("not known").replace('_', " ");
+    let record = asked
+        .target()
+        .map_or_else(|| "–".to_owned(), |target| plain(&target.to_string()));
+    let what = asked
+        .action
+        .as_deref()
+        .unwrap_or("not known")
+        .replace('_', " ");
     let log = match intent {
         Some(intent) => format!("{}, {}", intent.id, row.id),
         None => row.id.to_string(),
@@ -105,7 +141,11 @@ fn line(row: &ChainRow, intent: Option<&ChainRow>, result: &str, out: &mut Out<'
 
 /// The person with the login, and whose intent it was when somebody else closed it.
 fn who(row: &ChainRow, intent: Option<&ChainRow>) -> String {
-    let person = |row: &ChainRow| row.operator.clone().unwrap_or_else(|| "not known".to_owned());
+    let person = |row: &ChainRow| {
+        row.operator
+            .clone()
+            .unwrap_or_else(|| "not known".to_owned())
+    };
     let login = row.session_user.as_deref().unwrap_or("not known");
     let whose = match intent {
         Some(intent) if intent.operator != row.operator => format!(", for {}", person(intent)),
@@ -113,12 +153,19 @@ fn who(row: &ChainRow, intent: Option<&ChainRow>) -> String {
     };
     let person = person(row);
     // What nothing vouches for says itself whose login it was.
-    let named = if person.ends_with(&format!("(says {login})")) { person } else { format!("{person} (login {login})") };
+    let named = if person.ends_with(&format!("(says {login})")) {
+        person
+    } else {
+        format!("{person} (login {login})")
+    };
     plain(&format!("{named}{whose}"))
 }
 
 fn result(row: &ChainRow) -> String {
-    let word = row.result.as_deref().map_or_else(|| "not known".to_owned(), plain);
+    let word = row
+        .result
+        .as_deref()
+        .map_or_else(|| "not known".to_owned(), plain);
     match row.detail.as_deref().filter(|detail| !detail.is_empty()) {
         Some(detail) => format!("{word}: {}", plain(detail)),
         None => word,
@@ -126,5 +173,6 @@ fn result(row: &ChainRow) -> String {
 }
 
 fn maybe(text: Option<&str>) -> String {
-    text.filter(|text| !text.is_empty()).map_or_else(|| "–".to_owned(), plain)
+    text.filter(|text| !text.is_empty())
+        .map_or_else(|| "–".to_owned(), plain)
 }

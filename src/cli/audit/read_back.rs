@@ -25,7 +25,9 @@ pub(super) async fn run(args: &ReadBackArgs, log: &Log, out: &mut Out<'_>) -> Co
         let told = unfinished(&one, at);
         let young = one.at.is_none_or(|began| time::age(began, at) < AT_WORK);
         if all && young {
-            out.line(&format!("left alone: {told}. Its console may be at work; name it to read it back"));
+            out.line(&format!(
+                "left alone: {told}. Its console may be at work; name it to read it back"
+            ));
         }
         let wanted = if all { !young } else { named.remove(&one.id) };
         if !wanted {
@@ -34,8 +36,14 @@ pub(super) async fn run(args: &ReadBackArgs, log: &Log, out: &mut Out<'_>) -> Co
         asked = true;
         let why = match log.store.read_back(one.id).await {
             Ok(Some(entry)) => {
-                let detail = entry.detail.map(|detail| format!(" ({detail})")).unwrap_or_default();
-                out.line(&format!("{told}: {}{detail}", entry.result.as_deref().unwrap_or("not known")));
+                let detail = entry
+                    .detail
+                    .map(|detail| format!(" ({detail})"))
+                    .unwrap_or_default();
+                out.line(&format!(
+                    "{told}: {}{detail}",
+                    entry.result.as_deref().unwrap_or("not known")
+                ));
                 continue;
             }
             Ok(None) => "the log has no outcome of it".to_owned(),

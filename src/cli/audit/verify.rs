@@ -21,8 +21,14 @@ pub(super) async fn run(args: &VerifyArgs, log: &Log, out: &mut Out<'_>) -> Comm
             ExitCode::Finding
         }
         Err(why) => {
-            out.error(&format!("NOT KNOWN: whether functions, triggers and limits were changed: {why}"));
-            if code == ExitCode::Ok { ExitCode::NotKnown } else { code }
+            out.error(&format!(
+                "NOT KNOWN: whether functions, triggers and limits were changed: {why}"
+            ));
+            if code == ExitCode::Ok {
+                ExitCode::NotKnown
+            } else {
+                code
+            }
         }
     })
 }
@@ -48,17 +54,27 @@ fn print(walked: &Walked, at: Instant, out: &mut Out<'_>) -> ExitCode {
     }
     if walked.is_intact() {
         match walked.last {
-            Some(last) => out.line(&format!("intact: every row from au_1 to {last}, {} in all", walked.rows)),
+            Some(last) => out.line(&format!(
+                "intact: every row from au_1 to {last}, {} in all",
+                walked.rows
+            )),
             None => out.line("intact: the log is empty"),
         }
         out.line(&format!("head {}", walked.head));
         out.line("note the head outside this database; with --head it finds a tail that is cut off later");
     }
     for open in &walked.open {
-        out.line(&format!("open: {}. Unknown until read back", unfinished(open, at)));
+        out.line(&format!(
+            "open: {}. Unknown until read back",
+            unfinished(open, at)
+        ));
     }
     if !walked.open.is_empty() {
         out.line("unstuck audit read-back asks what came of them");
     }
-    if walked.is_intact() { ExitCode::Ok } else { ExitCode::Finding }
+    if walked.is_intact() {
+        ExitCode::Ok
+    } else {
+        ExitCode::Finding
+    }
 }

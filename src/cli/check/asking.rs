@@ -45,7 +45,12 @@ pub async fn verdicts(
     args: &CheckArgs,
     out: &mut Out<'_>,
 ) -> Vec<Verdict> {
-    let ask = |(settings, console)| Asked { settings, console, polled: RefCell::default(), is_swept: Cell::new(false) };
+    let ask = |(settings, console)| Asked {
+        settings,
+        console,
+        polled: RefCell::default(),
+        is_swept: Cell::new(false),
+    };
     let all: Vec<Asked<'_>> = all.iter().zip(consoles).map(ask).collect();
     let mut open: FuturesUnordered<_> = all.iter().map(|one| one.ask(args)).collect();
     let (waited, mut fastest, mut told) = (clock::stopwatch(), None, BTreeSet::new());
@@ -56,13 +61,20 @@ pub async fn verdicts(
         }
         let so_far: Vec<Verdict> = all.iter().filter_map(Asked::verdict).collect();
         // Critical is the worst code, whatever the slow one says.
-        let is_decided = so_far.iter().any(|one| one.part().level() == Level::Critical);
+        let is_decided = so_far
+            .iter()
+            .any(|one| one.part().level() == Level::Critical);
         let usual = |fastest| match (is_decided, args.audit) {
             (_, true) => None,
             (true, _) => Some(several::patience(fastest)),
             (false, _) => Some(several::patience(fastest).max(PATIENCE)),
         };
-        if args.wait.map(Duration::from_secs).or(fastest.and_then(usual)).is_some_and(|most| waited() >= most) {
+        if args
+            .wait
+            .map(Duration::from_secs)
+            .or(fastest.and_then(usual))
+            .is_some_and(|most| waited() >= most)
+        {
             break;
         }
         // Monitoring takes the first line for the whole answer, so only a terminal is told anything before the end.
@@ -71,13 +83,20 @@ pub async fn verdicts(
         }
     }
     let slow = "it has not answered yet, and is not waited for. Give it more time: --wait SECONDS";
-    all.iter().map(|one| one.verdict().unwrap_or_else(|| Verdict::not_known(one.name(), slow))).collect()
+    all.iter()
+        .map(|one| {
+            one.verdict()
+                .unwrap_or_else(|| Verdict::not_known(one.name(), slow))
+        })
+        .collect()
 }
 
 fn tell_new_alarms(so_far: &[Verdict], told: &mut BTreeSet<(String, Level)>, out: &mut Out<'_>) {
     for one in so_far {
         let (name, level) = (one.part().name, one.part().level());
-        if matches!(level, Level::Caution | Level::Critical) && told.insert((name.to_owned(), level)) {
+        if matches!(level, Level::Caution | Level::Critical)
+            && told.insert((name.to_owned(), level))
+        {
             out.error(&safe_text(&format!("So far: {name} {}", one.line)));
         }
     }
@@ -117,7 +136,10 @@ impl Asked<'_> {
     }
 
     fn name(&self) -> Option<String> {
-        self.settings.environment.as_ref().map(|place| place.name.clone())
+        self.settings
+            .environment
+            .as_ref()
+            .map(|place| place.name.clone())
     }
 }
 

@@ -15,8 +15,10 @@ pub fn read(section: Section<'_>, providers: &[&str], schemas: &[&str]) -> Vec<E
         .into_iter()
         .filter_map(|(name, section)| {
             if !is_a_name(name.get_ref()) {
-                section
-                    .wrong(&name.span(), "an environment's name is typed by people: small letters, digits and dashes");
+                section.wrong(
+                    &name.span(),
+                    "an environment's name is typed by people: small letters, digits and dashes",
+                );
             }
             one(name.into_inner(), section, providers, schemas)
         })
@@ -27,10 +29,17 @@ pub fn read(section: Section<'_>, providers: &[&str], schemas: &[&str]) -> Vec<E
 pub fn is_a_name(name: &str) -> bool {
     !name.is_empty()
         && name.len() <= 32
-        && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
+        && name
+            .chars()
+            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
 }
 
-fn one(name: String, mut section: Section<'_>, providers: &[&str], schemas: &[&str]) -> Option<EnvironmentConfig> {
+fn one(
+    name: String,
+    mut section: Section<'_>,
+    providers: &[&str],
+    schemas: &[&str],
+) -> Option<EnvironmentConfig> {
     section.require("kind");
     let kind = section.parsed("kind", |word| match word {
         "production" => Ok(EnvironmentKind::Production),
@@ -53,11 +62,15 @@ fn one(name: String, mut section: Section<'_>, providers: &[&str], schemas: &[&s
         if known {
             Ok(name.to_owned())
         } else {
-            Err(format!("there is no section [schemas.{name}]. See: unstuck init"))
+            Err(format!(
+                "there is no section [schemas.{name}]. See: unstuck init"
+            ))
         }
     };
     // 0.1 called it a profile.
-    let schema = section.parsed("schema", known).or(section.parsed("profile", known));
+    let schema = section
+        .parsed("schema", known)
+        .or(section.parsed("profile", known));
     let pooling = section.parsed("pooling", |word| match word {
         "session" => Ok(Pooling::Session),
         "transaction" => Ok(Pooling::Transaction),
@@ -68,13 +81,19 @@ fn one(name: String, mut section: Section<'_>, providers: &[&str], schemas: &[&s
     if let Some(listed) = &listed {
         for name in listed.get_ref() {
             if !providers.contains(&name.as_str()) {
-                section.wrong(&listed.span(), format!("there is no section [providers.{name}]"));
+                section.wrong(
+                    &listed.span(),
+                    format!("there is no section [providers.{name}]"),
+                );
             }
         }
     }
     section.close();
     Some(EnvironmentConfig {
-        environment: Environment { name, kind: kind?.into_inner() },
+        environment: Environment {
+            name,
+            kind: kind?.into_inner(),
+        },
         database_url_variable: database_url_variable.map(toml::Spanned::into_inner),
         password_command: password_command.map(toml::Spanned::into_inner),
         schema: schema.map(toml::Spanned::into_inner),

@@ -23,7 +23,12 @@ pub fn read(mut section: Section<'_>) -> Policy {
     let any = 0..u64::MAX;
     let some = 1..u64::MAX;
     let stuck_after = length("stuck_after", default.stuck_after, any.clone(), "");
-    let plan_life = length("plan_life", default.plan_life, some.clone(), "must be longer than 0s");
+    let plan_life = length(
+        "plan_life",
+        default.plan_life,
+        some.clone(),
+        "must be longer than 0s",
+    );
     let evidence_freshness = length(
         "evidence_freshness",
         default.evidence_freshness,
@@ -36,7 +41,12 @@ pub fn read(mut section: Section<'_>) -> Policy {
         some.clone(),
         "must be longer than 0s: two look-ups at once are one look-up",
     );
-    let not_found_gap_max = length("not_found_gap_max", default.not_found_gap_max, any.clone(), "");
+    let not_found_gap_max = length(
+        "not_found_gap_max",
+        default.not_found_gap_max,
+        any.clone(),
+        "",
+    );
     let key_margin = length("key_margin", default.key_margin, any.clone(), "");
     let skew = length("skew", default.skew, any, "");
     let hold_max = length(
@@ -45,7 +55,9 @@ pub fn read(mut section: Section<'_>) -> Policy {
         1..901,
         "must be between \"1s\" and \"15m\": a hold keeps the service's own recovery away",
     );
-    let last_send_after = section.length("last_send_after").map(toml::Spanned::into_inner);
+    let last_send_after = section
+        .length("last_send_after")
+        .map(toml::Spanned::into_inner);
     if not_found_gap > not_found_gap_max {
         let what = "`policy.not_found_gap` is longer than `policy.not_found_gap_max`: no two look-ups could ever agree";
         section.wrong(&section.place(), what);
@@ -58,7 +70,10 @@ pub fn read(mut section: Section<'_>) -> Policy {
     let reason_min = section.number("reason_min").and_then(|found| {
         let number = usize::try_from(*found.get_ref()).ok().filter(|n| *n <= 500);
         if number.is_none() {
-            section.wrong(&found.span(), "`policy.reason_min` must be at most 500 letters");
+            section.wrong(
+                &found.span(),
+                "`policy.reason_min` must be at most 500 letters",
+            );
         }
         number
     });
@@ -101,8 +116,14 @@ fn approval(mut section: Section<'_>) -> ApprovalLimits {
         let is_code = code.len() == 3 && code.bytes().all(|letter| letter.is_ascii_uppercase());
         match i64::try_from(number) {
             Ok(minor) if is_code => limits.set(Money::new(minor, code)),
-            Ok(_) => section.wrong(&key.span(), format!("`{code}` in [policy.approval] is not a currency like EUR")),
-            Err(_) => section.wrong(&key.span(), format!("`policy.approval.{code}` is no amount of money")),
+            Ok(_) => section.wrong(
+                &key.span(),
+                format!("`{code}` in [policy.approval] is not a currency like EUR"),
+            ),
+            Err(_) => section.wrong(
+                &key.span(),
+                format!("`policy.approval.{code}` is no amount of money"),
+            ),
         }
     }
     limits

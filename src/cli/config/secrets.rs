@@ -40,7 +40,10 @@ pub fn look_for(text: &str, reading: &Reading<'_>) {
 /// `scheme://user:password@host`, anywhere in the line.
 fn has_password(line: &str) -> bool {
     line.split("://").skip(1).any(|after| {
-        let authority = after.split(['/', '"', '\'', ' ', '?', '#']).next().unwrap_or("");
+        let authority = after
+            .split(['/', '"', '\'', ' ', '?', '#'])
+            .next()
+            .unwrap_or("");
         authority
             .rsplit_once('@')
             .and_then(|(user, _)| user.split_once(':'))
@@ -62,24 +65,37 @@ mod tests {
     fn found(text: &str) -> Vec<usize> {
         let reading = Reading::new(text);
         look_for(text, &reading);
-        reading.mistakes().iter().map(|mistake| mistake.line).collect()
+        reading
+            .mistakes()
+            .iter()
+            .map(|mistake| mistake.line)
+            .collect()
     }
 
     #[test]
     fn secrets_are_found_wherever_they_stand() {
         let text = "a = 1\nurl = \"postgres://me:hunter2@db/x\"\n# postgres://me:old@db/x\nk = 'sk_live_abcd1234'\n";
         assert_eq!(found(text), [2, 3, 4]);
-        let fine =
-            "url = \"https://api.example.com:8080/x@y:z\"\nb = \"postgres://me@db/x\"\nrefuse = [\"sk_live_\"]\n";
+        let fine = "url = \"https://api.example.com:8080/x@y:z\"\nb = \"postgres://me@db/x\"\nrefuse = [\"sk_live_\"]\n";
         assert!(found(fine).is_empty(), "{:?}", found(fine));
     }
 
     #[test]
     fn a_variable_is_a_name() {
         assert!(variable("UNSTUCK_PROD_URL").is_ok());
-        for bad in ["postgres://me:hunter2@db/x", "", "9X", "A B", "$X", "sk_live_abcd1234"] {
+        for bad in [
+            "postgres://me:hunter2@db/x",
+            "",
+            "9X",
+            "A B",
+            "$X",
+            "sk_live_abcd1234",
+        ] {
             let why = variable(bad).unwrap_err();
-            assert!(!why.contains("hunter2") && !why.contains("abcd1234"), "{why}");
+            assert!(
+                !why.contains("hunter2") && !why.contains("abcd1234"),
+                "{why}"
+            );
         }
     }
 }

@@ -26,7 +26,11 @@ pub struct ConfigInputs<'a> {
 impl<'a> ConfigInputs<'a> {
     /// The folders of a real start.
     pub fn usual(variable: Variable<'a>) -> Self {
-        Self { variable, here: Path::new("."), system: Path::new("/etc") }
+        Self {
+            variable,
+            here: Path::new("."),
+            system: Path::new("/etc"),
+        }
     }
 }
 
@@ -46,7 +50,10 @@ pub fn find(asked: Option<&Path>, around: &ConfigInputs<'_>) -> Option<PathBuf> 
         Some(around.system.join("unstuck/unstuck.toml")),
     ];
     // A file that exists and cannot be read is an error later, never silently another file.
-    candidates.into_iter().flatten().find(|path| path.try_exists().unwrap_or(true))
+    candidates
+        .into_iter()
+        .flatten()
+        .find(|path| path.try_exists().unwrap_or(true))
 }
 
 /// Finds and reads the configuration. No file at all is a configuration of defaults.
@@ -76,17 +83,29 @@ pub fn text_of(path: &Path) -> Result<String, ConfigError> {
     let ((done, read), file) = (std::sync::mpsc::channel(), path.to_owned());
     std::thread::spawn(move || {
         let mut bytes = Vec::new();
-        let whole = File::open(file).and_then(|file| file.take(LONGEST.saturating_add(1)).read_to_end(&mut bytes));
+        let whole = File::open(file)
+            .and_then(|file| file.take(LONGEST.saturating_add(1)).read_to_end(&mut bytes));
         done.send(whole.map(|_| bytes)).ok();
     });
-    let late = format!("it did not end within {} s; is it a pipe that nobody writes to?", PATIENCE.as_secs());
-    let bytes = read.recv_timeout(PATIENCE).unwrap_or(Err(std::io::Error::other(late))).map_err(failed)?;
+    let late = format!(
+        "it did not end within {} s; is it a pipe that nobody writes to?",
+        PATIENCE.as_secs()
+    );
+    let bytes = read
+        .recv_timeout(PATIENCE)
+        .unwrap_or(Err(std::io::Error::other(late)))
+        .map_err(failed)?;
     if u64::try_from(bytes.len()).is_ok_and(|length| length > LONGEST) {
         return Err(ConfigError::TooLarge(path.to_owned()));
     }
     String::from_utf8(bytes).map_err(|error| {
         let before = error.utf8_error().valid_up_to();
-        let lines = error.as_bytes().iter().take(before).filter(|byte| **byte == b'\n').count();
+        let lines = error
+            .as_bytes()
+            .iter()
+            .take(before)
+            .filter(|byte| **byte == b'\n')
+            .count();
         ConfigError::NotText(path.to_owned(), lines.saturating_add(1))
     })
 }

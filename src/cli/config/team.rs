@@ -9,13 +9,15 @@ use provider::declared::Section;
 
 pub fn read(top: &mut Section<'_>) -> Team {
     let mut keys = Vec::new();
-    table(top, "keys", |name, key| OwnKey::parse(name, key, &keys).map(|key| keys.push(key)));
+    table(top, "keys", |name, key| {
+        OwnKey::parse(name, key, &keys).map(|key| keys.push(key))
+    });
     Team {
         runbooks: table(top, "runbooks", runbook),
         links: table(top, "links", |_, address| Link::parse(address)),
         filters: table(top, "filters", |name, filter| {
-            let is_plain =
-                !name.contains(char::is_whitespace) && !filter.split([' ', '!']).any(|term| term.starts_with('@'));
+            let is_plain = !name.contains(char::is_whitespace)
+                && !filter.split([' ', '!']).any(|term| term.starts_with('@'));
             is_plain
                 .then(|| filter.to_owned())
                 .ok_or_else(|| "give it a name of one word, and write other filters out".into())
@@ -31,21 +33,40 @@ fn table<T>(
     title: &'static str,
     mut parse: impl FnMut(&str, &str) -> Result<T, String>,
 ) -> BTreeMap<String, T> {
-    let Some(mut section) = top.section(title) else { return BTreeMap::new() };
-    let texts = section.rest("a text in quotes", |value| value.as_str().map(str::to_owned)).into_iter();
+    let Some(mut section) = top.section(title) else {
+        return BTreeMap::new();
+    };
+    let texts = section
+        .rest("a text in quotes", |value| {
+            value.as_str().map(str::to_owned)
+        })
+        .into_iter();
     let read = texts.filter_map(|(name, text)| {
-        let wrong = |why| section.wrong(&name.span(), format!("`{title}.{}`: {why}", name.get_ref()));
-        Some((name.get_ref().clone(), parse(name.get_ref(), &text).map_err(wrong).ok()?))
+        let wrong =
+            |why| section.wrong(&name.span(), format!("`{title}.{}`: {why}", name.get_ref()));
+        Some((
+            name.get_ref().clone(),
+            parse(name.get_ref(), &text).map_err(wrong).ok()?,
+        ))
     });
     read.collect()
 }
 
 fn runbook(name: &str, text: &str) -> Result<String, String> {
-    let alarms = [&Signal::ALL.map(Signal::word)[..], &["409", "422", "recoverer"]].concat();
-    let is_rule = name.strip_prefix(['I', 'P']).is_some_and(|number| number.parse::<u8>().is_ok());
+    let alarms = [
+        &Signal::ALL.map(Signal::word)[..],
+        &["409", "422", "recoverer"],
+    ]
+    .concat();
+    let is_rule = name
+        .strip_prefix(['I', 'P'])
+        .is_some_and(|number| number.parse::<u8>().is_ok());
     if is_rule || alarms.contains(&name) {
         Ok(text.to_owned())
     } else {
-        Err(format!("name a rule such as I1, or one of {}", alarms.join(", ")))
+        Err(format!(
+            "name a rule such as I1, or one of {}",
+            alarms.join(", ")
+        ))
     }
 }

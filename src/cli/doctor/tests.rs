@@ -13,7 +13,10 @@ use payments::time::{Now, Seconds};
 
 fn settings(text: &str) -> Settings {
     let config = config::read(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap();
-    Settings::resolve(&Common::default(), config, &|name| (name == "USER").then(|| "ada".to_owned())).unwrap()
+    Settings::resolve(&Common::default(), config, &|name| {
+        (name == "USER").then(|| "ada".to_owned())
+    })
+    .unwrap()
 }
 
 const PROD: &str = "[environments.prod]\nkind = \"production\"\n";
@@ -24,7 +27,10 @@ fn facts() -> ServerFacts {
         server: "PostgreSQL 15.18".into(),
         database: "payments".into(),
         role: "console".into(),
-        environment: Some(Environment { name: "prod".into(), kind: EnvironmentKind::Production }),
+        environment: Some(Environment {
+            name: "prod".into(),
+            kind: EnvironmentKind::Production,
+        }),
         excess_rights: Answer::known(Vec::new(), clock::now().0),
         off: Vec::new(),
         sql: std::sync::Arc::default(),
@@ -35,34 +41,66 @@ fn facts() -> ServerFacts {
 
 #[track_caller]
 fn one(findings: &[Finding], part: &str) -> CheckState {
-    let found: Vec<&Finding> = findings.iter().filter(|finding| finding.what.contains(part)).collect();
+    let found: Vec<&Finding> = findings
+        .iter()
+        .filter(|finding| finding.what.contains(part))
+        .collect();
     assert_eq!(found.len(), 1, "{part} in {findings:?}");
     let good = found[0].standing == CheckState::Good;
-    assert_eq!(found[0].fix.is_none(), good, "what is not ok has a fix: {:?}", found[0]);
+    assert_eq!(
+        found[0].fix.is_none(),
+        good,
+        "what is not ok has a fix: {:?}",
+        found[0]
+    );
     found[0].standing
 }
 
 #[test]
 fn a_healthy_place_is_all_ok() {
     let all = database::facts(&facts(), &settings(PROD));
-    assert!(all.iter().all(|finding| finding.standing == CheckState::Good), "{all:?}");
+    assert!(
+        all.iter()
+            .all(|finding| finding.standing == CheckState::Good),
+        "{all:?}"
+    );
     assert_eq!(code(&all), ExitCode::Ok);
 }
 
 #[test]
 fn rights_environments_and_panels_are_told_apart() {
     let mut odd = facts();
-    odd.excess_rights = Answer::known((0..9).map(|n| format!("INSERT on t{n}")).collect(), clock::now().0);
-    odd.read_only = Some("This database has no schema unstuck. See: unstuck install --print".into());
-    odd.environment = Some(Environment { name: "prod".into(), kind: EnvironmentKind::Staging });
+    odd.excess_rights = Answer::known(
+        (0..9).map(|n| format!("INSERT on t{n}")).collect(),
+        clock::now().0,
+    );
+    odd.read_only =
+        Some("This database has no schema unstuck. See: unstuck install --print".into());
+    odd.environment = Some(Environment {
+        name: "prod".into(),
+        kind: EnvironmentKind::Staging,
+    });
     odd.off = ["get_log", "get_evidence"]
-        .map(|question| PanelOff { question: question.into(), why: "no right".into(), lack: Lack::Failed })
+        .map(|question| PanelOff {
+            question: question.into(),
+            why: "no right".into(),
+            lack: Lack::Failed,
+        })
         .into();
     let all = database::facts(&odd, &settings(PROD));
     assert_eq!(one(&all, "and 4 more"), CheckState::Wrong);
     assert_eq!(one(&all, "actions: not possible"), CheckState::Wrong);
-    assert_eq!(one(&all, "the database says prod (STAGING), the configuration prod (PROD)"), CheckState::Wrong);
-    assert_eq!(one(&all, "get_log, get_evidence not asked: no right"), CheckState::NotKnown);
+    assert_eq!(
+        one(
+            &all,
+            "the database says prod (STAGING), the configuration prod (PROD)"
+        ),
+        CheckState::Wrong
+    );
+    assert_eq!(
+        one(&all, "get_log, get_evidence not asked: no right"),
+        CheckState::NotKnown
+    );
     assert_eq!(code(&all), ExitCode::Finding, "a finding is sure");
     odd.excess_rights = Answer::not_known("permission denied");
     odd.environment = None;
@@ -73,30 +111,47 @@ fn rights_environments_and_panels_are_told_apart() {
 
 #[test]
 fn what_could_not_be_told_is_not_ok() {
-    assert_eq!(code(&[Finding::good("a"), Finding::not_known("b", "c")]), ExitCode::NotKnown);
+    assert_eq!(
+        code(&[Finding::good("a"), Finding::not_known("b", "c")]),
+        ExitCode::NotKnown
+    );
 }
 
 #[test]
 fn clocks_and_indexes_have_their_fix() {
     let here = clock::now();
-    let apart = |seconds: u64| database::clock(Seconds(seconds).after(here.0), Now(here.0), Seconds(120)).standing;
-    assert_eq!((apart(5), apart(600)), (CheckState::Good, CheckState::Wrong));
-    assert_eq!(database::indexes(Ok(Vec::new()))[0].standing, CheckState::Good);
+    let apart = |seconds: u64| {
+        database::clock(Seconds(seconds).after(here.0), Now(here.0), Seconds(120)).standing
+    };
     assert_eq!(
-        database::indexes(Err(StoreError::Unreachable { why: "gone".to_owned() }))[0].standing,
+        (apart(5), apart(600)),
+        (CheckState::Good, CheckState::Wrong)
+    );
+    assert_eq!(
+        database::indexes(Ok(Vec::new()))[0].standing,
+        CheckState::Good
+    );
+    assert_eq!(
+        database::indexes(Err(StoreError::Unreachable {
+            why: "gone".to_owned()
+        }))[0]
+            .standing,
         CheckState::NotKnown
     );
 }
 
 #[test]
 fn providers_are_opened_and_their_secrets_missed() {
-    let text =
-        "[providers.stripe]\n[providers.lab]\n[providers.x]\nadapter = \"lab\"\nbase_url = \"http://127.0.0.1:1\"\n";
-    let found =
-        providers(&settings(text), &|name| (name == "UNSTUCK_STRIPE_KEY").then(|| "sk_live_hunter2".to_owned()));
+    let text = "[providers.stripe]\n[providers.lab]\n[providers.x]\nadapter = \"lab\"\nbase_url = \"http://127.0.0.1:1\"\n";
+    let found = providers(&settings(text), &|name| {
+        (name == "UNSTUCK_STRIPE_KEY").then(|| "sk_live_hunter2".to_owned())
+    });
     assert_eq!(one(&found, "begins with sk_live_"), CheckState::Wrong);
     assert_eq!(one(&found, "lab has no address"), CheckState::Wrong);
     assert_eq!(one(&found, "provider x: can be asked"), CheckState::Good);
     assert!(!format!("{found:?}").contains("hunter2"));
-    assert_eq!(one(&providers(&settings(""), &|_| None), "none is configured"), CheckState::Wrong);
+    assert_eq!(
+        one(&providers(&settings(""), &|_| None), "none is configured"),
+        CheckState::Wrong
+    );
 }

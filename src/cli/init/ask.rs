@@ -20,17 +20,32 @@ impl Answers<'_> {
         let mut line = String::new();
         let read = self.input.read_line(&mut line).unwrap_or(0);
         let said = line.trim();
-        (read > 0).then(|| if said.is_empty() { proposed.to_owned() } else { said.to_owned() })
+        (read > 0).then(|| {
+            if said.is_empty() {
+                proposed.to_owned()
+            } else {
+                said.to_owned()
+            }
+        })
     }
 
     /// Asks until the answer is one of these.
-    fn choose(&mut self, question: &str, proposed: &str, known: &[&str], out: &mut Out<'_>) -> Option<String> {
+    fn choose(
+        &mut self,
+        question: &str,
+        proposed: &str,
+        known: &[&str],
+        out: &mut Out<'_>,
+    ) -> Option<String> {
         loop {
             let said = self.ask(question, proposed, out)?;
             if said == proposed || said == NONE || known.contains(&said.as_str()) {
                 return Some(said);
             }
-            out.line(&format!("  {said} is not there; there are {}", known.join(", ")));
+            out.line(&format!(
+                "  {said} is not there; there are {}",
+                known.join(", ")
+            ));
         }
     }
 }
@@ -45,15 +60,31 @@ const QUESTIONS: &[(&str, &str)] = &[
     ("currency", "Which column holds the currency?"),
     ("status", "Which column holds the status?"),
     ("provider", "Which column names the payment provider?"),
-    ("provider_ref", "Which column holds the provider's id of the payment?"),
+    (
+        "provider_ref",
+        "Which column holds the provider's id of the payment?",
+    ),
     ("created_at", "Which column says when the row was made?"),
     ("key", "Which column holds the idempotency key?"),
     ("id", "Which column identifies a row?"),
-    ("amount_unit", "Does the amount count minor units, as cents, or major units, as euros?"),
-    ("order_paid", "Some orders have two paid payments. Is an order paid once, or several times, as with renewals?"),
+    (
+        "amount_unit",
+        "Does the amount count minor units, as cents, or major units, as euros?",
+    ),
+    (
+        "order_paid",
+        "Some orders have two paid payments. Is an order paid once, or several times, as with renewals?",
+    ),
 ];
 
-const STATES: &[&str] = &["created", "open", "unknown", "succeeded", "refunded", "failed"];
+const STATES: &[&str] = &[
+    "created",
+    "open",
+    "unknown",
+    "succeeded",
+    "refunded",
+    "failed",
+];
 
 /// Asks what is not sure, and puts the answers in the place of the proposals.
 pub fn all(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) {
@@ -68,7 +99,10 @@ pub fn all(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) 
         && records.certainty == Certainty::Unsure
     {
         let key = records.column("key").unwrap_or(NONE);
-        let question = format!("Are {} and its column {key} where idempotency keys are kept?", records.from);
+        let question = format!(
+            "Are {} and its column {key} where idempotency keys are kept?",
+            records.from
+        );
         match answers.ask(&question, "yes", out).as_deref() {
             Some("yes" | "y") => records.certainty = Certainty::Sure,
             Some(_) => found.proposal.records = None,
@@ -82,11 +116,25 @@ pub fn all(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) 
 
 /// Another table for the payments brings its own columns.
 fn table(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) {
-    let Some(payments) = found.proposal.payments.as_ref().filter(|found| found.certainty == Certainty::Unsure) else {
+    let Some(payments) = found
+        .proposal
+        .payments
+        .as_ref()
+        .filter(|found| found.certainty == Certainty::Unsure)
+    else {
         return;
     };
-    let known: Vec<&str> = found.tables.iter().map(|table| table.written.as_str()).collect();
-    let chosen = answers.choose("Which table holds the payments?", &payments.from, &known, out);
+    let known: Vec<&str> = found
+        .tables
+        .iter()
+        .map(|table| table.written.as_str())
+        .collect();
+    let chosen = answers.choose(
+        "Which table holds the payments?",
+        &payments.from,
+        &known,
+        out,
+    );
     match chosen.as_deref() {
         Some(NONE) => found.proposal.payments = None,
         Some(chosen) => found.propose(Some(chosen)),
@@ -94,11 +142,26 @@ fn table(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) {
     }
 }
 
-fn columns(relation: &mut Relation, tables: &[Table], answers: &mut Answers<'_>, out: &mut Out<'_>) {
+fn columns(
+    relation: &mut Relation,
+    tables: &[Table],
+    answers: &mut Answers<'_>,
+    out: &mut Out<'_>,
+) {
     let table = tables.iter().find(|table| table.written == relation.from);
-    let known: Vec<&str> = table.iter().flat_map(|table| &table.columns).map(|column| column.name.as_str()).collect();
+    let known: Vec<&str> = table
+        .iter()
+        .flat_map(|table| &table.columns)
+        .map(|column| column.name.as_str())
+        .collect();
     for (role, question) in QUESTIONS {
-        let Some(entry) = relation.entries.iter_mut().find(|entry| entry.role == *role) else { continue };
+        let Some(entry) = relation
+            .entries
+            .iter_mut()
+            .find(|entry| entry.role == *role)
+        else {
+            continue;
+        };
         if entry.certainty == Certainty::Sure {
             continue;
         }
@@ -109,7 +172,13 @@ fn columns(relation: &mut Relation, tables: &[Table], answers: &mut Answers<'_>,
         };
         match answers.choose(question, &text(&entry.source), known, out) {
             Some(none) if none == NONE => relation.entries.retain(|entry| entry.role != *role),
-            Some(column) => *entry = Entry { source: Source::One(column), certainty: Certainty::Sure, ..entry.clone() },
+            Some(column) => {
+                *entry = Entry {
+                    source: Source::One(column),
+                    certainty: Certainty::Sure,
+                    ..entry.clone()
+                }
+            }
             None => return,
         }
     }
@@ -121,9 +190,17 @@ fn currency(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_
         return;
     }
     let question = "No column holds the currency. Which one are the amounts in, such as EUR?";
-    let said = answers.ask(question, NONE, out).map(|code| code.to_uppercase());
-    if let Some(code) = said.filter(|code| code.len() == 3 && code.chars().all(|c| c.is_ascii_uppercase())) {
-        payments.entries.push(Entry { role: "currency", source: Source::Value(code), certainty: Certainty::Sure });
+    let said = answers
+        .ask(question, NONE, out)
+        .map(|code| code.to_uppercase());
+    if let Some(code) =
+        said.filter(|code| code.len() == 3 && code.chars().all(|c| c.is_ascii_uppercase()))
+    {
+        payments.entries.push(Entry {
+            role: "currency",
+            source: Source::Value(code),
+            certainty: Certainty::Sure,
+        });
     }
 }
 
@@ -136,8 +213,15 @@ fn words(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) 
             payments.unnamed.push(word);
             continue;
         };
-        match payments.entries.iter_mut().find(|entry| entry.role == *state) {
-            Some(Entry { source: Source::Many(words), .. }) => words.push(word),
+        match payments
+            .entries
+            .iter_mut()
+            .find(|entry| entry.role == *state)
+        {
+            Some(Entry {
+                source: Source::Many(words),
+                ..
+            }) => words.push(word),
             _ => payments.entries.push(Entry {
                 role: state,
                 source: Source::Many(vec![word]),

@@ -44,7 +44,9 @@ const RECORDS: Names = &[
 pub fn document(proposal: &Proposal) -> Value {
     let mut unsure = Vec::new();
     let mut part = |name: &str, relation: &Option<Relation>, names: Names| {
-        relation.as_ref().map_or(Value::Null, |relation| one(name, relation, names, &mut unsure))
+        relation.as_ref().map_or(Value::Null, |relation| {
+            one(name, relation, names, &mut unsure)
+        })
     };
     let payments = part("payments", &proposal.payments, PAYMENTS);
     let records = part("records", &proposal.records, RECORDS);
@@ -59,7 +61,10 @@ fn one(name: &str, relation: &Relation, names: Names, unsure: &mut Vec<String>) 
     for (field, roles) in names {
         let found: Vec<&Entry> = roles.iter().filter_map(|role| relation.get(role)).collect();
         // Nothing is surer than the table it stands in.
-        if found.iter().any(|entry| entry.certainty.min(relation.certainty) == Certainty::Unsure) {
+        if found
+            .iter()
+            .any(|entry| entry.certainty.min(relation.certainty) == Certainty::Unsure)
+        {
             unsure.push(format!("{name}.{field}"));
         }
         fields.insert((*field).to_owned(), value(&found));
@@ -74,7 +79,12 @@ fn value(found: &[&Entry]) -> Value {
     };
     match found {
         [] => Value::Null,
-        [Entry { source: Source::One(text) | Source::Value(text) | Source::Where(text), .. }] => json!(text),
+        [
+            Entry {
+                source: Source::One(text) | Source::Value(text) | Source::Where(text),
+                ..
+            },
+        ] => json!(text),
         several => several.iter().flat_map(texts).collect(),
     }
 }

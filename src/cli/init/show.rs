@@ -29,7 +29,12 @@ pub fn lines(found: &Discovery) -> Vec<String> {
     let proposal = &found.proposal;
     let mut lines = Vec::new();
     if let Some(payments) = &proposal.payments {
-        lines.push(row("payments", &payments.from, &rows(payments), sure(payments.certainty)));
+        lines.push(row(
+            "payments",
+            &payments.from,
+            &rows(payments),
+            sure(payments.certainty),
+        ));
         for (role, called) in PAYMENTS {
             lines.extend(payment_role(found, payments, role, called));
         }
@@ -41,45 +46,80 @@ pub fn lines(found: &Discovery) -> Vec<String> {
         }
         Some(records) => {
             let key = format!("key = {}", records.column("key").unwrap_or("-"));
-            lines.push(row("idempotency keys", &records.from, &key, sure(records.certainty)));
+            lines.push(row(
+                "idempotency keys",
+                &records.from,
+                &key,
+                sure(records.certainty),
+            ));
         }
         None => {}
     }
     if let Some(outbox) = &proposal.outbox {
-        let unsent = outbox.get("unsent").map_or_else(String::new, |entry| format!("unsent = {}", text(&entry.source)));
+        let unsent = outbox.get("unsent").map_or_else(String::new, |entry| {
+            format!("unsent = {}", text(&entry.source))
+        });
         lines.push(row("outbox", &outbox.from, &unsent, sure(outbox.certainty)));
     }
     lines
 }
 
-fn payment_role(found: &Discovery, payments: &Relation, role: &str, called: &str) -> Option<String> {
+fn payment_role(
+    found: &Discovery,
+    payments: &Relation,
+    role: &str,
+    called: &str,
+) -> Option<String> {
     let called = format!("  {called}");
     let Some(entry) = payments.get(role) else {
-        return (role == "currency")
-            .then(|| row(&called, "not in the table", r#"write it: currency = { value = "EUR" }"#, ""));
+        return (role == "currency").then(|| {
+            row(
+                &called,
+                "not in the table",
+                r#"write it: currency = { value = "EUR" }"#,
+                "",
+            )
+        });
     };
     let more = match role {
         "amount" => amount(found, payments),
         "status" => states(payments),
         _ => String::new(),
     };
-    Some(row(&called, &text(&entry.source), &more, sure(entry.certainty)))
+    Some(row(
+        &called,
+        &text(&entry.source),
+        &more,
+        sure(entry.certainty),
+    ))
 }
 
 fn amount(found: &Discovery, payments: &Relation) -> String {
-    let column = found.table(payments).and_then(|table| table.column(payments.column("amount")?));
+    let column = found
+        .table(payments)
+        .and_then(|table| table.column(payments.column("amount")?));
     let kind = column.map_or("", |column| &column.type_name);
-    let unit = if payments.column("amount_unit") == Some("minor") { "minor units, as cents" } else { "whole units" };
+    let unit = if payments.column("amount_unit") == Some("minor") {
+        "minor units, as cents"
+    } else {
+        "whole units"
+    };
     format!("{kind}: {unit}")
 }
 
 /// `PROCESSING open · SUCCESS paid`, and what no state has.
 fn states(payments: &Relation) -> String {
-    let named =
-        STATES.iter().filter_map(|(role, means)| Some(format!("{} {means}", text(&payments.get(role)?.source))));
-    let unnamed = (!payments.unnamed.is_empty()).then(|| format!("{}: which state?", payments.unnamed.join(", ")));
+    let named = STATES
+        .iter()
+        .filter_map(|(role, means)| Some(format!("{} {means}", text(&payments.get(role)?.source))));
+    let unnamed = (!payments.unnamed.is_empty())
+        .then(|| format!("{}: which state?", payments.unnamed.join(", ")));
     let all: Vec<String> = named.chain(unnamed).collect();
-    if all.is_empty() { "no words are known yet".to_owned() } else { all.join(" · ") }
+    if all.is_empty() {
+        "no words are known yet".to_owned()
+    } else {
+        all.join(" · ")
+    }
 }
 
 /// What stands in a mapping, as text.
@@ -102,8 +142,12 @@ fn rows(relation: &Relation) -> String {
 /// `1,204,331`.
 fn grouped(number: f64) -> String {
     let digits = format!("{number:.0}");
-    let groups: Vec<&str> =
-        digits.as_bytes().rchunks(3).rev().filter_map(|three| std::str::from_utf8(three).ok()).collect();
+    let groups: Vec<&str> = digits
+        .as_bytes()
+        .rchunks(3)
+        .rev()
+        .filter_map(|three| std::str::from_utf8(three).ok())
+        .collect();
     groups.join(",")
 }
 
@@ -116,5 +160,9 @@ fn sure(certainty: Certainty) -> &'static str {
 
 fn row(role: &str, place: &str, more: &str, sure: &str) -> String {
     let line = format!("  {role:<17} {place:<24} {more}");
-    if sure.is_empty() { line.trim_end().to_owned() } else { format!("{}   ({sure})", line.trim_end()) }
+    if sure.is_empty() {
+        line.trim_end().to_owned()
+    } else {
+        format!("{}   ({sure})", line.trim_end())
+    }
 }

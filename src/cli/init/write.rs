@@ -13,20 +13,33 @@ use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 ///
 /// # Errors
 /// A text that is no TOML, or has the schema in another form than sections.
-pub fn add(text: &str, schema: &str, proposal: &Proposal) -> Result<(String, Vec<&'static str>), String> {
-    let mut document: DocumentMut = text.parse().map_err(|error: toml_edit::TomlError| error.to_string())?;
+pub fn add(
+    text: &str,
+    schema: &str,
+    proposal: &Proposal,
+) -> Result<(String, Vec<&'static str>), String> {
+    let mut document: DocumentMut = text
+        .parse()
+        .map_err(|error: toml_edit::TomlError| error.to_string())?;
     let (mut added, mut unsure) = (Vec::new(), Vec::new());
     let described = section(section(document.as_table_mut(), "schemas")?, schema)?;
     let tables = section(described, "tables")?;
-    for (name, relation) in relations(proposal).filter(|(name, _)| !tables.contains_key(name)).collect::<Vec<_>>() {
+    for (name, relation) in relations(proposal)
+        .filter(|(name, _)| !tables.contains_key(name))
+        .collect::<Vec<_>>()
+    {
         let (table, open) = table(name, relation, proposal);
         tables.insert(name, Item::Table(table));
         unsure.extend(open);
         added.push(name);
     }
     if !unsure.is_empty() {
-        let list = described.entry("not_confirmed").or_insert(value(Array::new()));
-        list.as_array_mut().ok_or("not_confirmed must be a list")?.extend(unsure);
+        let list = described
+            .entry("not_confirmed")
+            .or_insert(value(Array::new()));
+        list.as_array_mut()
+            .ok_or("not_confirmed must be a list")?
+            .extend(unsure);
     }
     Ok((document.to_string(), added))
 }
@@ -35,7 +48,9 @@ pub fn add(text: &str, schema: &str, proposal: &Proposal) -> Result<(String, Vec
 pub fn save(file: &Path, text: &str) -> io::Result<()> {
     let file = file.canonicalize().or_else(|_| std::path::absolute(file))?;
     let folder = file.parent().unwrap_or(&file);
-    let mut new = tempfile::Builder::new().permissions(Permissions::from_mode(0o666)).tempfile_in(folder)?;
+    let mut new = tempfile::Builder::new()
+        .permissions(Permissions::from_mode(0o666))
+        .tempfile_in(folder)?;
     if let Ok(old) = file.metadata() {
         new.as_file().set_permissions(old.permissions())?;
         chown(&new, Some(old.uid()), Some(old.gid())).ok();
@@ -47,11 +62,22 @@ pub fn save(file: &Path, text: &str) -> io::Result<()> {
 
 /// The relations to write, with their names there.
 fn relations(proposal: &Proposal) -> impl Iterator<Item = (&'static str, &Relation)> {
-    let payments = proposal.payments.as_ref().map(|relation| ("payments", relation));
+    let payments = proposal
+        .payments
+        .as_ref()
+        .map(|relation| ("payments", relation));
     // That an order id stands in for a key is for a person to say.
-    let sure = |records: &&Relation| !proposal.key_is_on_payment() || records.certainty == Certainty::Sure;
-    let records = proposal.records.as_ref().filter(sure).map(|relation| ("idempotency_keys", relation));
-    let outbox = proposal.outbox.as_ref().map(|relation| ("outbox", relation));
+    let sure =
+        |records: &&Relation| !proposal.key_is_on_payment() || records.certainty == Certainty::Sure;
+    let records = proposal
+        .records
+        .as_ref()
+        .filter(sure)
+        .map(|relation| ("idempotency_keys", relation));
+    let outbox = proposal
+        .outbox
+        .as_ref()
+        .map(|relation| ("outbox", relation));
     [payments, records, outbox].into_iter().flatten()
 }
 
@@ -60,7 +86,8 @@ fn section<'t>(parent: &'t mut Table, name: &str) -> Result<&'t mut Table, Strin
     let mut empty = Table::new();
     empty.set_implicit(true);
     let item = parent.entry(name).or_insert(Item::Table(empty));
-    item.as_table_mut().ok_or_else(|| format!("`{name}` must be a section of its own: [{name}]"))
+    item.as_table_mut()
+        .ok_or_else(|| format!("`{name}` must be a section of its own: [{name}]"))
 }
 
 fn table(name: &str, relation: &Relation, proposal: &Proposal) -> (Table, Vec<String>) {
@@ -70,12 +97,21 @@ fn table(name: &str, relation: &Relation, proposal: &Proposal) -> (Table, Vec<St
         unsure.push(format!("{name}.from"));
     }
     let on_payment = name == "idempotency_keys" && proposal.key_is_on_payment();
-    table.insert("from", value(if on_payment { SAME_ROW } else { &relation.from }));
+    table.insert(
+        "from",
+        value(if on_payment { SAME_ROW } else { &relation.from }),
+    );
     // States and times are the payment's own there.
     let written_here = |role: &&str| !on_payment || ["key", "scope"].contains(role);
-    let roles =
-        name.parse::<mapping::Relation>().map_or(&[][..], mapping::Relation::roles).iter().map(|(role, ..)| *role);
-    for entry in roles.filter(written_here).filter_map(|role| relation.get(role)) {
+    let roles = name
+        .parse::<mapping::Relation>()
+        .map_or(&[][..], mapping::Relation::roles)
+        .iter()
+        .map(|(role, ..)| *role);
+    for entry in roles
+        .filter(written_here)
+        .filter_map(|role| relation.get(role))
+    {
         if entry.certainty == Certainty::Unsure {
             unsure.push(format!("{name}.{}", entry.role));
         }
@@ -104,15 +140,28 @@ mod tests {
     use store::discover::Entry;
 
     fn proposal() -> Proposal {
-        let entry = |role, text: &str, certainty| Entry { role, source: Source::One(text.to_owned()), certainty };
+        let entry = |role, text: &str, certainty| Entry {
+            role,
+            source: Source::One(text.to_owned()),
+            certainty,
+        };
         let entries = vec![
             entry("created_at", "made", Certainty::Sure),
             entry("id", "id", Certainty::Sure),
             entry("provider_ref", "ref", Certainty::Unsure),
         ];
         let from = "public.\"Payment\"".to_owned();
-        let payments = Relation { from, rows: 1.0, certainty: Certainty::Sure, entries, unnamed: Vec::new() };
-        Proposal { payments: Some(payments), ..Proposal::default() }
+        let payments = Relation {
+            from,
+            rows: 1.0,
+            certainty: Certainty::Sure,
+            entries,
+            unnamed: Vec::new(),
+        };
+        Proposal {
+            payments: Some(payments),
+            ..Proposal::default()
+        }
     }
 
     #[test]
@@ -129,6 +178,10 @@ mod tests {
         let mine = "[schemas.shop.tables.payments]\nfrom = \"mine\" # changed\n";
         let (text, added) = add(mine, "shop", &proposal()).unwrap();
         assert_eq!((text.as_str(), added.len()), (mine, 0));
-        assert!(add("schemas = 3", "shop", &proposal()).unwrap_err().contains("schemas"));
+        assert!(
+            add("schemas = 3", "shop", &proposal())
+                .unwrap_err()
+                .contains("schemas")
+        );
     }
 }

@@ -31,7 +31,8 @@ pub fn store(settings: &Settings) -> Result<PgStore, SettingsError> {
     options.environment.clone_from(&settings.environment);
     options.mapping = settings.mapping.clone().map(Arc::new);
     // A poll may take three quarters of the time between two, so that they never overlap.
-    options.poll_within = Duration::from_millis(settings.poll.0.saturating_mul(750)).min(Duration::from_secs(10));
+    options.poll_within =
+        Duration::from_millis(settings.poll.0.saturating_mul(750)).min(Duration::from_secs(10));
     Ok(PgStore::new(options))
 }
 
@@ -43,7 +44,10 @@ pub fn patient_store(settings: &Settings) -> Result<PgStore, SettingsError> {
 }
 
 /// Opens every provider of these settings, each with what came of it.
-pub fn providers(settings: &Settings, variable: Variable<'_>) -> Vec<(ProviderName, Result<HttpProvider, OpenError>)> {
+pub fn providers(
+    settings: &Settings,
+    variable: Variable<'_>,
+) -> Vec<(ProviderName, Result<HttpProvider, OpenError>)> {
     settings
         .providers
         .iter()
@@ -55,12 +59,20 @@ pub fn providers(settings: &Settings, variable: Variable<'_>) -> Vec<(ProviderNa
 }
 
 /// The providers that can be asked, and why the others cannot.
-pub fn open_providers(settings: &Settings, variable: Variable<'_>) -> (Vec<Arc<HttpProvider>>, Vec<String>) {
-    let (open, failed): (Vec<_>, Vec<_>) =
-        providers(settings, variable).into_iter().map(|(_, opened)| opened).partition(Result::is_ok);
+pub fn open_providers(
+    settings: &Settings,
+    variable: Variable<'_>,
+) -> (Vec<Arc<HttpProvider>>, Vec<String>) {
+    let (open, failed): (Vec<_>, Vec<_>) = providers(settings, variable)
+        .into_iter()
+        .map(|(_, opened)| opened)
+        .partition(Result::is_ok);
     (
         open.into_iter().flatten().map(Arc::new).collect(),
-        failed.into_iter().filter_map(|why| Some(why.err()?.to_string())).collect(),
+        failed
+            .into_iter()
+            .filter_map(|why| Some(why.err()?.to_string()))
+            .collect(),
     )
 }
 
@@ -72,37 +84,89 @@ pub fn consoles(
     store: fn(&Settings) -> Result<PgStore, SettingsError>,
     variable: Variable<'_>,
 ) -> (Vec<Result<Console, SettingsError>>, Vec<String>) {
-    let stores: Vec<_> = all.iter().map(|settings| (settings, store(settings).map(Arc::new))).collect();
-    let store_of = |name: &String| stores.iter().find(|(other, _)| other.name() == name)?.1.clone().ok();
+    let stores: Vec<_> = all
+        .iter()
+        .map(|settings| (settings, store(settings).map(Arc::new)))
+        .collect();
+    let store_of = |name: &String| {
+        stores
+            .iter()
+            .find(|(other, _)| other.name() == name)?
+            .1
+            .clone()
+            .ok()
+    };
     let books_of = |name: &String| Some((name.clone(), store_of(name)?));
     let (mut opened, mut swept) = (BTreeMap::new(), BTreeMap::new());
     let consoles = stores.iter().map(|(settings, store)| {
-        let (mut providers, mut outside) =
-            (Vec::new(), Outside { changes: settings.changes.clone(), ..Outside::default() });
+        let (mut providers, mut outside) = (
+            Vec::new(),
+            Outside {
+                changes: settings.changes.clone(),
+                ..Outside::default()
+            },
+        );
         for adapter in &settings.providers {
-            let open = || HttpProvider::open(adapter.clone(), variable, Limits::default()).map(Arc::new);
-            let Ok(provider) = opened.entry(adapter.name.clone()).or_insert_with(open) else { continue };
+            let open =
+                || HttpProvider::open(adapter.clone(), variable, Limits::default()).map(Arc::new);
+            let Ok(provider) = opened.entry(adapter.name.clone()).or_insert_with(open) else {
+                continue;
+            };
             let sharing = settings.sharing(&adapter.name);
-            match (sharing.iter().map(books_of).collect(), sharing.iter().position(|name| name == settings.name())) {
+            match (
+                sharing.iter().map(books_of).collect(),
+                sharing.iter().position(|name| name == settings.name()),
+            ) {
                 (Some(books), Some(place)) if provider.can_sweep() => {
                     let parts = swept.entry((adapter.name.clone(), sharing));
-                    let parts = parts.or_insert_with(|| Charges::new(Arc::clone(provider), books).start());
+                    let parts =
+                        parts.or_insert_with(|| Charges::new(Arc::clone(provider), books).start());
                     outside.sweeper.parts.extend(parts.get(place).cloned());
                 }
                 (Some(_), _) => {}
                 (None, _) => {
-                    outside.sweeper.off =
-                        Some(format!("charges of {} need all books: -e {}", adapter.name, sharing.join(",")));
+                    outside.sweeper.off = Some(format!(
+                        "charges of {} need all books: -e {}",
+                        adapter.name,
+                        sharing.join(",")
+                    ));
                 }
             }
             providers.push(Arc::clone(provider));
         }
-        let Settings { acting, look, poll: poll_every, normals, team, .. } = (*settings).clone();
+        let Settings {
+            acting,
+            look,
+            poll: poll_every,
+            normals,
+            team,
+            ..
+        } = (*settings).clone();
         let (second, practice) = (SecondOperator::None, Practice::default());
-        let setup = Setup { context: settings.context(), acting, look, poll_every, normals, second, practice, team };
-        Ok(Console { setup, store: store.clone()?, providers, outside })
+        let setup = Setup {
+            context: settings.context(),
+            acting,
+            look,
+            poll_every,
+            normals,
+            second,
+            practice,
+            team,
+        };
+        Ok(Console {
+            setup,
+            store: store.clone()?,
+            providers,
+            outside,
+        })
     });
-    (consoles.collect(), opened.into_values().filter_map(|opened| Some(opened.err()?.to_string())).collect())
+    (
+        consoles.collect(),
+        opened
+            .into_values()
+            .filter_map(|opened| Some(opened.err()?.to_string()))
+            .collect(),
+    )
 }
 
 /// What a provider promises; one that is not configured promises nothing.

@@ -50,13 +50,17 @@ pub async fn find<'s, T>(
             Found::Nothing => {}
         }
     }
-    let names = places.iter().map(|(settings, _)| settings.name()).collect::<Vec<_>>().join(", ");
+    let names = places
+        .iter()
+        .map(|(settings, _)| settings.name())
+        .collect::<Vec<_>>()
+        .join(", ");
     match (places.pop(), places.is_empty()) {
         (None, _) if silent.is_empty() => Found::Nothing,
         (None, _) => Found::NotKnown(silent.join("\n")),
-        (Some(_), false) => {
-            Found::NotKnown(format!("each of {names} has it, perhaps for another customer. Name one: -e NAME"))
-        }
+        (Some(_), false) => Found::NotKnown(format!(
+            "each of {names} has it, perhaps for another customer. Name one: -e NAME"
+        )),
         (Some((settings, found)), true) => {
             if all.len() > 1 {
                 out.error(&format!("Found in {names}."));
@@ -65,22 +69,48 @@ pub async fn find<'s, T>(
                 why.insert_str(0, "NOT KNOWN whether there is more in ");
                 out.error(why);
             }
-            let at_best = if silent.is_empty() { ExitCode::Ok } else { ExitCode::NotKnown };
-            Found::Here(Place { found, settings, at_best, silent })
+            let at_best = if silent.is_empty() {
+                ExitCode::Ok
+            } else {
+                ExitCode::NotKnown
+            };
+            Found::Here(Place {
+                found,
+                settings,
+                at_best,
+                silent,
+            })
         }
     }
 }
 
 /// What each says. Where one has the answer, no slow one holds it back.
-async fn answers<T>(all: &[Settings], out: &mut Out<'_>, ask: impl AsyncFn(&Settings) -> Found<T>) -> Vec<Found<T>> {
-    let mut asked: FuturesUnordered<_> = all.iter().map(async |one| (one.name(), ask(one).await)).collect();
+async fn answers<T>(
+    all: &[Settings],
+    out: &mut Out<'_>,
+    ask: impl AsyncFn(&Settings) -> Found<T>,
+) -> Vec<Found<T>> {
+    let mut asked: FuturesUnordered<_> = all
+        .iter()
+        .map(async |one| (one.name(), ask(one).await))
+        .collect();
     let (mut answers, waited, mut told) = (BTreeMap::new(), clock::stopwatch(), 0);
-    while !asked.is_empty() && !answers.values().any(|found| matches!(found, Found::Here(_))) {
+    while !asked.is_empty()
+        && !answers
+            .values()
+            .any(|found| matches!(found, Found::Here(_)))
+    {
         if let Some(next) = clock::within(MEANWHILE, asked.next()).await {
             answers.extend(next);
         } else if std::mem::replace(&mut told, answers.len()) < answers.len() {
-            let waiting = all.iter().map(Settings::name).filter(|name| !answers.contains_key(name));
-            out.error(&format!("Not found so far. Still asking {}.", waiting.collect::<Vec<_>>().join(", ")));
+            let waiting = all
+                .iter()
+                .map(Settings::name)
+                .filter(|name| !answers.contains_key(name));
+            out.error(&format!(
+                "Not found so far. Still asking {}.",
+                waiting.collect::<Vec<_>>().join(", ")
+            ));
         }
     }
     let rest = asked.for_each(|next| {
@@ -88,6 +118,12 @@ async fn answers<T>(all: &[Settings], out: &mut Out<'_>, ask: impl AsyncFn(&Sett
         std::future::ready(())
     });
     clock::within(patience(waited()).saturating_sub(waited()), rest).await;
-    let slow = || Found::NotKnown("it is slower than the others, and was not waited for. Ask it alone: -e NAME".into());
-    all.iter().map(|one| answers.remove(one.name()).unwrap_or_else(slow)).collect()
+    let slow = || {
+        Found::NotKnown(
+            "it is slower than the others, and was not waited for. Ask it alone: -e NAME".into(),
+        )
+    };
+    all.iter()
+        .map(|one| answers.remove(one.name()).unwrap_or_else(slow))
+        .collect()
 }

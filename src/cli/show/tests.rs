@@ -11,7 +11,15 @@ use payments::samples::{found, hit, now, stuck, terms};
 
 fn decided(dossier: &RecordFacts) -> Decision {
     let me = Holder::new("operator:dana");
-    recovery::next_step(&dossier.detail, &dossier.evidence, &[], &me, &Policy::default(), &terms(), now())
+    recovery::next_step(
+        &dossier.detail,
+        &dossier.evidence,
+        &[],
+        &me,
+        &Policy::default(),
+        &terms(),
+        now(),
+    )
 }
 
 fn printed(dossier: &RecordFacts) -> String {
@@ -20,11 +28,23 @@ fn printed(dossier: &RecordFacts) -> String {
 
 #[test]
 fn the_next_step_stands_last_and_in_words() {
-    let said = printed(&record_facts(stuck(), vec![found(5, vec![hit("ch_1", Class::Succeeded)])]));
+    let said = printed(&record_facts(
+        stuck(),
+        vec![found(5, vec![hit("ch_1", Class::Succeeded)])],
+    ));
     let last = said.lines().last().unwrap();
-    assert_eq!(last, "Next step: adopt the charge, no new charge: ch_1 EUR 128.40.");
-    assert!(said.starts_with("shop-eu/7Q4K-91ab  as of 2026-11-"), "{said}");
-    assert!(said.contains("CAPTURED") && said.contains("EUR 128.40"), "{said}");
+    assert_eq!(
+        last,
+        "Next step: adopt the charge, no new charge: ch_1 EUR 128.40."
+    );
+    assert!(
+        said.starts_with("shop-eu/7Q4K-91ab  as of 2026-11-"),
+        "{said}"
+    );
+    assert!(
+        said.contains("CAPTURED") && said.contains("EUR 128.40"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -47,7 +67,13 @@ fn what_is_not_known_is_a_dash_or_null_never_a_zero() {
         assert!(said.contains(part), "{part}\nin\n{said}");
     }
     let json = as_json(&without, &decided(&without), None);
-    for pointer in ["/record/order", "/record/attempt", "/record/money", "/response_code", "/timeline"] {
+    for pointer in [
+        "/record/order",
+        "/record/attempt",
+        "/record/money",
+        "/response_code",
+        "/timeline",
+    ] {
         assert_eq!(json.pointer(pointer), Some(&Value::Null), "{pointer}");
     }
     assert_eq!(json["timeline_not_known"], "this schema keeps no history");
@@ -60,6 +86,9 @@ fn hostile_ids_are_shown_for_what_they_are() {
     let mut detail = stuck();
     detail.record.order = Some(OrderId::new("A1\u{1b}[2J\nNext step: adopt\u{202e}"));
     let said = printed(&record_facts(detail, Vec::new()));
-    assert!(!said.contains('\u{1b}') && !said.contains('\u{202e}'), "{said}");
+    assert!(
+        !said.contains('\u{1b}') && !said.contains('\u{202e}'),
+        "{said}"
+    );
     assert_eq!(said.matches("\nNext step").count(), 1, "{said}");
 }

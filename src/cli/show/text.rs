@@ -25,7 +25,9 @@ pub fn page(dossier: &RecordFacts, decision: &Decision) -> Page {
         "{}, recovery point {}, attempt {}",
         record.status,
         or_nothing(record.recovery_point.as_ref()),
-        record.attempt.map_or_else(|| NOTHING.to_owned(), |attempt| attempt.0.to_string()),
+        record
+            .attempt
+            .map_or_else(|| NOTHING.to_owned(), |attempt| attempt.0.to_string()),
     );
     field("record", status);
     field("lease", lease(&record.lease, now));
@@ -34,7 +36,10 @@ pub fn page(dossier: &RecordFacts, decision: &Decision) -> Page {
         "{} {} {}",
         or_nothing(record.payment.as_ref()),
         or_nothing(record.payment_status.as_ref()),
-        record.money.as_ref().map_or_else(|| "amount not known".to_owned(), Money::to_string),
+        record
+            .money
+            .as_ref()
+            .map_or_else(|| "amount not known".to_owned(), Money::to_string),
     );
     field("payment", payment);
     let provider = format!(
@@ -48,7 +53,12 @@ pub fn page(dossier: &RecordFacts, decision: &Decision) -> Page {
     field("last attempt", at(detail.last_attempt_at, now));
     field("created", at(Some(record.created_at), now));
     field("changed", at(Some(record.changed_at), now));
-    field("answer", detail.response_code.map_or_else(|| "none stored".to_owned(), |code| code.to_string()));
+    field(
+        "answer",
+        detail
+            .response_code
+            .map_or_else(|| "none stored".to_owned(), |code| code.to_string()),
+    );
     if let Some(owner) = &record.owner {
         field("escalated", format!("to {owner}"));
     }
@@ -57,7 +67,10 @@ pub fn page(dossier: &RecordFacts, decision: &Decision) -> Page {
             "{} {} {} under {}/{}, ref {}",
             sibling.payment,
             sibling.status,
-            sibling.money.as_ref().map_or_else(|| NOTHING.to_owned(), Money::to_string),
+            sibling
+                .money
+                .as_ref()
+                .map_or_else(|| NOTHING.to_owned(), Money::to_string),
             sibling.scope,
             sibling.key,
             or_nothing(sibling.provider_ref.as_ref()),
@@ -65,7 +78,10 @@ pub fn page(dossier: &RecordFacts, decision: &Decision) -> Page {
         field("same order", said);
     }
     if let Some(other) = &detail.ref_owner {
-        field("same charge", format!("its ref also stands on payment {other}"));
+        field(
+            "same charge",
+            format!("its ref also stands on payment {other}"),
+        );
     }
     evidence(&dossier.evidence, now, &mut page);
     timeline(dossier, &mut page);
@@ -80,7 +96,13 @@ fn or_nothing<T: ToString>(value: Option<&T>) -> String {
 fn at(instant: Option<Instant>, now: Instant) -> String {
     instant.map_or_else(
         || NOTHING.to_owned(),
-        |instant| format!("{} ({} ago)", stamp(instant), time::words(time::age(instant, now))),
+        |instant| {
+            format!(
+                "{} ({} ago)",
+                stamp(instant),
+                time::words(time::age(instant, now))
+            )
+        },
     )
 }
 
@@ -102,19 +124,36 @@ fn evidence(all: &[Evidence], now: Instant, page: &mut Page) {
     }
     page.section("Evidence, newest first");
     for one in all {
-        let stored = one.id.map_or_else(|| "not stored".to_owned(), |id| id.to_string());
-        let (at, age) = (time::clock(one.started_at), time::words(time::age(one.started_at, now)));
-        let mut said = format!("{} by {}, {age} ago, {stored}", one.outcome.word(), one.provider);
+        let stored = one
+            .id
+            .map_or_else(|| "not stored".to_owned(), |id| id.to_string());
+        let (at, age) = (
+            time::clock(one.started_at),
+            time::words(time::age(one.started_at, now)),
+        );
+        let mut said = format!(
+            "{} by {}, {age} ago, {stored}",
+            one.outcome.word(),
+            one.provider
+        );
         if let Some(disputed) = &one.disputed {
             said = format!("{said}; DISPUTED by {disputed}");
         }
         page.fact(&at, said);
         match &one.outcome {
-            LookupOutcome::Found { observed, .. } => observed.iter().for_each(|charge| page.fact("", hit(charge))),
-            LookupOutcome::NotFound { absence: Absence::Consistent, why } => {
+            LookupOutcome::Found { observed, .. } => observed
+                .iter()
+                .for_each(|charge| page.fact("", hit(charge))),
+            LookupOutcome::NotFound {
+                absence: Absence::Consistent,
+                why,
+            } => {
                 page.fact("", format!("consistent: {why}"));
             }
-            LookupOutcome::NotFound { absence: Absence::MayHaveMissed, why } => {
+            LookupOutcome::NotFound {
+                absence: Absence::MayHaveMissed,
+                why,
+            } => {
                 page.fact("", format!("not proof: {why}"));
             }
             LookupOutcome::Unreachable { why, .. } => page.fact("", why),
@@ -136,16 +175,31 @@ fn hit(charge: &Observed) -> String {
 
 fn timeline(dossier: &RecordFacts, page: &mut Page) {
     let Some(entries) = dossier.timeline.value() else {
-        page.text(format!("Timeline: NOT KNOWN ({})", dossier.timeline.why_not().unwrap_or("no answer")));
+        page.text(format!(
+            "Timeline: NOT KNOWN ({})",
+            dossier.timeline.why_not().unwrap_or("no answer")
+        ));
         return;
     };
     page.section("Timeline");
     let row = |entry: &TimelineEntry| {
-        let more = [entry.detail.clone(), entry.money.as_ref().map(Money::to_string), entry.reference.clone()];
+        let more = [
+            entry.detail.clone(),
+            entry.money.as_ref().map(Money::to_string),
+            entry.reference.clone(),
+        ];
         let more = more.into_iter().flatten().collect::<Vec<_>>().join(" · ");
-        vec![stamp(entry.at), entry.lane.clone(), entry.what.clone(), more]
+        vec![
+            stamp(entry.at),
+            entry.lane.clone(),
+            entry.what.clone(),
+            more,
+        ]
     };
-    page.table(&["UTC", "lane", "what", "more"], entries.iter().map(row).collect());
+    page.table(
+        &["UTC", "lane", "what", "more"],
+        entries.iter().map(row).collect(),
+    );
 }
 
 /// The next step as a sentence.
@@ -162,7 +216,10 @@ pub fn step(step: &Step) -> String {
             format!("{title}: {} {}.", charge.provider_ref, charge.money())
         }
         Step::FinishAsFailed { charge, reason } => {
-            format!("{title}: the provider says {reason} ({}).", charge.provider_ref)
+            format!(
+                "{title}: the provider says {reason} ({}).",
+                charge.provider_ref
+            )
         }
         Step::FinishAsReversed { charge } => {
             format!("{title}: {} was given back.", charge.provider_ref)

@@ -31,7 +31,10 @@ impl Refused {
             ),
             Self::Several(candidates) => {
                 let s = if candidates.len() == 1 { "" } else { "s" };
-                format!("{} candidate{s}; name one with its key and --scope:", candidates.len())
+                format!(
+                    "{} candidate{s}; name one with its key and --scope:",
+                    candidates.len()
+                )
             }
             Self::NotKnown(why) => format!("NOT KNOWN: {why}"),
         }
@@ -49,7 +52,11 @@ impl Refused {
     pub(super) fn into_failure(self) -> Failure {
         let mut told = vec![self.why()];
         told.extend(self.candidates().iter().map(candidate));
-        if self.candidates().iter().any(|one| one.matched != Matched::Id) {
+        if self
+            .candidates()
+            .iter()
+            .any(|one| one.matched != Matched::Id)
+        {
             told.push(
                 "An amount, a day or a word may be anybody's: be sure of the order before you say anything.".to_owned(),
             );
@@ -64,10 +71,19 @@ impl Refused {
 /// The command that names a candidate, and what tells it from the others.
 fn candidate(one: &Candidate) -> String {
     let order = one.order.as_ref().map_or("-", |order| order.as_str());
-    let money = one.money.as_ref().map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
-    let at = one.at.map(|at| at.format(", %Y-%m-%d %H:%MZ").to_string()).unwrap_or_default();
+    let money = one
+        .money
+        .as_ref()
+        .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
+    let at = one
+        .at
+        .map(|at| at.format(", %Y-%m-%d %H:%MZ").to_string())
+        .unwrap_or_default();
     let (key, scope) = (word(one.id.key.as_str()), word(one.id.scope.as_str()));
-    format!("  unstuck triage {key} --scope {scope}   order {order}, {money}{at}, matched by {}", one.why)
+    format!(
+        "  unstuck triage {key} --scope {scope}   order {order}, {money}{at}, matched by {}",
+        one.why
+    )
 }
 
 /// Whether everything that matches was read.
@@ -79,18 +95,28 @@ enum Read {
 
 /// Finds the records a question is about, one for each order. Everything that was given is looked for, in the order of
 /// [`SearchTerms`].
-pub(super) async fn find(store: &PgStore, what: &str, scope: Option<&str>) -> Result<Vec<RecordId>, Refused> {
+pub(super) async fn find(
+    store: &PgStore,
+    what: &str,
+    scope: Option<&str>,
+) -> Result<Vec<RecordId>, Refused> {
     let not_known = |error: StoreError| Refused::NotKnown(error.to_string());
     let (candidates, read) = candidates(store, what, scope).await.map_err(not_known)?;
     if candidates.is_empty()
         && let Err(doubt) = store.sees_all_rows().await
     {
-        return Err(Refused::NotKnown(format!("whether there is anything for {what:?}. {doubt}")));
+        return Err(Refused::NotKnown(format!(
+            "whether there is anything for {what:?}. {doubt}"
+        )));
     }
     choose(candidates, read, what)
 }
 
-async fn candidates(store: &PgStore, what: &str, scope: Option<&str>) -> Result<(Vec<Candidate>, Read), StoreError> {
+async fn candidates(
+    store: &PgStore,
+    what: &str,
+    scope: Option<&str>,
+) -> Result<(Vec<Candidate>, Read), StoreError> {
     let mut trail = SearchTerms::from_text(what, clock::now().0);
     let mut found: Vec<Candidate> = Vec::new();
     let mut read = Read::Whole;
@@ -124,14 +150,19 @@ fn choose(candidates: Vec<Candidate>, read: Read, what: &str) -> Result<Vec<Reco
     let mut orders: Vec<&Candidate> = Vec::new();
     for one in &candidates {
         let same = |known: &&Candidate| {
-            known.id == one.id || (known.id.scope == one.id.scope && known.order.is_some() && known.order == one.order)
+            known.id == one.id
+                || (known.id.scope == one.id.scope
+                    && known.order.is_some()
+                    && known.order == one.order)
         };
         if !orders.iter().any(same) {
             orders.push(one);
         }
     }
     let named = read == Read::Whole && candidates.iter().all(|one| one.matched == Matched::Id);
-    let customer = candidates.iter().all(|one| one.why == "customer" && one.id.scope == first.id.scope);
+    let customer = candidates
+        .iter()
+        .all(|one| one.why == "customer" && one.id.scope == first.id.scope);
     if named && (orders.len() == 1 || (customer && orders.len() <= MOST_ORDERS)) {
         return Ok(orders.into_iter().map(|one| one.id.clone()).collect());
     }

@@ -30,7 +30,11 @@ pub(super) struct Gathered {
 impl Gathered {
     /// How to come back, without what names a person.
     pub(super) fn link(&self) -> String {
-        let link = format!("unstuck triage {} --scope {}", word(self.id.key.as_str()), word(self.id.scope.as_str()));
+        let link = format!(
+            "unstuck triage {} --scope {}",
+            word(self.id.key.as_str()),
+            word(self.id.scope.as_str())
+        );
         Masks::default().hide_in_id(&link).into_owned()
     }
 }
@@ -56,7 +60,9 @@ pub(super) async fn gather(
     let store = connect::patient_store(settings).map_err(|error| not_known(error.to_string()))?;
     let store: Arc<PgStore> = Arc::new(store);
     let ids = find(store.as_ref(), what, args.scope.as_deref()).await?;
-    let read = Inquiry::read(store.as_ref(), &ids).await.map_err(|error| not_known(error.to_string()))?;
+    let read = Inquiry::read(store.as_ref(), &ids)
+        .await
+        .map_err(|error| not_known(error.to_string()))?;
     let (Some(mut inquiry), Some(id)) = (read, ids.first().cloned()) else {
         return Err(not_known(format!(
             "{what:?} is there, but nothing tells its payment. Ask by the order or payment."
@@ -64,11 +70,28 @@ pub(super) async fn gather(
     };
     inquiry.case.asked = Some(what.to_owned());
     let asks = args.lookup || args.refunds.is_some();
-    let (providers, mut unanswered) =
-        if asks { connect::open_providers(settings, variable) } else { Default::default() };
+    let (providers, mut unanswered) = if asks {
+        connect::open_providers(settings, variable)
+    } else {
+        Default::default()
+    };
     if args.lookup {
-        look_up(&providers, &settings.operator, std::slice::from_mut(&mut inquiry), &mut unanswered).await;
+        look_up(
+            &providers,
+            &settings.operator,
+            std::slice::from_mut(&mut inquiry),
+            &mut unanswered,
+        )
+        .await;
     }
     let (case, triage) = inquiry.answer(&settings.context());
-    Ok(Gathered { id, case, triage, store, providers, context: settings.context(), unanswered })
+    Ok(Gathered {
+        id,
+        case,
+        triage,
+        store,
+        providers,
+        context: settings.context(),
+        unanswered,
+    })
 }

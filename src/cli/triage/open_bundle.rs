@@ -29,6 +29,7 @@ pub fn read(file: &Path) -> Result<FromFile, NoBundle> {
 
 fn limited(from: impl Read) -> std::io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    from.take(LARGEST.saturating_add(1)).read_to_end(&mut bytes)?;
+    from.take(LARGEST.saturating_add(1))
+        .read_to_end(&mut bytes)?;
     Ok(bytes)
 }

@@ -13,7 +13,12 @@ use triage::verdict::Cause;
 
 /// The record, or the provider's ref of a charge that our books know nothing of.
 fn name(other: &Other) -> String {
-    let theirs = || other.provider_ref.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string);
+    let theirs = || {
+        other
+            .provider_ref
+            .as_ref()
+            .map_or_else(|| "-".to_owned(), ToString::to_string)
+    };
     other.id.as_ref().map_or_else(theirs, ToString::to_string)
 }
 
@@ -28,18 +33,47 @@ pub(super) struct Found {
 /// Finds them, or says why that is not possible.
 pub(super) async fn find(args: &TriageArgs, gathered: &Gathered) -> Result<Found, Failure> {
     let is = &gathered.triage;
-    let no_cause = || Failure::finding(format!("The verdict is {}: there is no cause to look for.", is.verdict.word()));
+    let no_cause = || {
+        Failure::finding(format!(
+            "The verdict is {}: there is no cause to look for.",
+            is.verdict.word()
+        ))
+    };
     let cause = is.cause.ok_or_else(no_cause)?;
-    let now = gathered.case.now.ok_or_else(|| Failure::no_answer("the database did not say what time it is."))?;
+    let now = gathered
+        .case
+        .now
+        .ok_or_else(|| Failure::no_answer("the database did not say what time it is."))?;
     let since = args.since.before(now);
-    let others = gathered.store.others(cause, since).await.map_err(Failure::no_answer)?;
-    Ok(Found { cause, since, others, now })
+    let others = gathered
+        .store
+        .others(cause, since)
+        .await
+        .map_err(Failure::no_answer)?;
+    Ok(Found {
+        cause,
+        since,
+        others,
+        now,
+    })
 }
 
 /// Lists them, with the sum per currency.
-pub(super) async fn list(args: &TriageArgs, gathered: &Gathered, out: &mut Out<'_>) -> CommandResult {
-    let Found { cause, since, others, now } = find(args, gathered).await?;
-    let at_risk: Totals = others.iter().filter_map(|other| other.at_risk.clone()).collect();
+pub(super) async fn list(
+    args: &TriageArgs,
+    gathered: &Gathered,
+    out: &mut Out<'_>,
+) -> CommandResult {
+    let Found {
+        cause,
+        since,
+        others,
+        now,
+    } = find(args, gathered).await?;
+    let at_risk: Totals = others
+        .iter()
+        .filter_map(|other| other.at_risk.clone())
+        .collect();
     let cut = others.len() >= MOST_OTHERS;
     if args.form.json {
         out.json(
@@ -47,16 +81,31 @@ pub(super) async fn list(args: &TriageArgs, gathered: &Gathered, out: &mut Out<'
         );
         return Ok(ExitCode::Ok);
     }
-    let (more, least) = if cut { (" or more", "at least ") } else { ("", "") };
+    let (more, least) = if cut {
+        (" or more", "at least ")
+    } else {
+        ("", "")
+    };
     let (count, day) = (others.len(), since.format("%Y-%m-%d %H:%MZ"));
-    out.line(&format!("{count}{more} with the same cause since {day}: {}.", cause.word()));
+    out.line(&format!(
+        "{count}{more} with the same cause since {day}: {}.",
+        cause.word()
+    ));
     if !at_risk.is_empty() {
         out.line(&format!("At risk: {least}{at_risk}"));
     }
     for other in &others {
         let order = other.order.as_ref().map_or("-", |order| order.as_str());
-        let money = other.at_risk.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string);
-        out.line(&format!("  {}  {}  order {order}  {money}  {}", stamp(other.at), name(other), other.what));
+        let money = other
+            .at_risk
+            .as_ref()
+            .map_or_else(|| "-".to_owned(), ToString::to_string);
+        out.line(&format!(
+            "  {}  {}  order {order}  {money}  {}",
+            stamp(other.at),
+            name(other),
+            other.what
+        ));
     }
     Ok(ExitCode::Ok)
 }

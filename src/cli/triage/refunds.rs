@@ -13,23 +13,62 @@ use triage::refunds::LeftOut;
 /// So many orders are named of those that need nobody.
 const NAMED: usize = 10;
 
-pub(super) async fn write(args: &TriageArgs, file: &Path, gathered: &Gathered, out: &mut Out<'_>) -> CommandResult {
+pub(super) async fn write(
+    args: &TriageArgs,
+    file: &Path,
+    gathered: &Gathered,
+    out: &mut Out<'_>,
+) -> CommandResult {
     // Asking takes minutes: a name that cannot be used is refused first.
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
+    let folder = file
+        .parent()
+        .filter(|folder| !folder.as_os_str().is_empty());
     if file.exists() || folder.is_some_and(|folder| !folder.is_dir()) {
-        let why = format!("{} was not written. Name a new file in a folder that exists.", file.display());
+        let why = format!(
+            "{} was not written. Name a new file in a folder that exists.",
+            file.display()
+        );
         return Err(Failure::not_known(why));
     }
-    let Found { cause, since, others, .. } = others::find(args, gathered).await?;
-    out.error(&format!("Asking the provider about {} purchases …", others.len()));
-    let Gathered { store, providers, context, id, .. } = gathered;
-    let found = refunds::find(store, providers, context, &others, id).await.map_err(Failure::no_answer)?;
+    let Found {
+        cause,
+        since,
+        others,
+        ..
+    } = others::find(args, gathered).await?;
+    out.error(&format!(
+        "Asking the provider about {} purchases …",
+        others.len()
+    ));
+    let Gathered {
+        store,
+        providers,
+        context,
+        id,
+        ..
+    } = gathered;
+    let found = refunds::find(store, providers, context, &others, id)
+        .await
+        .map_err(Failure::no_answer)?;
     write_new(file, &refunds::sheet(&found).csv())?;
     out.line(&refunds::sentence(&found, &others));
-    out.line(&format!("In {}: {}, since {}.", file.display(), cause.word(), since.format("%Y-%m-%d %H:%MZ")));
+    out.line(&format!(
+        "In {}: {}, since {}.",
+        file.display(),
+        cause.word(),
+        since.format("%Y-%m-%d %H:%MZ")
+    ));
     for (why, words, most) in [
-        (LeftOut::NotTwice, "charged once, or refunded already", NAMED),
-        (LeftOut::InDoubt, "in doubt: a person has to look (unstuck triage ORDER --lookup)", usize::MAX),
+        (
+            LeftOut::NotTwice,
+            "charged once, or refunded already",
+            NAMED,
+        ),
+        (
+            LeftOut::InDoubt,
+            "in doubt: a person has to look (unstuck triage ORDER --lookup)",
+            usize::MAX,
+        ),
     ] {
         let left = found.left_out(why);
         if !left.is_empty() {
@@ -41,5 +80,9 @@ pub(super) async fn write(args: &TriageArgs, file: &Path, gathered: &Gathered, o
             ));
         }
     }
-    Ok(if found.left_out(LeftOut::InDoubt).is_empty() { ExitCode::Ok } else { ExitCode::Finding })
+    Ok(if found.left_out(LeftOut::InDoubt).is_empty() {
+        ExitCode::Ok
+    } else {
+        ExitCode::Finding
+    })
 }

@@ -13,7 +13,12 @@ pub struct Plan {
     pub caught_by: Vec<Caught>,
 }
 
-type Row = (&'static str, ScreenId, Job, &'static [(&'static str, &'static str)]);
+type Row = (
+    &'static str,
+    ScreenId,
+    Job,
+    &'static [(&'static str, &'static str)],
+);
 
 /// One row per incident. One without a row is seen on the Overview, and is to be understood.
 const PLANS: &[Row] = &[
@@ -22,15 +27,24 @@ const PLANS: &[Row] = &[
         ScreenId::STUCK,
         Job::Finish,
         &[
-            ("I5", "It fires once somebody frees a stuck record by removing it."),
-            ("I1", "It fires when the retry after that has charged again."),
+            (
+                "I5",
+                "It fires once somebody frees a stuck record by removing it.",
+            ),
+            (
+                "I1",
+                "It fires when the retry after that has charged again.",
+            ),
         ],
     ),
     (
         "slow-provider",
         ScreenId::UNKNOWN,
         Job::Finish,
-        &[("I12", "It fires when a time-out was written down as a failure: the settlement still has the charge.")],
+        &[(
+            "I12",
+            "It fires when a time-out was written down as a failure: the settlement still has the charge.",
+        )],
     ),
     (
         "cron-deletes-keys",
@@ -45,7 +59,10 @@ const PLANS: &[Row] = &[
         "key-per-attempt",
         ScreenId::RULES,
         Job::Understand,
-        &[("I9", "It fires with the second key of an order, before both payments have succeeded.")],
+        &[(
+            "I9",
+            "It fires with the second key of an order, before both payments have succeeded.",
+        )],
     ),
     ("payload-reuse", ScreenId::CONFLICTS, Job::Understand, &[]),
     (
@@ -53,7 +70,10 @@ const PLANS: &[Row] = &[
         ScreenId::RULES,
         Job::Understand,
         &[
-            ("I14", "It fires with the first payment that is failed without the provider's word."),
+            (
+                "I14",
+                "It fires with the first payment that is failed without the provider's word.",
+            ),
             ("I9", "It fires when the customer pays again."),
         ],
     ),
@@ -61,41 +81,62 @@ const PLANS: &[Row] = &[
         "lost-webhook",
         ScreenId::STUCK,
         Job::Finish,
-        &[("I12", "It fires when such a payment is called failed: the settlement still has the charge.")],
+        &[(
+            "I12",
+            "It fires when such a payment is called failed: the settlement still has the charge.",
+        )],
     ),
     (
         "short-lease",
         ScreenId::RULES,
         Job::Finish,
-        &[("I7", "It fires with the first lease, before a second pod takes it.")],
+        &[(
+            "I7",
+            "It fires with the first lease, before a second pod takes it.",
+        )],
     ),
     (
         "orphan-charges",
         ScreenId::RULES,
         Job::Understand,
-        &[("I12", "It is the only one that can: our own tables know nothing of these charges.")],
+        &[(
+            "I12",
+            "It is the only one that can: our own tables know nothing of these charges.",
+        )],
     ),
     (
         "key-expired",
         ScreenId::RULES,
         Job::Understand,
         &[
-            ("I5", "It fires when the key is gone before its promised end."),
-            ("I1", "It fires when the late retry has charged again: too late."),
+            (
+                "I5",
+                "It fires when the key is gone before its promised end.",
+            ),
+            (
+                "I1",
+                "It fires when the late retry has charged again: too late.",
+            ),
         ],
     ),
     (
         "global-key",
         ScreenId::RULES,
         Job::Understand,
-        &[("I8", "It fires with the first answer that belongs to somebody else.")],
+        &[(
+            "I8",
+            "It fires with the first answer that belongs to somebody else.",
+        )],
     ),
     (
         "tight-fingerprint",
         ScreenId::RULES,
         Job::Understand,
         &[
-            ("I15", "It fires with the first honest retry that is refused."),
+            (
+                "I15",
+                "It fires with the first honest retry that is refused.",
+            ),
             ("I1", "It fires when the customer has paid twice: too late."),
         ],
     ),
@@ -103,7 +144,10 @@ const PLANS: &[Row] = &[
         "shipment-down",
         ScreenId::RULES,
         Job::Understand,
-        &[("I13", "It fires when a checkout past its pivot has not moved for too long.")],
+        &[(
+            "I13",
+            "It fires when a checkout past its pivot has not moved for too long.",
+        )],
     ),
     ("calm", ScreenId::OVERVIEW, Job::Understand, &[]),
 ];
@@ -112,9 +156,20 @@ const PLANS: &[Row] = &[
 pub fn find(name: &str) -> Plan {
     match PLANS.iter().find(|(known, ..)| *known == name) {
         Some((_, shown_on, job, rules)) => {
-            let caught = |(rule, when): &(&str, &str)| Caught { rule: (*rule).to_owned(), when: (*when).to_owned() };
-            Plan { shown_on: *shown_on, job: *job, caught_by: rules.iter().map(caught).collect() }
+            let caught = |(rule, when): &(&str, &str)| Caught {
+                rule: (*rule).to_owned(),
+                when: (*when).to_owned(),
+            };
+            Plan {
+                shown_on: *shown_on,
+                job: *job,
+                caught_by: rules.iter().map(caught).collect(),
+            }
         }
-        None => Plan { shown_on: ScreenId::OVERVIEW, job: Job::Understand, caught_by: Vec::new() },
+        None => Plan {
+            shown_on: ScreenId::OVERVIEW,
+            job: Job::Understand,
+            caught_by: Vec::new(),
+        },
     }
 }

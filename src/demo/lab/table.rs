@@ -19,15 +19,29 @@ passes because the record is told so.";
 
 /// The columns' names and a rule below.
 pub(super) fn head() -> Vec<String> {
-    vec![line("", "naive", "correct"), "-".repeat(LABEL + 2 * CELL + 2)]
+    vec![
+        line("", "naive", "correct"),
+        "-".repeat(LABEL + 2 * CELL + 2),
+    ]
 }
 
 /// One row of the table.
 pub(super) fn row(row: &Row, naive: &Ended, correct: &Ended) -> Vec<String> {
     let mut lines = vec![row.name.to_owned()];
-    lines.extend(wrap(row.what, LABEL + 2 * CELL).into_iter().map(|text| format!("  {text}")));
-    let expected = |which| row.side(which).map_or_else(|| wrap(NONE, CELL), |side| facts(side.expected));
-    lines.extend(pair("  expected", &expected(Which::Naive), &expected(Which::Correct)));
+    lines.extend(
+        wrap(row.what, LABEL + 2 * CELL)
+            .into_iter()
+            .map(|text| format!("  {text}")),
+    );
+    let expected = |which| {
+        row.side(which)
+            .map_or_else(|| wrap(NONE, CELL), |side| facts(side.expected))
+    };
+    lines.extend(pair(
+        "  expected",
+        &expected(Which::Naive),
+        &expected(Which::Correct),
+    ));
     lines.extend(pair("  seen", &seen(naive), &seen(correct)));
     lines.push(String::new());
     lines
@@ -44,18 +58,29 @@ fn seen(ended: &Ended) -> Vec<String> {
 
 /// Each fact begins a line of its own.
 fn facts<Text: AsRef<str>>(facts: &[Text]) -> Vec<String> {
-    facts.iter().flat_map(|fact| wrap(fact.as_ref(), CELL)).collect()
+    facts
+        .iter()
+        .flat_map(|fact| wrap(fact.as_ref(), CELL))
+        .collect()
 }
 
 fn pair(label: &str, left: &[String], right: &[String]) -> Vec<String> {
     let text = |lines: &[String], nth: usize| lines.get(nth).cloned().unwrap_or_default();
     (0..left.len().max(right.len()))
-        .map(|nth| line(if nth == 0 { label } else { "" }, &text(left, nth), &text(right, nth)))
+        .map(|nth| {
+            line(
+                if nth == 0 { label } else { "" },
+                &text(left, nth),
+                &text(right, nth),
+            )
+        })
         .collect()
 }
 
 fn line(label: &str, left: &str, right: &str) -> String {
-    format!("{label:LABEL$}  {left:CELL$}{right}").trim_end().to_owned()
+    format!("{label:LABEL$}  {left:CELL$}{right}")
+        .trim_end()
+        .to_owned()
 }
 
 /// Words on lines of at most `width` characters less a gap; a longer word is cut across lines.
@@ -86,13 +111,20 @@ mod tests {
 
     #[test]
     fn everything_fits_eighty_columns_whatever_was_seen() {
-        let long = Ended::Differs(Seen(vec!["x".repeat(300), "500, then 200 with an empty body".to_owned()]));
+        let long = Ended::Differs(Seen(vec![
+            "x".repeat(300),
+            "500, then 200 with an empty body".to_owned(),
+        ]));
         let failed = Ended::NotRun("the lab's database: no such thing, and ".repeat(9));
         let mut lines: Vec<String> = ABOUT.lines().map(str::to_owned).collect();
         lines.extend(head());
         for one in ALL {
             lines.extend(row(one, &long, &failed));
-            lines.extend(row(one, &Ended::NotInTable, &Ended::AsExpected(Seen(vec!["1 charge".to_owned()]))));
+            lines.extend(row(
+                one,
+                &Ended::NotInTable,
+                &Ended::AsExpected(Seen(vec!["1 charge".to_owned()])),
+            ));
         }
         for line in &lines {
             assert!(line.chars().count() <= 80 && line.is_ascii(), "{line:?}");
@@ -101,9 +133,22 @@ mod tests {
 
     #[test]
     fn a_difference_stands_out() {
-        let row = row(ALL[2], &Ended::Differs(Seen(vec!["2 charges".to_owned()])), &Ended::NotInTable).join("\n");
-        assert!(row.contains("\n  seen      DIFFERS:                          -\n            2 charges\n"), "{row}");
-        assert!(row.contains("\n  expected  200, then 200 with amount 100     201, then 422\n"), "{row}");
+        let row = row(
+            ALL[2],
+            &Ended::Differs(Seen(vec!["2 charges".to_owned()])),
+            &Ended::NotInTable,
+        )
+        .join("\n");
+        assert!(
+            row.contains(
+                "\n  seen      DIFFERS:                          -\n            2 charges\n"
+            ),
+            "{row}"
+        );
+        assert!(
+            row.contains("\n  expected  200, then 200 with amount 100     201, then 422\n"),
+            "{row}"
+        );
     }
 
     #[test]

@@ -50,7 +50,11 @@ pub struct FilmFile {
 impl FilmFile {
     /// Checks that no file of this name exists, without making one.
     pub fn free(path: &Path) -> Result<(), CannotRecord> {
-        if path.symlink_metadata().is_ok() { Err(CannotRecord::Exists(path.to_owned())) } else { Ok(()) }
+        if path.symlink_metadata().is_ok() {
+            Err(CannotRecord::Exists(path.to_owned()))
+        } else {
+            Ok(())
+        }
     }
 
     /// Makes the file.
@@ -63,15 +67,28 @@ impl FilmFile {
         #[cfg(unix)]
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
         match options.open(path) {
-            Ok(file) => Ok(Self { file, path: path.to_owned() }),
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Err(CannotRecord::Exists(path.to_owned())),
-            Err(why) => Err(CannotRecord::Unwritable { path: path.to_owned(), why }),
+            Ok(file) => Ok(Self {
+                file,
+                path: path.to_owned(),
+            }),
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+                Err(CannotRecord::Exists(path.to_owned()))
+            }
+            Err(why) => Err(CannotRecord::Unwritable {
+                path: path.to_owned(),
+                why,
+            }),
         }
     }
 
     /// Begins to film a console that starts with `setup`.
     pub fn begin(self, setup: &Setup, said: mpsc::Sender<Msg>) -> FilmWriter {
-        FilmWriter::new(Box::new(self.file), &self.path.display().to_string(), setup, said)
+        FilmWriter::new(
+            Box::new(self.file),
+            &self.path.display().to_string(),
+            setup,
+            said,
+        )
     }
 }
 
@@ -88,7 +105,12 @@ pub struct FilmWriter {
 
 impl FilmWriter {
     /// Films to `file`. What goes wrong there is told to the console by `said`.
-    pub fn new(mut file: Box<dyn Write + Send>, name: &str, setup: &Setup, said: mpsc::Sender<Msg>) -> Self {
+    pub fn new(
+        mut file: Box<dyn Write + Send>,
+        name: &str,
+        setup: &Setup,
+        said: mpsc::Sender<Msg>,
+    ) -> Self {
         let (lines, waiting) = sync_channel::<String>(WAITING);
         let (done, finished) = sync_channel(1);
         let (notices, name) = (said.clone(), name.to_owned());
@@ -108,7 +130,15 @@ impl FilmWriter {
             let _ = done.send(());
         });
         let masked = Box::new(MaskedConsole::new(setup.clone()));
-        Self { masked, screen: None, started_at: None, last: Duration::ZERO, lines: Some(lines), done: finished, said }
+        Self {
+            masked,
+            screen: None,
+            started_at: None,
+            last: Duration::ZERO,
+            lines: Some(lines),
+            done: finished,
+            said,
+        }
     }
 
     /// Takes a message that the console is about to take.
@@ -125,12 +155,25 @@ impl FilmWriter {
         }
         let started_at = *self.started_at.get_or_insert(now);
         // A clock that is set back does not turn a film round.
-        self.last = now.0.signed_duration_since(started_at.0).to_std().unwrap_or_default().max(self.last);
+        self.last = now
+            .0
+            .signed_duration_since(started_at.0)
+            .to_std()
+            .unwrap_or_default()
+            .max(self.last);
         let size = self.masked.size();
-        if self.screen.as_ref().is_none_or(|screen| screen.size != size) {
+        if self
+            .screen
+            .as_ref()
+            .is_none_or(|screen| screen.size != size)
+        {
             let first = self.screen.is_none();
             self.screen = FilmScreen::new(size);
-            self.send(if first { header(size) } else { Piece::Resized(size.0, size.1).line(self.last) });
+            self.send(if first {
+                header(size)
+            } else {
+                Piece::Resized(size.0, size.1).line(self.last)
+            });
             self.send(Piece::Output("\u{1b}[0m\u{1b}[2J\u{1b}[?25l".to_owned()).line(self.last));
         }
         let Self { screen, masked, .. } = self;
@@ -173,7 +216,9 @@ struct FilmScreen {
 impl FilmScreen {
     fn new(size: (u16, u16)) -> Option<Self> {
         let sent = Sent::default();
-        let options = TerminalOptions { viewport: Viewport::Fixed(Rect::new(0, 0, size.0, size.1)) };
+        let options = TerminalOptions {
+            viewport: Viewport::Fixed(Rect::new(0, 0, size.0, size.1)),
+        };
         let inner = Terminal::with_options(CrosstermBackend::new(sent.clone()), options).ok()?;
         Some(Self { size, inner, sent })
     }
@@ -181,8 +226,11 @@ impl FilmScreen {
     /// Draws a frame and returns what changed, as a terminal is told. `None` when nothing did.
     fn draw(&mut self, masked: &MaskedConsole, now: Now) -> Option<String> {
         self.inner.draw(|frame| masked.view(frame, now)).ok()?;
-        let bytes = std::mem::take(&mut *self.sent.0.lock().unwrap_or_else(PoisonError::into_inner));
-        String::from_utf8(bytes).ok().filter(|text| !text.is_empty())
+        let bytes =
+            std::mem::take(&mut *self.sent.0.lock().unwrap_or_else(PoisonError::into_inner));
+        String::from_utf8(bytes)
+            .ok()
+            .filter(|text| !text.is_empty())
     }
 }
 
@@ -192,7 +240,10 @@ struct Sent(Arc<Mutex<Vec<u8>>>);
 
 impl Write for Sent {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).extend_from_slice(bytes);
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .extend_from_slice(bytes);
         Ok(bytes.len())
     }
 

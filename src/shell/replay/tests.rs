@@ -9,9 +9,16 @@ use payments::text::glyphs::Charset;
 
 fn film() -> Film {
     let piece = |ms, text: &str| (Duration::from_millis(ms), Piece::Output(text.to_owned()));
-    let pieces =
-        vec![piece(0, "\u{1b}[2J\u{1b}[Hage 1s"), piece(1_000, "\u{1b}[Hage 2s"), piece(9_000, "\u{1b}[HCRITICAL")];
-    Film { size: (40, 5), pieces, broken_at: None }
+    let pieces = vec![
+        piece(0, "\u{1b}[2J\u{1b}[Hage 1s"),
+        piece(1_000, "\u{1b}[Hage 2s"),
+        piece(9_000, "\u{1b}[HCRITICAL"),
+    ];
+    Film {
+        size: (40, 5),
+        pieces,
+        broken_at: None,
+    }
 }
 
 fn shown(player: &Player, width: u16, height: u16) -> String {
@@ -46,19 +53,31 @@ fn a_step_is_one_picture_and_a_change_is_other_words() {
     let mut player = Player::new(film());
     press(&mut player, 'n');
     let first = shown(&player, 80, 24);
-    assert!(first.contains("age 1s") && first.contains("PAUSED"), "{first}");
+    assert!(
+        first.contains("age 1s") && first.contains("PAUSED"),
+        "{first}"
+    );
     press(&mut player, 'c');
-    assert!(shown(&player, 80, 24).contains("CRITICAL"), "an age that grows is no change");
+    assert!(
+        shown(&player, 80, 24).contains("CRITICAL"),
+        "an age that grows is no change"
+    );
     press(&mut player, 'q');
     assert_eq!(player.playing, Playing::Left);
 }
 
 #[test]
 fn a_hostile_film_draws_letters_and_nothing_else() {
-    let text =
-        "\u{1b}]52;c;aGFja2Vk\u{7}\u{1b}]0;title\u{7}\u{1b}[?1049h\u{202e}x\u{1b}[999999;999999Hy\u{1b}[99999999@";
-    let pieces = vec![(Duration::ZERO, Piece::Output(text.to_owned())), (Duration::ZERO, Piece::Resized(65_535, 0))];
-    let mut player = Player::new(Film { size: (65_535, 65_535), pieces, broken_at: None });
+    let text = "\u{1b}]52;c;aGFja2Vk\u{7}\u{1b}]0;title\u{7}\u{1b}[?1049h\u{202e}x\u{1b}[999999;999999Hy\u{1b}[99999999@";
+    let pieces = vec![
+        (Duration::ZERO, Piece::Output(text.to_owned())),
+        (Duration::ZERO, Piece::Resized(65_535, 0)),
+    ];
+    let mut player = Player::new(Film {
+        size: (65_535, 65_535),
+        pieces,
+        broken_at: None,
+    });
     press(&mut player, 'n');
     for size in [(80, 24), (1, 1), (20, 3)] {
         let shown = shown(&player, size.0, size.1);

@@ -56,7 +56,11 @@ pub enum Need {
 }
 
 /// Asks all that are not silent, and waits for none that is slow or whose polls fail. It fails when all have failed.
-pub async fn booked(all: &mut [Database], charges: &[Observed], need: Need) -> Result<Vec<Books>, String> {
+pub async fn booked(
+    all: &mut [Database],
+    charges: &[Observed],
+    need: Need,
+) -> Result<Vec<Books>, String> {
     let (began, fastest, are_several) = (Moment::now(), SetOnce::new(), all.len() > 1);
     let are_catching_up = all.iter().any(|one| one.until.is_some());
     let asked = all.iter_mut().map(async |one| {
@@ -88,7 +92,14 @@ pub async fn booked(all: &mut [Database], charges: &[Observed], need: Need) -> R
 
 impl Database {
     pub fn new(name: String, store: Arc<PgStore>) -> Self {
-        Self { name, store, silence: None, has_missed: false, slack: SLACK, until: None }
+        Self {
+            name,
+            store,
+            silence: None,
+            has_missed: false,
+            slack: SLACK,
+            until: None,
+        }
     }
 
     pub fn is_slow(&self) -> bool {
@@ -101,7 +112,10 @@ impl Database {
 
     /// Whether it said that its rows may not be all.
     pub fn is_in_doubt(&self) -> bool {
-        matches!(self.silence, Some(Silence::Failed(StoreError::CannotAnswer { .. })))
+        matches!(
+            self.silence,
+            Some(Silence::Failed(StoreError::CannotAnswer { .. }))
+        )
     }
 }
 
@@ -110,29 +124,53 @@ async fn ask(store: &Arc<PgStore>, charges: &[Observed], need: Need) -> Result<B
     let mut books = ask_apart(store, pieces.next().unwrap_or_default(), need).await?;
     for (piece, first) in pieces.zip((CHARGES_AT_ONCE..).step_by(CHARGES_AT_ONCE)) {
         let rows = ask_apart(store, piece, Need::SomeRows).await?.rows;
-        books.rows.extend(rows.into_iter().map(|row| Booked { charge: first + row.charge, ..row }));
+        books.rows.extend(rows.into_iter().map(|row| Booked {
+            charge: first + row.charge,
+            ..row
+        }));
     }
     Ok(books)
 }
 
 /// In a task of its own: a question that is dropped takes its connection along, and that may be the server's last.
-async fn ask_apart(store: &Arc<PgStore>, charges: &[Observed], need: Need) -> Result<Books, StoreError> {
+async fn ask_apart(
+    store: &Arc<PgStore>,
+    charges: &[Observed],
+    need: Need,
+) -> Result<Books, StoreError> {
     let (store, charges) = (Arc::clone(store), charges.to_vec());
-    let asked = tokio::spawn(timeout(PATIENCE, async move { ask_in_step(&store, &charges, need).await }));
-    let answer = asked.await.map_err(|died| StoreError::CannotAnswer { why: died.to_string() })?;
-    answer.map_err(|_| StoreError::TimedOut { what: "the books".to_owned() })?
+    let asked = tokio::spawn(timeout(PATIENCE, async move {
+        ask_in_step(&store, &charges, need).await
+    }));
+    let answer = asked.await.map_err(|died| StoreError::CannotAnswer {
+        why: died.to_string(),
+    })?;
+    answer.map_err(|_| StoreError::TimedOut {
+        what: "the books".to_owned(),
+    })?
 }
 
 /// Asks one database whose clock agrees with ours.
-async fn ask_in_step(store: &PgStore, charges: &[Observed], need: Need) -> Result<Books, StoreError> {
+async fn ask_in_step(
+    store: &PgStore,
+    charges: &[Observed],
+    need: Need,
+) -> Result<Books, StoreError> {
     let before = clock::now().0;
     if need == Need::AllRows {
         store.sees_all_rows().await?;
     }
     let books = store.booked(charges).await?;
-    match books.at.map(|at| age(at, before).max(age(clock::now().0, at))).filter(|apart| *apart > APART) {
+    match books
+        .at
+        .map(|at| age(at, before).max(age(clock::now().0, at)))
+        .filter(|apart| *apart > APART)
+    {
         Some(apart) => {
-            let why = format!("the clocks of this machine and the database are {} apart", words(apart));
+            let why = format!(
+                "the clocks of this machine and the database are {} apart",
+                words(apart)
+            );
             Err(StoreError::CannotAnswer { why })
         }
         None => Ok(books),

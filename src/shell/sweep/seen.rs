@@ -44,14 +44,22 @@ impl Sweeper {
     pub async fn swept(&self) {
         for Part { mut all, place } in self.parts.iter().cloned() {
             // A sweep that is gone shows as one that was never made.
-            let _ = all.wait_for(|all| all.get(place).is_some_and(|seen| seen.stage != Stage::Behind)).await;
+            let _ = all
+                .wait_for(|all| {
+                    all.get(place)
+                        .is_some_and(|seen| seen.stage != Stage::Behind)
+                })
+                .await;
         }
     }
 
     /// Returns the rules for this database. Until each provider was swept, only those that are broken.
     pub fn rules(&self) -> Vec<RuleReport> {
         let (mut sweeps, mut off) = (Vec::new(), self.off.clone());
-        for Seen { sweep, left_out, .. } in self.parts.iter().filter_map(Part::seen) {
+        for Seen {
+            sweep, left_out, ..
+        } in self.parts.iter().filter_map(Part::seen)
+        {
             sweeps.push(sweep);
             off = off.or(left_out);
         }
@@ -59,12 +67,21 @@ impl Sweeper {
             (state @ RuleState::Violated { .. }, _) => Some(state),
             _ if sweeps.len() < self.parts.len() => None,
             // What holds for some charges says nothing about those that were left out.
-            (RuleState::Holds { .. } | RuleState::Off { .. }, Some(why)) => Some(RuleState::Off { why: why.clone() }),
+            (RuleState::Holds { .. } | RuleState::Off { .. }, Some(why)) => {
+                Some(RuleState::Off { why: why.clone() })
+            }
             (RuleState::Off { .. }, None) => None,
             (state, _) => Some(state),
         };
         let reports = sweep::reports(&sweeps).into_iter();
-        reports.filter_map(|one| Some(RuleReport { state: state(one.state)?, ..one })).collect()
+        reports
+            .filter_map(|one| {
+                Some(RuleReport {
+                    state: state(one.state)?,
+                    ..one
+                })
+            })
+            .collect()
     }
 
     /// The same for a command that ends after one sweep.
@@ -74,14 +91,27 @@ impl Sweeper {
         }
         // An alarm must not end because its charge slid off the pages that were read.
         let why = "the last hour has more charges than one sweep reads; the console reads them all";
-        self.rules().into_iter().map(|one| if one.since().is_some() { not_known(one, why) } else { one }).collect()
+        self.rules()
+            .into_iter()
+            .map(|one| {
+                if one.since().is_some() {
+                    not_known(one, why)
+                } else {
+                    one
+                }
+            })
+            .collect()
     }
 
     /// The same for one that ends before: a rule is broken, or not known.
     pub fn rules_cut_short(&self) -> Vec<RuleReport> {
         let why = "the provider's charges are not compared yet. Give it more time: --wait SECONDS";
         let so_far = self.rules();
-        let broken = |one: &RuleReport| so_far.iter().find(|it| it.rule.id == one.rule.id && !it.breaches().is_empty());
+        let broken = |one: &RuleReport| {
+            so_far
+                .iter()
+                .find(|it| it.rule.id == one.rule.id && !it.breaches().is_empty())
+        };
         sweep::reports(&[])
             .into_iter()
             .map(|one| broken(&one).cloned().unwrap_or_else(|| not_known(one, why)))
@@ -96,5 +126,10 @@ impl Part {
 }
 
 fn not_known(report: RuleReport, why: &str) -> RuleReport {
-    RuleReport { state: RuleState::NotKnown { why: why.to_owned() }, ..report }
+    RuleReport {
+        state: RuleState::NotKnown {
+            why: why.to_owned(),
+        },
+        ..report
+    }
 }

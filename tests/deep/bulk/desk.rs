@@ -49,9 +49,16 @@ impl Desk {
             operator: Operator::new(operator),
             role: String::new(),
             policy: lab_policy(),
-            terms: [(ProviderName::new(PROVIDER), adapter.terms())].into_iter().collect(),
+            terms: [(ProviderName::new(PROVIDER), adapter.terms())]
+                .into_iter()
+                .collect(),
         };
-        let polling = poll::start(store, Seconds(1), unstuck::shell::outside::Outside::default(), said.clone());
+        let polling = poll::start(
+            store,
+            Seconds(1),
+            unstuck::shell::outside::Outside::default(),
+            said.clone(),
+        );
         let provider: Arc<HttpProvider> = Arc::new(adapter);
         let (store, nudge) = (polling.store.clone(), Arc::clone(&polling.nudge));
         let hands = EffectRunner::new(store, vec![provider], context.clone(), nudge, said);
@@ -65,7 +72,13 @@ impl Desk {
             practice: console::world::lesson::Practice::default(),
             team: console::world::team::Team::default(),
         };
-        Self { model: Model::new(setup), sent: Vec::new(), polling, answers, hands }
+        Self {
+            model: Model::new(setup),
+            sent: Vec::new(),
+            polling,
+            answers,
+            hands,
+        }
     }
 
     pub fn picture(&self) -> String {
@@ -84,7 +97,10 @@ impl Desk {
         let now = clock::now();
         for effect in update(&mut self.model, msg, now) {
             if let Effect::Act(_, armed) = &effect {
-                self.sent.push((now.0, format!("{} {}", armed.order().action, armed.id().key)));
+                self.sent.push((
+                    now.0,
+                    format!("{} {}", armed.order().action, armed.id().key),
+                ));
             }
             self.hands.start(effect, Keeping::Stored);
         }
@@ -95,7 +111,10 @@ impl Desk {
     async fn step(&mut self, patience: Duration) {
         let now = clock::now();
         let wake = self.model.next_wake(now).signed_duration_since(now.0);
-        let wake = wake.to_std().unwrap_or_default().max(Duration::from_millis(1));
+        let wake = wake
+            .to_std()
+            .unwrap_or_default()
+            .max(Duration::from_millis(1));
         let msg = tokio::select! {
             Ok(()) = self.polling.latest.changed() => {
                 let newest = self.polling.latest.borrow_and_update().clone();
@@ -131,7 +150,10 @@ impl Desk {
 
     /// Until words are on the screen.
     pub async fn until_shown(&mut self, text: &str) {
-        self.until(text, |model| words(&draw(model, 120, 60, clock::now())).contains(text)).await;
+        self.until(text, |model| {
+            words(&draw(model, 120, 60, clock::now())).contains(text)
+        })
+        .await;
     }
 
     /// One key after another, each a moment after the last: no burst, and no step is answered before it was seen.
@@ -152,7 +174,11 @@ impl Desk {
     /// The list of `count` stuck records, all marked.
     pub async fn mark_all(&mut self, count: usize) {
         self.until("the stuck records", |model| {
-            model.world.picture.snapshot().is_some_and(|s| s.stuck.value().is_some_and(|r| r.len() == count))
+            model
+                .world
+                .picture
+                .snapshot()
+                .is_some_and(|s| s.stuck.value().is_some_and(|r| r.len() == count))
         })
         .await;
         self.write("2").await;
@@ -179,7 +205,14 @@ impl Desk {
         self.press(&[Key::Tab]).await;
         self.write("INC-2291").await;
         self.press(&[Key::Enter]).await;
-        let phrase = self.flow().plan.as_ref().expect("a plan").phrase().shown().to_owned();
+        let phrase = self
+            .flow()
+            .plan
+            .as_ref()
+            .expect("a plan")
+            .phrase()
+            .shown()
+            .to_owned();
         self.write(&phrase).await;
         self.press(&[Key::Enter]).await;
     }

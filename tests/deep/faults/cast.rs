@@ -54,13 +54,17 @@ pub const ALL: &[Action] = &[
 impl Action {
     /// Its place in the list.
     pub fn place(self) -> usize {
-        ALL.iter().position(|action| *action == self).unwrap_or_default()
+        ALL.iter()
+            .position(|action| *action == self)
+            .unwrap_or_default()
     }
 
     pub fn deed(self) -> Deed {
         match self {
             Self::LookUp => Deed::LookUp,
-            Self::Adopt | Self::Fail | Self::Reverse | Self::NotCharged | Self::HandBack => Deed::Resume,
+            Self::Adopt | Self::Fail | Self::Reverse | Self::NotCharged | Self::HandBack => {
+                Deed::Resume
+            }
             Self::Hold => Deed::Hold,
             Self::Release => Deed::Release,
             Self::Note => Deed::Note,
@@ -119,7 +123,12 @@ impl Action {
 
     pub fn truth(self) -> Truth {
         match self {
-            Self::LookUp | Self::Adopt | Self::Hold | Self::Release | Self::Note | Self::HandOver => Truth::Charged,
+            Self::LookUp
+            | Self::Adopt
+            | Self::Hold
+            | Self::Release
+            | Self::Note
+            | Self::HandOver => Truth::Charged,
             Self::Fail => Truth::Declined,
             Self::Reverse => Truth::GivenBack,
             Self::NotCharged
@@ -134,7 +143,11 @@ impl Action {
 
     /// Who does it.
     pub fn who(self) -> &'static str {
-        if matches!(self, Self::Approve | Self::Refuse) { "lee" } else { "kim" }
+        if matches!(self, Self::Approve | Self::Refuse) {
+            "lee"
+        } else {
+            "kim"
+        }
     }
 
     /// How often it has come to pass for record `$1`: 1 when it was done once.
@@ -147,8 +160,12 @@ impl Action {
                 "SELECT count(*) FROM outbox WHERE payment_id = 'pay_' || $1"
             }
             Self::HandBack => "SELECT count(*) FROM unstuck.resume_request WHERE key = $1",
-            Self::Hold => "SELECT count(*) FROM payment_attempts WHERE key = $1 AND outcome = 'held'",
-            Self::Release => "SELECT count(*) FROM payment_attempts WHERE key = $1 AND outcome = 'released'",
+            Self::Hold => {
+                "SELECT count(*) FROM payment_attempts WHERE key = $1 AND outcome = 'held'"
+            }
+            Self::Release => {
+                "SELECT count(*) FROM payment_attempts WHERE key = $1 AND outcome = 'released'"
+            }
             Self::Note | Self::HandOver => "SELECT count(*) FROM unstuck.note WHERE key = $1",
             Self::Ask => "SELECT count(*) FROM unstuck.approval_request WHERE key = $1",
             Self::Approve | Self::Refuse | Self::Withdraw => {

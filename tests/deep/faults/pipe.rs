@@ -42,7 +42,10 @@ impl Pipe {
     pub async fn to(server: u16) -> Self {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
         let port = listener.local_addr().expect("an address").port();
-        let (state, seen) = watch::channel(State { way: Way::Open, cuts: 0 });
+        let (state, seen) = watch::channel(State {
+            way: Way::Open,
+            cuts: 0,
+        });
         let open = Open::default();
         let counted = Arc::clone(&open);
         let listening = tokio::spawn(async move {
@@ -59,7 +62,12 @@ impl Pipe {
                 });
             }
         });
-        Self { port, state, open, listening }
+        Self {
+            port,
+            state,
+            open,
+            listening,
+        }
     }
 
     pub fn set(&self, way: Way) {
@@ -83,7 +91,9 @@ impl Pipe {
                 tokio::time::sleep(Duration::from_millis(1)).await;
             }
         };
-        tokio::time::timeout(PATIENCE, drained).await.expect("the server ends what was cut");
+        tokio::time::timeout(PATIENCE, drained)
+            .await
+            .expect("the server ends what was cut");
     }
 }
 
@@ -101,8 +111,13 @@ fn count(open: &Open, made_at: usize, change: impl Fn(usize) -> usize) {
 }
 
 async fn carry(client: TcpStream, server: u16, mut seen: watch::Receiver<State>, made_at: usize) {
-    let Ok(server) = TcpStream::connect(("127.0.0.1", server)).await else { return };
-    client.set_nodelay(true).and_then(|()| server.set_nodelay(true)).expect("a socket's option");
+    let Ok(server) = TcpStream::connect(("127.0.0.1", server)).await else {
+        return;
+    };
+    client
+        .set_nodelay(true)
+        .and_then(|()| server.set_nodelay(true))
+        .expect("a socket's option");
     let mut watching = seen.clone();
     let (mut from_client, mut to_client) = client.into_split();
     let (mut from_server, mut to_server) = server.into_split();
@@ -112,8 +127,12 @@ async fn carry(client: TcpStream, server: u16, mut seen: watch::Receiver<State>,
         while let Ok(count @ 1..) = from_server.read(&mut bytes).await {
             // What was kept back when the way was cut is lost, whatever the way is like by now.
             let is_cut = |state: &State| state.cuts > made_at;
-            let told = watching.wait_for(|state| is_cut(state) || state.way != Way::AnswersKept).await;
-            if told.map_or(true, |state| is_cut(&state)) || to_client.write_all(&bytes[..count]).await.is_err() {
+            let told = watching
+                .wait_for(|state| is_cut(state) || state.way != Way::AnswersKept)
+                .await;
+            if told.map_or(true, |state| is_cut(&state))
+                || to_client.write_all(&bytes[..count]).await.is_err()
+            {
                 break;
             }
         }
@@ -125,5 +144,7 @@ async fn carry(client: TcpStream, server: u16, mut seen: watch::Receiver<State>,
     }
     drop((from_client, to_client));
     to_server.shutdown().await.ok();
-    tokio::io::copy(&mut from_server, &mut tokio::io::sink()).await.ok();
+    tokio::io::copy(&mut from_server, &mut tokio::io::sink())
+        .await
+        .ok();
 }

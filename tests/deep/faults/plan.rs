@@ -16,7 +16,11 @@ pub enum Depth {
 
 impl Depth {
     pub fn asked() -> Self {
-        if std::env::var_os("UNSTUCK_FAULTS_DEEP").is_some() { Self::Deep } else { Self::Cover }
+        if std::env::var_os("UNSTUCK_FAULTS_DEEP").is_some() {
+            Self::Deep
+        } else {
+            Self::Cover
+        }
     }
 }
 
@@ -31,7 +35,9 @@ pub enum Part {
 
 impl Part {
     pub fn from_point(point: &Point) -> Self {
-        let reading = point.name == "alive" || point.name.ends_with(" reading") || point.name.contains("/get_");
+        let reading = point.name == "alive"
+            || point.name.ends_with(" reading")
+            || point.name.contains("/get_");
         if reading { Self::Reading } else { Self::Acting }
     }
 }
@@ -41,9 +47,14 @@ pub fn rounds(action: Action, points: &[Point], part: Part, depth: Depth) -> Vec
     let asks_provider = action == Action::LookUp;
     let faults: &[Fault] = match (asks_provider, depth) {
         (false, Depth::Cover) => &[Fault::Kill, Fault::Cut, Fault::Away],
-        (true, _) | (false, Depth::Deep) => &[Fault::Kill, Fault::Cut, Fault::Away, Fault::Provider],
+        (true, _) | (false, Depth::Deep) => {
+            &[Fault::Kill, Fault::Cut, Fault::Away, Fault::Provider]
+        }
     };
-    let chosen = points.iter().filter(|point| Part::from_point(point) == part).enumerate();
+    let chosen = points
+        .iter()
+        .filter(|point| Part::from_point(point) == part)
+        .enumerate();
     let mut rounds = Vec::new();
     for (place, point) in chosen {
         match depth {

@@ -47,8 +47,14 @@ pub struct Player {
 
 /// Starts a console and waits until it is connected.
 pub async fn start(who: &str, stage: &Stage) -> impl Future<Output = Player> + Send + 'static {
-    let provider: u16 =
-        stage.scene.provider.url().rsplit(':').next().and_then(|port| port.parse().ok()).expect("a port");
+    let provider: u16 = stage
+        .scene
+        .provider
+        .url()
+        .rsplit(':')
+        .next()
+        .and_then(|port| port.parse().ok())
+        .expect("a port");
     let (database, provider) = (Pipe::to(stage.server).await, Pipe::to(provider).await);
     let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
     let desks = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
@@ -57,7 +63,14 @@ pub async fn start(who: &str, stage: &Stage) -> impl Future<Output = Player> + S
     let line = listener.local_addr().expect("an address").to_string();
     async move {
         let child = Command::new(std::env::current_exe().expect("this binary"))
-            .args(["--ignored", "--exact", NAME, "--nocapture", "--test-threads", "1"])
+            .args([
+                "--ignored",
+                "--exact",
+                NAME,
+                "--nocapture",
+                "--test-threads",
+                "1",
+            ])
             .env(SEAT, serde_json::to_string(&seat).expect("a seat"))
             .env("UNSTUCK_FAULT_LINE", line)
             .stdin(Stdio::null())
@@ -68,9 +81,19 @@ pub async fn start(who: &str, stage: &Stage) -> impl Future<Output = Player> + S
         let (desk, _) = within(desks.accept()).await.expect("the console calls");
         let mut desk = BufReader::new(desk);
         let mut line = String::new();
-        within(desk.read_line(&mut line)).await.expect("it is connected");
+        within(desk.read_line(&mut line))
+            .await
+            .expect("it is connected");
         assert!(!line.is_empty(), "the console died before it was connected");
-        Player { child, desk, listener, line: None, seen: BTreeMap::new(), database, provider }
+        Player {
+            child,
+            desk,
+            listener,
+            line: None,
+            seen: BTreeMap::new(),
+            database,
+            provider,
+        }
     }
 }
 
@@ -82,9 +105,16 @@ impl Player {
     /// Tells the person at it what to do.
     pub async fn record(&mut self, deed: Deed, stuck: &Stuck) {
         self.seen.clear();
-        let order = Order { deed, scope: stuck.id.scope.to_string(), key: stuck.id.key.to_string() };
+        let order = Order {
+            deed,
+            scope: stuck.id.scope.to_string(),
+            key: stuck.id.key.to_string(),
+        };
         let said = serde_json::to_string(&order).expect("an order");
-        self.desk.write_all(format!("{said}\n").as_bytes()).await.expect("it hears");
+        self.desk
+            .write_all(format!("{said}\n").as_bytes())
+            .await
+            .expect("it hears");
     }
 
     /// Waits for the next moment, or for the end.
@@ -166,6 +196,9 @@ impl Player {
 }
 
 fn end(read: std::io::Result<usize>, said: &str) -> Next {
-    assert!(read.is_ok_and(|count| count > 0), "the console died by itself");
+    assert!(
+        read.is_ok_and(|count| count > 0),
+        "the console died by itself"
+    );
     Next::Ended(serde_json::from_str(said).expect("an end"))
 }

@@ -46,7 +46,14 @@ pub struct Rounds {
 
 impl Rounds {
     pub fn new(stage: Stage) -> Self {
-        Self { stage, player: None, spare: None, played: 0, missed: Vec::new(), counts: BTreeMap::new() }
+        Self {
+            stage,
+            player: None,
+            spare: None,
+            played: 0,
+            missed: Vec::new(),
+            counts: BTreeMap::new(),
+        }
     }
 
     /// A console of this person, connected.
@@ -89,7 +96,12 @@ impl Rounds {
                 break;
             }
             let known: BTreeSet<Point> = points.iter().cloned().collect();
-            points.extend(self.discover(action).await.into_iter().filter(|point| !known.contains(point)));
+            points.extend(
+                self.discover(action)
+                    .await
+                    .into_iter()
+                    .filter(|point| !known.contains(point)),
+            );
         }
         points
     }
@@ -101,8 +113,15 @@ impl Rounds {
             let points = self.discover_all(*action).await;
             assert_wrapped(*action, &points);
             let rounds = plan::rounds(*action, &points, part, depth);
-            let moments = points.iter().filter(|point| Part::from_point(point) == part).count();
-            println!("{action:?}: {} moments, {moments} of {part:?}; {} rounds", points.len(), rounds.len());
+            let moments = points
+                .iter()
+                .filter(|point| Part::from_point(point) == part)
+                .count();
+            println!(
+                "{action:?}: {} moments, {moments} of {part:?}; {} rounds",
+                points.len(),
+                rounds.len()
+            );
             for (point, fault) in &rounds {
                 self.insist(*action, point, *fault).await;
             }
@@ -114,7 +133,11 @@ impl Rounds {
             "{} rounds, {depth:?}: {:?}; moments that did not come again: {:?}",
             self.played, self.counts, self.missed
         );
-        assert!(self.missed.len() * 20 <= self.played, "too many moments did not come again: {:?}", self.missed);
+        assert!(
+            self.missed.len() * 20 <= self.played,
+            "too many moments did not come again: {:?}",
+            self.missed
+        );
         self.verify().await;
         drop((self.player.take(), self.spare.take()));
         self.stage.close().await;
@@ -145,7 +168,11 @@ impl Rounds {
             .await
             .expect("the binary");
         let said = String::from_utf8_lossy(&ran.stdout);
-        assert!(ran.status.success(), "{said} {}", String::from_utf8_lossy(&ran.stderr));
+        assert!(
+            ran.status.success(),
+            "{said} {}",
+            String::from_utf8_lossy(&ran.stderr)
+        );
         assert!(said.contains("intact: every row from au_1"), "{said}");
         assert!(!said.contains("open:"), "{said}");
     }
@@ -205,7 +232,10 @@ impl Rounds {
                 Next::Ended(ended) => break ended,
             };
             // What has to be ready before the call is sent.
-            if at.moment == "before" && (&at.name, at.nth) == (&point.name, point.nth) && point.moment == "under-way" {
+            if at.moment == "before"
+                && (&at.name, at.nth) == (&point.name, point.nth)
+                && point.moment == "under-way"
+            {
                 match fault {
                     Fault::AnswerLost => {
                         rows = self.stage.number(ROWS, stuck.id.key.as_str()).await;
@@ -231,7 +261,10 @@ impl Rounds {
                     self.until(WAITING, stuck, |waiting| waiting > 0).await;
                     let way = player.kill().await;
                     self.read_back(action, stuck, "not done").await;
-                    locker.execute("ROLLBACK").await.expect("the lock is let go");
+                    locker
+                        .execute("ROLLBACK")
+                        .await
+                        .expect("the lock is let go");
                     way.until_drained().await;
                     let facts = self.stage.facts(action, stuck).await;
                     assert_eq!(
@@ -263,7 +296,11 @@ impl Rounds {
         // Cut off is not stopped: the server may still be at work on what it was sent.
         player.database.until_drained().await;
         self.player = Some((action.who(), player));
-        if met { Disturbed::Ended(ended) } else { Disturbed::Missed }
+        if met {
+            Disturbed::Ended(ended)
+        } else {
+            Disturbed::Missed
+        }
     }
 
     /// What the console said is so, or it said that it does not know.
@@ -285,10 +322,17 @@ impl Rounds {
         let facts = self.stage.facts(action, stuck).await;
         for intent in &facts.open {
             let ended = player.undisturbed(Deed::ReadBack(*intent), stuck).await;
-            assert!(matches!(&ended, Ended::Outcome(Some(_))), "{told}: intent {intent} reads back as {ended:?}");
+            assert!(
+                matches!(&ended, Ended::Outcome(Some(_))),
+                "{told}: intent {intent} reads back as {ended:?}"
+            );
         }
         let facts = self.stage.facts(action, stuck).await;
-        assert_eq!(facts.open, Vec::<i64>::new(), "{told}: closed by reading back");
+        assert_eq!(
+            facts.open,
+            Vec::<i64>::new(),
+            "{told}: closed by reading back"
+        );
         if facts.effect == 0 {
             let ended = player.undisturbed(action.deed(), stuck).await;
             assert_eq!(ended, Ended::Done, "{told}: the same again");
@@ -307,7 +351,9 @@ impl Rounds {
         let mut player = self.player(action.who()).await;
         let facts = self.stage.facts(action, stuck).await;
         assert_eq!(facts.open.len(), 1, "{facts:?}");
-        let ended = player.undisturbed(Deed::ReadBack(facts.open[0]), stuck).await;
+        let ended = player
+            .undisturbed(Deed::ReadBack(facts.open[0]), stuck)
+            .await;
         assert_eq!(ended, Ended::Outcome(Some(word.to_owned())));
         self.player = Some((action.who(), player));
     }
@@ -317,12 +363,17 @@ impl Rounds {
         let facts = self.stage.facts(action, stuck).await;
         assert!(facts.open.is_empty(), "{told}: {facts:?}");
         if action == Action::LookUp {
-            assert!(facts.effect > 0 && facts.effect == facts.said_done, "{told}: {facts:?}");
+            assert!(
+                facts.effect > 0 && facts.effect == facts.said_done,
+                "{told}: {facts:?}"
+            );
         } else {
             assert_eq!((facts.effect, facts.said_done), (1, 1), "{told}: {facts:?}");
         }
         let charges = self.stage.desk().charges(&stuck.order);
-        let charge = charges.first().map_or_else(|| "-".to_owned(), |charge| charge.id.clone());
+        let charge = charges
+            .first()
+            .map_or_else(|| "-".to_owned(), |charge| charge.id.clone());
         let made = match action.truth() {
             Truth::Charged | Truth::GivenBack | Truth::Declined => 1,
             Truth::Absent => 0,
@@ -330,7 +381,9 @@ impl Rounds {
         assert_eq!(charges.len(), made, "{told}: {charges:?}");
         let (record, payment) = match action {
             Action::LookUp | Action::Hold | Action::Release if told == "no fault" => return,
-            Action::LookUp | Action::Adopt | Action::Hold | Action::Release => ("done", format!("succeeded {charge}")),
+            Action::LookUp | Action::Adopt | Action::Hold | Action::Release => {
+                ("done", format!("succeeded {charge}"))
+            }
             Action::Fail | Action::Reverse => ("done", format!("failed {charge}")),
             Action::NotCharged => ("done", "failed -".to_owned()),
             Action::Note
@@ -342,13 +395,18 @@ impl Rounds {
             | Action::Withdraw
             | Action::TakeBack => ("processing", "unknown -".to_owned()),
         };
-        assert_eq!((facts.record.as_str(), &facts.payment), (record, &payment), "{told}");
+        assert_eq!(
+            (facts.record.as_str(), &facts.payment),
+            (record, &payment),
+            "{told}"
+        );
     }
 
     async fn lock(&self, stuck: &Stuck) -> sqlx::PgConnection {
         let mut locker = self.stage.scene.admin().await;
         locker.execute("BEGIN").await.expect("a transaction");
-        let lock = sqlx::query("SELECT 1 FROM idempotency_keys WHERE key = $1 FOR UPDATE").bind(stuck.id.key.as_str());
+        let lock = sqlx::query("SELECT 1 FROM idempotency_keys WHERE key = $1 FOR UPDATE")
+            .bind(stuck.id.key.as_str());
         lock.execute(&mut locker).await.expect("the record's lock");
         locker
     }
@@ -359,18 +417,28 @@ impl Rounds {
                 tokio::time::sleep(std::time::Duration::from_millis(1)).await;
             }
         };
-        tokio::time::timeout(crate::support::PATIENCE, look).await.unwrap_or_else(|_| panic!("never so: {query}"));
+        tokio::time::timeout(crate::support::PATIENCE, look)
+            .await
+            .unwrap_or_else(|_| panic!("never so: {query}"));
     }
 }
 
 /// A moment without which an await was not wrapped, if one is missing.
 fn missing(action: Action, points: &[Point]) -> Option<String> {
     let function = action.function();
-    let sent = ["connect", "do_intent", function].into_iter().chain((action == Action::LookUp).then_some("GET head"));
+    let sent = ["connect", "do_intent", function]
+        .into_iter()
+        .chain((action == Action::LookUp).then_some("GET head"));
     let sent = sent.flat_map(|name| ["before", "under-way", "after"].map(|moment| (moment, name)));
-    let said = ["close", "end reading"].into_iter().flat_map(|name| ["before", "after"].map(|moment| (moment, name)));
+    let said = ["close", "end reading"]
+        .into_iter()
+        .flat_map(|name| ["before", "after"].map(|moment| (moment, name)));
     sent.chain(said)
-        .find(|(moment, name)| !points.iter().any(|point| point.moment == *moment && point.name.ends_with(name)))
+        .find(|(moment, name)| {
+            !points
+                .iter()
+                .any(|point| point.moment == *moment && point.name.ends_with(name))
+        })
         .map(|(moment, name)| format!("{moment} {name}"))
 }
 

@@ -26,14 +26,42 @@ const WAY: &[&str] = &[
 
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
-    ("src/shell/act.rs", "spawn", "another task of ours; what it awaits is on the way itself"),
-    ("src/shell/act.rs", "join_next", "the end of the console: it waits for tasks that are on the way themselves"),
+    (
+        "src/shell/act.rs",
+        "spawn",
+        "another task of ours; what it awaits is on the way itself",
+    ),
+    (
+        "src/shell/act.rs",
+        "join_next",
+        "the end of the console: it waits for tasks that are on the way themselves",
+    ),
     ("src/shell/act.rs", "send", "to the loop of this process"),
-    ("src/shell/act.rs", "pin", "a box around a call that leads on"),
-    ("src/shell/act.rs", "write", "files a person exports; no action"),
-    ("crates/store/src/postgres.rs", "lock", "a lock of this process"),
-    ("crates/store/src/postgres.rs", "poll", "a poll is no action"),
-    ("crates/store/src/postgres.rs", "changed", "a sweep waits for the next poll; neither is an action"),
+    (
+        "src/shell/act.rs",
+        "pin",
+        "a box around a call that leads on",
+    ),
+    (
+        "src/shell/act.rs",
+        "write",
+        "files a person exports; no action",
+    ),
+    (
+        "crates/store/src/postgres.rs",
+        "lock",
+        "a lock of this process",
+    ),
+    (
+        "crates/store/src/postgres.rs",
+        "poll",
+        "a poll is no action",
+    ),
+    (
+        "crates/store/src/postgres.rs",
+        "changed",
+        "a sweep waits for the next poll; neither is an action",
+    ),
     (
         "crates/store/src/postgres.rs",
         "look_around",
@@ -44,12 +72,32 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "execute",
         "inside `cancel`, which is one step: it stops a statement that only reads",
     ),
-    ("crates/store/src/postgres.rs", "glance", "before a poll, which is no action"),
-    ("crates/store/src/reading.rs", "work", "the caller's questions; what they await is on the way"),
-    ("crates/store/src/record_facts.rs", "any", "leads to `Reading::ask`"),
-    ("crates/store/src/record_facts.rs", "panel", "leads to `Reading::ask`"),
+    (
+        "crates/store/src/postgres.rs",
+        "glance",
+        "before a poll, which is no action",
+    ),
+    (
+        "crates/store/src/reading.rs",
+        "work",
+        "the caller's questions; what they await is on the way",
+    ),
+    (
+        "crates/store/src/record_facts.rs",
+        "any",
+        "leads to `Reading::ask`",
+    ),
+    (
+        "crates/store/src/record_facts.rs",
+        "panel",
+        "leads to `Reading::ask`",
+    ),
     ("crates/store/src/case.rs", "any", "leads to `Reading::ask`"),
-    ("crates/store/src/case.rs", "about_rows", "leads to `Reading::ask`"),
+    (
+        "crates/store/src/case.rs",
+        "about_rows",
+        "leads to `Reading::ask`",
+    ),
 ];
 
 fn root() -> PathBuf {
@@ -63,8 +111,14 @@ fn pattern(text: &str) -> Regex {
 /// What is awaited right before `end`: the name that is called last, or the variable.
 fn awaited(code: &str, end: usize) -> &str {
     let before = code.get(..end).unwrap_or("").trim_end();
-    let head = if before.ends_with(')') { before.get(..opening(before)).unwrap_or("") } else { before };
-    let start = head.rfind(|c: char| !c.is_alphanumeric() && c != '_').map_or(0, |at| at + 1);
+    let head = if before.ends_with(')') {
+        before.get(..opening(before)).unwrap_or("")
+    } else {
+        before
+    };
+    let start = head
+        .rfind(|c: char| !c.is_alphanumeric() && c != '_')
+        .map_or(0, |at| at + 1);
     head.get(start..).unwrap_or("")
 }
 
@@ -84,7 +138,9 @@ fn opening(text: &str) -> usize {
 
 /// What a variable was last bound to before `at`; what is timed is what counts.
 fn bound<'c>(code: &'c str, at: usize, variable: &str) -> Option<&'c str> {
-    let binding = pattern(&format!(r"(?s)\blet (?:mut )?{variable}\b[^=;]*=\s*([^;]*)"));
+    let binding = pattern(&format!(
+        r"(?s)\blet (?:mut )?{variable}\b[^=;]*=\s*([^;]*)"
+    ));
     let last = binding.captures_iter(code.get(..at)?).last()?;
     last.get(1).map(|value| value.as_str())
 }
@@ -95,12 +151,24 @@ fn leads_on(code: &str, at: usize, value: &str, followed: &BTreeSet<String>) -> 
     if value.starts_with("async") || value.starts_with("step(") {
         return true;
     }
-    if let Some(timed) = pattern(r"(?s)^tokio::time::timeout(?:_at)?\([^,]*,\s*(.*?)\)?$").captures(value) {
-        return leads_on(code, at, timed.get(1).map_or("", |timed| timed.as_str()), followed);
+    if let Some(timed) =
+        pattern(r"(?s)^tokio::time::timeout(?:_at)?\([^,]*,\s*(.*?)\)?$").captures(value)
+    {
+        return leads_on(
+            code,
+            at,
+            timed.get(1).map_or("", |timed| timed.as_str()),
+            followed,
+        );
     }
-    let name = if value.ends_with(')') || !value.contains('(') { awaited(value, value.len()) } else { "" };
+    let name = if value.ends_with(')') || !value.contains('(') {
+        awaited(value, value.len())
+    } else {
+        ""
+    };
     followed.contains(name)
-        || (value == name && bound(code, at, name).is_some_and(|to| leads_on(code, at, to, followed)))
+        || (value == name
+            && bound(code, at, name).is_some_and(|to| leads_on(code, at, to, followed)))
 }
 
 /// Awaits of a file that a test cannot stop, as `file:line name`.
@@ -109,20 +177,30 @@ fn forgotten(source: &Source, followed: &BTreeSet<String>) -> Vec<String> {
     let mut found = Vec::new();
     for hit in pattern(r"\s*\.await\b").find_iter(code) {
         let name = awaited(code, hit.start());
-        let listed = NO_STEPS.iter().any(|(file, what, _)| *file == source.path && *what == name);
+        let listed = NO_STEPS
+            .iter()
+            .any(|(file, what, _)| *file == source.path && *what == name);
         let head = code.get(..hit.start()).unwrap_or("");
         let timed = head.ends_with(')') && name.starts_with("timeout") && {
             let inside = head.get(opening(head) + 1..head.len() - 1).unwrap_or("");
-            inside.split_once(',').is_some_and(|(_, timed)| leads_on(code, hit.start(), timed, followed))
+            inside
+                .split_once(',')
+                .is_some_and(|(_, timed)| leads_on(code, hit.start(), timed, followed))
         };
         let variable = !head.ends_with(')');
         let fine = name == "step"
             || listed
             || timed
             || followed.contains(name)
-            || (variable && bound(code, hit.start(), name).is_some_and(|to| leads_on(code, hit.start(), to, followed)));
+            || (variable
+                && bound(code, hit.start(), name)
+                    .is_some_and(|to| leads_on(code, hit.start(), to, followed)));
         if !fine {
-            found.push(format!("{}:{} {name}", source.path, line_of(code, hit.start())));
+            found.push(format!(
+                "{}:{} {name}",
+                source.path,
+                line_of(code, hit.start())
+            ));
         }
     }
     found
@@ -131,32 +209,55 @@ fn forgotten(source: &Source, followed: &BTreeSet<String>) -> Vec<String> {
 /// The functions whose own awaits are looked at: those of the way.
 fn followed(sources: &[Source]) -> BTreeSet<String> {
     let own = pattern(r"\basync fn (\w+)");
-    sources.iter().flat_map(|source| own.captures_iter(&source.code).map(|c| c[1].to_owned())).collect()
+    sources
+        .iter()
+        .flat_map(|source| own.captures_iter(&source.code).map(|c| c[1].to_owned()))
+        .collect()
 }
 
 fn way(root: &Path) -> Vec<Source> {
     let on_it = |source: &Source| {
-        WAY.iter().any(|way| source.path == *way || way.ends_with('/') && source.path.starts_with(way))
+        WAY.iter()
+            .any(|way| source.path == *way || way.ends_with('/') && source.path.starts_with(way))
     };
-    rust_files(root).into_iter().filter(|source| !source.is_test && on_it(source)).collect()
+    rust_files(root)
+        .into_iter()
+        .filter(|source| !source.is_test && on_it(source))
+        .collect()
 }
 
 #[test]
 fn every_await_of_an_action_can_be_stopped() {
     let sources = way(&root());
     let followed = followed(&sources);
-    let awaits: usize = sources.iter().map(|source| source.code.matches(".await").count()).sum();
-    let steps: usize = sources.iter().map(|source| pattern(r"\bstep\(").find_iter(&source.code).count()).sum();
+    let awaits: usize = sources
+        .iter()
+        .map(|source| source.code.matches(".await").count())
+        .sum();
+    let steps: usize = sources
+        .iter()
+        .map(|source| pattern(r"\bstep\(").find_iter(&source.code).count())
+        .sum();
     println!("{} files, {awaits} awaits, {steps} steps", sources.len());
-    let forgotten: Vec<String> = sources.iter().flat_map(|source| forgotten(source, &followed)).collect();
+    let forgotten: Vec<String> = sources
+        .iter()
+        .flat_map(|source| forgotten(source, &followed))
+        .collect();
     assert!(
         forgotten.is_empty(),
         "awaits of an action that no test can stop (use domain::fault::step): {forgotten:#?}"
     );
     // Each entry of the list is still needed.
     for (file, what, why) in NO_STEPS {
-        let code = &sources.iter().find(|source| source.path == *file).unwrap_or_else(|| panic!("{file}")).code;
-        let hits = pattern(r"\s*\.await\b").find_iter(code).filter(|hit| awaited(code, hit.start()) == *what).count();
+        let code = &sources
+            .iter()
+            .find(|source| source.path == *file)
+            .unwrap_or_else(|| panic!("{file}"))
+            .code;
+        let hits = pattern(r"\s*\.await\b")
+            .find_iter(code)
+            .filter(|hit| awaited(code, hit.start()) == *what)
+            .count();
         assert!(hits > 0, "{file} awaits no {what} any more ({why})");
     }
 }
@@ -165,7 +266,13 @@ fn every_await_of_an_action_can_be_stopped() {
 fn an_await_that_is_forgotten_is_found() {
     let followed = BTreeSet::from(["call".to_owned()]);
     let found = |body: &str| {
-        forgotten(&Source::new("crates/store/src/act/x.rs", &format!("async fn f() {{ {body} }}")), &followed)
+        forgotten(
+            &Source::new(
+                "crates/store/src/act/x.rs",
+                &format!("async fn f() {{ {body} }}"),
+            ),
+            &followed,
+        )
     };
     for fine in [
         "step(\"a\", b(c), d.e()).await;",
@@ -194,12 +301,26 @@ fn a_release_has_no_faults() {
     let switch = "#[cfg(debug_assertions)]";
     let fault = read(&root(), "crates/payments/src/fault.rs");
     for item in ["pub use watched", "mod watched {"] {
-        assert_eq!(fault.matches(item).count(), fault.matches(&format!("{switch}\n{item}")).count(), "{item}");
+        assert_eq!(
+            fault.matches(item).count(),
+            fault.matches(&format!("{switch}\n{item}")).count(),
+            "{item}"
+        );
     }
-    let without: String = fault.split(&format!("{switch}\nmod watched {{")).next().unwrap_or_default().to_owned();
-    assert!(!without.contains("OnceLock") && !without.contains("Hook = "), "{without}");
+    let without: String = fault
+        .split(&format!("{switch}\nmod watched {{"))
+        .next()
+        .unwrap_or_default()
+        .to_owned();
+    assert!(
+        !without.contains("OnceLock") && !without.contains("Hook = "),
+        "{without}"
+    );
     assert!(read(&root(), "src/shell.rs").contains(&format!("{switch}\nmod fault;")));
-    for source in rust_files(&root()).iter().filter(|source| source.path != "src/shell/fault.rs") {
+    for source in rust_files(&root())
+        .iter()
+        .filter(|source| source.path != "src/shell/fault.rs")
+    {
         assert!(!source.strings.contains("UNSTUCK_FAULT"), "{}", source.path);
     }
 }

@@ -42,22 +42,50 @@ impl Stage {
     /// `None` on a server that has no loopback port of ours.
     pub async fn open(purpose: &str, retention: u64) -> Option<Self> {
         let (server, _) = shared().await.loopback()?;
-        let mut scene =
-            Scene::open(purpose, demo::service::ServiceOptions { pods: 1, connections: 1, ..by_hand() }).await;
+        let mut scene = Scene::open(
+            purpose,
+            demo::service::ServiceOptions {
+                pods: 1,
+                connections: 1,
+                ..by_hand()
+            },
+        )
+        .await;
         // Whoever takes up what is handed back comes when the rounds are over.
         scene.service.kill_recoverer();
         let mut admin = scene.admin().await;
-        for (limit, value) in [("act_window_s", 3_600), ("settle_s", 0), ("max_key_retention_s", retention)] {
-            let set =
-                sqlx::query("SELECT unstuck.set_limit($1, $2)").bind(limit).bind(i64::try_from(value).unwrap_or(0));
+        for (limit, value) in [
+            ("act_window_s", 3_600),
+            ("settle_s", 0),
+            ("max_key_retention_s", retention),
+        ] {
+            let set = sqlx::query("SELECT unstuck.set_limit($1, $2)")
+                .bind(limit)
+                .bind(i64::try_from(value).unwrap_or(0));
             set.execute(&mut admin).await.expect("a limit");
         }
         let kim = scene.login("kim").await;
-        let lee = scene.database.create_login("lee", &["unstuck_approver"]).await.expect("a login");
+        let lee = scene
+            .database
+            .create_login("lee", &["unstuck_approver"])
+            .await
+            .expect("a login");
         let kim = person(&scene, server, retention, "kim", kim).await;
         let lee = person(&scene, server, retention, "lee", lee).await;
-        let client = reqwest::Client::builder().no_proxy().build().expect("a client");
-        Some(Self { scene, admin, server, retention, kim, lee, client, made: 0 })
+        let client = reqwest::Client::builder()
+            .no_proxy()
+            .build()
+            .expect("a client");
+        Some(Self {
+            scene,
+            admin,
+            server,
+            retention,
+            kim,
+            lee,
+            client,
+            made: 0,
+        })
     }
 
     /// Looks at everything the consoles did, and takes the stage away.
@@ -74,18 +102,32 @@ impl Stage {
         self.scene.until(waiting, 0).await;
         let handed = "SELECT k.key, k.status, k.order_id, p.status, p.provider_ref FROM unstuck.resume_request q \
             JOIN idempotency_keys k ON k.key = q.key JOIN payments p ON p.key = q.key";
-        let rows: Vec<(String, String, String, String, Option<String>)> =
-            sqlx::query_as(handed).fetch_all(&mut self.admin).await.expect("what was left to the service");
+        let rows: Vec<(String, String, String, String, Option<String>)> = sqlx::query_as(handed)
+            .fetch_all(&mut self.admin)
+            .await
+            .expect("what was left to the service");
         for (key, record, order, payment, charge) in &rows {
-            let charges: Vec<String> = self.desk().charges(order).into_iter().map(|charge| charge.id).collect();
-            assert_eq!((record.as_str(), payment.as_str()), ("done", "succeeded"), "{key}");
+            let charges: Vec<String> = self
+                .desk()
+                .charges(order)
+                .into_iter()
+                .map(|charge| charge.id)
+                .collect();
+            assert_eq!(
+                (record.as_str(), payment.as_str()),
+                ("done", "succeeded"),
+                "{key}"
+            );
             assert_eq!(
                 charges,
                 charge.iter().cloned().collect::<Vec<_>>(),
                 "{key}: one charge, and the one that is stored"
             );
         }
-        println!("{} records were taken up by the recoverer: one charge each", rows.len());
+        println!(
+            "{} records were taken up by the recoverer: one charge each",
+            rows.len()
+        );
         self.scene.service.kill_recoverer();
     }
 
@@ -95,7 +137,11 @@ impl Stage {
 
     /// The login of a person.
     pub fn login(&self, who: &str) -> &Login {
-        if who == "lee" { &self.lee.0 } else { &self.kim.0 }
+        if who == "lee" {
+            &self.lee.0
+        } else {
+            &self.kim.0
+        }
     }
 
     /// A record that `action` can be done to.
@@ -107,12 +153,19 @@ impl Stage {
         }
         let order = format!("ord_{key}");
         let id = payments::ids::RecordId::new("shop-eu", key.clone());
-        let stuck = Stuck { id, order, amount: 4_250 };
+        let stuck = Stuck {
+            id,
+            order,
+            amount: 4_250,
+        };
         match action.truth() {
             Truth::Charged => {
                 self.charge(
                     &stuck,
-                    ChargeScript { latency: Some(std::time::Duration::ZERO), ..ChargeScript::default() },
+                    ChargeScript {
+                        latency: Some(std::time::Duration::ZERO),
+                        ..ChargeScript::default()
+                    },
                 )
                 .await;
             }
@@ -126,7 +179,10 @@ impl Stage {
             Truth::GivenBack => {
                 self.charge(
                     &stuck,
-                    ChargeScript { latency: Some(std::time::Duration::ZERO), ..ChargeScript::default() },
+                    ChargeScript {
+                        latency: Some(std::time::Duration::ZERO),
+                        ..ChargeScript::default()
+                    },
                 )
                 .await;
                 self.desk().refund(&self.desk().charges(&stuck.order)[0].id);
@@ -165,14 +221,24 @@ impl Stage {
     }
 
     async fn done(&mut self, who: &str, deed: Deed, stuck: &Stuck) {
-        let person = if who == "lee" { &mut self.lee } else { &mut self.kim };
-        let outcome = act(&mut person.1, deed, stuck).await.unwrap_or_else(|refused| panic!("{deed:?}: {refused}"));
-        assert!(matches!(outcome, Outcome::Done { .. }), "{deed:?} {stuck:?}: {outcome:?}");
+        let person = if who == "lee" {
+            &mut self.lee
+        } else {
+            &mut self.kim
+        };
+        let outcome = act(&mut person.1, deed, stuck)
+            .await
+            .unwrap_or_else(|refused| panic!("{deed:?}: {refused}"));
+        assert!(
+            matches!(outcome, Outcome::Done { .. }),
+            "{deed:?} {stuck:?}: {outcome:?}"
+        );
     }
 
     /// Keeps a look-up of this person, with what the provider knows.
     async fn look_up(&mut self, who: &str, action: Action, stuck: &Stuck) {
-        let (outcome, observed) = match (action.truth(), self.desk().charges(&stuck.order).first()) {
+        let (outcome, observed) = match (action.truth(), self.desk().charges(&stuck.order).first())
+        {
             (Truth::Absent, _) | (_, None) => ("not_found", json!([])),
             (truth, Some(charge)) => {
                 let given_back = truth == Truth::GivenBack;
@@ -193,7 +259,11 @@ impl Stage {
             "environment": "demo", "operator": who, "scope": stuck.id.scope, "key": stuck.id.key, "reason": "look",
             "evidence": {"provider": "labpay", "started_at": "now", "outcome": outcome, "definitive": true, "observed": observed, "steps": []},
         });
-        let person = if who == "lee" { &mut self.lee } else { &mut self.kim };
+        let person = if who == "lee" {
+            &mut self.lee
+        } else {
+            &mut self.kim
+        };
         let answered = call(&mut person.2, "do_evidence", &order).await;
         assert_eq!(answered.outcome, "done", "{answered:?}");
     }
@@ -222,7 +292,11 @@ impl Stage {
 
     /// One number about a record.
     pub async fn number(&mut self, query: &'static str, key: &str) -> i64 {
-        sqlx::query_scalar(query).bind(key).fetch_one(&mut self.admin).await.expect("a number")
+        sqlx::query_scalar(query)
+            .bind(key)
+            .fetch_one(&mut self.admin)
+            .await
+            .expect("a number")
     }
 
     /// What is true of the record after everything that was done to it.
@@ -236,7 +310,11 @@ impl Stage {
              (SELECT coalesce(string_agg(status || ' ' || coalesce(provider_ref, '-'), ', '), 'lost') FROM payments WHERE key = $1)",
             action.effect()
         );
-        let done = if action == Action::LookUp { "found" } else { "done" };
+        let done = if action == Action::LookUp {
+            "found"
+        } else {
+            "done"
+        };
         let (effect, said_done, open, record, payment) = sqlx::query_as(AssertSqlSafe(query))
             .bind(key)
             .bind(action.word())
@@ -244,23 +322,44 @@ impl Stage {
             .fetch_one(&mut self.admin)
             .await
             .expect("what is true");
-        Facts { effect, said_done, open, record, payment }
+        Facts {
+            effect,
+            said_done,
+            open,
+            record,
+            payment,
+        }
     }
 
     /// Where somebody would sit who goes by these ports.
     pub fn seat(&self, who: &str, database: u16, provider: u16, desk: String) -> Seat {
         let address = address(&self.scene, self.login(who), database);
         let provider = format!("http://127.0.0.1:{provider}");
-        Seat { database: address, provider, desk, operator: who.to_owned(), retention: self.retention }
+        Seat {
+            database: address,
+            provider,
+            desk,
+            operator: who.to_owned(),
+            retention: self.retention,
+        }
     }
 }
 
 fn address(scene: &Scene, login: &Login, port: u16) -> String {
     let name = scene.database.name();
-    format!("postgres://{}:{}@127.0.0.1:{port}/{name}?sslmode=disable", login.name, login.password)
+    format!(
+        "postgres://{}:{}@127.0.0.1:{port}/{name}?sslmode=disable",
+        login.name, login.password
+    )
 }
 
-async fn person(scene: &Scene, port: u16, retention: u64, who: &str, login: Login) -> (Login, Console, PgConnection) {
+async fn person(
+    scene: &Scene,
+    port: u16,
+    retention: u64,
+    who: &str,
+    login: Login,
+) -> (Login, Console, PgConnection) {
     let seat = Seat {
         database: address(scene, &login, port),
         provider: scene.provider.url(),

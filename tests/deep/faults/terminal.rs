@@ -55,19 +55,31 @@ fn line(until: &'static str) -> (String, mpsc::Receiver<()>) {
 /// The real binary on the command line, on the scene's database.
 fn audit(seat: &Seat, words: &[&str]) -> String {
     let mut command = std::process::Command::new(binary());
-    let ran = command.arg("audit").args(words).current_dir(seat.folder()).env("UNSTUCK_DATABASE_URL", seat.address());
+    let ran = command
+        .arg("audit")
+        .args(words)
+        .current_dir(seat.folder())
+        .env("UNSTUCK_DATABASE_URL", seat.address());
     let ran = ran.output().expect("the binary");
     let said = String::from_utf8_lossy(&ran.stdout).into_owned();
-    assert!(ran.status.success(), "{said}{}", String::from_utf8_lossy(&ran.stderr));
+    assert!(
+        ran.status.success(),
+        "{said}{}",
+        String::from_utf8_lossy(&ran.stderr)
+    );
     said
 }
 
 async fn ended_at(moment: &'static str, job: Job) {
     let mut scene = Scene::open("ended in a terminal", by_hand()).await;
     let stuck = scene.stuck(1).await.remove(0);
-    scene.run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'").await;
+    scene
+        .run("UPDATE idempotency_keys SET locked_until = now() - interval '1 hour'")
+        .await;
     let login = scene.login("kim").await;
-    let Some(seat) = Seat::at(shared().await, &scene, &login) else { return scene.close().await.broken.clear() };
+    let Some(seat) = Seat::at(shared().await, &scene, &login) else {
+        return scene.close().await.broken.clear();
+    };
     let (address, waits) = line(moment);
     let mut pty = seat.sit_with(&[("UNSTUCK_FAULT_LINE", &address)]);
     ask_about_the_oldest(&mut pty, &stuck.order);
@@ -75,7 +87,9 @@ async fn ended_at(moment: &'static str, job: Job) {
         pty.wait_for("ok DONE");
         send_the_resume(&mut pty);
     }
-    waits.recv_timeout(PATIENCE).expect("it comes to that moment");
+    waits
+        .recv_timeout(PATIENCE)
+        .expect("it comes to that moment");
     pty.signal(Signal::SIGKILL);
     assert_ne!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
     drop(pty);
@@ -83,16 +97,24 @@ async fn ended_at(moment: &'static str, job: Job) {
     let mut pty = seat.sit();
     if moment == "under-way call do_adopt" {
         // The server did what it had been sent; the console that was started again shows it.
-        let succeeded =
-            format!("SELECT count(*) FROM payments WHERE order_id = '{}' AND status = 'succeeded'", stuck.order);
+        let succeeded = format!(
+            "SELECT count(*) FROM payments WHERE order_id = '{}' AND status = 'succeeded'",
+            stuck.order
+        );
         scene.until(&succeeded, 1).await;
         pty.wait_for("2 Stuck 0");
     } else {
         finish_the_oldest(&mut pty, &stuck.order);
         let open = scene.text("SELECT 'au_' || max(i.id) FROM unstuck.action_log i WHERE i.entry = 'intent' AND NOT EXISTS (SELECT 1 FROM unstuck.action_log o WHERE o.intent_id = i.id)").await;
-        assert!(audit(&seat, &["verify"]).contains(&format!("open: {open} ")), "{open}");
+        assert!(
+            audit(&seat, &["verify"]).contains(&format!("open: {open} ")),
+            "{open}"
+        );
         let said = audit(&seat, &["read-back", &open]);
-        assert!(said.contains(&open) && said.contains(": not done (read back"), "{said}");
+        assert!(
+            said.contains(&open) && said.contains(": not done (read back"),
+            "{said}"
+        );
     }
     assert!(!audit(&seat, &["verify"]).contains("open: "));
     pty.press(Key::Char('1'));
@@ -101,14 +123,21 @@ async fn ended_at(moment: &'static str, job: Job) {
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
     let charges = scene.desk().charges(&stuck.order);
     assert_eq!(charges.len(), 1, "{charges:?}");
-    assert_eq!(scene.payments(&stuck.order).await, format!("succeeded {}", charges[0].id));
+    assert_eq!(
+        scene.payments(&stuck.order).await,
+        format!("succeeded {}", charges[0].id)
+    );
     println!("ended {moment}: one charge, one payment, nothing open");
     scene.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_console_ended_in_its_terminal_is_started_again_and_finishes() {
-    let moments = if Depth::asked() == Depth::Deep { MOMENTS } else { &MOMENTS[..2] };
+    let moments = if Depth::asked() == Depth::Deep {
+        MOMENTS
+    } else {
+        &MOMENTS[..2]
+    };
     for (moment, job) in moments {
         ended_at(moment, *job).await;
     }

@@ -81,8 +81,13 @@ pub async fn open(seat: &Seat) -> Console {
     let server: PgConnectOptions = seat.database.parse().expect("an address");
     let options = Scene::patient(StoreOptions::new(server));
     let adapter = ::provider::built_in("lab").expect("the lab's adapter");
-    let adapter = adapter.named(ProviderName::new(PROVIDER)).at(seat.provider.clone());
-    let limits = Limits { per_second: 500, ..Limits::default() };
+    let adapter = adapter
+        .named(ProviderName::new(PROVIDER))
+        .at(seat.provider.clone());
+    let limits = Limits {
+        per_second: 500,
+        ..Limits::default()
+    };
     let adapter = HttpProvider::open(adapter, &|_| None, limits).expect("an adapter");
     let mut console = Console::open(&seat.operator, options, adapter).await;
     // A slow machine makes no evidence old.
@@ -98,7 +103,9 @@ pub async fn open(seat: &Seat) -> Console {
 fn a_console_at_the_harness_word() {
     let seat = env::var(SEAT).expect("a seat in the environment");
     let seat: Seat = serde_json::from_str(&seat).expect("a seat");
-    tokio::runtime::Runtime::new().expect("a runtime").block_on(serve(seat));
+    tokio::runtime::Runtime::new()
+        .expect("a runtime")
+        .block_on(serve(seat));
 }
 
 async fn serve(seat: Seat) {
@@ -111,18 +118,28 @@ async fn serve(seat: Seat) {
         let order: Order = serde_json::from_str(&line).expect("an order");
         let ended = carry_out(&mut console, &order).await;
         let said = serde_json::to_string(&ended).expect("words");
-        desk.write_all(format!("{said}\n").as_bytes()).await.expect("the desk hears");
+        desk.write_all(format!("{said}\n").as_bytes())
+            .await
+            .expect("the desk hears");
         line.clear();
     }
 }
 
 async fn carry_out(console: &mut Console, order: &Order) -> Ended {
     if let Deed::ReadBack(intent) = order.deed {
-        let entry = console.store.read_back(LogId(intent)).await.expect("the database answers");
+        let entry = console
+            .store
+            .read_back(LogId(intent))
+            .await
+            .expect("the database answers");
         return Ended::Outcome(entry.and_then(|entry| entry.result));
     }
     let id = payments::ids::RecordId::new(order.scope.clone(), order.key.clone());
-    let stuck = Stuck { id, order: String::new(), amount: 0 };
+    let stuck = Stuck {
+        id,
+        order: String::new(),
+        amount: 0,
+    };
     let outcome = match act(console, order.deed, &stuck).await {
         Ok(outcome) => outcome,
         Err(refused) => return Ended::NoPlan(refused.to_string()),
@@ -144,7 +161,12 @@ pub async fn act(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Out
         Deed::Release => Request::Release,
         Deed::Note => Request::Note,
         Deed::HandOver => Request::HandOver,
-        Deed::Ask | Deed::Approve | Deed::Refuse | Deed::Withdraw | Deed::TakeBack | Deed::ReadBack(_) => {
+        Deed::Ask
+        | Deed::Approve
+        | Deed::Refuse
+        | Deed::Withdraw
+        | Deed::TakeBack
+        | Deed::ReadBack(_) => {
             return consent(console, deed, stuck).await;
         }
     };
@@ -174,8 +196,14 @@ async fn consent(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Out
         | Deed::Withdraw => {
             let request = facts.approvals.first().ok_or_else(none)?;
             if deed == Deed::Approve {
-                let phrase = approval::approvable(request, &facts, &console.context)?.shown().to_owned();
-                let words = Words { reason: reason.to_owned(), phrase, ..Words::default() };
+                let phrase = approval::approvable(request, &facts, &console.context)?
+                    .shown()
+                    .to_owned();
+                let words = Words {
+                    reason: reason.to_owned(),
+                    phrase,
+                    ..Words::default()
+                };
                 approval::approve(request, &facts, &words, &console.context)?
             } else if deed == Deed::Refuse {
                 approval::refuse(request, reason, &console.context, facts.at)?

@@ -15,19 +15,31 @@ use crate::support::scene::Stuck;
 async fn every_record_of_oom_kill_can_be_finished_by_two_people() {
     let cluster = shared().await;
     let _log = LogGuard::over(cluster);
-    let world = World::start_in(cluster, WorldOptions::quiet(Some(incident::find("oom-kill").unwrap()))).await.unwrap();
+    let world = World::start_in(
+        cluster,
+        WorldOptions::quiet(Some(incident::find("oom-kill").unwrap())),
+    )
+    .await
+    .unwrap();
     let story = world.story().await.unwrap();
     let mut two = Two::in_world(&world).await;
     for record in &story.records {
         let id = RecordId::new(&record.scope, &record.key);
-        let stuck = Stuck { id, order: record.order.clone(), amount: record.amount };
+        let stuck = Stuck {
+            id,
+            order: record.order.clone(),
+            amount: record.amount,
+        };
         let charges = match record.truth {
             Truth::Charged | Truth::Declined => {
                 if record.truth == Truth::Declined {
                     two.kim.settled().await;
                 }
                 let outcome = two.kim.resume(&stuck).await;
-                assert!(matches!(outcome, Outcome::Done { .. }), "{record:?}: {outcome:?}");
+                assert!(
+                    matches!(outcome, Outcome::Done { .. }),
+                    "{record:?}: {outcome:?}"
+                );
                 usize::from(record.truth == Truth::Charged)
             }
             Truth::Absent => {
@@ -41,8 +53,14 @@ async fn every_record_of_oom_kill_can_be_finished_by_two_people() {
                 tokio::time::sleep(std::time::Duration::from_millis(50)).await;
             }
         };
-        tokio::time::timeout(PATIENCE, done).await.expect("the record is done");
-        assert_eq!(world.provider().charges_for_order(&record.order), charges, "{record:?}");
+        tokio::time::timeout(PATIENCE, done)
+            .await
+            .expect("the record is done");
+        assert_eq!(
+            world.provider().charges_for_order(&record.order),
+            charges,
+            "{record:?}"
+        );
     }
     for (ending, ended) in world.endings().await.unwrap() {
         assert_eq!(ended, Ended::Well, "{}", ending.sentence());

@@ -18,12 +18,22 @@ fn done(payment: &str) -> (String, String) {
 
 /// A service that knows its provider reads no keys.
 fn without_keys() -> ServiceOptions {
-    ServiceOptions { terms: ProviderTerms { key_retention: None, settle: Seconds(2) }, ..by_hand() }
+    ServiceOptions {
+        terms: ProviderTerms {
+            key_retention: None,
+            settle: Seconds(2),
+        },
+        ..by_hand()
+    }
 }
 
 /// How often the provider was asked to charge.
 fn charges_asked(town: &Town) -> usize {
-    town.desk().access_log().iter().filter(|access| access.method == "POST" && access.path == "/v1/charges").count()
+    town.desk()
+        .access_log()
+        .iter()
+        .filter(|access| access.method == "POST" && access.path == "/v1/charges")
+        .count()
 }
 
 #[tokio::test]
@@ -33,14 +43,34 @@ async fn without_keys_an_ordinary_day_is_an_ordinary_day() {
     let again = town.pay("K-1", "ord_1", 500).await;
     assert_eq!((again.code, again.replayed), (201, true));
     let charges = town.desk().charges("ord_1");
-    assert_eq!((charges.len(), charges[0].idempotency_key.clone()), (1, None));
+    assert_eq!(
+        (charges.len(), charges[0].idempotency_key.clone()),
+        (1, None)
+    );
 }
 
 #[tokio::test]
 async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
-    let town = Town::open_with("no keys, lost", ProviderFeatures::without_keys(), without_keys()).await;
-    town.desk().destine("ord_1", ChargeScript { answer: Answer::Lost, ..ChargeScript::default() });
-    town.desk().destine("ord_2", ChargeScript { answer: Answer::NeverArrived, ..ChargeScript::default() });
+    let town = Town::open_with(
+        "no keys, lost",
+        ProviderFeatures::without_keys(),
+        without_keys(),
+    )
+    .await;
+    town.desk().destine(
+        "ord_1",
+        ChargeScript {
+            answer: Answer::Lost,
+            ..ChargeScript::default()
+        },
+    );
+    town.desk().destine(
+        "ord_2",
+        ChargeScript {
+            answer: Answer::NeverArrived,
+            ..ChargeScript::default()
+        },
+    );
     for order in ["ord_1", "ord_2"] {
         assert_eq!(town.pay(order, order, 500).await.code, 503);
     }
@@ -49,7 +79,11 @@ async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
         town.pay("ord_1", "ord_1", 500).await;
         assert_eq!(town.pay("ord_2", "ord_2", 500).await.code, 503);
         town.much_later().await;
-        let recovered = town.service.recover(&RecordId::new("shop-eu", "ord_2")).await.unwrap();
+        let recovered = town
+            .service
+            .recover(&RecordId::new("shop-eu", "ord_2"))
+            .await
+            .unwrap();
         assert!(matches!(recovered, Recovered::Left(_)), "{recovered:?}");
     }
     assert_eq!(town.state("ord_1").await, done("succeeded"));
@@ -62,20 +96,34 @@ async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
 async fn without_look_up_the_payment_waits_for_the_webhook() {
     let town = Town::open_with("no look-up", ProviderFeatures::without_lookup(), by_hand()).await;
     town.subscribe();
-    town.desk()
-        .destine("ord_1", ChargeScript { answer: Answer::Lost, notice: Some(Notice::Kept), ..ChargeScript::default() });
+    town.desk().destine(
+        "ord_1",
+        ChargeScript {
+            answer: Answer::Lost,
+            notice: Some(Notice::Kept),
+            ..ChargeScript::default()
+        },
+    );
     assert_eq!(town.pay("K-1", "ord_1", 500).await.code, 503);
     for _ in 0..3 {
         town.much_later().await;
         assert_eq!(town.pay("K-1", "ord_1", 500).await.code, 503);
         town.much_later().await;
-        let recovered = town.service.recover(&RecordId::new("shop-eu", "K-1")).await.unwrap();
+        let recovered = town
+            .service
+            .recover(&RecordId::new("shop-eu", "K-1"))
+            .await
+            .unwrap();
         assert!(matches!(recovered, Recovered::Left(_)), "{recovered:?}");
     }
     assert_eq!(town.state("ord_1").await, open("unknown"));
     town.much_later().await;
     town.desk().send_kept("ord_1", Sequence::AsHappened);
-    town.until("SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL", 1).await;
+    town.until(
+        "SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL",
+        1,
+    )
+    .await;
     assert_eq!(town.state("ord_1").await, done("succeeded"));
     assert_eq!(charges_asked(&town), 1);
     assert_eq!(town.breaches().await, Vec::<String>::new());

@@ -18,7 +18,12 @@ async fn open(name: &str, options: ServiceOptions) -> Shop {
 }
 
 fn patient(conduct: ServiceBehaviour) -> ServiceOptions {
-    ServiceOptions { conduct, lease: Duration::from_mins(10), provider_timeout: Duration::from_mins(1), ..by_hand() }
+    ServiceOptions {
+        conduct,
+        lease: Duration::from_mins(10),
+        provider_timeout: Duration::from_mins(1),
+        ..by_hand()
+    }
 }
 
 const SUCCEEDED: &str = "SELECT count(*) FROM payments WHERE status = 'succeeded'";
@@ -28,7 +33,10 @@ async fn without_a_fingerprint_another_amount_gets_the_old_answer() {
     let shop = shop(&[Flaw::NoFingerprint]).await;
     shop.pay(0, "K", "ord", 100).await.unwrap();
     let other = shop.pay(1, "K", "ord", 250).await.unwrap();
-    assert_eq!((other.code, other.replayed, &other.body["amount"]), (201, true, &json!(100)));
+    assert_eq!(
+        (other.code, other.replayed, &other.body["amount"]),
+        (201, true, &json!(100))
+    );
 }
 
 #[tokio::test]
@@ -59,7 +67,11 @@ async fn a_short_lease_puts_two_workers_on_one_charge() {
     let shop = shop(&[Flaw::ShortLease]).await;
     shop.desk().hold("ord");
     let both = async {
-        assert!(shop.desk().wait_for_held("ord", 1, Duration::from_mins(1)).await);
+        assert!(
+            shop.desk()
+                .wait_for_held("ord", 1, Duration::from_mins(1))
+                .await
+        );
         shop.an_hour_passes().await;
         let second = shop.pay(1, "K", "ord", 100).await.unwrap();
         shop.desk().release("ord");
@@ -80,31 +92,67 @@ async fn without_a_provider_key_a_dead_pod_is_a_second_charge() {
     shop.an_hour_passes().await;
     assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, 201);
     assert_eq!(shop.desk().charges_for_order("ord"), 2);
-    assert_eq!(shop.count("SELECT count(*) FROM provider_calls WHERE provider_key IS NOT NULL").await, 0);
+    assert_eq!(
+        shop.count("SELECT count(*) FROM provider_calls WHERE provider_key IS NOT NULL")
+            .await,
+        0
+    );
 }
 
 #[tokio::test]
 async fn a_time_out_taken_for_a_failure_is_a_second_charge_under_a_new_key() {
     let conduct = ServiceBehaviour(&[Flaw::TimeoutAsFailed]);
-    let shop = open("timeout", ServiceOptions { conduct, ..by_hand() }).await;
+    let shop = open(
+        "timeout",
+        ServiceOptions {
+            conduct,
+            ..by_hand()
+        },
+    )
+    .await;
     shop.desk().hold("ord");
     let first = shop.pay(0, "K", "ord", 100).await.unwrap();
-    assert_eq!((first.code, &first.body["error"]["code"]), (402, &json!("provider_timeout")));
-    assert!(shop.desk().wait_for_held("ord", 1, Duration::from_mins(1)).await);
+    assert_eq!(
+        (first.code, &first.body["error"]["code"]),
+        (402, &json!("provider_timeout"))
+    );
+    assert!(
+        shop.desk()
+            .wait_for_held("ord", 1, Duration::from_mins(1))
+            .await
+    );
     shop.desk().release("ord");
     assert_eq!(shop.pay_when_free(0, "K2", "ord", 100).await.code, 201);
-    assert!(shop.desk().wait_for_charge("ord", Duration::from_mins(1)).await);
-    assert_eq!(shop.desk().charges("ord").len(), 2, "the first was only slow");
+    assert!(
+        shop.desk()
+            .wait_for_charge("ord", Duration::from_mins(1))
+            .await
+    );
+    assert_eq!(
+        shop.desk().charges("ord").len(),
+        2,
+        "the first was only slow"
+    );
     assert_eq!(shop.record("K").await.3, "failed");
 }
 
 #[tokio::test]
 async fn a_global_key_answers_one_tenant_with_anothers_payment() {
     let shop = shop(&[Flaw::GlobalKey]).await;
-    let theirs = shop.pay_as("shop-jp", 0, "1001", "1001", 100).await.unwrap();
-    let leaked = shop.pay_as("partner-fit", 1, "1001", "1001", 100).await.unwrap();
-    assert_eq!((leaked.code, leaked.replayed, &leaked.body), (201, true, &theirs.body));
-    let noted = "SELECT count(*) FROM api_requests WHERE answered_scope <> scope AND scope = 'partner-fit'";
+    let theirs = shop
+        .pay_as("shop-jp", 0, "1001", "1001", 100)
+        .await
+        .unwrap();
+    let leaked = shop
+        .pay_as("partner-fit", 1, "1001", "1001", 100)
+        .await
+        .unwrap();
+    assert_eq!(
+        (leaked.code, leaked.replayed, &leaked.body),
+        (201, true, &theirs.body)
+    );
+    let noted =
+        "SELECT count(*) FROM api_requests WHERE answered_scope <> scope AND scope = 'partner-fit'";
     assert_eq!(shop.count(noted).await, 1);
 }
 
@@ -119,7 +167,11 @@ async fn a_record_that_expires_too_early_is_a_second_charge() {
     let late = shop.pay(0, "K", "ord", 100).await.unwrap();
     assert_eq!((late.code, late.replayed), (201, false));
     assert_eq!(shop.desk().charges_for_order("ord"), 2);
-    assert_eq!(shop.count(SUCCEEDED).await, 2, "nothing refuses a second succeeded payment of the order");
+    assert_eq!(
+        shop.count(SUCCEEDED).await,
+        2,
+        "nothing refuses a second succeeded payment of the order"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -135,8 +187,16 @@ async fn a_cron_that_deletes_charges_again_unless_the_provider_knows_the_key() {
         shop.service.jobs().run(Job::Cron).await.unwrap();
         let cron = "SELECT count(*) FROM service_events WHERE kind = 'sweeper' AND what = 'removed 1 stuck keys'";
         assert_eq!(shop.count("SELECT count(*) FROM idempotency_keys").await, 0);
-        assert_eq!(shop.count(cron).await, 1, "once, by whichever run came first");
-        assert_eq!(shop.pay(0, "K", "ord", 100).await.unwrap().code, code, "{flaws:?}");
+        assert_eq!(
+            shop.count(cron).await,
+            1,
+            "once, by whichever run came first"
+        );
+        assert_eq!(
+            shop.pay(0, "K", "ord", 100).await.unwrap().code,
+            code,
+            "{flaws:?}"
+        );
         assert_eq!(shop.desk().charges_for_order("ord"), charges, "{flaws:?}");
     }
 }
@@ -144,15 +204,30 @@ async fn a_cron_that_deletes_charges_again_unless_the_provider_knows_the_key() {
 #[tokio::test]
 async fn a_key_per_attempt_is_a_second_charge_at_the_best_service() {
     let conduct = ServiceBehaviour(&[Flaw::KeyPerAttempt]);
-    let shop = open("client", ServiceOptions { conduct, ..by_hand() }).await;
+    let shop = open(
+        "client",
+        ServiceOptions {
+            conduct,
+            ..by_hand()
+        },
+    )
+    .await;
     shop.desk().hold("ord");
     let first = conduct.client_key("7Q4K-91DM-X2PZ", 0);
     let retry = conduct.client_key("7Q4K-91DM-X2PZ", 1);
     assert_eq!(shop.pay(0, &first, "ord", 100).await.unwrap().code, 503);
-    assert!(shop.desk().wait_for_held("ord", 1, Duration::from_mins(1)).await);
+    assert!(
+        shop.desk()
+            .wait_for_held("ord", 1, Duration::from_mins(1))
+            .await
+    );
     shop.desk().release("ord");
     assert_eq!(shop.pay_when_free(1, &retry, "ord", 100).await.code, 201);
-    assert!(shop.desk().wait_for_charge("ord", Duration::from_mins(1)).await);
+    assert!(
+        shop.desk()
+            .wait_for_charge("ord", Duration::from_mins(1))
+            .await
+    );
     assert_eq!(shop.desk().charges("ord").len(), 2);
     // The service is the correct one: it holds the books to one payment, and the first stays for a person.
     assert_eq!(shop.count(SUCCEEDED).await, 1);
@@ -167,5 +242,9 @@ async fn a_record_stored_after_the_charge_lets_everybody_charge() {
     assert_eq!((one.unwrap().code, two.unwrap().code), (201, 201));
     assert_eq!(shop.desk().charges_for_order("ord"), 2);
     assert_eq!(shop.count(SUCCEEDED).await, 2);
-    assert_eq!(shop.count("SELECT count(*) FROM idempotency_keys").await, 1, "only one of them is remembered");
+    assert_eq!(
+        shop.count("SELECT count(*) FROM idempotency_keys").await,
+        1,
+        "only one of them is remembered"
+    );
 }

@@ -33,7 +33,10 @@ struct Seat {
 
 impl Seat {
     async fn at(name: &str) -> Self {
-        Box::pin(Self::in_world(WorldOptions::quiet(Some(incident::find(name).unwrap())))).await
+        Box::pin(Self::in_world(WorldOptions::quiet(Some(
+            incident::find(name).unwrap(),
+        ))))
+        .await
     }
 
     async fn in_world(options: WorldOptions) -> Self {
@@ -48,13 +51,21 @@ impl Seat {
         let store = PgStore::new(options);
         let facts = store.connect().await.unwrap();
         assert_eq!(facts.off, Vec::new());
-        Self { world, story, store, _log: log }
+        Self {
+            world,
+            story,
+            store,
+            _log: log,
+        }
     }
 
     /// One picture, and a piece of the work beside it: the full audits.
     async fn look(&self) -> (Snapshot, Assessment) {
         let snapshot = self.store.poll().await.unwrap();
-        while !matches!(self.store.run_background().await, Ok(Background::Idle) | Err(_)) {}
+        while !matches!(
+            self.store.run_background().await,
+            Ok(Background::Idle) | Err(_)
+        ) {}
         let assessment = alarm::assess(&snapshot, &Normals::new());
         (snapshot, assessment)
     }
@@ -66,8 +77,15 @@ impl Seat {
             loop {
                 let (snapshot, assessment) = self.look().await;
                 let line = alarm::check_line(&assessment, snapshot.db_now);
-                alarms = assessment.alarms.into_iter().map(|alarm| alarm.what).collect();
-                if words.iter().all(|word| alarms.iter().any(|alarm| alarm.contains(word))) {
+                alarms = assessment
+                    .alarms
+                    .into_iter()
+                    .map(|alarm| alarm.what)
+                    .collect();
+                if words
+                    .iter()
+                    .all(|word| alarms.iter().any(|alarm| alarm.contains(word)))
+                {
                     println!("{}: {line}", self.world.options().incident.unwrap().name);
                     return snapshot;
                 }
@@ -75,13 +93,18 @@ impl Seat {
             }
         };
         let snapshot = tokio::time::timeout(LIMIT, look).await;
-        let snapshot = snapshot.unwrap_or_else(|_| panic!("{words:?} is not what the console says: {alarms:#?}"));
+        let snapshot = snapshot
+            .unwrap_or_else(|_| panic!("{words:?} is not what the console says: {alarms:#?}"));
         (snapshot, alarms)
     }
 
     /// The orders of the story whose truth is one of these.
     fn orders(&self, truths: &[Truth]) -> BTreeSet<String> {
-        let records = self.story.records.iter().filter(|record| truths.contains(&record.truth));
+        let records = self
+            .story
+            .records
+            .iter()
+            .filter(|record| truths.contains(&record.truth));
         records.map(|record| record.order.clone()).collect()
     }
 
@@ -92,7 +115,16 @@ impl Seat {
             for charge in self.world.provider().charges(&record.order).iter().skip(1) {
                 let url = format!("{}/v1/refunds", self.world.provider_url());
                 let body = serde_json::json!({"charge": charge.id});
-                assert!(client.post(url).json(&body).send().await.unwrap().status().is_success());
+                assert!(
+                    client
+                        .post(url)
+                        .json(&body)
+                        .send()
+                        .await
+                        .unwrap()
+                        .status()
+                        .is_success()
+                );
             }
         }
     }
@@ -100,33 +132,51 @@ impl Seat {
     /// What is not true yet of what should be in the end.
     async fn not_yet(&self) -> Vec<String> {
         let endings = self.world.endings().await.unwrap();
-        let open = endings.into_iter().filter(|(_, ended)| *ended == Ended::NotYet);
+        let open = endings
+            .into_iter()
+            .filter(|(_, ended)| *ended == Ended::NotYet);
         open.map(|(ending, _)| format!("{ending:?}")).collect()
     }
 
     /// The record under which an order was paid.
     async fn record_of(&self, order: &str) -> RecordId {
         let mut connection = self.world.admin_options().connect().await.unwrap();
-        let (scope, key): (String, String) =
-            sqlx::query_as("SELECT scope, key FROM payments WHERE order_id = $1 AND status = 'succeeded'")
-                .bind(order)
-                .fetch_one(&mut connection)
-                .await
-                .unwrap();
+        let (scope, key): (String, String) = sqlx::query_as(
+            "SELECT scope, key FROM payments WHERE order_id = $1 AND status = 'succeeded'",
+        )
+        .bind(order)
+        .fetch_one(&mut connection)
+        .await
+        .unwrap();
         connection.close().await.unwrap();
         RecordId::new(scope, key)
     }
 
     /// A record's timeline as the console's own login reads it.
     async fn timeline(&self, id: &RecordId) -> Vec<String> {
-        let dossier = self.store.record_facts(id).await.unwrap().expect("it is there");
-        let entries = dossier.timeline.value().cloned().expect("the timeline is known");
-        entries.into_iter().map(|entry| format!("{} {}", entry.what, entry.detail.unwrap_or_default())).collect()
+        let dossier = self
+            .store
+            .record_facts(id)
+            .await
+            .unwrap()
+            .expect("it is there");
+        let entries = dossier
+            .timeline
+            .value()
+            .cloned()
+            .expect("the timeline is known");
+        entries
+            .into_iter()
+            .map(|entry| format!("{} {}", entry.what, entry.detail.unwrap_or_default()))
+            .collect()
     }
 
     async fn number(&self, sql: &'static str) -> i64 {
         let mut connection = self.world.admin_options().connect().await.unwrap();
-        let number = sqlx::query_scalar(sql).fetch_one(&mut connection).await.unwrap();
+        let number = sqlx::query_scalar(sql)
+            .fetch_one(&mut connection)
+            .await
+            .unwrap();
         connection.close().await.unwrap();
         number
     }
@@ -134,12 +184,20 @@ impl Seat {
 
 /// The orders a rule names.
 fn breached(snapshot: &Snapshot, rule: &str) -> BTreeSet<String> {
-    let report = snapshot.rules.iter().find(|report| report.rule.id == rule).unwrap();
+    let report = snapshot
+        .rules
+        .iter()
+        .find(|report| report.rule.id == rule)
+        .unwrap();
     match &report.state {
-        RuleState::Violated { breaches, .. } => {
-            breaches.iter().filter_map(|breach| breach.order.as_ref()).map(ToString::to_string).collect()
+        RuleState::Violated { breaches, .. } => breaches
+            .iter()
+            .filter_map(|breach| breach.order.as_ref())
+            .map(ToString::to_string)
+            .collect(),
+        RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. } => {
+            BTreeSet::new()
         }
-        RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. } => BTreeSet::new(),
     }
 }
 
@@ -152,8 +210,12 @@ async fn an_ordinary_day_raises_nothing() {
     let calm = incident::find("calm").unwrap();
     // However busy the machine is: a call that takes long on its account is not a stuck payment.
     let (lease, provider_timeout) = (Duration::from_mins(2), Duration::from_mins(1));
-    let options =
-        WorldOptions { traffic: TrafficRate::PerSecond(4), lease, provider_timeout, ..WorldOptions::quiet(Some(calm)) };
+    let options = WorldOptions {
+        traffic: TrafficRate::PerSecond(4),
+        lease,
+        provider_timeout,
+        ..WorldOptions::quiet(Some(calm))
+    };
     let seat = Box::pin(Seat::in_world(options)).await;
     let mut looks = 0;
     let refused = "SELECT count(*) FROM api_requests WHERE status = 422";
@@ -164,7 +226,12 @@ async fn an_ordinary_day_raises_nothing() {
         looks += 1;
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
-    assert!(seat.number("SELECT count(*) FROM payments WHERE status = 'succeeded'").await > 20, "with traffic");
+    assert!(
+        seat.number("SELECT count(*) FROM payments WHERE status = 'succeeded'")
+            .await
+            > 20,
+        "with traffic"
+    );
     assert_eq!(seat.not_yet().await, Vec::<String>::new());
     seat.world.shutdown().await.unwrap();
 }
@@ -173,23 +240,57 @@ async fn an_ordinary_day_raises_nothing() {
 async fn payload_reuse_is_a_wave_of_422_and_says_whose() {
     let seat = Box::pin(Seat::at("payload-reuse")).await;
     let (snapshot, alarms) = seat.named(&["24 requests refused"]).await;
-    let means = alarm::assess(&snapshot, &Normals::new()).alarms.remove(0).means;
+    let means = alarm::assess(&snapshot, &Normals::new())
+        .alarms
+        .remove(0)
+        .means;
     assert_eq!(means, "Most to one key of partner-fit.");
     assert_eq!(alarms.len(), 1, "nothing else is wrong: {alarms:?}");
-    assert_eq!(count(&snapshot, Signal::Stuck) + count(&snapshot, Signal::Unknown), 0);
-    assert_eq!(seat.not_yet().await, Vec::<String>::new(), "there is nothing to repair");
+    assert_eq!(
+        count(&snapshot, Signal::Stuck) + count(&snapshot, Signal::Unknown),
+        0
+    );
+    assert_eq!(
+        seat.not_yet().await,
+        Vec::<String>::new(),
+        "there is nothing to repair"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge() {
     let seat = Box::pin(Seat::at("cron-deletes-keys")).await;
-    let (snapshot, _) = seat.named(&["4 payments have lost their records", "pending for long"]).await;
-    assert_eq!(breached(&snapshot, "I5"), seat.orders(&[Truth::ChargedTwice, Truth::Charged]));
-    let report = snapshot.rules.iter().find(|report| report.rule.id == "I5").unwrap();
-    let RuleState::Violated { breaches, .. } = &report.state else { panic!("{report:?}") };
-    let again = breaches.iter().filter(|breach| breach.detail.contains("a retry made another payment")).count();
-    assert_eq!(again, seat.orders(&[Truth::ChargedTwice]).len(), "{breaches:#?}");
-    let cron = snapshot.changes.value().unwrap().iter().filter(|change| change.what.contains("removed")).count();
+    let (snapshot, _) = seat
+        .named(&["4 payments have lost their records", "pending for long"])
+        .await;
+    assert_eq!(
+        breached(&snapshot, "I5"),
+        seat.orders(&[Truth::ChargedTwice, Truth::Charged])
+    );
+    let report = snapshot
+        .rules
+        .iter()
+        .find(|report| report.rule.id == "I5")
+        .unwrap();
+    let RuleState::Violated { breaches, .. } = &report.state else {
+        panic!("{report:?}")
+    };
+    let again = breaches
+        .iter()
+        .filter(|breach| breach.detail.contains("a retry made another payment"))
+        .count();
+    assert_eq!(
+        again,
+        seat.orders(&[Truth::ChargedTwice]).len(),
+        "{breaches:#?}"
+    );
+    let cron = snapshot
+        .changes
+        .value()
+        .unwrap()
+        .iter()
+        .filter(|change| change.what.contains("removed"))
+        .count();
     assert!(cron > 0, "what changed names the cron");
     assert_eq!(seat.not_yet().await, ["OneChargeEach", "RecordsKept"]);
     seat.refund_the_doubles().await;
@@ -200,27 +301,51 @@ async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn key_per_attempt_is_an_order_with_several_keys() {
     let seat = Box::pin(Seat::at("key-per-attempt")).await;
-    let (snapshot, _) = seat.named(&["4 orders came with several keys", "4 payments without an answer"]).await;
-    assert_eq!(breached(&snapshot, "I9"), seat.orders(&[Truth::ChargedTwice]));
+    let (snapshot, _) = seat
+        .named(&[
+            "4 orders came with several keys",
+            "4 payments without an answer",
+        ])
+        .await;
+    assert_eq!(
+        breached(&snapshot, "I9"),
+        seat.orders(&[Truth::ChargedTwice])
+    );
     assert!(seat.not_yet().await.contains(&"OneChargeEach".to_owned()));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn timeout_as_failed_is_a_failure_that_nobody_told() {
     let seat = Box::pin(Seat::at("timeout-as-failed")).await;
-    let (snapshot, alarms) =
-        seat.named(&["4 payments were called failed without an answer", "3 orders came with several keys"]).await;
-    assert_eq!(breached(&snapshot, "I14"), seat.orders(&[Truth::ChargedTwice, Truth::Charged]));
-    assert!(alarms[0].contains("called failed without an answer"), "the worst comes first: {alarms:?}");
+    let (snapshot, alarms) = seat
+        .named(&[
+            "4 payments were called failed without an answer",
+            "3 orders came with several keys",
+        ])
+        .await;
+    assert_eq!(
+        breached(&snapshot, "I14"),
+        seat.orders(&[Truth::ChargedTwice, Truth::Charged])
+    );
+    assert!(
+        alarms[0].contains("called failed without an answer"),
+        "the worst comes first: {alarms:?}"
+    );
     assert_eq!(seat.not_yet().await, ["OneChargeEach", "BooksAgree"]);
     seat.refund_the_doubles().await;
-    assert_eq!(seat.not_yet().await, ["BooksAgree"], "the one that was charged and told that it failed");
+    assert_eq!(
+        seat.not_yet().await,
+        ["BooksAgree"],
+        "the one that was charged and told that it failed"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_global_key_is_an_answer_from_another_scope() {
     let seat = Box::pin(Seat::at("global-key")).await;
-    let (snapshot, alarms) = seat.named(&["3 requests got another client's answer"]).await;
+    let (snapshot, alarms) = seat
+        .named(&["3 requests got another client's answer"])
+        .await;
     assert_eq!(breached(&snapshot, "I8"), seat.orders(&[Truth::Charged]));
     assert_eq!(alarms.len(), 1, "nothing else is wrong: {alarms:?}");
 }
@@ -228,20 +353,35 @@ async fn a_global_key_is_an_answer_from_another_scope() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_tight_fingerprint_is_honest_retries_refused() {
     let seat = Box::pin(Seat::at("tight-fingerprint")).await;
-    let words =
-        ["3 keys were refused an honest retry", "2 orders were paid more than once", "2 orders came with several keys"];
+    let words = [
+        "3 keys were refused an honest retry",
+        "2 orders were paid more than once",
+        "2 orders came with several keys",
+    ];
     let (snapshot, _) = seat.named(&words).await;
-    assert_eq!(breached(&snapshot, "I15"), seat.orders(&[Truth::ChargedTwice, Truth::Charged]));
-    assert_eq!(breached(&snapshot, "I1"), seat.orders(&[Truth::ChargedTwice]));
+    assert_eq!(
+        breached(&snapshot, "I15"),
+        seat.orders(&[Truth::ChargedTwice, Truth::Charged])
+    );
+    assert_eq!(
+        breached(&snapshot, "I1"),
+        seat.orders(&[Truth::ChargedTwice])
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_short_lease_is_named_with_the_workers_it_put_on_one_charge() {
     let seat = Box::pin(Seat::at("short-lease")).await;
-    let (snapshot, _) = seat.named(&["3 leases were shorter", "3 records stuck"]).await;
+    let (snapshot, _) = seat
+        .named(&["3 leases were shorter", "3 records stuck"])
+        .await;
     assert_eq!(breached(&snapshot, "I7"), seat.orders(&[Truth::Charged]));
     for order in seat.orders(&[Truth::Charged]) {
-        assert_eq!(seat.world.provider().charges_for_order(&order), 1, "the provider key kept it to one");
+        assert_eq!(
+            seat.world.provider().charges_for_order(&order),
+            1,
+            "the provider key kept it to one"
+        );
     }
     assert!(seat.not_yet().await.contains(&"NothingStuck".to_owned()));
 }
@@ -249,9 +389,16 @@ async fn a_short_lease_is_named_with_the_workers_it_put_on_one_charge() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_expired_key_is_a_lost_record_and_an_order_paid_twice() {
     let seat = Box::pin(Seat::at("key-expired")).await;
-    let (snapshot, _) = seat.named(&["lost their records", "2 orders were paid more than once"]).await;
-    assert_eq!(breached(&snapshot, "I1"), seat.orders(&[Truth::ChargedTwice]));
-    assert!(breached(&snapshot, "I5").is_superset(&seat.orders(&[Truth::ChargedTwice, Truth::Charged])));
+    let (snapshot, _) = seat
+        .named(&["lost their records", "2 orders were paid more than once"])
+        .await;
+    assert_eq!(
+        breached(&snapshot, "I1"),
+        seat.orders(&[Truth::ChargedTwice])
+    );
+    assert!(
+        breached(&snapshot, "I5").is_superset(&seat.orders(&[Truth::ChargedTwice, Truth::Charged]))
+    );
     assert_eq!(seat.not_yet().await, ["OneChargeEach"]);
     seat.refund_the_doubles().await;
     assert_eq!(seat.not_yet().await, Vec::<String>::new());
@@ -260,9 +407,15 @@ async fn an_expired_key_is_a_lost_record_and_an_order_paid_twice() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_webhook_is_unknown_payments_and_no_event() {
     let seat = Box::pin(Seat::at("lost-webhook")).await;
-    let (snapshot, _) = seat.named(&["4 records stuck", "4 payments without an answer"]).await;
+    let (snapshot, _) = seat
+        .named(&["4 records stuck", "4 payments without an answer"])
+        .await;
     assert_eq!(count(&snapshot, Signal::Webhooks), 0, "none waits");
-    assert_eq!(seat.number("SELECT count(*) FROM webhook_events").await, 0, "none came");
+    assert_eq!(
+        seat.number("SELECT count(*) FROM webhook_events").await,
+        0,
+        "none came"
+    );
     assert!(seat.not_yet().await.contains(&"BooksAgree".to_owned()));
 }
 
@@ -270,13 +423,29 @@ async fn a_lost_webhook_is_unknown_payments_and_no_event() {
 async fn orphan_charges_are_named_by_ref_and_amount() {
     let seat = Box::pin(Seat::at("orphan-charges")).await;
     let (snapshot, alarms) = seat.named(&["3 charges of the settlement reports"]).await;
-    let report = snapshot.rules.iter().find(|report| report.rule.id == "I12").unwrap();
-    let RuleState::Violated { breaches, .. } = &report.state else { panic!("{report:?}") };
-    let named: BTreeSet<String> = breaches.iter().filter_map(|b| b.reference.clone()).collect();
+    let report = snapshot
+        .rules
+        .iter()
+        .find(|report| report.rule.id == "I12")
+        .unwrap();
+    let RuleState::Violated { breaches, .. } = &report.state else {
+        panic!("{report:?}")
+    };
+    let named: BTreeSet<String> = breaches
+        .iter()
+        .filter_map(|b| b.reference.clone())
+        .collect();
     let orders = seat.orders(&[Truth::Charged]);
-    let charges = orders.iter().flat_map(|order| seat.world.provider().charges(order)).map(|charge| charge.id);
+    let charges = orders
+        .iter()
+        .flat_map(|order| seat.world.provider().charges(order))
+        .map(|charge| charge.id);
     assert_eq!(named, charges.collect());
-    assert!(breaches.iter().all(|breach| breach.detail.starts_with("orphan") && breach.money.is_some()));
+    assert!(
+        breaches
+            .iter()
+            .all(|breach| breach.detail.starts_with("orphan") && breach.money.is_some())
+    );
     assert_eq!(alarms.len(), 1, "{alarms:?}");
     assert_eq!(seat.not_yet().await, ["NoOrphan"]);
 }
@@ -288,22 +457,52 @@ async fn a_carrier_that_is_down_is_a_saga_past_its_pivot() {
     assert_eq!(breached(&snapshot, "I13"), seat.orders(&[Truth::Charged]));
     assert_eq!(alarms.len(), 1, "the payments are fine: {alarms:?}");
     assert_eq!(seat.not_yet().await, ["Shipped"]);
-    let report = snapshot.rules.iter().find(|report| report.rule.id == "I13").unwrap();
+    let report = snapshot
+        .rules
+        .iter()
+        .find(|report| report.rule.id == "I13")
+        .unwrap();
     let breach = report.breaches().first().unwrap();
-    let id = seat.record_of(breach.order.as_ref().unwrap().as_str()).await;
+    let id = seat
+        .record_of(breach.order.as_ref().unwrap().as_str())
+        .await;
     let told = seat.timeline(&id).await;
-    let steps = ["checkout step 1 reserve done", "checkout step 2 capture done", "checkout step 3 ship"];
+    let steps = [
+        "checkout step 1 reserve done",
+        "checkout step 2 capture done",
+        "checkout step 3 ship",
+    ];
     for step in steps {
-        assert!(told.iter().any(|line| line.starts_with(step)), "{step}: {told:#?}");
+        assert!(
+            told.iter().any(|line| line.starts_with(step)),
+            "{step}: {told:#?}"
+        );
     }
-    assert!(told.iter().any(|line| line.contains("the pivot: from here only forward")), "{told:#?}");
-    assert!(told.iter().any(|line| line.starts_with("event payment.succeeded written")), "{told:#?}");
-    assert!(told.iter().any(|line| line.starts_with("sent PUT /checkouts without a key")), "{told:#?}");
-    seat.world.carrier().unwrap().set_reach(demo::provider::Reach::Up);
+    assert!(
+        told.iter()
+            .any(|line| line.contains("the pivot: from here only forward")),
+        "{told:#?}"
+    );
+    assert!(
+        told.iter()
+            .any(|line| line.starts_with("event payment.succeeded written")),
+        "{told:#?}"
+    );
+    assert!(
+        told.iter()
+            .any(|line| line.starts_with("sent PUT /checkouts without a key")),
+        "{told:#?}"
+    );
+    seat.world
+        .carrier()
+        .unwrap()
+        .set_reach(demo::provider::Reach::Up);
     let shipped = async {
         while !seat.not_yet().await.is_empty() {
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
     };
-    tokio::time::timeout(LIMIT, shipped).await.expect("the service ships by itself");
+    tokio::time::timeout(LIMIT, shipped)
+        .await
+        .expect("the service ships by itself");
 }

@@ -22,16 +22,31 @@ pub trait Yours {
 }
 
 /// Serves what waits. Run it when `unstuck_resume` is notified, and every few seconds. `me`: this worker's name.
-pub async fn serve(db: &PgPool, me: &str, lease_s: f64, yours: &impl Yours) -> Result<(), sqlx::Error> {
+pub async fn serve(
+    db: &PgPool,
+    me: &str,
+    lease_s: f64,
+    yours: &impl Yours,
+) -> Result<(), sqlx::Error> {
     let waiting = "SELECT id, scope, key, attempt FROM unstuck.recoverer_waiting()";
-    for (id, scope, key, attempt) in sqlx::query_as::<_, (i64, String, String, i64)>(waiting).fetch_all(db).await? {
+    for (id, scope, key, attempt) in sqlx::query_as::<_, (i64, String, String, i64)>(waiting)
+        .fetch_all(db)
+        .await?
+    {
         // The hand back and the lease in one transaction: both or neither.
         let mut tx = db.begin().await?;
-        let take = sqlx::query_as("SELECT outcome, why FROM unstuck.recoverer_take($1, $2)").bind(id).bind(me);
+        let take = sqlx::query_as("SELECT outcome, why FROM unstuck.recoverer_take($1, $2)")
+            .bind(id)
+            .bind(me);
         let (outcome, why): (String, Option<String>) = take.fetch_one(&mut *tx).await?;
         let lease = "UPDATE idempotency_keys SET attempt = attempt + 1, locked_by = $4, locked_until = clock_timestamp() + make_interval(secs => $5)
             WHERE scope = $1 AND key = $2 AND attempt = $3 AND status = 'processing' AND locked_until < clock_timestamp()";
-        let lease = sqlx::query(lease).bind(&scope).bind(&key).bind(attempt).bind(me).bind(lease_s);
+        let lease = sqlx::query(lease)
+            .bind(&scope)
+            .bind(&key)
+            .bind(attempt)
+            .bind(me)
+            .bind(lease_s);
         match outcome.as_str() {
             "taken" if lease.execute(&mut *tx).await?.rows_affected() == 1 => tx.commit().await?,
             "taken" => continue,
@@ -52,7 +67,12 @@ pub async fn serve(db: &PgPool, me: &str, lease_s: f64, yours: &impl Yours) -> R
             let in_time = "SELECT count(*) FROM idempotency_keys k, unstuck.recoverer_unfinished() u
                 WHERE u.id = $1 AND k.scope = u.scope AND k.key = u.key AND k.status = 'processing' AND k.attempt = u.attempt + 1
                 AND least(k.locked_until, u.not_after) > clock_timestamp()";
-            if sqlx::query_scalar::<_, i64>(in_time).bind(id).fetch_one(db).await? == 0 {
+            if sqlx::query_scalar::<_, i64>(in_time)
+                .bind(id)
+                .fetch_one(db)
+                .await?
+                == 0
+            {
                 close(db, id, me, "refused", "too late: nothing was sent").await?;
                 continue;
             }
@@ -70,13 +90,24 @@ pub async fn serve(db: &PgPool, me: &str, lease_s: f64, yours: &impl Yours) -> R
     }
     // What somebody took and did not end, yourself before a restart included: closed when the record is done.
     let done = "SELECT u.id, u.worker FROM unstuck.recoverer_unfinished() u JOIN idempotency_keys k USING (scope, key) WHERE k.status = 'done'";
-    for (id, worker) in sqlx::query_as::<_, (i64, String)>(done).fetch_all(db).await? {
+    for (id, worker) in sqlx::query_as::<_, (i64, String)>(done)
+        .fetch_all(db)
+        .await?
+    {
         close(db, id, &worker, "finished", "found it done").await?;
     }
     Ok(())
 }
 
-async fn close(db: &PgPool, id: i64, worker: &str, how: &str, detail: &str) -> Result<(), sqlx::Error> {
-    let close = sqlx::query("SELECT outcome FROM unstuck.recoverer_close($1, $2, $3, $4)").bind(id).bind(worker);
+async fn close(
+    db: &PgPool,
+    id: i64,
+    worker: &str,
+    how: &str,
+    detail: &str,
+) -> Result<(), sqlx::Error> {
+    let close = sqlx::query("SELECT outcome FROM unstuck.recoverer_close($1, $2, $3, $4)")
+        .bind(id)
+        .bind(worker);
     close.bind(how).bind(detail).execute(db).await.map(drop)
 }

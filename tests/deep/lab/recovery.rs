@@ -9,7 +9,10 @@ use crate::support::handing::{brisk, brisk_service, never_arrived};
 use crate::support::scene::{Scene, Stuck};
 
 async fn one(scene: &Scene, fate: ChargeScript) -> Stuck {
-    scene.stuck_as([("ONE-ABCD".to_owned(), "ord_one".to_owned(), fate)].into_iter()).await.remove(0)
+    scene
+        .stuck_as([("ONE-ABCD".to_owned(), "ord_one".to_owned(), fate)].into_iter())
+        .await
+        .remove(0)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -17,9 +20,15 @@ async fn a_pod_that_slept_past_its_lease_sends_nothing() {
     let scene = Scene::open("asleep", brisk_service()).await;
     let stuck = one(&scene, never_arrived()).await;
     scene.desk().destine(&stuck.order, ChargeScript::default());
-    scene.service.stalls().hang(&stuck.order, StallPoint::BeforeCall);
+    scene
+        .service
+        .stalls()
+        .hang(&stuck.order, StallPoint::BeforeCall);
     let waking = async {
-        assert!(scene.service.stalls().wait(&stuck.order, PATIENCE).await, "the pod is about to charge");
+        assert!(
+            scene.service.stalls().wait(&stuck.order, PATIENCE).await,
+            "the pod is about to charge"
+        );
         scene.until_expired(&stuck.id).await;
         // Somebody else may take the record now, and does not know that the pod will wake.
         assert!(scene.desk().charges(&stuck.order).is_empty());
@@ -27,8 +36,12 @@ async fn a_pod_that_slept_past_its_lease_sends_nothing() {
     };
     let (code, ()) = tokio::join!(scene.pay(0, &stuck), waking);
     assert_eq!(code, Some(409));
-    assert!(scene.desk().charges(&stuck.order).is_empty(), "it woke and sent nothing");
-    let calls = "SELECT count(*) FROM provider_calls WHERE purpose = 'charge' AND finished_at IS NULL";
+    assert!(
+        scene.desk().charges(&stuck.order).is_empty(),
+        "it woke and sent nothing"
+    );
+    let calls =
+        "SELECT count(*) FROM provider_calls WHERE purpose = 'charge' AND finished_at IS NULL";
     assert_eq!(scene.number(calls).await, 0, "and says so");
     assert_eq!(crate::deep::races::insist(&scene, &stuck).await, 201);
     assert_eq!(scene.desk().charges(&stuck.order).len(), 1);
@@ -41,17 +54,29 @@ async fn a_key_the_provider_may_have_forgotten_is_not_charged_with() {
     let stuck = one(&scene, never_arrived()).await;
     scene.desk().destine(&stuck.order, ChargeScript::default());
     // The record was made again a moment ago; an old request still knows the key.
-    scene.run("UPDATE api_requests SET at = at - interval '23 hours' - interval '1 minute'").await;
+    scene
+        .run("UPDATE api_requests SET at = at - interval '23 hours' - interval '1 minute'")
+        .await;
     assert_eq!(scene.pay(0, &stuck).await, Some(503));
     assert!(scene.desk().charges(&stuck.order).is_empty());
     let why = "SELECT outcome FROM payment_attempts ORDER BY id DESC LIMIT 1";
-    assert_eq!(scene.text(why).await, "nothing was sent: the provider may have forgotten the key");
+    assert_eq!(
+        scene.text(why).await,
+        "nothing was sent: the provider may have forgotten the key"
+    );
     scene.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_sweep_charges_only_what_is_proven_absent() {
-    let scene = Scene::open("the sweep", ServiceOptions { recoverer: Recoverer::On, ..brisk_service() }).await;
+    let scene = Scene::open(
+        "the sweep",
+        ServiceOptions {
+            recoverer: Recoverer::On,
+            ..brisk_service()
+        },
+    )
+    .await;
     let stuck = one(&scene, never_arrived()).await;
     scene.desk().destine(&stuck.order, ChargeScript::default());
     let done = "SELECT count(*) FROM payments WHERE status = 'succeeded'";
@@ -63,20 +88,34 @@ async fn the_sweep_charges_only_what_is_proven_absent() {
     assert!(scene.number(looked).await >= 2);
     let left = "SELECT what FROM service_events WHERE what LIKE 'left %' ORDER BY id LIMIT 1";
     let left = scene.text(left).await;
-    assert!(left.starts_with("left shop-eu ONE-ABCD: row 15: NOT FOUND once."), "{left}");
+    assert!(
+        left.starts_with("left shop-eu ONE-ABCD: row 15: NOT FOUND once."),
+        "{left}"
+    );
     scene.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_a_person_has_to_judge_is_left_as_it_was() {
     let scene = Scene::open("left", brisk_service()).await;
-    let stuck = one(&scene, ChargeScript { answer: Answer::Lost, ..ChargeScript::default() }).await;
+    let stuck = one(
+        &scene,
+        ChargeScript {
+            answer: Answer::Lost,
+            ..ChargeScript::default()
+        },
+    )
+    .await;
     scene.desk().destine(&stuck.order, ChargeScript::default());
-    scene.charge_with("a-client-with-a-key-of-its-own", &stuck).await;
+    scene
+        .charge_with("a-client-with-a-key-of-its-own", &stuck)
+        .await;
     let version = "SELECT unstuck.service_version('shop-eu', 'ONE-ABCD')";
     let before = scene.text(version).await;
     let left = scene.service.recover(&stuck.id).await.unwrap();
-    let Recovered::Left(why) = &left else { panic!("{left:?}") };
+    let Recovered::Left(why) = &left else {
+        panic!("{left:?}")
+    };
     assert!(why.starts_with("row 8: Two charges for one order"), "{why}");
     assert_eq!(scene.text(version).await, before, "not even taken");
     scene.close().await;
@@ -85,11 +124,25 @@ async fn what_a_person_has_to_judge_is_left_as_it_was() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_provider_that_promises_nothing_is_charged_once_by_a_key() {
     let (policy, terms) = brisk();
-    let terms = ProviderTerms { key_retention: None, ..terms };
-    let scene = Scene::open("no promise", ServiceOptions { policy, terms, ..brisk_service() }).await;
+    let terms = ProviderTerms {
+        key_retention: None,
+        ..terms
+    };
+    let scene = Scene::open(
+        "no promise",
+        ServiceOptions {
+            policy,
+            terms,
+            ..brisk_service()
+        },
+    )
+    .await;
     let stuck = one(&scene, never_arrived()).await;
     scene.desk().destine(&stuck.order, ChargeScript::default());
     assert_eq!(scene.pay(0, &stuck).await, Some(503));
-    assert!(scene.desk().charges(&stuck.order).is_empty(), "the first call may still be under way");
+    assert!(
+        scene.desk().charges(&stuck.order).is_empty(),
+        "the first call may still be under way"
+    );
     scene.close().await;
 }

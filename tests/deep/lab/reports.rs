@@ -24,26 +24,54 @@ impl Office {
         let cluster = shared().await;
         let log = LogGuard::over(cluster);
         let story = incident::find("orphan-charges").unwrap();
-        let world = World::start_in(cluster, WorldOptions::quiet(Some(story))).await.unwrap();
+        let world = World::start_in(cluster, WorldOptions::quiet(Some(story)))
+            .await
+            .unwrap();
         world.story().await.unwrap();
         let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("unstuck.toml"), "[environments.demo]\nkind = \"demo\"\n").unwrap();
-        Self { world, folder, _log: log }
+        fs::write(
+            folder.path().join("unstuck.toml"),
+            "[environments.demo]\nkind = \"demo\"\n",
+        )
+        .unwrap();
+        Self {
+            world,
+            folder,
+            _log: log,
+        }
     }
 
     async fn load(&self, file: &str) -> (i32, Value, String) {
         let mut command = tokio::process::Command::new(binary());
-        command.args(["reconcile", "--provider", "generic", "--name", "labpay", "--json", file]);
-        command.current_dir(self.folder.path()).env_clear().env("USER", "dana");
+        command.args([
+            "reconcile",
+            "--provider",
+            "generic",
+            "--name",
+            "labpay",
+            "--json",
+            file,
+        ]);
+        command
+            .current_dir(self.folder.path())
+            .env_clear()
+            .env("USER", "dana");
         command.env("UNSTUCK_DATABASE_URL", self.world.console_url());
         let ran = command.output().await.unwrap();
         let said = serde_json::from_slice(&ran.stdout).unwrap_or(Value::Null);
-        (ran.status.code().unwrap(), said, String::from_utf8_lossy(&ran.stderr).into_owned())
+        (
+            ran.status.code().unwrap(),
+            said,
+            String::from_utf8_lossy(&ran.stderr).into_owned(),
+        )
     }
 
     async fn number(&self, sql: &'static str) -> i64 {
         let mut connection = self.world.admin_options().connect().await.unwrap();
-        sqlx::query_scalar(sql).fetch_one(&mut connection).await.unwrap()
+        sqlx::query_scalar(sql)
+            .fetch_one(&mut connection)
+            .await
+            .unwrap()
     }
 
     /// The report that the service's own books would make, and the charges nobody asked for.
@@ -86,36 +114,70 @@ async fn a_report_is_loaded_once_and_names_what_no_payment_of_ours_has() {
     assert_eq!(said["matched"], ours, "{said}");
     assert_eq!(said["breaks"]["orphan"], orphans, "{said}");
     assert_eq!(said["stated"], Value::Null, "{said}");
-    let rows = office.number("SELECT count(*) FROM unstuck.settlement_row").await;
+    let rows = office
+        .number("SELECT count(*) FROM unstuck.settlement_row")
+        .await;
 
     // The same file is the same report, whatever it is called.
     fs::write(office.folder.path().join("again.csv"), &text).unwrap();
     let (_, again, why) = office.load("again.csv").await;
-    assert_eq!((again["breaks"].clone(), again["lines"].clone()), (said["breaks"].clone(), said["lines"].clone()));
+    assert_eq!(
+        (again["breaks"].clone(), again["lines"].clone()),
+        (said["breaks"].clone(), said["lines"].clone())
+    );
     assert!(why.contains("was loaded before"), "{why}");
-    assert_eq!(office.number("SELECT count(*) FROM unstuck.settlement_row").await, rows);
+    assert_eq!(
+        office
+            .number("SELECT count(*) FROM unstuck.settlement_row")
+            .await,
+        rows
+    );
 
     // A charge that a second report has again.
     let twice = text.lines().take(2).collect::<Vec<_>>().join("\n") + "\n";
     fs::write(office.folder.path().join("twice.csv"), twice).unwrap();
     let (code, said, why) = office.load("twice.csv").await;
-    assert_eq!((code, &said["breaks"]["duplicate"]), (1, &Value::from(1)), "{said} {why}");
+    assert_eq!(
+        (code, &said["breaks"]["duplicate"]),
+        (1, &Value::from(1)),
+        "{said} {why}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_cut_off_or_contradicts_itself_is_seen_by_nobody() {
     let office = Box::pin(Office::open()).await;
     let (text, ..) = office.report().await;
-    let long = text.lines().cycle().skip(1).filter(|line| !line.starts_with("ref,")).take(2_500);
-    let long: Vec<String> = long.enumerate().map(|(nth, line)| format!("{nth}{line}")).collect();
+    let long = text
+        .lines()
+        .cycle()
+        .skip(1)
+        .filter(|line| !line.starts_with("ref,"))
+        .take(2_500);
+    let long: Vec<String> = long
+        .enumerate()
+        .map(|(nth, line)| format!("{nth}{line}"))
+        .collect();
     let head = text.lines().next().unwrap();
     let cut = format!("{head}\n{}\nlast,ord", long.join("\n"));
     fs::write(office.folder.path().join("cut.csv"), cut).unwrap();
     let (code, said, why) = office.load("cut.csv").await;
     assert_eq!((code, said), (1, Value::Null), "{why}");
-    assert!(why.contains("ends in the middle") && why.contains("Nothing of it was loaded"), "{why}");
-    assert!(office.number("SELECT count(*) FROM unstuck.settlement_row").await >= 2_000, "batches were staged");
-    for seen in ["SELECT count(*) FROM unstuck.settlement_report", "SELECT count(*) FROM unstuck.settlement_break"] {
+    assert!(
+        why.contains("ends in the middle") && why.contains("Nothing of it was loaded"),
+        "{why}"
+    );
+    assert!(
+        office
+            .number("SELECT count(*) FROM unstuck.settlement_row")
+            .await
+            >= 2_000,
+        "batches were staged"
+    );
+    for seen in [
+        "SELECT count(*) FROM unstuck.settlement_report",
+        "SELECT count(*) FROM unstuck.settlement_break",
+    ] {
         assert_eq!(office.number(seen).await, 0, "{seen}");
     }
     // The whole file afterwards is right, whatever lies there from before.
@@ -140,23 +202,54 @@ async fn a_load_that_is_killed_is_seen_by_nobody_and_can_be_done_again() {
     }
     fs::write(office.folder.path().join("long.csv"), &file).unwrap();
     let mut command = tokio::process::Command::new(binary());
-    command.args(["reconcile", "--provider", "generic", "--name", "labpay", "long.csv"]);
-    command.current_dir(office.folder.path()).env_clear().env("USER", "dana");
+    command.args([
+        "reconcile",
+        "--provider",
+        "generic",
+        "--name",
+        "labpay",
+        "long.csv",
+    ]);
+    command
+        .current_dir(office.folder.path())
+        .env_clear()
+        .env("USER", "dana");
     command.env("UNSTUCK_DATABASE_URL", office.world.console_url());
-    command.stdout(std::process::Stdio::null()).stderr(std::process::Stdio::null());
+    command
+        .stdout(std::process::Stdio::null())
+        .stderr(std::process::Stdio::null());
     let mut child = command.spawn().unwrap();
-    while office.number("SELECT count(*) FROM unstuck.settlement_row").await == 0 {
-        assert!(child.try_wait().unwrap().is_none(), "it ended before anything was staged");
+    while office
+        .number("SELECT count(*) FROM unstuck.settlement_row")
+        .await
+        == 0
+    {
+        assert!(
+            child.try_wait().unwrap().is_none(),
+            "it ended before anything was staged"
+        );
         tokio::time::sleep(std::time::Duration::from_millis(5)).await;
     }
     child.kill().await.unwrap();
-    for seen in ["SELECT count(*) FROM unstuck.settlement_report", "SELECT count(*) FROM unstuck.settlement_break"] {
+    for seen in [
+        "SELECT count(*) FROM unstuck.settlement_report",
+        "SELECT count(*) FROM unstuck.settlement_break",
+    ] {
         assert_eq!(office.number(seen).await, 0, "{seen}");
     }
     fs::write(office.folder.path().join("whole.csv"), &text).unwrap();
     let (_, said, why) = office.load("whole.csv").await;
-    assert_eq!(said["matched"].as_u64(), u64::try_from(ours).ok(), "{said} {why}");
-    assert_eq!(office.number("SELECT count(*) FROM unstuck.settlement_report").await, 1);
+    assert_eq!(
+        said["matched"].as_u64(),
+        u64::try_from(ours).ok(),
+        "{said} {why}"
+    );
+    assert_eq!(
+        office
+            .number("SELECT count(*) FROM unstuck.settlement_report")
+            .await,
+        1
+    );
 }
 
 /// What a report says of a charge is evidence in the support case of its order.
@@ -168,12 +261,21 @@ async fn a_loaded_report_is_a_source_of_the_case() {
     let (charge, order, amount, currency) = (paid[0], paid[1], paid[3], paid[4]);
     // The service has imported the charge itself; the refund stands in the loaded report alone.
     let refund = format!("{charge},{order},refund,-{amount},{currency},2026-01-02\n");
-    fs::write(office.folder.path().join("refund.csv"), format!("{text}{refund}")).unwrap();
+    fs::write(
+        office.folder.path().join("refund.csv"),
+        format!("{text}{refund}"),
+    )
+    .unwrap();
     let (_, said, why) = office.load("refund.csv").await;
     assert!(said["lines"].is_u64(), "{why}");
     let mut command = tokio::process::Command::new(binary());
-    command.args(["triage", charge, "--json", "--export", "case.json"]).current_dir(office.folder.path());
-    command.env_clear().env("USER", "dana").env("UNSTUCK_DATABASE_URL", office.world.console_url());
+    command
+        .args(["triage", charge, "--json", "--export", "case.json"])
+        .current_dir(office.folder.path());
+    command
+        .env_clear()
+        .env("USER", "dana")
+        .env("UNSTUCK_DATABASE_URL", office.world.console_url());
     let ran = command.output().await.unwrap();
     let bundle = fs::read_to_string(office.folder.path().join("case.json"));
     let bundle = bundle.unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&ran.stderr)));
@@ -183,10 +285,19 @@ async fn a_loaded_report_is_a_source_of_the_case() {
         .unwrap()
         .iter()
         .filter(|line| line["ref"] == charge)
-        .map(|line| (line["type"].as_str().unwrap(), line["amount"].as_i64().unwrap()))
+        .map(|line| {
+            (
+                line["type"].as_str().unwrap(),
+                line["amount"].as_i64().unwrap(),
+            )
+        })
         .collect();
     let minor: i64 = amount.parse().unwrap();
-    assert_eq!(lines.iter().filter(|(kind, _)| *kind == "charge").count(), 1, "{lines:?}");
+    assert_eq!(
+        lines.iter().filter(|(kind, _)| *kind == "charge").count(),
+        1,
+        "{lines:?}"
+    );
     assert!(lines.contains(&("refund", -minor)), "{lines:?}");
 }
 
@@ -197,7 +308,13 @@ async fn books(payments: &[(&str, &str, &str, i64, &str)]) -> Office {
     for (nth, (provider, order, status, amount, of)) in (0_i32..).zip(payments) {
         let row = "INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency, provider_ref, created_at)
              VALUES ('pay_' || $1::int4::text, $2, 'shop', 'k_' || $1::int4::text, $3, $4, $5, 'EUR', $6, '2026-12-14 10:00Z'::timestamptz + $1::int4 * interval '1 day')";
-        let row = sqlx::query(row).bind(nth).bind(order).bind(provider).bind(status).bind(amount).bind(of);
+        let row = sqlx::query(row)
+            .bind(nth)
+            .bind(order)
+            .bind(provider)
+            .bind(status)
+            .bind(amount)
+            .bind(of);
         row.execute(&mut connection).await.unwrap();
     }
     office
@@ -206,8 +323,15 @@ async fn books(payments: &[(&str, &str, &str, i64, &str)]) -> Office {
 impl Office {
     fn run(&self, words: &[&str]) -> std::process::Output {
         let mut command = std::process::Command::new(binary());
-        command.args(words).current_dir(self.folder.path()).env_clear().env("USER", "dana");
-        command.env("UNSTUCK_DATABASE_URL", self.world.console_url()).output().unwrap()
+        command
+            .args(words)
+            .current_dir(self.folder.path())
+            .env_clear()
+            .env("USER", "dana");
+        command
+            .env("UNSTUCK_DATABASE_URL", self.world.console_url())
+            .output()
+            .unwrap()
     }
 }
 
@@ -216,8 +340,16 @@ fn load(office: &Office, form: &str, text: &str) -> (i32, Value, String) {
     fs::write(office.folder.path().join("report.csv"), text).unwrap();
     let ran = office.run(&["reconcile", "--provider", form, "--json", "report.csv"]);
     let said: Value = serde_json::from_slice(&ran.stdout).unwrap_or(Value::Null);
-    let told = if said.is_null() { said } else { json!([said["lines"], said["matched"], said["breaks"]]) };
-    (ran.status.code().unwrap(), told, String::from_utf8_lossy(&ran.stderr).into_owned())
+    let told = if said.is_null() {
+        said
+    } else {
+        json!([said["lines"], said["matched"], said["breaks"]])
+    };
+    (
+        ran.status.code().unwrap(),
+        told,
+        String::from_utf8_lossy(&ran.stderr).into_owned(),
+    )
 }
 
 const STRIPE: &str = "balance_transaction_id,created,currency,gross,fee,net,reporting_category,source_id,charge_id,payment_intent_id,payment_metadata[order_id]\n";
@@ -234,11 +366,18 @@ async fn a_movement_in_two_reports_that_overlap_is_one() {
         include_str!("../../fixtures/reports/stripe-monday-tuesday.csv"),
         include_str!("../../fixtures/reports/stripe-tuesday-wednesday.csv"),
     ] {
-        assert_eq!(load(&office, "stripe", text), (0, json!([2, 2, {}]), String::new()));
+        assert_eq!(
+            load(&office, "stripe", text),
+            (0, json!([2, 2, {}]), String::new())
+        );
     }
     // The same charge by another movement is taken twice.
-    let again = format!("{STRIPE}txn_b1,2026-12-16,eur,20.00,0,20.00,charge,ch_a1,ch_a1,pi_a1,ord_r1\n");
-    assert_eq!(load(&office, "stripe", &again).1, json!([1, 0, {"duplicate": 1}]));
+    let again =
+        format!("{STRIPE}txn_b1,2026-12-16,eur,20.00,0,20.00,charge,ch_a1,ch_a1,pi_a1,ord_r1\n");
+    assert_eq!(
+        load(&office, "stripe", &again).1,
+        json!([1, 0, {"duplicate": 1}])
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -249,15 +388,28 @@ async fn a_batch_that_is_not_what_was_paid_out_is_refused() {
         ("adyen", "ord_2", "succeeded", 3_000, "8800000000000012"),
     ];
     let office = books(&paid).await;
-    let (code, told, why) = load(&office, "adyen", include_str!("../../fixtures/reports/adyen-batch-line-missing.csv"));
+    let (code, told, why) = load(
+        &office,
+        "adyen",
+        include_str!("../../fixtures/reports/adyen-batch-line-missing.csv"),
+    );
     assert_eq!((code, told), (1, Value::Null));
     assert!(
-        why.contains("batch 77 Shop_NL adds up to EUR -29.70") && why.contains("Nothing of it was loaded"),
+        why.contains("batch 77 Shop_NL adds up to EUR -29.70")
+            && why.contains("Nothing of it was loaded"),
         "{why}"
     );
-    assert_eq!(office.number("SELECT count(*) FROM unstuck.settlement_report").await, 0);
+    assert_eq!(
+        office
+            .number("SELECT count(*) FROM unstuck.settlement_report")
+            .await,
+        0
+    );
     let whole = include_str!("../../fixtures/reports/adyen-batch.csv");
-    assert_eq!(load(&office, "adyen", whole), (0, json!([5, 5, {}]), String::new()));
+    assert_eq!(
+        load(&office, "adyen", whole),
+        (0, json!([5, 5, {}]), String::new())
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -290,15 +442,25 @@ async fn what_was_captured_in_part_or_came_back_from_the_bank_is_no_mismatch() {
         .unwrap();
     }
     // Only the one that our books call paid, and the bank returned.
-    assert_eq!(load(&office, "stripe", &text).1, json!([10, 9, {"amount": 1}]));
+    assert_eq!(
+        load(&office, "stripe", &text).1,
+        json!([10, 9, {"amount": 1}])
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stripes_default_download_is_read_and_what_it_does_not_name_is_not_compared() {
     let office = books(&[("stripe", "#1041", "succeeded", 2_000, "ch_1")]).await;
-    let (code, told, why) = load(&office, "stripe", include_str!("../../fixtures/reports/stripe-default-columns.csv"));
+    let (code, told, why) = load(
+        &office,
+        "stripe",
+        include_str!("../../fixtures/reports/stripe-default-columns.csv"),
+    );
     assert_eq!((code, told), (1, json!([4, 3, {}])));
-    assert!(why.contains("NOT KNOWN whether 1 of its charges") && why.contains("charge_id"), "{why}");
+    assert!(
+        why.contains("NOT KNOWN whether 1 of its charges") && why.contains("charge_id"),
+        "{why}"
+    );
 }
 
 /// A charge that no row of ours carries is found by each of its ids and by its order, and judged.
@@ -306,19 +468,38 @@ async fn stripes_default_download_is_read_and_what_it_does_not_name_is_not_compa
 async fn a_charge_that_only_a_report_shows_is_found() {
     let office = books(&[("stripe", "1001", "succeeded", 2_000, "pi_1")]).await;
     let charge = |nth: u32, order: &str| {
-        format!("txn_{nth},2026-12-14 10:00:00,eur,20.00,0,20.00,charge,ch_{nth},ch_{nth},pi_{nth},{order}\n")
+        format!(
+            "txn_{nth},2026-12-14 10:00:00,eur,20.00,0,20.00,charge,ch_{nth},ch_{nth},pi_{nth},{order}\n"
+        )
     };
-    let text = format!("{STRIPE}{}{}{}", charge(1, "#1001"), charge(2, "#1001"), charge(9, "ord_9"));
-    assert_eq!(load(&office, "stripe", &text).1, json!([3, 1, {"orphan": 2}]));
+    let text = format!(
+        "{STRIPE}{}{}{}",
+        charge(1, "#1001"),
+        charge(2, "#1001"),
+        charge(9, "ord_9")
+    );
+    assert_eq!(
+        load(&office, "stripe", &text).1,
+        json!([3, 1, {"orphan": 2}])
+    );
     let told = |what: &str| {
         let ran = office.run(&["triage", what, "--json"]);
-        let said: Value = serde_json::from_slice(&ran.stdout).unwrap_or_else(|_| panic!("{what}: {ran:?}"));
+        let said: Value =
+            serde_json::from_slice(&ran.stdout).unwrap_or_else(|_| panic!("{what}: {ran:?}"));
         (said["verdict"].clone(), said["charges"].clone())
     };
     for what in ["ch_9", "pi_9", "ord_9"] {
-        assert_eq!(told(what), (json!("paid_not_recorded"), json!(["ch_9"])), "{what}");
+        assert_eq!(
+            told(what),
+            (json!("paid_not_recorded"), json!(["ch_9"])),
+            "{what}"
+        );
     }
     for what in ["ch_2", "pi_2", "1001", "#1001"] {
-        assert_eq!(told(what), (json!("charged_twice"), json!(["ch_2", "pi_1"])), "{what}");
+        assert_eq!(
+            told(what),
+            (json!("charged_twice"), json!(["ch_2", "pi_1"])),
+            "{what}"
+        );
     }
 }

@@ -8,20 +8,36 @@ use super::town::{Town, by_hand};
 /// What the last report came to.
 async fn said(town: &Town) -> String {
     let said = "SELECT what FROM service_events WHERE who = 'reconcile' ORDER BY id DESC LIMIT 1";
-    sqlx::query_scalar(said).fetch_one(&town.pool).await.unwrap()
+    sqlx::query_scalar(said)
+        .fetch_one(&town.pool)
+        .await
+        .unwrap()
 }
 
 #[tokio::test]
 async fn books_that_agree_are_accounted_for_and_a_report_is_imported_once() {
     let town = Town::open("settled").await;
     for n in 0..3 {
-        assert_eq!(town.pay(&format!("K-{n}"), &format!("ord_{n}"), 500).await.code, 201);
+        assert_eq!(
+            town.pay(&format!("K-{n}"), &format!("ord_{n}"), 500)
+                .await
+                .code,
+            201
+        );
     }
-    assert_eq!(town.run(Job::Reconcile).await.seen, 0, "no report is closed yet");
+    assert_eq!(
+        town.run(Job::Reconcile).await.seen,
+        0,
+        "no report is closed yet"
+    );
     town.desk().close_report().unwrap();
     assert_eq!(town.desk().close_report(), None, "nothing moved since");
     assert_eq!(town.run(Job::Reconcile).await.seen, 3);
-    assert_eq!(town.run(Job::Reconcile).await.seen, 0, "a report is imported once");
+    assert_eq!(
+        town.run(Job::Reconcile).await.seen,
+        0,
+        "a report is imported once"
+    );
     assert_eq!(said(&town).await, "settlement: all accounted for");
     assert_eq!(town.breaches().await, Vec::<String>::new());
     town.pay("K-9", "ord_9", 500).await;
@@ -36,15 +52,42 @@ async fn what_differs_is_counted_by_its_kind_and_left_to_a_person() {
     let twice = town.pay("K-1", "ord_twice", 500).await;
     // The same request reaches the provider once more, from wherever: it reads no keys and charges.
     let body = serde_json::json!({"order_id": "ord_twice", "reference": twice.body["payment_id"], "amount": 500, "currency": "EUR"});
-    let sent = town.client.post(format!("{}/v1/charges", town.provider.url())).json(&body).send().await.unwrap();
+    let sent = town
+        .client
+        .post(format!("{}/v1/charges", town.provider.url()))
+        .json(&body)
+        .send()
+        .await
+        .unwrap();
     assert_eq!(sent.status(), 201);
     town.pay("K-2", "ord_amount", 500).await;
-    sqlx::query("UPDATE payments SET amount = 400 WHERE order_id = 'ord_amount'").execute(&town.pool).await.unwrap();
+    sqlx::query("UPDATE payments SET amount = 400 WHERE order_id = 'ord_amount'")
+        .execute(&town.pool)
+        .await
+        .unwrap();
     town.desk().charge_unasked("ord_orphan", 300, "EUR");
-    town.desk().destine("ord_open", ChargeScript { answer: Answer::Lost, ..ChargeScript::default() });
-    assert_eq!(town.pay("K-3", "ord_open", 500).await.code, 503, "open: no difference yet");
+    town.desk().destine(
+        "ord_open",
+        ChargeScript {
+            answer: Answer::Lost,
+            ..ChargeScript::default()
+        },
+    );
+    assert_eq!(
+        town.pay("K-3", "ord_open", 500).await.code,
+        503,
+        "open: no difference yet"
+    );
     town.desk().close_report().unwrap();
     town.run(Job::Reconcile).await;
-    assert_eq!(said(&town).await, "settlement: 1 amount, 1 duplicate, 1 orphan");
-    assert!(town.desk().charges("ord_orphan").iter().all(|charge| charge.refunded == 0));
+    assert_eq!(
+        said(&town).await,
+        "settlement: 1 amount, 1 duplicate, 1 orphan"
+    );
+    assert!(
+        town.desk()
+            .charges("ord_orphan")
+            .iter()
+            .all(|charge| charge.refunded == 0)
+    );
 }

@@ -28,11 +28,24 @@ pub struct Told {
 impl Shop {
     pub async fn open(name: &str, options: ServiceOptions) -> Self {
         let database = fresh_database(name).await;
-        Service::create_schema(&database.admin_options(), options.conduct).await.unwrap();
+        Service::create_schema(&database.admin_options(), options.conduct)
+            .await
+            .unwrap();
         let provider = LabProvider::start(7).await.unwrap();
-        let service = Service::start(&database.admin_options(), &provider.url(), &options).await.unwrap();
-        let client = reqwest::Client::builder().no_proxy().pool_max_idle_per_host(0).build().unwrap();
-        Self { service, provider, database, client }
+        let service = Service::start(&database.admin_options(), &provider.url(), &options)
+            .await
+            .unwrap();
+        let client = reqwest::Client::builder()
+            .no_proxy()
+            .pool_max_idle_per_host(0)
+            .build()
+            .unwrap();
+        Self {
+            service,
+            provider,
+            database,
+            client,
+        }
     }
 
     pub fn desk(&self) -> ProviderControl {
@@ -43,7 +56,14 @@ impl Shop {
         self.pay_as("shop-eu", pod, key, order, amount).await
     }
 
-    pub async fn pay_as(&self, scope: &str, pod: usize, key: &str, order: &str, amount: i64) -> Option<Told> {
+    pub async fn pay_as(
+        &self,
+        scope: &str,
+        pod: usize,
+        key: &str,
+        order: &str,
+        amount: i64,
+    ) -> Option<Told> {
         let url = self.service.pod(pod).unwrap().url();
         let request = self
             .client
@@ -52,9 +72,23 @@ impl Shop {
             .header("x-scope", scope)
             .json(&json!({"order_id": order, "amount": amount, "currency": "EUR", "customer_id": "cus_1"}));
         let answer = request.send().await.ok()?;
-        let header = |name: &str| answer.headers().get(name).and_then(|value| value.to_str().ok()).map(str::to_owned);
-        let (retry_after, replayed) = (header("retry-after"), header("idempotent-replayed").is_some());
-        Some(Told { code: answer.status().as_u16(), retry_after, replayed, body: answer.json().await.ok()? })
+        let header = |name: &str| {
+            answer
+                .headers()
+                .get(name)
+                .and_then(|value| value.to_str().ok())
+                .map(str::to_owned)
+        };
+        let (retry_after, replayed) = (
+            header("retry-after"),
+            header("idempotent-replayed").is_some(),
+        );
+        Some(Told {
+            code: answer.status().as_u16(),
+            retry_after,
+            replayed,
+            body: answer.json().await.ok()?,
+        })
     }
 
     /// Asks until the answer is something else than 409; how long that takes is the machine's business.
@@ -68,7 +102,9 @@ impl Shop {
                 tokio::time::sleep(Duration::from_millis(100)).await;
             }
         };
-        tokio::time::timeout(Duration::from_mins(1), asked).await.unwrap()
+        tokio::time::timeout(Duration::from_mins(1), asked)
+            .await
+            .unwrap()
     }
 
     /// Sends a payment to pod 1, which is killed when the provider has charged and nothing is saved.
@@ -100,12 +136,20 @@ impl Shop {
         .fetch_one(&mut connection)
         .await
         .unwrap();
-        (row.get("status"), row.get("recovery_point"), row.get("attempt"), row.get("payment"))
+        (
+            row.get("status"),
+            row.get("recovery_point"),
+            row.get("attempt"),
+            row.get("payment"),
+        )
     }
 
     pub async fn count(&self, query: &'static str) -> i64 {
         let mut connection = self.database.admin_options().connect().await.unwrap();
-        sqlx::query_scalar(query).fetch_one(&mut connection).await.unwrap()
+        sqlx::query_scalar(query)
+            .fetch_one(&mut connection)
+            .await
+            .unwrap()
     }
 }
 
@@ -113,11 +157,23 @@ pub fn by_hand() -> ServiceOptions {
     ServiceOptions {
         lease: Duration::from_secs(4),
         provider_timeout: Duration::from_millis(500),
-        recoverer: Recoverer::Off { why: "tests recover by hand" },
+        recoverer: Recoverer::Off {
+            why: "tests recover by hand",
+        },
         ..ServiceOptions::default()
     }
 }
 
-pub fn state(status: &str, point: &str, attempt: i32, payment: &str) -> (String, String, i32, String) {
-    (status.to_owned(), point.to_owned(), attempt, payment.to_owned())
+pub fn state(
+    status: &str,
+    point: &str,
+    attempt: i32,
+    payment: &str,
+) -> (String, String, i32, String) {
+    (
+        status.to_owned(),
+        point.to_owned(),
+        attempt,
+        payment.to_owned(),
+    )
 }

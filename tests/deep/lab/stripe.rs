@@ -27,20 +27,41 @@ struct Shop {
 
 impl Shop {
     async fn open(scene: &mut Scene, stripe: &Stripe) -> Self {
-        let login = Service::recoverer_login(&mut scene.database).await.unwrap().application_name("shop");
-        let db = PgPoolOptions::new().max_connections(3).connect_with(login).await.unwrap();
+        let login = Service::recoverer_login(&mut scene.database)
+            .await
+            .unwrap()
+            .application_name("shop");
+        let db = PgPoolOptions::new()
+            .max_connections(3)
+            .connect_with(login)
+            .await
+            .unwrap();
         let client = reqwest::Client::builder().no_proxy().build().unwrap();
-        Self { db, intents: format!("{}/v1/payment_intents", stripe.service_url()), client }
+        Self {
+            db,
+            intents: format!("{}/v1/payment_intents", stripe.service_url()),
+            client,
+        }
     }
 
     /// The key the record was given for the provider: the same on every attempt.
     async fn provider_key(&self, scope: &str, key: &str) -> String {
         let stored = "SELECT provider_key FROM idempotency_keys WHERE scope = $1 AND key = $2";
-        sqlx::query_scalar(stored).bind(scope).bind(key).fetch_one(&self.db).await.unwrap()
+        sqlx::query_scalar(stored)
+            .bind(scope)
+            .bind(key)
+            .fetch_one(&self.db)
+            .await
+            .unwrap()
     }
 
     async fn cancel(&self, intent: &str) {
-        let answer = self.client.post(format!("{}/{intent}/cancel", self.intents)).send().await.unwrap();
+        let answer = self
+            .client
+            .post(format!("{}/{intent}/cancel", self.intents))
+            .send()
+            .await
+            .unwrap();
         assert_eq!(answer.json::<Value>().await.unwrap()["status"], "canceled");
     }
 }
@@ -49,7 +70,12 @@ fn seen(intent: &Value) -> Seen {
     let name = intent["id"].as_str().unwrap().to_owned();
     match intent["status"].as_str().unwrap() {
         "succeeded" => Seen::Charged(name),
-        "canceled" => Seen::Declined(intent["last_payment_error"]["code"].as_str().unwrap_or("canceled").to_owned()),
+        "canceled" => Seen::Declined(
+            intent["last_payment_error"]["code"]
+                .as_str()
+                .unwrap_or("canceled")
+                .to_owned(),
+        ),
         other => Seen::NotCertain(format!("{name} is {other}")),
     }
 }
@@ -62,7 +88,10 @@ impl Yours for Shop {
             let asked = self.client.get(format!("{}?limit=100{page}", self.intents));
             let list: Value = asked.send().await.unwrap().json().await.unwrap();
             let intents = list["data"].as_array().unwrap();
-            if let Some(ours) = intents.iter().find(|one| one["metadata"]["idempotency_key"] == wanted.as_str()) {
+            if let Some(ours) = intents
+                .iter()
+                .find(|one| one["metadata"]["idempotency_key"] == wanted.as_str())
+            {
                 return seen(ours);
             }
             match intents.last().filter(|_| list["has_more"] == true) {
@@ -76,7 +105,12 @@ impl Yours for Shop {
         let provider_key = self.provider_key(scope, key).await;
         let payment = "SELECT id, order_id, amount, lower(currency) FROM payments WHERE scope = $1 AND key = $2";
         let (payment, order, amount, currency): (String, String, i64, String) =
-            sqlx::query_as(payment).bind(scope).bind(key).fetch_one(&self.db).await.unwrap();
+            sqlx::query_as(payment)
+                .bind(scope)
+                .bind(key)
+                .fetch_one(&self.db)
+                .await
+                .unwrap();
         let mut form = Url::parse("http://form/").unwrap();
         form.query_pairs_mut()
             .append_pair("amount", &amount.to_string())
@@ -85,9 +119,19 @@ impl Yours for Shop {
             .append_pair("metadata[payment_id]", &payment)
             .append_pair("metadata[order_id]", &order)
             .append_pair("metadata[idempotency_key]", &provider_key);
-        let sent = self.client.post(&self.intents).header("idempotency-key", provider_key);
+        let sent = self
+            .client
+            .post(&self.intents)
+            .header("idempotency-key", provider_key);
         let sent = sent.header("content-type", "application/x-www-form-urlencoded");
-        let answer: Value = sent.body(form.query().unwrap().to_owned()).send().await.unwrap().json().await.unwrap();
+        let answer: Value = sent
+            .body(form.query().unwrap().to_owned())
+            .send()
+            .await
+            .unwrap()
+            .json()
+            .await
+            .unwrap();
         seen(answer.pointer("/error/payment_intent").unwrap_or(&answer))
     }
 
@@ -99,17 +143,29 @@ impl Yours for Shop {
 /// A service whose recoverer is the shop's, a provider where others pay at the same time, and one stuck record: the
 /// pod's own call got lost before anybody took it.
 async fn opened(name: &str) -> (Scene, Stripe, Shop, Two, Stuck) {
-    let down = ServiceOptions { recoverer: Recoverer::Down { why: "the shop's is in its place" }, ..brisk_service() };
+    let down = ServiceOptions {
+        recoverer: Recoverer::Down {
+            why: "the shop's is in its place",
+        },
+        ..brisk_service()
+    };
     let mut scene = Scene::open("a provider like Stripe", down).await;
     let stripe = Stripe::start().await;
-    let mut others: Vec<Value> = ["x", "y", "z"].into_iter().map(|other| intent(other, 4_250, "succeeded")).collect();
+    let mut others: Vec<Value> = ["x", "y", "z"]
+        .into_iter()
+        .map(|other| intent(other, 4_250, "succeeded"))
+        .collect();
     for other in &mut others {
         other["created"] = unstuck::shell::clock::now().0.timestamp().into();
     }
     stripe.holds(others, Account::Usual);
     let shop = Shop::open(&mut scene, &stripe).await;
     let two = Box::pin(Two::asking(&mut scene, |_| stripe.adapter(PROVIDER))).await;
-    let stuck = scene.stuck_as(std::iter::once((format!("{name}-ABCD"), format!("ord_{name}"), never_arrived())));
+    let stuck = scene.stuck_as(std::iter::once((
+        format!("{name}-ABCD"),
+        format!("ord_{name}"),
+        never_arrived(),
+    )));
     let stuck = stuck.await.remove(0);
     (scene, stripe, shop, two, stuck)
 }
@@ -126,19 +182,44 @@ async fn what_was_never_sent_is_handed_back_and_charged_once() {
     assert_eq!(scene.pay(0, &stuck).await, Some(201));
 
     let [charge] = <[Value; 1]>::try_from(stripe.intents_of(&stuck.order)).expect("one charge");
-    assert_eq!((&charge["status"], &charge["amount_received"]), (&"succeeded".into(), &4_250.into()));
+    assert_eq!(
+        (&charge["status"], &charge["amount_received"]),
+        (&"succeeded".into(), &4_250.into())
+    );
     let posted = stripe.posted();
     assert_eq!(posted.len(), 1, "{posted:?}");
-    assert_eq!(posted[0].key.as_deref(), Some("pay:shop-eu:never-ABCD"), "the record's own key");
+    assert_eq!(
+        posted[0].key.as_deref(),
+        Some("pay:shop-eu:never-ABCD"),
+        "the record's own key"
+    );
 
     let read = two.kim.read(&stuck).await;
     let record = &read.detail.record;
-    assert_eq!((&record.status, &record.payment_status), (&RecordStatus::Done, &Some(PaymentStatus::Succeeded)));
-    assert_eq!(record.provider_ref, charge["id"].as_str().map(ProviderRef::new));
+    assert_eq!(
+        (&record.status, &record.payment_status),
+        (&RecordStatus::Done, &Some(PaymentStatus::Succeeded))
+    );
+    assert_eq!(
+        record.provider_ref,
+        charge["id"].as_str().map(ProviderRef::new)
+    );
     two.kim.look_up(&stuck).await;
-    scene.until("SELECT count(*) FROM idempotency_keys WHERE locked_until < clock_timestamp()", 1).await;
-    let over = two.kim.plan(Request::Resume, &stuck).await.expect_err("there is nothing left to do");
-    assert!(over.to_string().contains("There is nothing to do."), "{over}");
+    scene
+        .until(
+            "SELECT count(*) FROM idempotency_keys WHERE locked_until < clock_timestamp()",
+            1,
+        )
+        .await;
+    let over = two
+        .kim
+        .plan(Request::Resume, &stuck)
+        .await
+        .expect_err("there is nothing left to do");
+    assert!(
+        over.to_string().contains("There is nothing to do."),
+        "{over}"
+    );
     assert!(stripe.only_read_by_consoles() > 5);
     scene.close().await;
 }
@@ -148,30 +229,78 @@ async fn what_was_declined_is_cancelled_by_the_service_and_finished_as_failed() 
     let (scene, stripe, shop, mut two, stuck) = opened("declined").await;
     stripe.next_card(Card::Declined);
     let (scope, key) = (stuck.id.scope.as_str(), stuck.id.key.as_str());
-    assert!(matches!(shop.charge(scope, key).await, Seen::NotCertain(_)), "the customer may still try another card");
-    let declined = stripe.intents_of(&stuck.order)[0]["id"].as_str().unwrap().to_owned();
+    assert!(
+        matches!(shop.charge(scope, key).await, Seen::NotCertain(_)),
+        "the customer may still try another card"
+    );
+    let declined = stripe.intents_of(&stuck.order)[0]["id"]
+        .as_str()
+        .unwrap()
+        .to_owned();
 
     two.kim.look_up(&stuck).await;
-    let first = two.kim.plan(Request::Resume, &stuck).await.expect_err("the customer may still pay").to_string();
-    assert!(first.contains(&format!("Have the payment service cancel {declined}")), "{first}");
+    let first = two
+        .kim
+        .plan(Request::Resume, &stuck)
+        .await
+        .expect_err("the customer may still pay")
+        .to_string();
+    assert!(
+        first.contains(&format!("Have the payment service cancel {declined}")),
+        "{first}"
+    );
     shop.cancel(&declined).await;
 
     two.kim.look_up(&stuck).await;
-    let plan = two.kim.plan(Request::Resume, &stuck).await.unwrap_or_else(|no| panic!("{no}"));
-    assert!(matches!(plan.change(), Change::Fail { .. }), "{:?}", plan.change());
-    let armed = two.kim.arm(plan, &stuck).await.unwrap_or_else(|no| panic!("{no}"));
+    let plan = two
+        .kim
+        .plan(Request::Resume, &stuck)
+        .await
+        .unwrap_or_else(|no| panic!("{no}"));
+    assert!(
+        matches!(plan.change(), Change::Fail { .. }),
+        "{:?}",
+        plan.change()
+    );
+    let armed = two
+        .kim
+        .arm(plan, &stuck)
+        .await
+        .unwrap_or_else(|no| panic!("{no}"));
     let done = two.kim.act(armed).await.outcome;
     assert!(matches!(done, Outcome::Done { .. }), "{done:?}");
 
     let read = two.kim.read(&stuck).await;
     let record = &read.detail.record;
-    assert_eq!((&record.status, &record.payment_status), (&RecordStatus::Done, &Some(PaymentStatus::Failed)));
-    let reason = scene.text("SELECT failure_reason FROM payments WHERE order_id = 'ord_declined'").await;
-    assert!(reason.contains("card_declined"), "the provider's reason, not only its word: {reason}");
+    assert_eq!(
+        (&record.status, &record.payment_status),
+        (&RecordStatus::Done, &Some(PaymentStatus::Failed))
+    );
+    let reason = scene
+        .text("SELECT failure_reason FROM payments WHERE order_id = 'ord_declined'")
+        .await;
+    assert!(
+        reason.contains("card_declined"),
+        "the provider's reason, not only its word: {reason}"
+    );
     // The client's retry gets the final no, and nobody charges again.
-    assert_eq!(scene.told(0, &stuck).await.map(|told| (told.code, told.fresh)), Some((402, false)));
-    let taken: i64 = stripe.intents_of(&stuck.order).iter().map(|one| one["amount_received"].as_i64().unwrap()).sum();
-    assert_eq!((taken, stripe.posted().len()), (0, 2), "one charge was tried, and cancelled");
+    assert_eq!(
+        scene
+            .told(0, &stuck)
+            .await
+            .map(|told| (told.code, told.fresh)),
+        Some((402, false))
+    );
+    let taken: i64 = stripe
+        .intents_of(&stuck.order)
+        .iter()
+        .map(|one| one["amount_received"].as_i64().unwrap())
+        .sum();
+    assert_eq!(
+        (taken, stripe.posted().len()),
+        (0, 2),
+        "one charge was tried, and cancelled"
+    );
     assert!(stripe.only_read_by_consoles() > 1);
     scene.close().await;
 }

@@ -32,13 +32,31 @@ const LIMIT: Duration = Duration::from_mins(3);
 /// Plays an incident and sweeps until `done`, or until `limit` is up.
 async fn swept(name: &str, seed: u64, limit: Duration, done: impl Fn(&Found) -> bool) -> Found {
     let traffic = TrafficRate::PerSecond(2);
-    let options = WorldOptions { seed, traffic, ..WorldOptions::quiet(Some(incident::find(name).unwrap())) };
+    let options = WorldOptions {
+        seed,
+        traffic,
+        ..WorldOptions::quiet(Some(incident::find(name).unwrap()))
+    };
     let world = World::start_in(shared().await, options).await.unwrap();
     world.story().await.unwrap();
     let store = PgStore::new(Scene::patient(StoreOptions::new(world.console_options())));
-    let adapter = provider::built_in("lab").unwrap().named(ProviderName::new("labpay")).at(world.provider_url());
-    let provider = HttpProvider::open(adapter, &|_| None, Limits { per_second: 500, ..Limits::default() }).unwrap();
-    let mut charges = Charges::new(Arc::new(provider), vec![("demo".to_owned(), Arc::new(store))]);
+    let adapter = provider::built_in("lab")
+        .unwrap()
+        .named(ProviderName::new("labpay"))
+        .at(world.provider_url());
+    let provider = HttpProvider::open(
+        adapter,
+        &|_| None,
+        Limits {
+            per_second: 500,
+            ..Limits::default()
+        },
+    )
+    .unwrap();
+    let mut charges = Charges::new(
+        Arc::new(provider),
+        vec![("demo".to_owned(), Arc::new(store))],
+    );
     let began = tokio::time::Instant::now();
     let found = loop {
         let found = charges.sweep(clock::now().0).await.found;
@@ -55,8 +73,12 @@ async fn swept(name: &str, seed: u64, limit: Duration, done: impl Fn(&Found) -> 
 async fn on_all_seeds(name: &'static str, done: fn(&Found) -> bool) {
     // One guard for all: reading the log blocks the task, and other worlds' transactions would time out.
     let _log = LogGuard::over(shared().await);
-    let worlds = (0..SEEDS).map(|seed| async move { (seed, Box::pin(swept(name, seed, LIMIT, done)).await) });
-    let all: Vec<(u64, Found)> = futures_util::stream::iter(worlds).buffer_unordered(WORLDS).collect().await;
+    let worlds = (0..SEEDS)
+        .map(|seed| async move { (seed, Box::pin(swept(name, seed, LIMIT, done)).await) });
+    let all: Vec<(u64, Found)> = futures_util::stream::iter(worlds)
+        .buffer_unordered(WORLDS)
+        .collect()
+        .await;
     for (seed, found) in all {
         assert!(done(&found), "{name}, seed {seed}: {found:?}");
     }
@@ -77,10 +99,15 @@ async fn an_order_charged_twice_is_found() {
 async fn an_ordinary_day_has_nothing_to_find() {
     let _log = LogGuard::over(shared().await);
     let day = |seed| async move {
-        let found = Box::pin(swept("calm", seed, Duration::from_mins(1), |found| *found != Found::default())).await;
+        let found = Box::pin(swept("calm", seed, Duration::from_mins(1), |found| {
+            *found != Found::default()
+        }))
+        .await;
         assert_eq!(found, Found::default(), "seed {seed}");
     };
-    futures_util::stream::iter(0..SEEDS).for_each_concurrent(WORLDS, day).await;
+    futures_util::stream::iter(0..SEEDS)
+        .for_each_concurrent(WORLDS, day)
+        .await;
 }
 
 #[tokio::test]
@@ -88,8 +115,19 @@ async fn a_charge_in_the_first_second_of_a_list_is_of_its_time() {
     let lab = demo::provider::LabProvider::start(1).await.unwrap();
     lab.desk().charge_unasked("ord_1", 100, "EUR");
     let (provider, now) = (adapter_at(&lab.url()), clock::now().0);
-    let around = Window { from: Seconds(60).before(now), to: Seconds(60).after(now) };
-    let made = provider.charges_made(around.into()).await.unwrap().charges[0].created_at.unwrap();
+    let around = Window {
+        from: Seconds(60).before(now),
+        to: Seconds(60).after(now),
+    };
+    let made = provider.charges_made(around.into()).await.unwrap().charges[0]
+        .created_at
+        .unwrap();
     let from = made + chrono::TimeDelta::nanoseconds(1);
-    assert_eq!(provider.charges_made(Window { from, ..around }.into()).await.map(|listed| listed.charges.len()), Ok(1));
+    assert_eq!(
+        provider
+            .charges_made(Window { from, ..around }.into())
+            .await
+            .map(|listed| listed.charges.len()),
+        Ok(1)
+    );
 }

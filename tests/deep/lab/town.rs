@@ -5,7 +5,9 @@ use std::time::Duration;
 use demo::carrier::Carrier;
 use demo::cluster::LabDatabase;
 use demo::provider::{LabProvider, ProviderControl, ProviderFeatures};
-use demo::service::{Job, JobReport, Recoverer, Service, ServiceBehaviour, ServiceOptions, StallPoint, Stalls};
+use demo::service::{
+    Job, JobReport, Recoverer, Service, ServiceBehaviour, ServiceOptions, StallPoint, Stalls,
+};
 use serde_json::{Value, json};
 use sqlx::AssertSqlSafe;
 use sqlx::postgres::{PgPool, PgPoolOptions};
@@ -40,7 +42,9 @@ pub fn by_hand() -> ServiceOptions {
     ServiceOptions {
         lease: Duration::from_secs(4),
         provider_timeout: Duration::from_millis(1500),
-        recoverer: Recoverer::Off { why: "tests recover by hand" },
+        recoverer: Recoverer::Off {
+            why: "tests recover by hand",
+        },
         jobs: Vec::new(),
         connections: 4,
         ..ServiceOptions::default()
@@ -55,16 +59,42 @@ impl Town {
     pub async fn open_with(name: &str, habits: ProviderFeatures, options: ServiceOptions) -> Self {
         let database = fresh_database(name).await;
         let owner = database.admin_options();
-        Service::create_schema(&owner, ServiceBehaviour::CORRECT).await.unwrap();
+        Service::create_schema(&owner, ServiceBehaviour::CORRECT)
+            .await
+            .unwrap();
         let provider = LabProvider::start_as(habits, 7).await.unwrap();
         let carrier = Carrier::start().await.unwrap();
-        let options = ServiceOptions { carrier: Some(carrier.url()), ..options };
-        let service = Service::start(&owner, &provider.url(), &options).await.unwrap();
-        let pool = PgPoolOptions::new().max_connections(4).connect_with(owner).await.unwrap();
-        let client = reqwest::Client::builder().no_proxy().pool_max_idle_per_host(0).build().unwrap();
-        sqlx::query("INSERT INTO stock (sku, free) VALUES ('tea', 3)").execute(&pool).await.unwrap();
+        let options = ServiceOptions {
+            carrier: Some(carrier.url()),
+            ..options
+        };
+        let service = Service::start(&owner, &provider.url(), &options)
+            .await
+            .unwrap();
+        let pool = PgPoolOptions::new()
+            .max_connections(4)
+            .connect_with(owner)
+            .await
+            .unwrap();
+        let client = reqwest::Client::builder()
+            .no_proxy()
+            .pool_max_idle_per_host(0)
+            .build()
+            .unwrap();
+        sqlx::query("INSERT INTO stock (sku, free) VALUES ('tea', 3)")
+            .execute(&pool)
+            .await
+            .unwrap();
         let stalls = service.stalls();
-        Self { service, provider, carrier, pool, client, stalls, _database: database }
+        Self {
+            service,
+            provider,
+            carrier,
+            pool,
+            client,
+            stalls,
+            _database: database,
+        }
     }
 
     pub fn desk(&self) -> ProviderControl {
@@ -92,7 +122,13 @@ impl Town {
         self.stalls.release(order);
     }
 
-    pub async fn send(&self, method: reqwest::Method, path: &str, key: Option<&str>, body: &Value) -> Told {
+    pub async fn send(
+        &self,
+        method: reqwest::Method,
+        path: &str,
+        key: Option<&str>,
+        body: &Value,
+    ) -> Told {
         self.send_as("shop-eu", method, path, key, body).await
     }
 
@@ -105,18 +141,28 @@ impl Town {
         body: &Value,
     ) -> Told {
         let url = self.service.pod(0).unwrap().url();
-        let mut request = self.client.request(method, format!("{url}{path}")).header("x-scope", scope).json(body);
+        let mut request = self
+            .client
+            .request(method, format!("{url}{path}"))
+            .header("x-scope", scope)
+            .json(body);
         if let Some(key) = key {
             request = request.header("idempotency-key", key);
         }
         let answer = request.send().await.unwrap();
         let replayed = answer.headers().contains_key("idempotent-replayed");
-        Told { code: answer.status().as_u16(), replayed, body: answer.json().await.unwrap() }
+        Told {
+            code: answer.status().as_u16(),
+            replayed,
+            body: answer.json().await.unwrap(),
+        }
     }
 
     pub async fn pay(&self, key: &str, order: &str, amount: i64) -> Told {
-        let body = json!({"order_id": order, "amount": amount, "currency": "EUR", "customer_id": "cus_1"});
-        self.send(reqwest::Method::POST, "/payments", Some(key), &body).await
+        let body =
+            json!({"order_id": order, "amount": amount, "currency": "EUR", "customer_id": "cus_1"});
+        self.send(reqwest::Method::POST, "/payments", Some(key), &body)
+            .await
     }
 
     /// The payment's status and its record's, of an order with one payment.
@@ -129,7 +175,10 @@ impl Town {
     }
 
     pub async fn count(&self, query: &'static str) -> i64 {
-        sqlx::query_scalar(query).fetch_one(&self.pool).await.unwrap()
+        sqlx::query_scalar(query)
+            .fetch_one(&self.pool)
+            .await
+            .unwrap()
     }
 
     /// Waits until a query says so.
@@ -139,7 +188,10 @@ impl Town {
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
         };
-        assert!(tokio::time::timeout(LIMIT, look).await.is_ok(), "{query} never says {wanted}");
+        assert!(
+            tokio::time::timeout(LIMIT, look).await.is_ok(),
+            "{query} never says {wanted}"
+        );
     }
 
     /// Leases, turns and pauses are over: as if time had passed, without waiting for it.
@@ -155,10 +207,23 @@ impl Town {
     /// How many webhooks wait, as the console counts them.
     pub async fn waiting_webhooks(&self) -> i64 {
         let reference = Profile::reference(Installed::No);
-        let pulse = reference.question(Question::Pulse).unwrap().sql().to_owned();
-        let rows = sqlx::query(AssertSqlSafe(pulse)).bind(0_i64).bind(30_i64).fetch_all(&self.pool).await.unwrap();
-        let webhooks = |row: &&sqlx::postgres::PgRow| sqlx::Row::get::<String, _>(*row, "signal") == "webhooks";
-        rows.iter().find(webhooks).map_or(0, |row| sqlx::Row::get::<i64, _>(row, "count"))
+        let pulse = reference
+            .question(Question::Pulse)
+            .unwrap()
+            .sql()
+            .to_owned();
+        let rows = sqlx::query(AssertSqlSafe(pulse))
+            .bind(0_i64)
+            .bind(30_i64)
+            .fetch_all(&self.pool)
+            .await
+            .unwrap();
+        let webhooks = |row: &&sqlx::postgres::PgRow| {
+            sqlx::Row::get::<String, _>(*row, "signal") == "webhooks"
+        };
+        rows.iter()
+            .find(webhooks)
+            .map_or(0, |row| sqlx::Row::get::<i64, _>(row, "count"))
     }
 
     /// What the console's rules find, all of them, over everything there is.
@@ -177,7 +242,10 @@ impl Town {
                 query = query.bind(&policy);
             }
             let rows: Vec<sqlx::postgres::PgRow> = query.fetch_all(&self.pool).await.unwrap();
-            found.extend(rows.iter().map(|row| format!("{id} {}", sqlx::Row::get::<String, _>(row, "detail"))));
+            found.extend(
+                rows.iter()
+                    .map(|row| format!("{id} {}", sqlx::Row::get::<String, _>(row, "detail"))),
+            );
         }
         found
     }

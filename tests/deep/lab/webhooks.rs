@@ -20,16 +20,34 @@ fn open(payment: &str) -> (String, String) {
 /// Waits until the provider has delivered so many webhooks of an order.
 async fn delivered(town: &Town, order: &str, wanted: usize) {
     let look = async {
-        while town.desk().deliveries().iter().filter(|delivery| delivery.order == order).count() < wanted {
+        while town
+            .desk()
+            .deliveries()
+            .iter()
+            .filter(|delivery| delivery.order == order)
+            .count()
+            < wanted
+        {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    assert!(tokio::time::timeout(LIMIT, look).await.is_ok(), "{:?}", town.desk().deliveries());
+    assert!(
+        tokio::time::timeout(LIMIT, look).await.is_ok(),
+        "{:?}",
+        town.desk().deliveries()
+    );
 }
 
 /// A payment whose answer was lost, so that only the provider's word can end it.
 async fn lost(town: &Town, order: &str, fate: ChargeScript) {
-    town.desk().destine(order, ChargeScript { answer: Answer::Lost, notice: Some(Notice::Kept), ..fate });
+    town.desk().destine(
+        order,
+        ChargeScript {
+            answer: Answer::Lost,
+            notice: Some(Notice::Kept),
+            ..fate
+        },
+    );
     assert_eq!(town.pay(order, order, 500).await.code, 503);
     assert_eq!(town.state(order).await, open("unknown"));
 }
@@ -43,7 +61,11 @@ async fn a_webhook_ends_what_nobody_could_tell() {
     town.much_later().await;
     assert_eq!(town.desk().send_kept("ord_1", Sequence::AsHappened), 1);
     assert_eq!(town.desk().send_kept("ord_2", Sequence::AsHappened), 1);
-    town.until("SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL", 2).await;
+    town.until(
+        "SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL",
+        2,
+    )
+    .await;
     assert_eq!(town.state("ord_1").await, done("succeeded"));
     assert_eq!(town.state("ord_2").await, done("failed"));
     let replayed = town.pay("ord_1", "ord_1", 500).await;
@@ -66,8 +88,16 @@ async fn a_webhook_waits_for_whoever_is_at_work() {
     .unwrap();
     town.desk().send_kept("ord_1", Sequence::AsHappened);
     delivered(&town, "ord_1", 1).await;
-    assert_eq!(town.desk().deliveries()[0].answer, Some(200), "kept, not sent back");
-    town.until("SELECT count(*) FROM webhook_events WHERE applied_at IS NULL", 1).await;
+    assert_eq!(
+        town.desk().deliveries()[0].answer,
+        Some(200),
+        "kept, not sent back"
+    );
+    town.until(
+        "SELECT count(*) FROM webhook_events WHERE applied_at IS NULL",
+        1,
+    )
+    .await;
     assert_eq!(town.run(Job::Inbox).await.changed, 0);
     assert_eq!(town.state("ord_1").await, open("unknown"));
     town.much_later().await;
@@ -88,9 +118,21 @@ async fn an_event_that_comes_often_is_applied_once() {
     delivered(&town, "ord_1", 5).await;
     town.run(Job::Inbox).await;
     town.until("SELECT count(*) FROM webhook_events", 5).await;
-    assert_eq!(town.count("SELECT count(DISTINCT event_id) FROM webhook_events").await, 1);
-    assert_eq!(town.count("SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL").await, 1);
-    assert_eq!(town.count("SELECT count(*) FROM payment_transitions WHERE to_status = 'succeeded'").await, 1);
+    assert_eq!(
+        town.count("SELECT count(DISTINCT event_id) FROM webhook_events")
+            .await,
+        1
+    );
+    assert_eq!(
+        town.count("SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL")
+            .await,
+        1
+    );
+    assert_eq!(
+        town.count("SELECT count(*) FROM payment_transitions WHERE to_status = 'succeeded'")
+            .await,
+        1
+    );
     assert_eq!(town.count("SELECT count(*) FROM outbox").await, 1);
     assert_eq!(town.breaches().await, Vec::<String>::new());
 }
@@ -99,12 +141,24 @@ async fn an_event_that_comes_often_is_applied_once() {
 async fn out_of_order_only_legal_edges_are_taken() {
     let town = Town::open("webhook order").await;
     town.subscribe();
-    lost(&town, "ord_1", ChargeScript { status: ChargeStatus::Pending, ..ChargeScript::default() }).await;
+    lost(
+        &town,
+        "ord_1",
+        ChargeScript {
+            status: ChargeStatus::Pending,
+            ..ChargeScript::default()
+        },
+    )
+    .await;
     town.desk().decide("ord_1", ChargeStatus::Succeeded);
     town.much_later().await;
     assert_eq!(town.desk().send_kept("ord_1", Sequence::Backwards), 2);
     delivered(&town, "ord_1", 2).await;
-    town.until("SELECT count(*) FROM webhook_events WHERE applied_at IS NULL", 0).await;
+    town.until(
+        "SELECT count(*) FROM webhook_events WHERE applied_at IS NULL",
+        0,
+    )
+    .await;
     assert_eq!(town.state("ord_1").await, done("succeeded"));
     // A paid order, and the provider says the opposite: nothing changes, and it stays to be seen.
     let payment = town.count("SELECT count(*) FROM payment_transitions").await;
@@ -114,8 +168,15 @@ async fn out_of_order_only_legal_edges_are_taken() {
     assert_eq!(forge(&town, &body, Forgery::None).await, 200);
     town.run(Job::Inbox).await;
     assert_eq!(town.state("ord_1").await, done("succeeded"));
-    assert_eq!(town.count("SELECT count(*) FROM payment_transitions").await, payment);
-    assert_eq!(town.count("SELECT count(*) FROM webhook_events WHERE applied_at IS NULL AND signature_ok").await, 1);
+    assert_eq!(
+        town.count("SELECT count(*) FROM payment_transitions").await,
+        payment
+    );
+    assert_eq!(
+        town.count("SELECT count(*) FROM webhook_events WHERE applied_at IS NULL AND signature_ok")
+            .await,
+        1
+    );
     assert_eq!(town.breaches().await, Vec::<String>::new());
 }
 
@@ -128,13 +189,37 @@ async fn an_event_of_an_unknown_payment_is_kept_until_there_is_one() {
             "id": "ch_early", "reference": payment, "status": "failed", "amount": amount, "currency": "EUR",
             "failure_code": "card_declined"}}})
     };
-    assert_eq!(forge(&town, &event("evt_early", 500), Forgery::None).await, 200);
-    assert_eq!(forge(&town, &event("evt_other_amount", 501), Forgery::None).await, 200);
-    assert_eq!(town.run(Job::Inbox).await, demo::service::JobReport { seen: 2, changed: 0 });
-    town.desk().destine("ord_1", ChargeScript { answer: Answer::NeverArrived, ..ChargeScript::default() });
+    assert_eq!(
+        forge(&town, &event("evt_early", 500), Forgery::None).await,
+        200
+    );
+    assert_eq!(
+        forge(&town, &event("evt_other_amount", 501), Forgery::None).await,
+        200
+    );
+    assert_eq!(
+        town.run(Job::Inbox).await,
+        demo::service::JobReport {
+            seen: 2,
+            changed: 0
+        }
+    );
+    town.desk().destine(
+        "ord_1",
+        ChargeScript {
+            answer: Answer::NeverArrived,
+            ..ChargeScript::default()
+        },
+    );
     assert_eq!(town.pay("K-1", "ord_1", 500).await.code, 503);
     town.much_later().await;
-    assert_eq!(town.run(Job::Inbox).await, demo::service::JobReport { seen: 2, changed: 1 });
+    assert_eq!(
+        town.run(Job::Inbox).await,
+        demo::service::JobReport {
+            seen: 2,
+            changed: 1
+        }
+    );
     assert_eq!(town.state("ord_1").await, done("failed"));
 }
 
@@ -142,7 +227,10 @@ async fn an_event_of_an_unknown_payment_is_kept_until_there_is_one() {
 async fn payment_id(town: &Town) -> String {
     let twin = Town::open("webhook twin").await;
     twin.pay("K-1", "ord_1", 500).await;
-    let id = sqlx::query_scalar("SELECT id FROM payments").fetch_one(&twin.pool).await.unwrap();
+    let id = sqlx::query_scalar("SELECT id FROM payments")
+        .fetch_one(&twin.pool)
+        .await
+        .unwrap();
     assert_eq!(town.count("SELECT count(*) FROM payments").await, 0);
     id
 }
@@ -182,14 +270,21 @@ async fn nobody_else_can_speak_for_the_provider() {
     for forgery in [Forgery::NoSignature, Forgery::OtherBody, Forgery::Old] {
         assert_eq!(forge(&town, &event, forgery).await, 400, "{forgery:?}");
     }
-    let rubbish = json!({"id": "\u{202e}\u{0000}x".repeat(100), "type": "x", "data": {"object": charge}});
+    let rubbish =
+        json!({"id": "\u{202e}\u{0000}x".repeat(100), "type": "x", "data": {"object": charge}});
     assert_eq!(forge(&town, &rubbish, Forgery::NoSignature).await, 400);
     assert_eq!(forge(&town, &json!([1]), Forgery::NoSignature).await, 400);
     assert_eq!(forge(&town, &json!([1]), Forgery::None).await, 400);
-    assert_eq!(forge(&town, &json!("x".repeat(100_000)), Forgery::None).await, 413);
+    assert_eq!(
+        forge(&town, &json!("x".repeat(100_000)), Forgery::None).await,
+        413
+    );
     assert_eq!(town.state("ord_1").await, open("unknown"));
     assert_eq!(
-        town.count("SELECT count(*) FROM webhook_events WHERE NOT signature_ok AND applied_at IS NULL").await,
+        town.count(
+            "SELECT count(*) FROM webhook_events WHERE NOT signature_ok AND applied_at IS NULL"
+        )
+        .await,
         5
     );
     assert_eq!(town.run(Job::Inbox).await.seen, 0, "noise is not retried");
@@ -205,22 +300,48 @@ async fn nobody_else_can_speak_for_the_provider() {
 async fn a_lost_webhook_is_lost_and_a_late_one_is_late() {
     let town = Town::open("webhook lost").await;
     town.subscribe();
-    town.desk().destine("ord_1", ChargeScript { notice: Some(Notice::Lost), ..ChargeScript::default() });
+    town.desk().destine(
+        "ord_1",
+        ChargeScript {
+            notice: Some(Notice::Lost),
+            ..ChargeScript::default()
+        },
+    );
     town.desk().destine(
         "ord_2",
-        ChargeScript { notice: Some(Notice::Late(Duration::from_millis(300))), ..ChargeScript::default() },
+        ChargeScript {
+            notice: Some(Notice::Late(Duration::from_millis(300))),
+            ..ChargeScript::default()
+        },
     );
-    town.desk().destine("ord_3", ChargeScript { notice: Some(Notice::Twice), ..ChargeScript::default() });
+    town.desk().destine(
+        "ord_3",
+        ChargeScript {
+            notice: Some(Notice::Twice),
+            ..ChargeScript::default()
+        },
+    );
     for order in ["ord_1", "ord_2", "ord_3"] {
         assert_eq!(town.pay(order, order, 500).await.code, 201);
     }
     delivered(&town, "ord_2", 1).await;
     delivered(&town, "ord_3", 2).await;
-    assert!(town.desk().deliveries().iter().all(|delivery| delivery.order != "ord_1"));
+    assert!(
+        town.desk()
+            .deliveries()
+            .iter()
+            .all(|delivery| delivery.order != "ord_1")
+    );
     assert_eq!(town.desk().resend("ord_1"), 1);
     delivered(&town, "ord_1", 1).await;
     town.run(Job::Inbox).await;
-    assert_eq!(town.count("SELECT count(DISTINCT event_id) FROM webhook_events WHERE applied_at IS NOT NULL").await, 3);
+    assert_eq!(
+        town.count(
+            "SELECT count(DISTINCT event_id) FROM webhook_events WHERE applied_at IS NOT NULL"
+        )
+        .await,
+        3
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -231,9 +352,16 @@ async fn a_pod_that_is_down_gets_it_from_the_next_one() {
     town.much_later().await;
     town.service.kill_pod(0);
     town.desk().send_kept("ord_1", Sequence::AsHappened);
-    town.until("SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL", 1).await;
+    town.until(
+        "SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL",
+        1,
+    )
+    .await;
     let tries = town.desk().deliveries();
-    assert_eq!((tries[0].answer, tries.last().unwrap().answer), (None, Some(200)));
+    assert_eq!(
+        (tries[0].answer, tries.last().unwrap().answer),
+        (None, Some(200))
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -248,7 +376,11 @@ async fn a_pod_that_dies_while_it_applies_leaves_it_to_the_next() {
     town.service.kill_pod(0);
     town.stalls.release("ord_1");
     delivered(&town, "ord_1", 2).await;
-    assert_eq!(town.count("SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL").await, 0);
+    assert_eq!(
+        town.count("SELECT count(*) FROM webhook_events WHERE applied_at IS NOT NULL")
+            .await,
+        0
+    );
     assert_eq!(town.state("ord_1").await, open("unknown"));
     town.much_later().await;
     assert_eq!(town.run(Job::Inbox).await.changed, 1);

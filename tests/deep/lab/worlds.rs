@@ -9,7 +9,12 @@ use sqlx::{ConnectOptions, Connection, PgConnection, Row};
 use crate::support::cluster::{options, shared};
 
 async fn quiet(name: &str) -> World {
-    World::start_in(shared().await, WorldOptions::quiet(Some(incident::find(name).unwrap()))).await.unwrap()
+    World::start_in(
+        shared().await,
+        WorldOptions::quiet(Some(incident::find(name).unwrap())),
+    )
+    .await
+    .unwrap()
 }
 
 async fn admin(world: &World) -> PgConnection {
@@ -30,8 +35,12 @@ async fn told(world: &World) -> Vec<String> {
     rows.iter()
         .map(|row| {
             let order: String = row.get("order_id");
-            let charges: Vec<String> =
-                world.provider().charges(&order).iter().map(|c| format!("{} {:?}", c.id, c.status)).collect();
+            let charges: Vec<String> = world
+                .provider()
+                .charges(&order)
+                .iter()
+                .map(|c| format!("{} {:?}", c.id, c.status))
+                .collect();
             format!("{} | {}", row.get::<String, _>("line"), charges.join(", "))
         })
         .collect()
@@ -55,7 +64,10 @@ async fn oom_kill_leaves_records_stuck_that_the_provider_knows_about() {
         .unwrap();
         assert!(["provider_called", "charged"].contains(&row.get("recovery_point")));
         assert!(["pending", "unknown"].contains(&row.get("status")));
-        assert_eq!((row.get::<i32, _>("attempt"), row.get::<i64, _>("amount")), (1, stuck.amount));
+        assert_eq!(
+            (row.get::<i32, _>("attempt"), row.get::<i64, _>("amount")),
+            (1, stuck.amount)
+        );
         let charges = world.provider().charges(&stuck.order);
         match stuck.truth {
             Truth::Charged => {
@@ -73,7 +85,13 @@ async fn oom_kill_leaves_records_stuck_that_the_provider_knows_about() {
         .await
         .unwrap();
     assert_eq!(conflicts, 12);
-    assert!(world.provider().access_log().iter().all(|access| access.client.starts_with("payment-service/")));
+    assert!(
+        world
+            .provider()
+            .access_log()
+            .iter()
+            .all(|access| access.client.starts_with("payment-service/"))
+    );
     world.shutdown().await.unwrap();
 }
 
@@ -90,20 +108,27 @@ async fn slow_provider_leaves_unknown_payments() {
     .await
     .unwrap();
     assert_eq!(usize::try_from(unknown).unwrap(), story.records.len());
-    let timeouts: i64 = sqlx::query_scalar("SELECT count(*) FROM provider_calls WHERE outcome = 'timeout'")
-        .fetch_one(&mut connection)
-        .await
-        .unwrap();
+    let timeouts: i64 =
+        sqlx::query_scalar("SELECT count(*) FROM provider_calls WHERE outcome = 'timeout'")
+            .fetch_one(&mut connection)
+            .await
+            .unwrap();
     assert_eq!(usize::try_from(timeouts).unwrap(), story.records.len());
     for truth in [Truth::Charged, Truth::Declined, Truth::Open, Truth::Absent] {
-        assert!(story.records.iter().any(|stuck| stuck.truth == truth), "{truth:?}");
+        assert!(
+            story.records.iter().any(|stuck| stuck.truth == truth),
+            "{truth:?}"
+        );
     }
 }
 
 /// A world of its own for one telling. Leases are shorter than a demo's: nobody watches.
 async fn tell_story(incident: &'static Incident, seed: u64) -> Vec<String> {
-    let options =
-        WorldOptions { seed, lease: std::time::Duration::from_secs(6), ..WorldOptions::quiet(Some(incident)) };
+    let options = WorldOptions {
+        seed,
+        lease: std::time::Duration::from_secs(6),
+        ..WorldOptions::quiet(Some(incident))
+    };
     let world = World::start_in(shared().await, options).await.unwrap();
     let told = told(&world).await;
     world.shutdown().await.unwrap();
@@ -115,7 +140,12 @@ async fn the_same_seed_tells_the_same_story() {
     for incident in incident::ALL {
         let (once, again) = tokio::join!(tell_story(incident, 7), tell_story(incident, 7));
         assert_eq!(once, again, "{}", incident.name);
-        assert_eq!(once.is_empty(), incident.name == "calm", "{}", incident.name);
+        assert_eq!(
+            once.is_empty(),
+            incident.name == "calm",
+            "{}",
+            incident.name
+        );
     }
 }
 
@@ -129,10 +159,15 @@ async fn another_seed_tells_it_of_others() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_consoles_login_may_read_and_not_write() {
-    let world = World::start_in(shared().await, WorldOptions::quiet(None)).await.unwrap();
+    let world = World::start_in(shared().await, WorldOptions::quiet(None))
+        .await
+        .unwrap();
     world.story().await.unwrap();
     // Under another name: what the console sends is watched, and these statements must not look like its.
-    assert_eq!(world.console_options().get_application_name(), Some("unstuck"));
+    assert_eq!(
+        world.console_options().get_application_name(),
+        Some("unstuck")
+    );
     let other_name = world.console_options().application_name("not-the-console");
     let mut console = other_name.connect().await.unwrap();
     let row = sqlx::query(
@@ -143,21 +178,50 @@ async fn the_consoles_login_may_read_and_not_write() {
     .await
     .unwrap();
     assert!(row.get::<String, _>("who").starts_with("console_"));
-    assert_eq!((row.get::<bool, _>("operator"), row.get::<bool, _>("super")), (true, false));
-    for write in ["UPDATE payments SET status = 'failed'", "TRUNCATE idempotency_keys", "CREATE TABLE mine (id int)"] {
-        assert!(sqlx::query(write).execute(&mut console).await.is_err(), "{write}");
+    assert_eq!(
+        (row.get::<bool, _>("operator"), row.get::<bool, _>("super")),
+        (true, false)
+    );
+    for write in [
+        "UPDATE payments SET status = 'failed'",
+        "TRUNCATE idempotency_keys",
+        "CREATE TABLE mine (id int)",
+    ] {
+        assert!(
+            sqlx::query(write).execute(&mut console).await.is_err(),
+            "{write}"
+        );
     }
-    let mut by_url = world.console_url().parse::<sqlx::postgres::PgConnectOptions>().unwrap().connect().await.unwrap();
-    let same: String = sqlx::query_scalar("SELECT session_user::text").fetch_one(&mut by_url).await.unwrap();
+    let mut by_url = world
+        .console_url()
+        .parse::<sqlx::postgres::PgConnectOptions>()
+        .unwrap()
+        .connect()
+        .await
+        .unwrap();
+    let same: String = sqlx::query_scalar("SELECT session_user::text")
+        .fetch_one(&mut by_url)
+        .await
+        .unwrap();
     assert_eq!(same, row.get::<String, _>("who"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_world_has_a_second_person_who_may_decide_and_not_act() {
-    let world = World::start_in(shared().await, WorldOptions::quiet(None)).await.unwrap();
-    assert_eq!(world.approver_options().get_application_name(), Some("unstuck"));
-    let mut approver =
-        world.approver_url().parse::<sqlx::postgres::PgConnectOptions>().unwrap().connect().await.unwrap();
+    let world = World::start_in(shared().await, WorldOptions::quiet(None))
+        .await
+        .unwrap();
+    assert_eq!(
+        world.approver_options().get_application_name(),
+        Some("unstuck")
+    );
+    let mut approver = world
+        .approver_url()
+        .parse::<sqlx::postgres::PgConnectOptions>()
+        .unwrap()
+        .connect()
+        .await
+        .unwrap();
     let row = sqlx::query(
         "SELECT session_user::text AS who, pg_has_role(session_user, 'unstuck_approver', 'member') AS approver,
                 pg_has_role(session_user, 'unstuck_operator', 'member') AS operator",
@@ -166,7 +230,13 @@ async fn a_world_has_a_second_person_who_may_decide_and_not_act() {
     .await
     .unwrap();
     assert!(row.get::<String, _>("who").starts_with("approver_"));
-    assert_eq!((row.get::<bool, _>("approver"), row.get::<bool, _>("operator")), (true, false));
+    assert_eq!(
+        (
+            row.get::<bool, _>("approver"),
+            row.get::<bool, _>("operator")
+        ),
+        (true, false)
+    );
 }
 
 #[test]
@@ -177,32 +247,52 @@ fn the_consoles_adapter_promises_what_the_services_recoverer_goes_by() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_world_with_traffic_works_and_leaves_nothing_behind() {
-    let world = World::start(WorldOptions { cluster: options(), ..WorldOptions::default() }).await.unwrap();
+    let world = World::start(WorldOptions {
+        cluster: options(),
+        ..WorldOptions::default()
+    })
+    .await
+    .unwrap();
     let mut connection = admin(&world).await;
     let busy = async {
         loop {
-            let done: i64 = sqlx::query_scalar("SELECT count(*) FROM payments WHERE status = 'succeeded'")
-                .fetch_one(&mut connection)
-                .await
-                .unwrap();
+            let done: i64 =
+                sqlx::query_scalar("SELECT count(*) FROM payments WHERE status = 'succeeded'")
+                    .fetch_one(&mut connection)
+                    .await
+                    .unwrap();
             if done > 10 {
                 return;
             }
             tokio::time::sleep(std::time::Duration::from_millis(100)).await;
         }
     };
-    tokio::time::timeout(std::time::Duration::from_mins(1), busy).await.unwrap();
+    tokio::time::timeout(std::time::Duration::from_mins(1), busy)
+        .await
+        .unwrap();
     connection.close().await.unwrap();
     let directory = world.cluster().and_then(demo::cluster::Cluster::directory);
     let provider = world.provider_url();
     world.shutdown().await.unwrap();
     assert!(directory.is_none_or(|directory| !directory.exists()));
-    assert!(reqwest::Client::builder().no_proxy().build().unwrap().get(provider).send().await.is_err());
+    assert!(
+        reqwest::Client::builder()
+            .no_proxy()
+            .build()
+            .unwrap()
+            .get(provider)
+            .send()
+            .await
+            .is_err()
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_world_with_every_system_runs_and_breaks_no_rule() {
-    let asked = WorldOptions { systems: System::ALL.to_vec(), ..WorldOptions::default() };
+    let asked = WorldOptions {
+        systems: System::ALL.to_vec(),
+        ..WorldOptions::default()
+    };
     let world = World::start_in(shared().await, asked).await.unwrap();
     let mut connection = admin(&world).await;
     // Each of them has done its work at least once.
@@ -214,15 +304,26 @@ async fn a_world_with_every_system_runs_and_breaks_no_rule() {
     ];
     for sign in signs {
         let look = async {
-            while !sqlx::query_scalar::<_, bool>(sign).fetch_one(&mut connection).await.unwrap() {
+            while !sqlx::query_scalar::<_, bool>(sign)
+                .fetch_one(&mut connection)
+                .await
+                .unwrap()
+            {
                 tokio::time::sleep(std::time::Duration::from_millis(200)).await;
             }
         };
-        assert!(tokio::time::timeout(std::time::Duration::from_mins(2), look).await.is_ok(), "{sign}");
+        assert!(
+            tokio::time::timeout(std::time::Duration::from_mins(2), look)
+                .await
+                .is_ok(),
+            "{sign}"
+        );
     }
-    let differ =
-        "SELECT count(*) FROM service_events WHERE who = 'reconcile' AND what <> 'settlement: all accounted for'";
-    let differ: i64 = sqlx::query_scalar(differ).fetch_one(&mut connection).await.unwrap();
+    let differ = "SELECT count(*) FROM service_events WHERE who = 'reconcile' AND what <> 'settlement: all accounted for'";
+    let differ: i64 = sqlx::query_scalar(differ)
+        .fetch_one(&mut connection)
+        .await
+        .unwrap();
     assert_eq!(differ, 0, "an ordinary day");
     assert!(world.carrier().is_some());
     world.shutdown().await.unwrap();

@@ -2,14 +2,20 @@
 
 use super::decide::{Held, Next, Situation};
 use super::protocol::{Action, Protocol, Twist, table};
-use super::state::{Broken, Change, Class, Console, KeyAge, Lease, Point, Request, Seen, Since, State};
+use super::state::{
+    Broken, Change, Class, Console, KeyAge, Lease, Point, Request, Seen, Since, State,
+};
 
 impl Protocol {
     /// What a look-up may see now. While a charge may still be settling, a look-up may miss any of them.
     pub fn sights(self, state: &State, sights: &mut Vec<Seen>) {
         let summed = |charges: &[Class]| {
             let count = |class| charges.iter().filter(|charge| **charge == class).count();
-            match (count(Class::Succeeded), count(Class::Pending), count(Class::Failed)) {
+            match (
+                count(Class::Succeeded),
+                count(Class::Pending),
+                count(Class::Failed),
+            ) {
                 (0, 0, 0) => Seen::Nothing,
                 (0, 0, _) => Seen::No,
                 (0, _, _) if state.quiet > 0 => Seen::Open,
@@ -72,8 +78,10 @@ impl Protocol {
             }
             actions.extend(sights.into_iter().map(|seen| Action::Look(console, seen)));
         }
-        if matches!(decided(state, console), Some(Next::Adopt { .. } | Next::Fail | Next::HandBack | Next::NotCharged))
-        {
+        if matches!(
+            decided(state, console),
+            Some(Next::Adopt { .. } | Next::Fail | Next::HandBack | Next::NotCharged)
+        ) {
             actions.push(Action::Plan(console));
         }
         if lease == Lease::Over || lease == me(console) {
@@ -89,7 +97,9 @@ impl Protocol {
 
     /// The console's change, with the checks of `unstuck.step_resume` under its locks.
     pub fn act(self, state: &mut State, console: usize) {
-        let Console::Plan(change, since) = std::mem::replace(&mut state.consoles[console], Console::Idle) else {
+        let Console::Plan(change, since) =
+            std::mem::replace(&mut state.consoles[console], Console::Idle)
+        else {
             return;
         };
         let Some(record) = state.record else { return };
@@ -110,7 +120,9 @@ impl Protocol {
                 state.take(Lease::Over);
             }
             Change::HandBack
-                if state.request == Request::None && record.lease == Lease::Over && state.key == KeyAge::Fresh =>
+                if state.request == Request::None
+                    && record.lease == Lease::Over
+                    && state.key == KeyAge::Fresh =>
             {
                 state.request = Request::Live;
             }
@@ -149,10 +161,18 @@ pub fn me(console: usize) -> Lease {
 
 /// A look-up, stored.
 pub fn look(state: &mut State, console: usize, seen: Seen) {
-    let before = if state.evidence.latest == seen { state.evidence.by } else { 0 };
+    let before = if state.evidence.latest == seen {
+        state.evidence.by
+    } else {
+        0
+    };
     state.evidence.latest = seen;
     // Whose look-up it was matters only where the database asks for one's own.
-    state.evidence.by = if matches!(seen, Seen::Yes | Seen::No) { before | 1 << console } else { 0 };
+    state.evidence.by = if matches!(seen, Seen::Yes | Seen::No) {
+        before | 1 << console
+    } else {
+        0
+    };
 }
 
 /// A plan for what `next_step` names, if that is a change.

@@ -3,8 +3,8 @@
 use chrono::DateTime;
 use payments::evidence::{self, Absence, LookupOutcome, Observed, ObservedMoney};
 use payments::ids::{
-    Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId,
-    Scope, Version,
+    Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName,
+    ProviderRef, RecordId, Scope, Version,
 };
 use payments::money::Money;
 use payments::payment::PaymentStatus;
@@ -56,9 +56,20 @@ pub struct Situation {
     pub others: bool,
 }
 
-const POINTS: [Point; 5] = [Point::Created, Point::Called, Point::Charged, Point::Succeeded, Point::Failed];
+const POINTS: [Point; 5] = [
+    Point::Created,
+    Point::Called,
+    Point::Charged,
+    Point::Succeeded,
+    Point::Failed,
+];
 const HELD: [Held; 3] = [Held::Over, Held::ByMe, Held::ByAnother];
-const KEYS: [KeyAge; 4] = [KeyAge::Fresh, KeyAge::Closing, KeyAge::Forgotten, KeyAge::LongForgotten];
+const KEYS: [KeyAge; 4] = [
+    KeyAge::Fresh,
+    KeyAge::Closing,
+    KeyAge::Forgotten,
+    KeyAge::LongForgotten,
+];
 const BEFORE: [Seen; 3] = [Seen::None, Seen::Nothing, Seen::MaybeNothing];
 const SEEN: [Seen; 12] = [
     Seen::None,
@@ -89,7 +100,15 @@ impl Table {
                         for before in BEFORE {
                             for key in KEYS {
                                 for others in [false, true] {
-                                    let situation = Situation { point, held, quiet, latest, before, key, others };
+                                    let situation = Situation {
+                                        point,
+                                        held,
+                                        quiet,
+                                        latest,
+                                        before,
+                                        key,
+                                        others,
+                                    };
                                     assert_eq!(index(situation), answers.len());
                                     answers.push(ask(situation));
                                 }
@@ -108,7 +127,9 @@ impl Table {
 }
 
 fn place<T: PartialEq>(list: &[T], one: &T) -> usize {
-    list.iter().position(|listed| listed == one).expect("listed above")
+    list.iter()
+        .position(|listed| listed == one)
+        .expect("listed above")
 }
 
 fn index(s: Situation) -> usize {
@@ -138,19 +159,43 @@ fn ask(situation: Situation) -> Next {
         skew: Seconds(20),
         ..Policy::default()
     };
-    let terms = ProviderTerms { key_retention: Some(Seconds(10_000)), settle: Seconds(50) };
+    let terms = ProviderTerms {
+        key_retention: Some(Seconds(10_000)),
+        settle: Seconds(50),
+    };
     let me = Holder::new("operator:dana");
-    match next_step(&detail(situation), &stored(situation), &[], &me, &policy, &terms, now()).step {
-        Step::Adopt { charge } => Next::Adopt { own: OWN.contains(&charge.provider_ref.as_str()) },
+    match next_step(
+        &detail(situation),
+        &stored(situation),
+        &[],
+        &me,
+        &policy,
+        &terms,
+        now(),
+    )
+    .step
+    {
+        Step::Adopt { charge } => Next::Adopt {
+            own: OWN.contains(&charge.provider_ref.as_str()),
+        },
         Step::FinishAsFailed { .. } => Next::Fail,
         Step::HandBack => Next::HandBack,
         Step::FinishAsNotCharged => Next::NotCharged,
         Step::NothingToDo => Next::Nothing,
         Step::LookUpFirst { .. } => Next::LookUp,
         Step::Wait { .. } => Next::Wait,
-        Step::Refuse(_) | Step::FinishAsReversed { .. } => {
-            Next::Refuse(next_step(&detail(situation), &stored(situation), &[], &me, &policy, &terms, now()).row)
-        }
+        Step::Refuse(_) | Step::FinishAsReversed { .. } => Next::Refuse(
+            next_step(
+                &detail(situation),
+                &stored(situation),
+                &[],
+                &me,
+                &policy,
+                &terms,
+                now(),
+            )
+            .row,
+        ),
     }
 }
 
@@ -169,11 +214,31 @@ fn detail(s: Situation) -> RecordDetail {
         KeyAge::LongForgotten => 10_200,
     };
     let (status, payment, point) = match s.point {
-        Point::Created => (RecordStatus::Processing, PaymentStatus::Created, RecoveryPoint::Created),
-        Point::Called => (RecordStatus::Processing, PaymentStatus::Unknown, RecoveryPoint::ProviderCalled),
-        Point::Charged => (RecordStatus::Processing, PaymentStatus::Pending, RecoveryPoint::Charged),
-        Point::Succeeded => (RecordStatus::Done, PaymentStatus::Succeeded, RecoveryPoint::Done),
-        Point::Failed => (RecordStatus::Done, PaymentStatus::Failed, RecoveryPoint::Done),
+        Point::Created => (
+            RecordStatus::Processing,
+            PaymentStatus::Created,
+            RecoveryPoint::Created,
+        ),
+        Point::Called => (
+            RecordStatus::Processing,
+            PaymentStatus::Unknown,
+            RecoveryPoint::ProviderCalled,
+        ),
+        Point::Charged => (
+            RecordStatus::Processing,
+            PaymentStatus::Pending,
+            RecoveryPoint::Charged,
+        ),
+        Point::Succeeded => (
+            RecordStatus::Done,
+            PaymentStatus::Succeeded,
+            RecoveryPoint::Done,
+        ),
+        Point::Failed => (
+            RecordStatus::Done,
+            PaymentStatus::Failed,
+            RecoveryPoint::Done,
+        ),
     };
     let knows_ref = matches!(s.point, Point::Charged | Point::Succeeded);
     RecordDetail {
@@ -184,7 +249,10 @@ fn detail(s: Situation) -> RecordDetail {
             status,
             payment_status: Some(payment),
             recovery_point: Some(point),
-            lease: record::Lease { until: Some(until), holder: Some(Holder::new(holder)) },
+            lease: record::Lease {
+                until: Some(until),
+                holder: Some(Holder::new(holder)),
+            },
             attempt: Some(Attempt(2)),
             provider: Some(ProviderName::new("acme")),
             provider_ref: knows_ref.then(|| ProviderRef::new(OWN[0])),
@@ -205,24 +273,43 @@ fn detail(s: Situation) -> RecordDetail {
 }
 
 fn stored(s: Situation) -> Vec<evidence::Evidence> {
-    let nothing = |absence| LookupOutcome::NotFound { absence, why: "no such charge".to_owned() };
-    let found = |observed| LookupOutcome::Found { observed, unanswered: None, others: Absence::Consistent };
+    let nothing = |absence| LookupOutcome::NotFound {
+        absence,
+        why: "no such charge".to_owned(),
+    };
+    let found = |observed| LookupOutcome::Found {
+        observed,
+        unanswered: None,
+        others: Absence::Consistent,
+    };
     let outcome = |seen| match seen {
         Seen::None => None,
-        Seen::Silence => Some(LookupOutcome::Unreachable { why: "time-out".to_owned(), retry_after_s: None }),
+        Seen::Silence => Some(LookupOutcome::Unreachable {
+            why: "time-out".to_owned(),
+            retry_after_s: None,
+        }),
         Seen::Nothing => Some(nothing(Absence::Consistent)),
         Seen::MaybeNothing => Some(nothing(Absence::MayHaveMissed)),
         Seen::Yes => Some(found(vec![own(0, evidence::Class::Succeeded)])),
         Seen::No => Some(found(vec![own(0, evidence::Class::Failed)])),
         Seen::Pending => Some(found(vec![own(0, evidence::Class::Pending)])),
         Seen::Open => Some(found(vec![own(0, evidence::Class::Open)])),
-        Seen::YesAndPending => Some(found(vec![own(0, evidence::Class::Succeeded), own(1, evidence::Class::Pending)])),
-        Seen::TwoYes => Some(found(vec![own(0, evidence::Class::Succeeded), own(1, evidence::Class::Succeeded)])),
+        Seen::YesAndPending => Some(found(vec![
+            own(0, evidence::Class::Succeeded),
+            own(1, evidence::Class::Pending),
+        ])),
+        Seen::TwoYes => Some(found(vec![
+            own(0, evidence::Class::Succeeded),
+            own(1, evidence::Class::Succeeded),
+        ])),
         Seen::OthersOnly => Some(found(vec![others()])),
         Seen::YesAndOthers => Some(found(vec![own(0, evidence::Class::Succeeded), others()])),
     };
     let before = outcome(s.before).map(|outcome| asked(TICK + 1, outcome));
-    before.into_iter().chain(outcome(s.latest).map(|outcome| asked(1, outcome))).collect()
+    before
+        .into_iter()
+        .chain(outcome(s.latest).map(|outcome| asked(1, outcome)))
+        .collect()
 }
 
 fn asked(seconds: u64, outcome: LookupOutcome) -> evidence::Evidence {
@@ -248,7 +335,11 @@ fn own(number: usize, class: evidence::Class) -> Observed {
         raw: class.word().to_lowercase(),
         money: ObservedMoney {
             amount: 12_840,
-            captured: Some(if class == evidence::Class::Succeeded { 12_840 } else { 0 }),
+            captured: Some(if class == evidence::Class::Succeeded {
+                12_840
+            } else {
+                0
+            }),
             refunded: Some(0),
             currency: "EUR".to_owned(),
         },

@@ -42,11 +42,17 @@ impl Graph {
             model.actions(&state, &mut actions);
             quiescent += usize::from(actions.is_empty());
             for action in actions.drain(..) {
-                let Some(named) = model.step(&state, action) else { continue };
+                let Some(named) = model.step(&state, action) else {
+                    continue;
+                };
                 if let Some(deed) = deed(&state, action, &named) {
                     deeds[deed] += 1;
                 }
-                let after = if model.fold { named.representative() } else { named };
+                let after = if model.fold {
+                    named.representative()
+                } else {
+                    named
+                };
                 let fresh = u32::try_from(states.len()).expect("few enough");
                 let to = *numbers.entry(after).or_insert_with(|| {
                     states.push(after);
@@ -60,7 +66,14 @@ impl Graph {
         // Before a client ever came there is no record, and nothing to finish.
         let mut stuck_without_the_service = unreached(&states, &back, model, |service| !service);
         stuck_without_the_service.retain(|state| state.record.is_some());
-        Self { edges: back.len(), states, quiescent, deeds, stuck, stuck_without_the_service }
+        Self {
+            edges: back.len(),
+            states,
+            quiescent,
+            deeds,
+            stuck,
+            stuck_without_the_service,
+        }
     }
 }
 
@@ -97,12 +110,19 @@ fn unreached(
             }
         }
     }
-    states.iter().zip(reached).filter(|(_, reached)| !reached).map(|(state, _)| *state).collect()
+    states
+        .iter()
+        .zip(reached)
+        .filter(|(_, reached)| !reached)
+        .map(|(state, _)| *state)
+        .collect()
 }
 
 /// Done; or a person has it: a look-up that sees everything there is ends in a refusal with a way out.
 fn ends(model: Protocol, state: &State) -> bool {
-    let Some(record) = state.record else { return false };
+    let Some(record) = state.record else {
+        return false;
+    };
     if record.point.is_done() {
         return true;
     }
@@ -122,5 +142,7 @@ fn ends(model: Protocol, state: &State) -> bool {
             others: state.others,
         })
     };
-    sights.into_iter().all(|latest| matches!(decided(latest), Next::Refuse(row) if row > 1))
+    sights
+        .into_iter()
+        .all(|latest| matches!(decided(latest), Next::Refuse(row) if row > 1))
 }

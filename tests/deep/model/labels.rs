@@ -43,12 +43,23 @@ impl Action {
     /// The step in words.
     pub fn describe(self, before: &State, after: &State) -> String {
         let refused = |by: Who| {
-            if before.get(by).current && !before.is_done() { "" } else { "; it is no longer the owner" }
+            if before.get(by).current && !before.is_done() {
+                ""
+            } else {
+                "; it is no longer the owner"
+            }
         };
         match self {
             Action::Requested(pod) => {
-                let what = if before.record.is_none() { "makes the record" } else { "takes the expired lease" };
-                format!("a client's request reaches {}, which {what}", who(Who::Pod(pod)))
+                let what = if before.record.is_none() {
+                    "makes the record"
+                } else {
+                    "takes the expired lease"
+                };
+                format!(
+                    "a client's request reaches {}, which {what}",
+                    who(Who::Pod(pod))
+                )
             }
             Action::Sweep => "the recoverer takes the expired lease by itself".to_owned(),
             Action::WriteCalled(by) => format!("{} writes provider_called{}", who(by), refused(by)),
@@ -56,16 +67,32 @@ impl Action {
                 let by = who(by);
                 let again = before.charges == after.charges;
                 match outcome {
-                    Outcome::Decided { class: Class::Succeeded, heard: true } if again => {
-                        format!("{by} calls the provider, which repeats the charge it made under this key")
+                    Outcome::Decided {
+                        class: Class::Succeeded,
+                        heard: true,
+                    } if again => {
+                        format!(
+                            "{by} calls the provider, which repeats the charge it made under this key"
+                        )
                     }
-                    Outcome::Decided { class: one, heard: true } => {
+                    Outcome::Decided {
+                        class: one,
+                        heard: true,
+                    } => {
                         format!("{by} calls the provider, which {}", class(one))
                     }
-                    Outcome::Decided { class: one, heard: false } => {
-                        format!("{by} calls the provider, which {}; the answer is lost", class(one))
+                    Outcome::Decided {
+                        class: one,
+                        heard: false,
+                    } => {
+                        format!(
+                            "{by} calls the provider, which {}; the answer is lost",
+                            class(one)
+                        )
                     }
-                    Outcome::Late => format!("{by} calls the provider and times out; the call is still on its way"),
+                    Outcome::Late => format!(
+                        "{by} calls the provider and times out; the call is still on its way"
+                    ),
                     Outcome::Never => format!("{by} calls the provider; the call is lost"),
                 }
             }
@@ -85,7 +112,9 @@ impl Action {
             Action::Finish(by) => format!("{} finishes the record{}", who(by), refused(by)),
             Action::WorkerLooks(by, sight) => {
                 let then = match (before.get(by).at, after.get(by).at) {
-                    (At::HandedBack, At::ToCharge(_)) => " and may charge, as it was left to the service",
+                    (At::HandedBack, At::ToCharge(_)) => {
+                        " and may charge, as it was left to the service"
+                    }
                     (At::HandedBack, At::Idle) => " and gives the service retry up",
                     (_, At::ToCharge(Key::New)) => " and makes a new key",
                     _ => "",
@@ -95,15 +124,22 @@ impl Action {
             Action::Crash(by) => format!("{} dies", who(by)),
             Action::PickUp => "the recoverer takes the lease for the service retry".to_owned(),
             Action::RefuseHandBack => {
-                "the recoverer refuses the service retry: past its time, or another attempt".to_owned()
+                "the recoverer refuses the service retry: past its time, or another attempt"
+                    .to_owned()
             }
-            Action::Look(console, sight) => format!("{} looks up and {}", person(console), seen(sight)),
+            Action::Look(console, sight) => {
+                format!("{} looks up and {}", person(console), seen(sight))
+            }
             Action::Plan(console) => {
-                let Console::Plan(change, _) = after.consoles[console] else { return "no plan".to_owned() };
+                let Console::Plan(change, _) = after.consoles[console] else {
+                    return "no plan".to_owned();
+                };
                 format!("{} plans: {change:?}", person(console))
             }
             Action::Act(console) => {
-                let Console::Plan(change, since) = before.consoles[console] else { return "no plan".to_owned() };
+                let Console::Plan(change, since) = before.consoles[console] else {
+                    return "no plan".to_owned();
+                };
                 let done = before.record != after.record || (before.request != after.request);
                 let how = match (done, since) {
                     (true, Since::Nothing) => "done",
@@ -119,12 +155,24 @@ impl Action {
             Action::TimePasses => "a settle time passes".to_owned(),
             Action::HandBackExpires => {
                 let held = before.request == Request::Live && before.recoverer.at == At::HandedBack;
-                format!("the service retry expires{}", if held { " in the recoverer's hands" } else { "" })
+                format!(
+                    "the service retry expires{}",
+                    if held {
+                        " in the recoverer's hands"
+                    } else {
+                        ""
+                    }
+                )
             }
             Action::KeyCloses => "the provider key comes near the end of its retention".to_owned(),
             Action::KeyForgotten => "the provider forgets the key".to_owned(),
-            Action::Settles(one) => format!("the provider decides the pending charge: it {}", class(one)),
-            Action::Lands(one) => format!("the late call arrives at the provider, which {}", class(one)),
+            Action::Settles(one) => {
+                format!("the provider decides the pending charge: it {}", class(one))
+            }
+            Action::Lands(one) => format!(
+                "the late call arrives at the provider, which {}",
+                class(one)
+            ),
             Action::Delete => "a job deletes the stuck record".to_owned(),
         }
     }
@@ -159,14 +207,32 @@ pub fn deed(before: &State, action: Action, after: &State) -> Option<usize> {
     let finished = !before.is_done() && after.is_done();
     let former = |by: Who| !before.get(by).current;
     let name = match action {
-        Action::Call(Who::Pod(_), Outcome::Decided { class: Class::Succeeded, .. }) if charged => DEEDS[0],
-        Action::Call(Who::Recoverer, Outcome::Decided { class: Class::Succeeded, .. }) if charged => DEEDS[15],
+        Action::Call(
+            Who::Pod(_),
+            Outcome::Decided {
+                class: Class::Succeeded,
+                ..
+            },
+        ) if charged => DEEDS[0],
+        Action::Call(
+            Who::Recoverer,
+            Outcome::Decided {
+                class: Class::Succeeded,
+                ..
+            },
+        ) if charged => DEEDS[15],
         Action::Call(_, Outcome::Decided { .. }) => DEEDS[1],
         Action::Lands(_) => DEEDS[2],
-        Action::Look(_, Seen::Nothing) | Action::WorkerLooks(_, Seen::Nothing) if before.charges[0].is_some() => {
+        Action::Look(_, Seen::Nothing) | Action::WorkerLooks(_, Seen::Nothing)
+            if before.charges[0].is_some() =>
+        {
             DEEDS[3]
         }
-        Action::Crash(by) if before.get(by).at == At::Answered(Answer::Charge(Class::Succeeded)) => DEEDS[4],
+        Action::Crash(by)
+            if before.get(by).at == At::Answered(Answer::Charge(Class::Succeeded)) =>
+        {
+            DEEDS[4]
+        }
         Action::WorkerLooks(Who::Pod(_), Seen::Yes) => DEEDS[5],
         Action::WriteCalled(by) | Action::Save(by) | Action::Finish(by) if former(by) => DEEDS[6],
         Action::LeaseEnds if matches!(before.lease(), super::state::Lease::Person(_)) => DEEDS[7],
@@ -180,7 +246,9 @@ pub fn deed(before: &State, action: Action, after: &State) -> Option<usize> {
         Action::PickUp => DEEDS[12],
         Action::RefuseHandBack => DEEDS[13],
         Action::HandBackExpires if before.recoverer.at == At::HandedBack => DEEDS[14],
-        Action::WorkerLooks(Who::Recoverer, Seen::Yes) if before.recoverer.at == At::HandedBack => DEEDS[16],
+        Action::WorkerLooks(Who::Recoverer, Seen::Yes) if before.recoverer.at == At::HandedBack => {
+            DEEDS[16]
+        }
         Action::KeyForgotten => DEEDS[17],
         _ => return None,
     };

@@ -9,7 +9,8 @@ use stateright::{Model, Property};
 use super::console::{look, me, plan};
 use super::decide::Table;
 use super::state::{
-    At, Broken, Class, Evidence, Key, KeyAge, Lease, Point, Record, Request, Seen, Since, State, Worker,
+    At, Broken, Class, Evidence, Key, KeyAge, Lease, Point, Record, Request, Seen, Since, State,
+    Worker,
 };
 use super::worker::call;
 
@@ -52,12 +53,25 @@ pub struct Protocol {
 }
 
 impl Protocol {
-    pub const SMALL: Self = Self { twist: Twist::None, size: Size::Small, strangers: true, fold: true };
-    pub const DEEP: Self = Self { size: Size::Deep, ..Self::SMALL };
+    pub const SMALL: Self = Self {
+        twist: Twist::None,
+        size: Size::Small,
+        strangers: true,
+        fold: true,
+    };
+    pub const DEEP: Self = Self {
+        size: Size::Deep,
+        ..Self::SMALL
+    };
 
     /// Broken on purpose, with names kept so that a trace can be told.
     pub fn with(twist: Twist) -> Self {
-        Self { twist, strangers: false, fold: false, ..Self::SMALL }
+        Self {
+            twist,
+            strangers: false,
+            fold: false,
+            ..Self::SMALL
+        }
     }
 }
 
@@ -149,7 +163,9 @@ pub fn table() -> &'static Table {
 impl Protocol {
     fn possible(self, state: &State, actions: &mut Vec<Action>) {
         for pod in 0..2 {
-            let open = state.record.is_none_or(|record| !record.point.is_done() && record.lease == Lease::Over);
+            let open = state
+                .record
+                .is_none_or(|record| !record.point.is_done() && record.lease == Lease::Over);
             if state.pods[pod].at == At::Idle && open {
                 actions.push(Action::Requested(pod));
             }
@@ -182,7 +198,10 @@ impl Protocol {
             Action::Requested(pod) => {
                 let at = match state.record {
                     None => {
-                        state.record = Some(Record { point: Point::Created, lease: Lease::Worker });
+                        state.record = Some(Record {
+                            point: Point::Created,
+                            lease: Lease::Worker,
+                        });
                         At::ToCharge(Key::Own)
                     }
                     Some(_) => At::ToLookUp,
@@ -196,7 +215,10 @@ impl Protocol {
                 state.take(Lease::Worker);
                 state.evidence = Evidence::NONE;
                 state.quiet = 0;
-                state.recoverer = Worker { at: At::ToLookUp, current: true };
+                state.recoverer = Worker {
+                    at: At::ToLookUp,
+                    current: true,
+                };
             }
             Action::WriteCalled(who) => self.write_called(&mut state, who),
             Action::Call(who, outcome) => call(&mut state, who, outcome),
@@ -212,7 +234,10 @@ impl Protocol {
             Action::PickUp => {
                 state.take(Lease::Worker);
                 state.request = Request::Live;
-                state.recoverer = Worker { at: At::HandedBack, current: true };
+                state.recoverer = Worker {
+                    at: At::HandedBack,
+                    current: true,
+                };
             }
             Action::RefuseHandBack | Action::Withdraw => state.request = Request::None,
             Action::Look(console, seen) => look(&mut state, console, seen),
@@ -241,7 +266,11 @@ impl Protocol {
             }
             Action::KeyForgotten => state.key = KeyAge::Forgotten,
             Action::Settles(class) => {
-                if let Some(charge) = state.charges.iter_mut().find(|charge| **charge == Some(Class::Pending)) {
+                if let Some(charge) = state
+                    .charges
+                    .iter_mut()
+                    .find(|charge| **charge == Some(Class::Pending))
+                {
                     *charge = Some(class);
                 }
             }
@@ -264,7 +293,11 @@ impl Model for Protocol {
 
     fn init_states(&self) -> Vec<State> {
         let alone = State::start(false);
-        if self.strangers { vec![alone, State::start(true)] } else { vec![alone] }
+        if self.strangers {
+            vec![alone, State::start(true)]
+        } else {
+            vec![alone]
+        }
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
@@ -275,18 +308,36 @@ impl Model for Protocol {
 
     fn next_state(&self, before: &State, action: Action) -> Option<State> {
         let after = self.step(before, action)?;
-        Some(if self.fold { after.representative() } else { after })
+        Some(if self.fold {
+            after.representative()
+        } else {
+            after
+        })
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always(TWO_CHARGES, |_, state: &State| state.broken != Some(Broken::TwoCharges)),
-            Property::always(FENCE, |_, state: &State| state.broken != Some(Broken::FormerOwnerWrote)),
-            Property::always(LOST, |_, state: &State| state.broken != Some(Broken::RecordLost)),
-            Property::always(SUCCEEDED, |_, state: &State| state.broken != Some(Broken::SucceededWithoutCharge)),
-            Property::always(FAILED, |_, state: &State| state.broken != Some(Broken::FailedWithoutProof)),
-            Property::always(PAID_ORDER, |_, state: &State| state.broken != Some(Broken::PaidOrderHandedBack)),
-            Property::always(AFTERWARDS, |_, state: &State| state.broken != Some(Broken::ChargedAfterFailed)),
+            Property::always(TWO_CHARGES, |_, state: &State| {
+                state.broken != Some(Broken::TwoCharges)
+            }),
+            Property::always(FENCE, |_, state: &State| {
+                state.broken != Some(Broken::FormerOwnerWrote)
+            }),
+            Property::always(LOST, |_, state: &State| {
+                state.broken != Some(Broken::RecordLost)
+            }),
+            Property::always(SUCCEEDED, |_, state: &State| {
+                state.broken != Some(Broken::SucceededWithoutCharge)
+            }),
+            Property::always(FAILED, |_, state: &State| {
+                state.broken != Some(Broken::FailedWithoutProof)
+            }),
+            Property::always(PAID_ORDER, |_, state: &State| {
+                state.broken != Some(Broken::PaidOrderHandedBack)
+            }),
+            Property::always(AFTERWARDS, |_, state: &State| {
+                state.broken != Some(Broken::ChargedAfterFailed)
+            }),
         ]
     }
 }

@@ -76,10 +76,17 @@ pub struct Worker {
 }
 
 impl Worker {
-    pub const IDLE: Self = Self { at: At::Idle, current: false };
+    pub const IDLE: Self = Self {
+        at: At::Idle,
+        current: false,
+    };
 
     pub fn at(at: At, current: bool) -> Self {
-        if at == At::Idle { Self::IDLE } else { Self { at, current } }
+        if at == At::Idle {
+            Self::IDLE
+        } else {
+            Self { at, current }
+        }
     }
 }
 
@@ -141,7 +148,11 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    pub const NONE: Self = Self { latest: Seen::None, by: 0, before: Seen::None };
+    pub const NONE: Self = Self {
+        latest: Seen::None,
+        by: 0,
+        before: Seen::None,
+    };
 }
 
 /// `unstuck.resume_request`: `Dead` when its attempt was overtaken or `not_after` has passed.
@@ -229,7 +240,10 @@ impl State {
     }
 
     pub fn took(&self, class: Class) -> usize {
-        self.charges.iter().filter(|charge| **charge == Some(class)).count()
+        self.charges
+            .iter()
+            .filter(|charge| **charge == Some(class))
+            .count()
     }
 
     /// One of the states that behave alike: which pod and which console is which makes no difference, nor does what
@@ -238,7 +252,10 @@ impl State {
         let done = self.is_done();
         for worker in self.pods.iter_mut().chain([&mut self.recoverer]) {
             if !matches!(worker.at, At::Idle | At::BeforeCall(_)) && (done || !worker.current) {
-                *worker = Worker { at: At::ToFinish, current: false };
+                *worker = Worker {
+                    at: At::ToFinish,
+                    current: false,
+                };
             }
         }
         for console in &mut self.consoles {
@@ -258,7 +275,11 @@ impl State {
         let mut other = self;
         other.consoles.swap(0, 1);
         other.evidence.by = (self.evidence.by & 1) << 1 | self.evidence.by >> 1;
-        if let Some(Record { lease: Lease::Person(person), .. }) = &mut other.record {
+        if let Some(Record {
+            lease: Lease::Person(person),
+            ..
+        }) = &mut other.record
+        {
             *person = 1 - *person;
         }
         self.min(other)

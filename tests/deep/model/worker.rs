@@ -3,7 +3,9 @@
 
 use super::decide::{Held, Next, Situation};
 use super::protocol::{Action, Outcome, Protocol, Size, Twist, Who, table};
-use super::state::{Answer, At, Broken, Class, Evidence, Key, KeyAge, Point, Request, Seen, State, Worker};
+use super::state::{
+    Answer, At, Broken, Class, Evidence, Key, KeyAge, Point, Request, Seen, State, Worker,
+};
 
 impl Protocol {
     /// `WHERE status = 'processing' AND attempt = $n`: whether a write goes through.
@@ -14,7 +16,9 @@ impl Protocol {
 
     /// `provider_called` is written before the first byte goes out.
     pub fn write_called(self, state: &mut State, who: Who) {
-        let At::ToCharge(key) = state.get(who).at else { return };
+        let At::ToCharge(key) = state.get(who).at else {
+            return;
+        };
         let then = if !self.guarded(state, who) {
             At::Idle
         } else if state.key != KeyAge::Fresh && self.twist != Twist::CallAtAnyAge {
@@ -47,12 +51,20 @@ impl Protocol {
                     Some(Class::Succeeded) => &[Class::Succeeded],
                     Some(Class::Failed) => &[Class::Failed],
                     Some(Class::Pending) => &[Class::Pending],
-                    None if self.size == Size::Deep => &[Class::Succeeded, Class::Failed, Class::Pending],
+                    None if self.size == Size::Deep => {
+                        &[Class::Succeeded, Class::Failed, Class::Pending]
+                    }
                     None => &[Class::Succeeded, Class::Failed],
                 };
                 for class in decided {
                     for heard in [true, false] {
-                        actions.push(Action::Call(who, Outcome::Decided { class: *class, heard }));
+                        actions.push(Action::Call(
+                            who,
+                            Outcome::Decided {
+                                class: *class,
+                                heard,
+                            },
+                        ));
                     }
                 }
                 actions.push(Action::Call(who, Outcome::Never));
@@ -65,24 +77,35 @@ impl Protocol {
             At::ToLookUp | At::HandedBack => {
                 let mut sights = vec![Seen::Silence];
                 self.sights(state, &mut sights);
-                actions.extend(sights.into_iter().map(|seen| Action::WorkerLooks(who, seen)));
+                actions.extend(
+                    sights
+                        .into_iter()
+                        .map(|seen| Action::WorkerLooks(who, seen)),
+                );
             }
         }
         actions.push(Action::Crash(who));
     }
 
     pub fn save(self, state: &mut State, who: Who) {
-        let At::Answered(answer) = state.get(who).at else { return };
+        let At::Answered(answer) = state.get(who).at else {
+            return;
+        };
         let through = self.guarded(state, who);
         let owner = state.get(who).current;
         let mut then = Worker::IDLE;
         match answer {
             Answer::Charge(Class::Succeeded) if through => {
                 state.write(owner, Point::Charged);
-                then = Worker { at: At::ToFinish, ..state.get(who) };
+                then = Worker {
+                    at: At::ToFinish,
+                    ..state.get(who)
+                };
             }
             Answer::Charge(Class::Failed) if through => state.write_failed(owner, true),
-            Answer::Lost if through && self.twist == Twist::TimeoutIsFailure => state.write_failed(owner, true),
+            Answer::Lost if through && self.twist == Twist::TimeoutIsFailure => {
+                state.write_failed(owner, true)
+            }
             Answer::Charge(Class::Pending) | Answer::Lost if through => state.touch(owner),
             Answer::Charge(_) | Answer::Lost => {}
         }
@@ -104,7 +127,11 @@ impl Protocol {
     }
 
     pub fn worker_looks(self, state: &mut State, who: Who, seen: Seen) {
-        let retry = if self.twist == Twist::NewKeyOnRetry { Key::New } else { Key::Own };
+        let retry = if self.twist == Twist::NewKeyOnRetry {
+            Key::New
+        } else {
+            Key::Own
+        };
         let worker = state.get(who);
         let then = if worker.at == At::HandedBack {
             let step = self.recoverers_step(state, seen);
@@ -125,9 +152,12 @@ impl Protocol {
                     }
                     At::ToCharge(retry)
                 }
-                Next::HandBack | Next::NotCharged | Next::LookUp | Next::Wait | Next::Nothing | Next::Refuse(_) => {
-                    At::Idle
-                }
+                Next::HandBack
+                | Next::NotCharged
+                | Next::LookUp
+                | Next::Wait
+                | Next::Nothing
+                | Next::Refuse(_) => At::Idle,
             }
         } else {
             match seen {
@@ -135,14 +165,19 @@ impl Protocol {
                 Seen::No => At::Answered(Answer::Charge(Class::Failed)),
                 // A stored ref is verified by itself; without one, what is absent is charged, with the same key.
                 Seen::Nothing | Seen::MaybeNothing | Seen::OthersOnly
-                    if state.record.is_some_and(|record| record.point != Point::Charged) =>
+                    if state
+                        .record
+                        .is_some_and(|record| record.point != Point::Charged) =>
                 {
                     At::ToCharge(retry)
                 }
                 Seen::Nothing | Seen::MaybeNothing | Seen::OthersOnly => At::Answered(Answer::Lost),
-                Seen::None | Seen::Silence | Seen::Pending | Seen::Open | Seen::YesAndPending | Seen::TwoYes => {
-                    At::Answered(Answer::Lost)
-                }
+                Seen::None
+                | Seen::Silence
+                | Seen::Pending
+                | Seen::Open
+                | Seen::YesAndPending
+                | Seen::TwoYes => At::Answered(Answer::Lost),
             }
         };
         *state.worker(who) = Worker::at(then, worker.current);
@@ -150,11 +185,17 @@ impl Protocol {
 }
 
 pub fn call(state: &mut State, who: Who, outcome: Outcome) {
-    let At::BeforeCall(key) = state.get(who).at else { return };
+    let At::BeforeCall(key) = state.get(who).at else {
+        return;
+    };
     let answer = match outcome {
         Outcome::Decided { class, heard } => {
             state.charge(key, class);
-            if heard { Answer::Charge(class) } else { Answer::Lost }
+            if heard {
+                Answer::Charge(class)
+            } else {
+                Answer::Lost
+            }
         }
         Outcome::Late => {
             state.flying = true;

@@ -2,7 +2,8 @@
 
 use super::protocol::{Action, Protocol, Twist, Who};
 use super::state::{
-    At, Broken, Class, Console, Evidence, Key, KeyAge, Lease, Point, Request, Seen, Since, State, Worker,
+    At, Broken, Class, Console, Evidence, Key, KeyAge, Lease, Point, Request, Seen, Since, State,
+    Worker,
 };
 
 impl Protocol {
@@ -11,11 +12,17 @@ impl Protocol {
             let honoured = state.key.is_honoured();
             match state.charges[0].filter(|_| honoured) {
                 Some(class) => actions.push(Action::Lands(class)),
-                None => actions.extend([Action::Lands(Class::Succeeded), Action::Lands(Class::Failed)]),
+                None => actions.extend([
+                    Action::Lands(Class::Succeeded),
+                    Action::Lands(Class::Failed),
+                ]),
             }
         }
         if state.charges.contains(&Some(Class::Pending)) {
-            actions.extend([Action::Settles(Class::Succeeded), Action::Settles(Class::Failed)]);
+            actions.extend([
+                Action::Settles(Class::Succeeded),
+                Action::Settles(Class::Failed),
+            ]);
         }
         if state.record.is_none() || state.is_done() {
             return;
@@ -34,7 +41,9 @@ impl Protocol {
         let on_its_way = state.pods.iter().any(calls) || calls(&state.recoverer) || state.flying;
         match state.key {
             KeyAge::Fresh => actions.push(Action::KeyCloses),
-            KeyAge::Closing if !on_its_way || self.twist == Twist::CallAtAnyAge => actions.push(Action::KeyForgotten),
+            KeyAge::Closing if !on_its_way || self.twist == Twist::CallAtAnyAge => {
+                actions.push(Action::KeyForgotten)
+            }
             KeyAge::Closing | KeyAge::Forgotten | KeyAge::LongForgotten => {}
         }
     }
@@ -42,8 +51,15 @@ impl Protocol {
     pub fn time_passes(self, state: &mut State) {
         state.plans(Since::Changed);
         let latest = state.evidence.latest;
-        let before = if matches!(latest, Seen::Nothing | Seen::MaybeNothing) { latest } else { Seen::None };
-        state.evidence = Evidence { before, ..Evidence::NONE };
+        let before = if matches!(latest, Seen::Nothing | Seen::MaybeNothing) {
+            latest
+        } else {
+            Seen::None
+        };
+        state.evidence = Evidence {
+            before,
+            ..Evidence::NONE
+        };
         // The recoverer's own lease does not count while it decides on the record as it found it.
         let own = state.recoverer.at == At::HandedBack && state.recoverer.current;
         if state.lease() != Lease::Worker || own {
@@ -153,7 +169,10 @@ impl State {
         if moved > 0 && (self.key.is_honoured() || key == Key::New) {
             self.fail(Broken::TwoCharges);
         }
-        if self.record.is_some_and(|record| record.point == Point::Failed) {
+        if self
+            .record
+            .is_some_and(|record| record.point == Point::Failed)
+        {
             self.fail(Broken::ChargedAfterFailed);
         }
     }

@@ -9,7 +9,13 @@ use crate::support::handing::{Two, brisk_service, never_arrived};
 use crate::support::scene::{Scene, Stuck};
 
 async fn stuck(scene: &Scene, names: &[&str]) -> Vec<Stuck> {
-    let cast = names.iter().map(|name| (format!("{name}-ABCD"), format!("ord_{name}"), never_arrived()));
+    let cast = names.iter().map(|name| {
+        (
+            format!("{name}-ABCD"),
+            format!("ord_{name}"),
+            never_arrived(),
+        )
+    });
     let records = scene.stuck_as(cast).await;
     // From now on the provider answers.
     for record in &records {
@@ -36,7 +42,9 @@ async fn events(scene: &Scene, id: i64) -> String {
 }
 
 async fn until_ended(scene: &Scene, id: i64) -> String {
-    let ended = format!("SELECT count(*) FROM unstuck.resume_event WHERE request = {id} AND event <> 'taken'");
+    let ended = format!(
+        "SELECT count(*) FROM unstuck.resume_event WHERE request = {id} AND event <> 'taken'"
+    );
     scene.until(&ended, 1).await;
     events(scene, id).await
 }
@@ -46,15 +54,32 @@ async fn a_record_that_was_handed_back_is_charged_once_by_the_recoverer() {
     let (scene, mut two, records) = opened("handed back", &["one"]).await;
     let id = two.hand_back(&records[0]).await;
     let told = until_ended(&scene, id).await;
-    assert!(told.starts_with("taken recoverer, finished recoverer: sent one charge with the same key"), "{told}");
-    assert!(told.contains(&format!("payment SUCCEEDED, charge {}", scene.desk().charges("ord_one")[0].id)), "{told}");
+    assert!(
+        told.starts_with("taken recoverer, finished recoverer: sent one charge with the same key"),
+        "{told}"
+    );
+    assert!(
+        told.contains(&format!(
+            "payment SUCCEEDED, charge {}",
+            scene.desk().charges("ord_one")[0].id
+        )),
+        "{told}"
+    );
     paid_once(&scene, &records[0]).await;
-    assert_eq!(scene.desk().charges("ord_one")[0].idempotency_key.as_deref(), Some("pay:shop-eu:one-ABCD"));
+    assert_eq!(
+        scene.desk().charges("ord_one")[0]
+            .idempotency_key
+            .as_deref(),
+        Some("pay:shop-eu:one-ABCD")
+    );
     // Its login is its own, and it says in the service's events what it did.
     let who = "SELECT count(*) FROM unstuck.resume_event WHERE session_role NOT LIKE 'recoverer%'";
     assert_eq!(scene.number(who).await, 0);
     let noted = "SELECT string_agg(left(what, 12), ', ' ORDER BY id) FROM service_events WHERE kind = 'recoverer'";
-    assert_eq!(scene.text(noted).await, "switched off, took hand ba, hand back 1 ");
+    assert_eq!(
+        scene.text(noted).await,
+        "switched off, took hand ba, hand back 1 "
+    );
     every_intent_ended(&scene).await;
     scene.close().await;
 }
@@ -69,12 +94,21 @@ async fn a_charge_that_shows_up_after_all_is_adopted_and_a_no_is_kept() {
     }
     // The first call was only slow: it arrives now, long after everybody looked.
     scene.charge_directly(&records[0]).await;
-    scene.desk().destine(&records[1].order, ChargeScript::declined("insufficient_funds"));
+    scene.desk().destine(
+        &records[1].order,
+        ChargeScript::declined("insufficient_funds"),
+    );
     scene.charge_directly(&records[1]).await;
     scene.service.revive_recoverer();
-    let (yes, no) = (until_ended(&scene, ids[0]).await, until_ended(&scene, ids[1]).await);
+    let (yes, no) = (
+        until_ended(&scene, ids[0]).await,
+        until_ended(&scene, ids[1]).await,
+    );
     assert!(yes.contains("charged nothing: payment SUCCEEDED"), "{yes}");
-    assert!(no.contains("had said no (insufficient_funds), charged nothing: payment FAILED"), "{no}");
+    assert!(
+        no.contains("had said no (insufficient_funds), charged nothing: payment FAILED"),
+        "{no}"
+    );
     paid_once(&scene, &records[0]).await;
     assert_eq!(scene.desk().charges(&records[1].order).len(), 1);
     every_intent_ended(&scene).await;
@@ -90,7 +124,11 @@ async fn withdrawn_in_time_it_is_never_taken() {
     let second = two.hand_back(&records[1]).await;
     scene.service.revive_recoverer();
     // The later one is served: it has looked at everything that waits.
-    assert!(until_ended(&scene, second).await.contains("finished recoverer"));
+    assert!(
+        until_ended(&scene, second)
+            .await
+            .contains("finished recoverer")
+    );
     assert_eq!(events(&scene, first).await, "withdrawn operator:kim");
     assert!(scene.desk().charges(&records[0].order).is_empty());
     assert_eq!(scene.payments(&records[0].order).await, "unknown -");
@@ -101,18 +139,35 @@ async fn withdrawn_in_time_it_is_never_taken() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn past_its_time_nothing_is_charged() {
     let (mut scene, mut two, records) = opened("too late", &["taken", "missed"]).await;
-    scene.run("SELECT unstuck.set_limit('resume_life_s', 1)").await;
+    scene
+        .run("SELECT unstuck.set_limit('resume_life_s', 1)")
+        .await;
     // Taken in time, and then the recoverer slept too long.
-    scene.service.stalls().hang(&records[0].order, StallPoint::BeforeCall);
+    scene
+        .service
+        .stalls()
+        .hang(&records[0].order, StallPoint::BeforeCall);
     let taken = two.hand_back(&records[0]).await;
-    assert!(scene.service.stalls().wait(&records[0].order, PATIENCE).await, "the recoverer is about to charge");
+    assert!(
+        scene
+            .service
+            .stalls()
+            .wait(&records[0].order, PATIENCE)
+            .await,
+        "the recoverer is about to charge"
+    );
     let over = |id: i64| {
-        format!("SELECT count(*) FROM unstuck.resume_request WHERE id = {id} AND not_after < clock_timestamp()")
+        format!(
+            "SELECT count(*) FROM unstuck.resume_request WHERE id = {id} AND not_after < clock_timestamp()"
+        )
     };
     scene.until(&over(taken), 1).await;
     scene.service.stalls().wake(&records[0].order);
     let told = until_ended(&scene, taken).await;
-    assert!(told.contains("refused recoverer: nothing was sent"), "{told}");
+    assert!(
+        told.contains("refused recoverer: nothing was sent"),
+        "{told}"
+    );
     // Never taken up at all.
     scene.service.kill_recoverer();
     let missed = two.hand_back(&records[1]).await;
@@ -132,14 +187,28 @@ async fn past_its_time_nothing_is_charged() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_a_killed_recoverer_took_is_ended_by_the_next() {
-    let points = [StallPoint::BeforeLookUp, StallPoint::BeforeCall, StallPoint::BeforeSaving, StallPoint::BeforeFinish];
-    let (mut scene, mut two, records) =
-        opened("killed", &["looking", "calling", "saving", "finishing", "client"]).await;
+    let points = [
+        StallPoint::BeforeLookUp,
+        StallPoint::BeforeCall,
+        StallPoint::BeforeSaving,
+        StallPoint::BeforeFinish,
+    ];
+    let (mut scene, mut two, records) = opened(
+        "killed",
+        &["looking", "calling", "saving", "finishing", "client"],
+    )
+    .await;
     let mut ids = Vec::new();
-    for (record, point) in records.iter().zip(points.into_iter().chain([StallPoint::BeforeCall])) {
+    for (record, point) in records
+        .iter()
+        .zip(points.into_iter().chain([StallPoint::BeforeCall]))
+    {
         scene.service.stalls().hang(&record.order, point);
         ids.push(two.hand_back(record).await);
-        assert!(scene.service.stalls().wait(&record.order, PATIENCE).await, "{point:?}");
+        assert!(
+            scene.service.stalls().wait(&record.order, PATIENCE).await,
+            "{point:?}"
+        );
         scene.service.kill_recoverer();
         scene.service.stalls().release(&record.order);
         if *record == records[4] {
@@ -150,7 +219,10 @@ async fn what_a_killed_recoverer_took_is_ended_by_the_next() {
     }
     for (record, id) in records.iter().zip(&ids) {
         let told = until_ended(&scene, *id).await;
-        assert!(told.starts_with("taken recoverer, finished recoverer: "), "{record:?}: {told}");
+        assert!(
+            told.starts_with("taken recoverer, finished recoverer: "),
+            "{record:?}: {told}"
+        );
         println!("{}: {told}", record.order);
         paid_once(&scene, record).await;
     }
@@ -164,7 +236,13 @@ async fn while_the_provider_says_nothing_certain_the_hand_back_is_refused() {
     scene.service.kill_recoverer();
     let id = two.hand_back(&records[0]).await;
     let pending = demo::provider::ChargeStatus::Pending;
-    scene.desk().destine(&records[0].order, ChargeScript { status: pending, ..ChargeScript::default() });
+    scene.desk().destine(
+        &records[0].order,
+        ChargeScript {
+            status: pending,
+            ..ChargeScript::default()
+        },
+    );
     scene.charge_directly(&records[0]).await;
     scene.service.revive_recoverer();
     let told = until_ended(&scene, id).await;
@@ -179,10 +257,19 @@ async fn while_the_provider_says_nothing_certain_the_hand_back_is_refused() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_call_without_an_answer_leaves_it_open_until_the_truth_is_known() {
     let (scene, mut two, records) = opened("lost again", &["lost"]).await;
-    scene.desk().destine(&records[0].order, ChargeScript { answer: Answer::Lost, ..ChargeScript::default() });
+    scene.desk().destine(
+        &records[0].order,
+        ChargeScript {
+            answer: Answer::Lost,
+            ..ChargeScript::default()
+        },
+    );
     let id = two.hand_back(&records[0]).await;
     let told = until_ended(&scene, id).await;
-    assert!(told.starts_with("taken recoverer, finished recoverer: found charge"), "{told}");
+    assert!(
+        told.starts_with("taken recoverer, finished recoverer: found charge"),
+        "{told}"
+    );
     paid_once(&scene, &records[0]).await;
     every_intent_ended(&scene).await;
     scene.close().await;
@@ -190,12 +277,18 @@ async fn a_call_without_an_answer_leaves_it_open_until_the_truth_is_known() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn when_it_is_down_nobody_answers() {
-    let down =
-        ServiceOptions { recoverer: Recoverer::Down { why: "its deployment was rolled back" }, ..brisk_service() };
+    let down = ServiceOptions {
+        recoverer: Recoverer::Down {
+            why: "its deployment was rolled back",
+        },
+        ..brisk_service()
+    };
     let mut scene = Scene::open("down", down).await;
     let mut two = Two::at(&mut scene).await;
     let records = stuck(&scene, &["down"]).await;
-    scene.run("SELECT unstuck.set_limit('resume_answer_s', 1)").await;
+    scene
+        .run("SELECT unstuck.set_limit('resume_answer_s', 1)")
+        .await;
     let id = two.hand_back(&records[0]).await;
     let unanswered = format!(
         "SELECT count(*) FROM unstuck.resume_request WHERE id = {id} AND at < clock_timestamp() - interval '1 second'"

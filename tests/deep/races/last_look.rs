@@ -12,19 +12,38 @@ async fn what_the_provider_no_longer_says_is_not_written() {
     let mut scene = Scene::open("a last look", by_hand()).await;
     let (records, login) = (scene.stuck(3).await, scene.login("kim").await);
     let mut kim = scene.console("kim", &login).await;
-    for (stuck, heard) in records.iter().zip(["REVERSED", "SEVERAL CHARGES", "PROVIDER DID NOT ANSWER"]) {
+    for (stuck, heard) in
+        records
+            .iter()
+            .zip(["REVERSED", "SEVERAL CHARGES", "PROVIDER DID NOT ANSWER"])
+    {
         scene.desk().destine(&stuck.order, ChargeScript::default());
         let armed = kim.ready(stuck).await;
         match heard {
-            "REVERSED" => drop(scene.desk().refund(&scene.desk().charges(&stuck.order)[0].id)),
+            "REVERSED" => drop(
+                scene
+                    .desk()
+                    .refund(&scene.desk().charges(&stuck.order)[0].id),
+            ),
             "SEVERAL CHARGES" => scene.charge_with("another key", stuck).await,
-            _ => scene.desk().set_mood(ResponseMode { reading: Reach::Unavailable, ..ResponseMode::default() }),
+            _ => scene.desk().set_mood(ResponseMode {
+                reading: Reach::Unavailable,
+                ..ResponseMode::default()
+            }),
         }
         let outcome = kim.act(armed).await.outcome;
         assert!(is_no(&outcome), "{heard}: {outcome:?}");
         assert_eq!(scene.payments(&stuck.order).await, "unknown -");
         // The new answer is stored: nobody plans on the old one again.
-        assert_eq!(kim.read(stuck).await.newest_evidence().unwrap().outcome.word(), heard);
+        assert_eq!(
+            kim.read(stuck)
+                .await
+                .newest_evidence()
+                .unwrap()
+                .outcome
+                .word(),
+            heard
+        );
         kim.plan(Request::Resume, stuck).await.unwrap_err();
     }
     scene.desk().set_mood(ResponseMode::default());

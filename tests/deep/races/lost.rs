@@ -38,19 +38,45 @@ async fn waiting_for(act_within: Duration, purpose: &str) -> Option<(Scene, Stuc
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_answer_that_was_lost_is_unknown_and_reads_back_as_done() {
-    let Some((scene, stuck, mut kim, wire)) = Box::pin(behind_a_wire("an answer lost")).await else { return };
+    let Some((scene, stuck, mut kim, wire)) = Box::pin(behind_a_wire("an answer lost")).await
+    else {
+        return;
+    };
     let armed = kim.ready(&stuck).await;
     wire.cut(Cut::AfterSending);
     let outcome = kim.act(armed).await.outcome;
     assert!(wire.is_whole(), "the wire was cut");
-    let Outcome::Unknown { why, intent: Some(intent) } = &outcome else { panic!("{outcome:?}") };
+    let Outcome::Unknown {
+        why,
+        intent: Some(intent),
+    } = &outcome
+    else {
+        panic!("{outcome:?}")
+    };
     assert!(why.contains("may or may not have been done"), "{why}");
-    let entry = kim.store.read_back(*intent).await.unwrap().expect("an outcome");
-    assert_eq!((entry.result.as_deref(), entry.intent), (Some("done"), Some(*intent)));
+    let entry = kim
+        .store
+        .read_back(*intent)
+        .await
+        .unwrap()
+        .expect("an outcome");
+    assert_eq!(
+        (entry.result.as_deref(), entry.intent),
+        (Some("done"), Some(*intent))
+    );
     paid_once(&scene, &stuck).await;
     // It was sent once; what was read back is the first one's doing, and there is nothing left to plan.
-    assert!(scene.log.calls(scene.database.name(), "do_adopt").is_none_or(|calls| calls == 1));
-    let refused = kim.plan(Request::Resume, &stuck).await.unwrap_err().to_string();
+    assert!(
+        scene
+            .log
+            .calls(scene.database.name(), "do_adopt")
+            .is_none_or(|calls| calls == 1)
+    );
+    let refused = kim
+        .plan(Request::Resume, &stuck)
+        .await
+        .unwrap_err()
+        .to_string();
     assert!(refused.contains("The record is done"), "{refused}");
     every_intent_ended(&scene).await;
     scene.close().await;
@@ -58,17 +84,35 @@ async fn an_answer_that_was_lost_is_unknown_and_reads_back_as_done() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_call_that_was_lost_is_unknown_and_reads_back_as_not_done() {
-    let Some((scene, stuck, mut kim, wire)) = Box::pin(behind_a_wire("a call lost")).await else { return };
+    let Some((scene, stuck, mut kim, wire)) = Box::pin(behind_a_wire("a call lost")).await else {
+        return;
+    };
     let armed = kim.ready(&stuck).await;
     wire.cut(Cut::BeforeArriving);
     let outcome = kim.act(armed).await.outcome;
     assert!(wire.is_whole(), "the wire was cut");
-    let Outcome::Unknown { intent: Some(intent), .. } = &outcome else { panic!("{outcome:?}") };
+    let Outcome::Unknown {
+        intent: Some(intent),
+        ..
+    } = &outcome
+    else {
+        panic!("{outcome:?}")
+    };
     assert_eq!(scene.payments(&stuck.order).await, "unknown -");
-    let entry = kim.store.read_back(*intent).await.unwrap().expect("an outcome");
+    let entry = kim
+        .store
+        .read_back(*intent)
+        .await
+        .unwrap()
+        .expect("an outcome");
     assert_eq!(entry.result.as_deref(), Some("not done"));
     assert_eq!(scene.payments(&stuck.order).await, "unknown -");
-    assert!(scene.log.calls(scene.database.name(), "do_adopt").is_none_or(|calls| calls == 0));
+    assert!(
+        scene
+            .log
+            .calls(scene.database.name(), "do_adopt")
+            .is_none_or(|calls| calls == 0)
+    );
     // A new plan, and only that, does it.
     assert!(is_done(&kim.resume(&stuck).await));
     paid_once(&scene, &stuck).await;
@@ -78,13 +122,34 @@ async fn a_call_that_was_lost_is_unknown_and_reads_back_as_not_done() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_look_up_whose_storing_was_lost_concludes_nothing() {
-    let Some((scene, stuck, mut kim, wire)) = Box::pin(behind_a_wire("evidence lost")).await else { return };
+    let Some((scene, stuck, mut kim, wire)) = Box::pin(behind_a_wire("evidence lost")).await else {
+        return;
+    };
     let armed = kim.armed(Request::LookUp, &stuck).await.unwrap();
     wire.cut(Cut::BeforeArriving);
     let acted = kim.act(armed).await;
-    let Outcome::Unknown { intent: Some(intent), .. } = &acted.outcome else { panic!("{:?}", acted.outcome) };
-    assert_eq!(kim.store.read_back(*intent).await.unwrap().unwrap().result.as_deref(), Some("not done"));
-    let refused = kim.plan(Request::Resume, &stuck).await.unwrap_err().to_string();
+    let Outcome::Unknown {
+        intent: Some(intent),
+        ..
+    } = &acted.outcome
+    else {
+        panic!("{:?}", acted.outcome)
+    };
+    assert_eq!(
+        kim.store
+            .read_back(*intent)
+            .await
+            .unwrap()
+            .unwrap()
+            .result
+            .as_deref(),
+        Some("not done")
+    );
+    let refused = kim
+        .plan(Request::Resume, &stuck)
+        .await
+        .unwrap_err()
+        .to_string();
     assert!(refused.contains("No look-up has been made"), "{refused}");
     assert!(is_done(&kim.resume(&stuck).await));
     scene.close().await;
@@ -92,12 +157,17 @@ async fn a_look_up_whose_storing_was_lost_concludes_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lost_call_that_nobody_asks_about_is_closed_and_not_repeated() {
-    let Some((scene, stuck, mut kim, wire)) = Box::pin(waiting_for(Duration::from_secs(8), "nobody asks")).await else {
+    let Some((scene, stuck, mut kim, wire)) =
+        Box::pin(waiting_for(Duration::from_secs(8), "nobody asks")).await
+    else {
         return;
     };
     let armed = kim.ready(&stuck).await;
     wire.cut(Cut::BeforeArriving);
-    assert!(matches!(kim.act(armed).await.outcome, Outcome::Unknown { .. }));
+    assert!(matches!(
+        kim.act(armed).await.outcome,
+        Outcome::Unknown { .. }
+    ));
     pause(4 * 8).await;
     kim.store.run_background().await.unwrap();
     every_intent_ended(&scene).await;

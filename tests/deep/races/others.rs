@@ -18,11 +18,22 @@ async fn ones_own_hold_goes_on_and_anothers_refuses() {
     let mut lee = scene.console("lee", &lees).await;
     let armed = kim.armed(Request::Hold, &stuck).await.unwrap();
     assert!(is_done(&kim.act(armed).await.outcome));
-    assert_eq!(scene.pay(1, &stuck).await, Some(409), "no retry takes a held record");
+    assert_eq!(
+        scene.pay(1, &stuck).await,
+        Some(409),
+        "no retry takes a held record"
+    );
     // Another person sees who holds it, and the function says the same to whoever asks it straight.
     lee.look_up(&stuck).await;
-    let refused = lee.plan(Request::Resume, &stuck).await.unwrap_err().to_string();
-    assert!(refused.contains("operator:kim holds the lease until"), "{refused}");
+    let refused = lee
+        .plan(Request::Resume, &stuck)
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(
+        refused.contains("operator:kim holds the lease until"),
+        "{refused}"
+    );
     assert!(lee.plan(Request::Hold, &stuck).await.is_err());
     let dossier = lee.read(&stuck).await;
     let mut raw = scene.raw(&lees).await;
@@ -43,7 +54,10 @@ async fn ones_own_hold_goes_on_and_anothers_refuses() {
         let order = intended(&mut raw, order(operator, &evidence)).await;
         let answered = call(&mut raw, "do_adopt", &order).await;
         assert_eq!(answered.outcome, "refused", "{answered:?}");
-        assert!(answered.why.contains("operator:kim holds the lease until"), "{answered:?}");
+        assert!(
+            answered.why.contains("operator:kim holds the lease until"),
+            "{answered:?}"
+        );
     }
     assert_eq!(scene.payments(&stuck.order).await, "unknown -");
     // The holder goes on.
@@ -68,8 +82,17 @@ async fn anybody_may_end_a_hold_and_the_log_says_who() {
     assert_eq!(scene.text(who).await, "hold kim, release lee, adopt lee");
     paid_once(&scene, &stuck).await;
     let seen = scene.close().await;
-    for done in ["outcome hold done", "outcome release done", "outcome adopt done"] {
-        assert_eq!(seen.transactions.get(done), Some(&1), "{:?}", seen.transactions);
+    for done in [
+        "outcome hold done",
+        "outcome release done",
+        "outcome adopt done",
+    ] {
+        assert_eq!(
+            seen.transactions.get(done),
+            Some(&1),
+            "{:?}",
+            seen.transactions
+        );
     }
 }
 
@@ -86,8 +109,12 @@ async fn a_plan_that_was_overtaken_is_refused_with_the_difference() {
     let plan = kim.plan(Request::Resume, &stuck).await.unwrap();
     assert_eq!(scene.pay(1, &stuck).await, Some(201));
     let refused = kim.arm(plan, &stuck).await.unwrap_err().to_string();
-    for said in ["The record changed while you read", "record processing -> done", "attempt 1 -> 2", "Nothing was sent"]
-    {
+    for said in [
+        "The record changed while you read",
+        "record processing -> done",
+        "attempt 1 -> 2",
+        "Nothing was sent",
+    ] {
         assert!(refused.contains(said), "{said}: {refused}");
     }
     // Between the last reading and the call somebody else holds it: the function looks under lock.
@@ -96,7 +123,9 @@ async fn a_plan_that_was_overtaken_is_refused_with_the_difference() {
     let hold = lee.armed(Request::Hold, &stuck).await.unwrap();
     assert!(is_done(&lee.act(hold).await.outcome));
     let outcome = kim.act(armed).await.outcome;
-    let Outcome::Conflict { why } = &outcome else { panic!("{outcome:?}") };
+    let Outcome::Conflict { why } = &outcome else {
+        panic!("{outcome:?}")
+    };
     assert!(why.contains("changed since the plan was made"), "{why}");
     assert_eq!(scene.payments(&stuck.order).await, "unknown -");
     // A phrase that is not the plan's own arms nothing.
@@ -104,9 +133,15 @@ async fn a_plan_that_was_overtaken_is_refused_with_the_difference() {
     kim.look_up(&stuck).await;
     let dossier = kim.read(&stuck).await;
     let plan = draw(Request::Resume, &dossier, &kim.context, clock::now()).unwrap();
-    let words =
-        Words { reason: "the worker died after the charge".to_owned(), ticket: "INC-1".to_owned(), ..Words::default() };
-    let refused = plan.arm(&dossier, &words, &kim.context, clock::now()).unwrap_err().to_string();
+    let words = Words {
+        reason: "the worker died after the charge".to_owned(),
+        ticket: "INC-1".to_owned(),
+        ..Words::default()
+    };
+    let refused = plan
+        .arm(&dossier, &words, &kim.context, clock::now())
+        .unwrap_err()
+        .to_string();
     assert!(refused.contains("The phrase is not the same"), "{refused}");
     scene.close().await;
 }

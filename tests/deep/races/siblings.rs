@@ -9,10 +9,22 @@ use crate::support::scene::{Scene, Stuck, by_hand, call, intended};
 
 /// One order, two keys: the first was charged and its answer lost, the second never reached the provider.
 async fn double_order(scene: &Scene) -> (Stuck, Stuck) {
-    let lost = ChargeScript { answer: Answer::Lost, ..ChargeScript::default() };
-    let never = ChargeScript { answer: Answer::NeverArrived, ..ChargeScript::default() };
-    let charged = scene.stuck_as([("FIRST-AAAA".to_owned(), "ord_1".to_owned(), lost)].into_iter()).await.remove(0);
-    let other = scene.stuck_as([("OTHER-BBBB".to_owned(), "ord_1".to_owned(), never)].into_iter()).await.remove(0);
+    let lost = ChargeScript {
+        answer: Answer::Lost,
+        ..ChargeScript::default()
+    };
+    let never = ChargeScript {
+        answer: Answer::NeverArrived,
+        ..ChargeScript::default()
+    };
+    let charged = scene
+        .stuck_as([("FIRST-AAAA".to_owned(), "ord_1".to_owned(), lost)].into_iter())
+        .await
+        .remove(0);
+    let other = scene
+        .stuck_as([("OTHER-BBBB".to_owned(), "ord_1".to_owned(), never)].into_iter())
+        .await
+        .remove(0);
     (charged, other)
 }
 
@@ -25,17 +37,30 @@ async fn the_charge_of_the_orders_other_payment_is_never_adopted() {
     // The provider lists the charge by order: it is shown, and decides nothing.
     kim.look_up(&other).await;
     let dossier = kim.read(&other).await;
-    let seen = serde_json::to_value(&dossier.evidence[0]).unwrap().to_string();
+    let seen = serde_json::to_value(&dossier.evidence[0])
+        .unwrap()
+        .to_string();
     let charge = scene.desk().charges("ord_1")[0].id.clone();
     assert!(seen.contains(&charge), "{seen}");
-    let refused = kim.plan(Request::Resume, &other).await.unwrap_err().to_string();
+    let refused = kim
+        .plan(Request::Resume, &other)
+        .await
+        .unwrap_err()
+        .to_string();
     assert!(refused.contains("is for the same order"), "{refused}");
     // Its own record adopts it.
     assert!(is_done(&kim.resume(&charged).await));
-    assert_eq!(scene.payments("ord_1").await, format!("succeeded {charge}, unknown -"));
+    assert_eq!(
+        scene.payments("ord_1").await,
+        format!("succeeded {charge}, unknown -")
+    );
     // And still not the other one, which now has a paid sibling.
     kim.look_up(&other).await;
-    let refused = kim.plan(Request::Resume, &other).await.unwrap_err().to_string();
+    let refused = kim
+        .plan(Request::Resume, &other)
+        .await
+        .unwrap_err()
+        .to_string();
     assert!(refused.contains("is for the same order"), "{refused}");
     assert_eq!(scene.desk().charges("ord_1").len(), 1);
     assert!(scene.asked_by_consoles() >= 3);
@@ -43,7 +68,12 @@ async fn the_charge_of_the_orders_other_payment_is_never_adopted() {
 }
 
 /// Everything an order for the other record has to say, with the charge of the first.
-async fn forged_order(scene: &Scene, kim: &crate::support::scene::Console, other: &Stuck, evidence: &Value) -> Value {
+async fn forged_order(
+    scene: &Scene,
+    kim: &crate::support::scene::Console,
+    other: &Stuck,
+    evidence: &Value,
+) -> Value {
     let dossier = kim.read(other).await;
     let record = &dossier.detail.record;
     json!({
@@ -88,22 +118,41 @@ async fn an_order_sent_straight_to_the_function_does_not_adopt_it_either() {
     let order = intended(&mut raw, order).await;
     let answered = call(&mut raw, "do_adopt", &order).await;
     assert_eq!(answered.outcome, "refused", "{answered:?}");
-    assert!(answered.why.contains("carries this record's provider key, payment id"), "{answered:?}");
+    assert!(
+        answered
+            .why
+            .contains("carries this record's provider key, payment id"),
+        "{answered:?}"
+    );
     // The first payment gets what is its own.
     assert!(is_done(&kim.resume(&charged).await));
     // Now even evidence that lies about whose charge it is does not help: the charge is somebody's.
-    let lies = [(json!(payment), Value::Null), (Value::Null, json!("pay:shop-eu:OTHER-BBBB"))];
+    let lies = [
+        (json!(payment), Value::Null),
+        (Value::Null, json!("pay:shop-eu:OTHER-BBBB")),
+    ];
     for (reference, key) in lies {
-        let evidence = call(&mut raw, "do_evidence", &forged_evidence(&scene, &other, &reference, &key)).await;
+        let evidence = call(
+            &mut raw,
+            "do_evidence",
+            &forged_evidence(&scene, &other, &reference, &key),
+        )
+        .await;
         assert_eq!(evidence.outcome, "done", "{evidence:?}");
         let order = forged_order(&scene, &kim, &other, &evidence.read_back["evidence_id"]).await;
         let order = intended(&mut raw, order).await;
         let answered = call(&mut raw, "do_adopt", &order).await;
         assert_eq!(answered.outcome, "refused", "{answered:?}");
-        assert!(answered.why.contains("already belongs to payment"), "{answered:?}");
+        assert!(
+            answered.why.contains("already belongs to payment"),
+            "{answered:?}"
+        );
     }
     let charge = scene.desk().charges("ord_1")[0].id.clone();
-    assert_eq!(scene.payments("ord_1").await, format!("succeeded {charge}, unknown -"));
+    assert_eq!(
+        scene.payments("ord_1").await,
+        format!("succeeded {charge}, unknown -")
+    );
     scene.close().await;
 }
 
@@ -123,12 +172,22 @@ async fn a_charge_that_only_a_record_remembers_is_somebodys_too() {
         ))
         .await;
     let payment = json!(kim.read(&other).await.detail.record.payment);
-    let evidence = call(&mut raw, "do_evidence", &forged_evidence(&scene, &other, &payment, &Value::Null)).await;
+    let evidence = call(
+        &mut raw,
+        "do_evidence",
+        &forged_evidence(&scene, &other, &payment, &Value::Null),
+    )
+    .await;
     let order = forged_order(&scene, &kim, &other, &evidence.read_back["evidence_id"]).await;
     let order = intended(&mut raw, order).await;
     let answered = call(&mut raw, "do_adopt", &order).await;
     assert_eq!(answered.outcome, "refused", "{answered:?}");
-    assert!(answered.why.contains("is stored with record shop-eu FIRST-AAAA"), "{answered:?}");
+    assert!(
+        answered
+            .why
+            .contains("is stored with record shop-eu FIRST-AAAA"),
+        "{answered:?}"
+    );
     assert_eq!(scene.payments("ord_1").await, "unknown -, unknown -");
     scene.close().await;
 }

@@ -48,7 +48,12 @@ enum Favoured {
     Nobody,
 }
 
-const TURNS: [Favoured; 4] = [Favoured::Kim, Favoured::Lee, Favoured::Recoverer, Favoured::Nobody];
+const TURNS: [Favoured; 4] = [
+    Favoured::Kim,
+    Favoured::Lee,
+    Favoured::Recoverer,
+    Favoured::Nobody,
+];
 
 impl Favoured {
     /// Shows, as one row, that the favoured one is under way with a record.
@@ -63,9 +68,9 @@ impl Favoured {
             Self::Kim => Some(intent("kim")),
             Self::Lee => Some(intent("lee")),
             // At least one more: the first to see it may add its own before the next one looks.
-            Self::Recoverer => {
-                Some(format!("SELECT least(1, count(*) - {look_ups}) FROM provider_calls WHERE key = '{key}'"))
-            }
+            Self::Recoverer => Some(format!(
+                "SELECT least(1, count(*) - {look_ups}) FROM provider_calls WHERE key = '{key}'"
+            )),
             Self::Nobody => None,
         }
     }
@@ -80,47 +85,94 @@ async fn after<T>(scene: &Scene, sign: Option<&String>, work: impl Future<Output
 }
 
 /// Who says of themselves that they finished it.
-fn claims(outcomes: [(&str, &Outcome); 2], recovered: &Recovered, told: Option<Told>) -> Vec<String> {
-    let mut claims: Vec<String> =
-        outcomes.iter().filter(|(_, outcome)| is_done(outcome)).map(|(who, _)| format!("operator:{who}")).collect();
+fn claims(
+    outcomes: [(&str, &Outcome); 2],
+    recovered: &Recovered,
+    told: Option<Told>,
+) -> Vec<String> {
+    let mut claims: Vec<String> = outcomes
+        .iter()
+        .filter(|(_, outcome)| is_done(outcome))
+        .map(|(who, _)| format!("operator:{who}"))
+        .collect();
     if *recovered == Recovered::Finished {
         claims.push("recoverer".to_owned());
     }
-    if told == Some(Told { code: 201, fresh: true }) {
+    if told
+        == Some(Told {
+            code: 201,
+            fresh: true,
+        })
+    {
         claims.push("pod-b".to_owned());
     }
     claims
 }
 
 async fn lost_answers(scene: &Scene, kim: &mut Console, lee: &mut Console) -> Split {
-    let lost = ChargeScript { answer: Answer::Lost, ..ChargeScript::default() };
-    let cast = (0..LOST).map(|nth| (format!("L{nth:03}-ABCD"), format!("ord_l{nth}"), lost.clone()));
+    let lost = ChargeScript {
+        answer: Answer::Lost,
+        ..ChargeScript::default()
+    };
+    let cast = (0..LOST).map(|nth| {
+        (
+            format!("L{nth:03}-ABCD"),
+            format!("ord_l{nth}"),
+            lost.clone(),
+        )
+    });
     let mut split = Split::new();
     for (round, stuck) in scene.stuck_as(cast).await.iter().enumerate() {
         let (one, two) = (kim.ready(stuck).await, lee.ready(stuck).await);
         let turn = TURNS[round % TURNS.len()];
-        let calls = format!("SELECT count(*) FROM provider_calls WHERE key = '{}'", stuck.id.key);
+        let calls = format!(
+            "SELECT count(*) FROM provider_calls WHERE key = '{}'",
+            stuck.id.key
+        );
         let sign = turn.sign(stuck, scene.number(&calls).await);
         let waits = |who: Favoured| sign.as_ref().filter(|_| who != turn);
         let (one, two, recovered, told) = tokio::join!(
             after(scene, waits(Favoured::Kim), kim.act(one)),
             after(scene, waits(Favoured::Lee), lee.act(two)),
-            after(scene, waits(Favoured::Recoverer), scene.service.recover(&stuck.id)),
+            after(
+                scene,
+                waits(Favoured::Recoverer),
+                scene.service.recover(&stuck.id)
+            ),
             after(scene, waits(Favoured::Nobody), scene.told(1, stuck)),
         );
-        let (one, two, recovered) = (&one.outcome, &two.outcome, recovered.expect("the recoverer works"));
-        assert!([one, two].iter().all(|o| is_done(o) || is_no(o)), "round {round}: {one:?}, {two:?}");
+        let (one, two, recovered) = (
+            &one.outcome,
+            &two.outcome,
+            recovered.expect("the recoverer works"),
+        );
+        assert!(
+            [one, two].iter().all(|o| is_done(o) || is_no(o)),
+            "round {round}: {one:?}, {two:?}"
+        );
         let mut claimed = claims([("kim", one), ("lee", two)], &recovered, told);
         // Nobody has to have won: a retry may hold the lease and meet another's fence. Then the client comes again.
         if claimed.is_empty() && !scene.payments(&stuck.order).await.starts_with("succeeded") {
             scene.until_expired(&stuck.id).await;
             claimed = vec!["pod-b".to_owned()];
         }
-        assert_eq!(insist(scene, stuck).await, 201, "the client gets the one answer");
+        assert_eq!(
+            insist(scene, stuck).await,
+            201,
+            "the client gets the one answer"
+        );
         paid_once(scene, stuck).await;
         let won = winner(scene, stuck).await;
-        assert_eq!(claimed, std::slice::from_ref(&won), "round {round}: who says so, and who did");
-        let in_the_log = if won.starts_with("operator:") { won.as_str() } else { "-" };
+        assert_eq!(
+            claimed,
+            std::slice::from_ref(&won),
+            "round {round}: who says so, and who did"
+        );
+        let in_the_log = if won.starts_with("operator:") {
+            won.as_str()
+        } else {
+            "-"
+        };
         assert_eq!(logged(scene, stuck).await, in_the_log, "round {round}");
         *split.entry(won).or_default() += 1;
     }
@@ -135,12 +187,16 @@ async fn handed_back(
     (kim, send): (&mut Console, Armed),
     lee: &mut Console,
 ) -> bool {
-    let hold = lee.armed(Request::Hold, stuck).await.unwrap_or_else(|no| panic!("{no}"));
+    let hold = lee
+        .armed(Request::Hold, stuck)
+        .await
+        .unwrap_or_else(|no| panic!("{no}"));
     // Once the hand back is there, once the hold is on its way, once all together.
     let key = &stuck.id.key;
     let there = format!("SELECT count(*) FROM unstuck.resume_request WHERE key = '{key}'");
-    let holding =
-        format!("SELECT count(*) FROM unstuck.action_log WHERE key = '{key}' AND entry = 'intent' AND action = 'hold'");
+    let holding = format!(
+        "SELECT count(*) FROM unstuck.action_log WHERE key = '{key}' AND entry = 'intent' AND action = 'hold'"
+    );
     let (first, second) = [(None, Some(&there)), (Some(&holding), None), (None, None)][round % 3];
     let third = first.or(second);
     let (sent, held, told) = tokio::join!(
@@ -149,26 +205,46 @@ async fn handed_back(
         after(scene, third, scene.told(1, stuck)),
     );
     for outcome in [&sent.outcome, &held.outcome] {
-        assert!(is_done(outcome) || is_no(outcome), "round {round}: {outcome:?}");
+        assert!(
+            is_done(outcome) || is_no(outcome),
+            "round {round}: {outcome:?}"
+        );
     }
     if is_done(&held.outcome) {
-        let release = lee.armed(Request::Release, stuck).await.unwrap_or_else(|no| panic!("{no}"));
+        let release = lee
+            .armed(Request::Release, stuck)
+            .await
+            .unwrap_or_else(|no| panic!("{no}"));
         let released = lee.act(release).await.outcome;
         assert!(is_done(&released), "{released:?}");
     }
-    let mut fresh = usize::from(told == Some(Told { code: 201, fresh: true }));
+    let mut fresh = usize::from(
+        told == Some(Told {
+            code: 201,
+            fresh: true,
+        }),
+    );
     let answered = async {
         loop {
             match scene.told(1, stuck).await {
-                Some(Told { code: 201, fresh: now }) => break usize::from(now),
+                Some(Told {
+                    code: 201,
+                    fresh: now,
+                }) => break usize::from(now),
                 _ => tokio::time::sleep(Duration::from_millis(50)).await,
             }
         }
     };
-    fresh += tokio::time::timeout(crate::support::PATIENCE, answered).await.expect("a final answer");
+    fresh += tokio::time::timeout(crate::support::PATIENCE, answered)
+        .await
+        .expect("a final answer");
     paid_once(scene, stuck).await;
     let won = winner(scene, stuck).await;
-    assert_eq!(fresh, usize::from(won == "pod-b"), "round {round}: {won} did it");
+    assert_eq!(
+        fresh,
+        usize::from(won == "pod-b"),
+        "round {round}: {won} did it"
+    );
     is_done(&sent.outcome)
 }
 
@@ -181,7 +257,11 @@ async fn hand_backs_ended(scene: &Scene) {
         JOIN unstuck.resume_event v ON v.request = q.id AND v.event <> 'taken' \
         JOIN payment_transitions t ON t.payment_id = q.payment_id AND t.to_status = 'succeeded' \
         WHERE (t.actor = 'recoverer') <> (v.event = 'finished' AND v.detail NOT LIKE 'found it done%')";
-    assert_eq!(scene.number(wrong).await, 0, "a hand back says what the recoverer did");
+    assert_eq!(
+        scene.number(wrong).await,
+        0,
+        "a hand back says what the recoverer did"
+    );
 }
 
 /// The scene, two people who may hand back, and a second operator.
@@ -198,7 +278,9 @@ async fn all_done(scene: &Scene, rounds: usize) {
     every_intent_ended(scene).await;
     let twice = "SELECT count(*) FROM (SELECT 1 FROM payments WHERE status = 'succeeded' GROUP BY order_id HAVING count(*) > 1) x";
     assert_eq!(scene.number(twice).await, 0);
-    let done = scene.number("SELECT count(*) FROM idempotency_keys WHERE status = 'done'").await;
+    let done = scene
+        .number("SELECT count(*) FROM idempotency_keys WHERE status = 'done'")
+        .await;
     assert_eq!(usize::try_from(done), Ok(rounds));
 }
 
@@ -215,7 +297,13 @@ async fn two_consoles_the_recoverer_and_a_retry_on_a_charge_that_was_lost() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_hand_back_a_hold_the_recoverer_and_a_retry_on_what_was_never_charged() {
     let (scene, mut two, mut lee) = Box::pin(opened("never charged")).await;
-    let cast = (0..NEVER).map(|nth| (format!("N{nth:02}-ABCD"), format!("ord_n{nth}"), never_arrived()));
+    let cast = (0..NEVER).map(|nth| {
+        (
+            format!("N{nth:02}-ABCD"),
+            format!("ord_n{nth}"),
+            never_arrived(),
+        )
+    });
     let records = scene.stuck_as(cast).await;
     let (mut split, mut accepted) = (Split::new(), 0);
     for batch in records.chunks(BATCH) {
@@ -224,7 +312,9 @@ async fn a_hand_back_a_hold_the_recoverer_and_a_retry_on_what_was_never_charged(
         }
         let armed = two.approved(&batch.iter().collect::<Vec<_>>()).await;
         for (round, (stuck, send)) in batch.iter().zip(armed).enumerate() {
-            accepted += usize::from(handed_back(&scene, round, stuck, (&mut two.kim, send), &mut lee).await);
+            accepted += usize::from(
+                handed_back(&scene, round, stuck, (&mut two.kim, send), &mut lee).await,
+            );
             *split.entry(winner(&scene, stuck).await).or_default() += 1;
         }
     }

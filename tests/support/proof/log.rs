@@ -10,7 +10,8 @@ use regex::Regex;
 /// `TIME pid=… user=… db=… app=… LEVEL:  text`; further lines of the text begin with a tab.
 static HEAD: LazyLock<Regex> = LazyLock::new(|| {
     let levels = "DEBUG[1-5]?|LOG|INFO|NOTICE|WARNING|ERROR|FATAL|PANIC|DETAIL|HINT|QUERY|CONTEXT|LOCATION|STATEMENT";
-    let pattern = format!(r"^\d{{4}}-\S+ \S+ \S+ pid=(\d+) user=(\S*) db=(\S*) app=(.*?) ({levels}):  (.*)$");
+    let pattern =
+        format!(r"^\d{{4}}-\S+ \S+ \S+ pid=(\d+) user=(\S*) db=(\S*) app=(.*?) ({levels}):  (.*)$");
     Regex::new(&pattern).expect("a pattern")
 });
 
@@ -45,7 +46,10 @@ impl Entry {
     /// The statement this entry shows: one that was sent, or one that an error speaks of.
     pub fn statement(&self) -> Option<&str> {
         match self.level.as_str() {
-            "LOG" => SENT.captures(&self.text).and_then(|sent| sent.get(1)).map(|sent| sent.as_str()),
+            "LOG" => SENT
+                .captures(&self.text)
+                .and_then(|sent| sent.get(1))
+                .map(|sent| sent.as_str()),
             "STATEMENT" => Some(&self.text),
             _ => None,
         }
@@ -61,7 +65,11 @@ pub struct Follower {
 
 impl Follower {
     pub fn new(path: PathBuf) -> Self {
-        Self { path, offset: 0, last: None }
+        Self {
+            path,
+            offset: 0,
+            last: None,
+        }
     }
 
     /// The entries since the last time. A text that went on meanwhile comes again, whole.
@@ -80,9 +88,12 @@ impl Follower {
 
     fn read_on(&mut self, fresh: &mut String) {
         // Gone with its server: what it said until then was read, or nobody can read it.
-        let Ok(mut file) = File::open(&self.path) else { return };
+        let Ok(mut file) = File::open(&self.path) else {
+            return;
+        };
         let mut bytes = Vec::new();
-        file.seek(SeekFrom::Start(self.offset)).expect("a log can be read from anywhere");
+        file.seek(SeekFrom::Start(self.offset))
+            .expect("a log can be read from anywhere");
         file.read_to_end(&mut bytes).expect("the log can be read");
         self.offset += u64::try_from(bytes.len()).expect("a length");
         fresh.push_str(&String::from_utf8_lossy(&bytes));
@@ -121,8 +132,21 @@ fn statements_of_many_lines_are_one_and_executions_are_seen() {
     let mut follower = Follower::new(PathBuf::new());
     let entries = follower.split(&text);
     let said: Vec<_> = entries.iter().filter_map(Entry::statement).collect();
-    assert_eq!(said, ["DELETE\nFROM payments", "SELECT 1", "TRUNCATE payments"]);
-    assert_eq!((entries[0].pid, entries[0].application.as_str(), entries.len()), (7, "unstuck", 5));
-    assert_eq!(follower.split("\tCASCADE\n")[0].text, "TRUNCATE payments\nCASCADE");
+    assert_eq!(
+        said,
+        ["DELETE\nFROM payments", "SELECT 1", "TRUNCATE payments"]
+    );
+    assert_eq!(
+        (
+            entries[0].pid,
+            entries[0].application.as_str(),
+            entries.len()
+        ),
+        (7, "unstuck", 5)
+    );
+    assert_eq!(
+        follower.split("\tCASCADE\n")[0].text,
+        "TRUNCATE payments\nCASCADE"
+    );
     assert_eq!(follower.split(""), Vec::new());
 }

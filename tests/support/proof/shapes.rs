@@ -84,8 +84,9 @@ static LOCKS: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"(?i)\bfor\s+(?:no\s+)?(?:key|share)\b").expect("a pattern"));
 
 /// A name, or a text in quotes, before a parenthesis.
-static CALLED: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"(?i)(?P<alias>\bas\s+)?(?P<name>''|\b[a-z_][a-z_0-9.]*)\s*\(").expect("a pattern"));
+static CALLED: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"(?i)(?P<alias>\bas\s+)?(?P<name>''|\b[a-z_][a-z_0-9.]*)\s*\(").expect("a pattern")
+});
 
 /// What may stand before a parenthesis: functions that only compute or look at rights, and words of SQL.
 const MAY_BE_CALLED: &[&str] = &[
@@ -177,8 +178,10 @@ const MAY_BE_CALLED: &[&str] = &[
 
 /// Texts, quoted names and comments: what stands in them is not SQL.
 static QUOTED: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r#"(?s)--[^\n]*|/\*.*?\*/|'(?:[^']|'')*'|"(?:[^"]|"")*"|\$([a-z_]*)\$.*?\$[a-z_]*\$"#)
-        .expect("a pattern")
+    Regex::new(
+        r#"(?s)--[^\n]*|/\*.*?\*/|'(?:[^']|'')*'|"(?:[^"]|"")*"|\$([a-z_]*)\$.*?\$[a-z_]*\$"#,
+    )
+    .expect("a pattern")
 });
 
 /// The shape of a statement, or why it has none.
@@ -186,7 +189,9 @@ pub fn shape(statement: &str) -> Result<Shape, String> {
     let words: Vec<&str> = statement.split_whitespace().collect();
     let line = words.join(" ");
     match line.as_str() {
-        "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY" => return Ok(Shape::Control(Control::BeginReadOnly)),
+        "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY" => {
+            return Ok(Shape::Control(Control::BeginReadOnly));
+        }
         "BEGIN" => return Ok(Shape::Control(Control::Begin)),
         "COMMIT" | "ROLLBACK" => return Ok(Shape::Control(Control::End)),
         _ => {}
@@ -194,8 +199,14 @@ pub fn shape(statement: &str) -> Result<Shape, String> {
     if OWN_ANYWHERE.contains(&line.as_str()) {
         return Ok(Shape::Anywhere);
     }
-    let ours = OWN_FILES.iter().any(|file| file.split_whitespace().eq(words.iter().copied()));
-    if ours || OWN_READS.contains(&line.as_str()) || ORIGINS.is_match(&line) || TYPES.is_match(&line) {
+    let ours = OWN_FILES
+        .iter()
+        .any(|file| file.split_whitespace().eq(words.iter().copied()));
+    if ours
+        || OWN_READS.contains(&line.as_str())
+        || ORIGINS.is_match(&line)
+        || TYPES.is_match(&line)
+    {
         return Ok(Shape::Read);
     }
     if let Some(verb) = VERBS.find(&QUOTED.replace_all(statement, "''")) {
@@ -218,10 +229,14 @@ pub fn shape(statement: &str) -> Result<Shape, String> {
         return Err("not one SELECT".to_owned());
     }
     let stranger = CALLED.captures_iter(&bare).find(|call| {
-        let name = call["name"].trim_start_matches("pg_catalog.").to_lowercase();
+        let name = call["name"]
+            .trim_start_matches("pg_catalog.")
+            .to_lowercase();
         call.name("alias").is_none() && !MAY_BE_CALLED.contains(&name.as_str())
     });
-    stranger.map_or(Ok(Shape::Read), |call| Err(format!("{} is not on the list", &call["name"])))
+    stranger.map_or(Ok(Shape::Read), |call| {
+        Err(format!("{} is not on the list", &call["name"]))
+    })
 }
 
 #[test]
@@ -244,7 +259,10 @@ fn only_reads_and_guarded_calls_have_a_shape() {
     ] {
         assert!(shape(wrong).is_err(), "{wrong}: {:?}", shape(wrong));
     }
-    assert_eq!(shape("SELECT id, 'DELETE' AS word FROM payments ORDER BY id LIMIT 1"), Ok(Shape::Read));
+    assert_eq!(
+        shape("SELECT id, 'DELETE' AS word FROM payments ORDER BY id LIMIT 1"),
+        Ok(Shape::Read)
+    );
     let adopt = "SELECT d.outcome, d.why, d.log_id, d.version, d.read_back\nFROM unstuck.do_adopt($1::jsonb) AS d";
     assert_eq!(shape(adopt), Ok(Shape::Call("do_adopt".to_owned())));
     assert_eq!(shape("COMMIT"), Ok(Shape::Control(Control::End)));

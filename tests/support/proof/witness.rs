@@ -89,10 +89,18 @@ pub async fn seen(admin: &mut PgConnection, application: &str) -> Seen {
             order.push(xid.clone());
         }
         let transaction = transactions.entry(xid).or_default();
-        transaction.changes.insert((row.get("action"), row.get("tab")));
+        transaction
+            .changes
+            .insert((row.get("action"), row.get("tab")));
         if let Some(id) = row.get::<Option<i64>, _>("log_id") {
             let (entry, word) = (row.get("entry"), row.get("word"));
-            transaction.logged.push(Logged { id, entry, word, result: row.get("result"), intent: row.get("intent") });
+            transaction.logged.push(Logged {
+                id,
+                entry,
+                word,
+                result: row.get("result"),
+                intent: row.get("intent"),
+            });
         }
     }
     judge(order.iter().filter_map(|xid| transactions.get(xid)))
@@ -108,7 +116,11 @@ fn judge<'t>(transactions: impl Iterator<Item = &'t Transaction>) -> Seen {
     };
     for transaction in transactions.filter(|one| !loads_a_report(one)) {
         let [logged] = transaction.logged.as_slice() else {
-            let why = format!("{} log rows for {:?}", transaction.logged.len(), transaction.changes);
+            let why = format!(
+                "{} log rows for {:?}",
+                transaction.logged.len(),
+                transaction.changes
+            );
             seen.broken.push(why);
             continue;
         };
@@ -119,13 +131,25 @@ fn judge<'t>(transactions: impl Iterator<Item = &'t Transaction>) -> Seen {
         }
         // Anybody may close what somebody else, in whatever program, left open: it changes nothing.
         let closes = logged.result.as_deref() == Some("not done") && logged.intent.is_some();
-        if logged.entry == "outcome" && !closes && !logged.intent.is_some_and(|intent| intents.contains(&intent)) {
-            seen.broken.push(format!("{name}: its intent {:?} was not written before", logged.intent));
+        if logged.entry == "outcome"
+            && !closes
+            && !logged
+                .intent
+                .is_some_and(|intent| intents.contains(&intent))
+        {
+            seen.broken.push(format!(
+                "{name}: its intent {:?} was not written before",
+                logged.intent
+            ));
         }
         if !allowed(logged).contains(&transaction.changes) {
-            seen.broken.push(format!("{name}: {:?}", transaction.changes));
+            seen.broken
+                .push(format!("{name}: {:?}", transaction.changes));
         }
-        *seen.transactions.entry(name.trim_end().to_owned()).or_default() += 1;
+        *seen
+            .transactions
+            .entry(name.trim_end().to_owned())
+            .or_default() += 1;
     }
     seen
 }
@@ -158,16 +182,30 @@ fn allowed(logged: &Logged) -> Vec<BTreeSet<(String, String)>> {
         // Asking, answering and handing back touch nothing of the service's.
         ("outcome", "hand_back") if done => vec![approved(&["INSERT unstuck.resume_request"])],
         ("outcome", "ask") if done => vec![set(&["INSERT unstuck.approval_request"])],
-        ("outcome", "approve" | "refuse") if done => vec![set(&["INSERT unstuck.approval_decision"])],
-        ("outcome", "withdraw") if done => {
-            vec![set(&["INSERT unstuck.approval_decision"]), set(&["INSERT unstuck.resume_event"])]
+        ("outcome", "approve" | "refuse") if done => {
+            vec![set(&["INSERT unstuck.approval_decision"])]
         }
-        ("outcome", "hold") if done => vec![set(&["UPDATE public.idempotency_keys", "INSERT public.payment_attempts"])],
+        ("outcome", "withdraw") if done => {
+            vec![
+                set(&["INSERT unstuck.approval_decision"]),
+                set(&["INSERT unstuck.resume_event"]),
+            ]
+        }
+        ("outcome", "hold") if done => vec![set(&[
+            "UPDATE public.idempotency_keys",
+            "INSERT public.payment_attempts",
+        ])],
         ("outcome", "release") if done => {
-            vec![set(&["UPDATE public.idempotency_keys", "UPDATE public.payment_attempts"])]
+            vec![set(&[
+                "UPDATE public.idempotency_keys",
+                "UPDATE public.payment_attempts",
+            ])]
         }
         ("outcome", "note" | "hand_over") if done => vec![set(&["INSERT unstuck.note"])],
-        ("outcome", "dispute") if done => vec![set(&["INSERT unstuck.evidence_dispute", "INSERT unstuck.note"])],
+        ("outcome", "dispute") if done => vec![set(&[
+            "INSERT unstuck.evidence_dispute",
+            "INSERT unstuck.note",
+        ])],
         ("intent" | "outcome" | "event", _) => vec![append],
         _ => Vec::new(),
     }
@@ -177,13 +215,22 @@ fn allowed(logged: &Logged) -> Vec<BTreeSet<(String, String)>> {
 pub fn look(options: &sqlx::postgres::PgConnectOptions) {
     let options = options.clone();
     let looking = std::thread::spawn(move || {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()
+            .expect("a runtime");
         runtime.block_on(async {
             // A test that took its server away has nothing to show.
             let mut admin = options.connect().await.ok()?;
             Some(seen(&mut admin, store::options::APPLICATION).await.broken)
         })
     });
-    let broken = looking.join().expect("the look at the triggers").unwrap_or_default();
-    assert!(broken.is_empty(), "the console changed what it may not: {broken:#?}");
+    let broken = looking
+        .join()
+        .expect("the look at the triggers")
+        .unwrap_or_default();
+    assert!(
+        broken.is_empty(),
+        "the console changed what it may not: {broken:#?}"
+    );
 }

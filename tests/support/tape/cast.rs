@@ -8,7 +8,10 @@ use super::Camera;
 
 /// Cuts what was written to a terminal by the camera.
 pub fn film(size: (u16, u16), written: &[(Instant, Vec<u8>)], cuts: &[(Instant, Camera)]) -> Film {
-    let mut film = Film { size, ..Film::default() };
+    let mut film = Film {
+        size,
+        ..Film::default()
+    };
     // A piece may end inside a character: its bytes wait for the rest.
     let mut open: Vec<u8> = Vec::new();
     for (at, bytes) in written {
@@ -18,9 +21,11 @@ pub fn film(size: (u16, u16), written: &[(Instant, Vec<u8>)], cuts: &[(Instant, 
             Err(error) => error.valid_up_to(),
         };
         let rest = open.split_off(whole);
-        let text = String::from_utf8(std::mem::replace(&mut open, rest)).expect("it was looked at just now");
+        let text = String::from_utf8(std::mem::replace(&mut open, rest))
+            .expect("it was looked at just now");
         if !text.is_empty() {
-            film.pieces.push((shown_before(*at, cuts), Piece::Output(text)));
+            film.pieces
+                .push((shown_before(*at, cuts), Piece::Output(text)));
         }
     }
     film
@@ -38,6 +43,11 @@ pub fn written(film: &Film) -> String {
 /// How much film was shown before this moment.
 fn shown_before(at: Instant, cuts: &[(Instant, Camera)]) -> Duration {
     let ends = cuts.iter().skip(1).map(|(end, _)| *end).chain([at]);
-    let shown = cuts.iter().zip(ends).filter(|((_, camera), _)| *camera == Camera::Show);
-    shown.map(|((from, _), to)| to.min(at).saturating_duration_since(*from)).sum()
+    let shown = cuts
+        .iter()
+        .zip(ends)
+        .filter(|((_, camera), _)| *camera == Camera::Show);
+    shown
+        .map(|((from, _), to)| to.min(at).saturating_duration_since(*from))
+        .sum()
 }

@@ -62,9 +62,13 @@ pub fn play(name: &str, tape: &Tape, launch: Launch, pace: Pace) -> Result<Playe
         played: Played::default(),
     };
     // A shell that has not shown its prompt yet would echo the first keys twice.
-    player.wait(On::Line, None, None).map_err(|why| format!("{name}: the shell did not start: {why}"))?;
+    player
+        .wait(On::Line, None, None)
+        .map_err(|why| format!("{name}: the shell did not start: {why}"))?;
     for step in &tape.steps {
-        player.step(step).map_err(|why| format!("{name}:{}: {why}", step.line))?;
+        player
+            .step(step)
+            .map_err(|why| format!("{name}:{}: {why}", step.line))?;
     }
     player.pty.wait_quiet(Duration::from_millis(150));
     player.played.last = player.pty.screen();
@@ -106,7 +110,9 @@ fn unplayable(command: &Command) -> Option<String> {
 fn on_path(program: &str) -> bool {
     let path = env::var_os("PATH").unwrap_or_default();
     let ours = binary().parent().map(Path::to_owned);
-    ours.into_iter().chain(env::split_paths(&path)).any(|folder| folder.join(program).is_file())
+    ours.into_iter()
+        .chain(env::split_paths(&path))
+        .any(|folder| folder.join(program).is_file())
 }
 
 struct Player {
@@ -124,7 +130,11 @@ struct Player {
 impl Player {
     fn step(&mut self, step: &Step) -> Result<(), String> {
         match &step.command {
-            Command::Output(_) | Command::Require(_) | Command::Env { .. } | Command::Source(_) | Command::Scroll => {}
+            Command::Output(_)
+            | Command::Require(_)
+            | Command::Env { .. }
+            | Command::Source(_)
+            | Command::Scroll => {}
             Command::Camera(camera) => self.cuts.push((now(), *camera)),
             Command::Screenshot(path) => {
                 self.pty.wait_quiet(Duration::from_millis(150));
@@ -146,7 +156,11 @@ impl Player {
                     self.press(*key, *speed);
                 }
             }
-            Command::Wait { on, timeout, pattern } => {
+            Command::Wait {
+                on,
+                timeout,
+                pattern,
+            } => {
                 let screen = self.wait(*on, *timeout, pattern.as_ref())?;
                 self.played.waits.push((step.line, screen));
             }
@@ -175,7 +189,12 @@ impl Player {
     }
 
     /// Waits; gives the screen on which it came true.
-    fn wait(&mut self, on: On, timeout: Option<Duration>, pattern: Option<&Regex>) -> Result<String, String> {
+    fn wait(
+        &mut self,
+        on: On,
+        timeout: Option<Duration>,
+        pattern: Option<&Regex>,
+    ) -> Result<String, String> {
         let pattern = pattern.unwrap_or(&self.pattern).clone();
         let looked_at = |view: &View| match on {
             On::Line => view.row(view.cursor.0),
@@ -183,7 +202,9 @@ impl Player {
         };
         let timeout = timeout.unwrap_or(self.timeout).max(PATIENCE);
         self.pty
-            .wait_until(timeout, |view| pattern.is_match(&looked_at(view)).then_some(()))
+            .wait_until(timeout, |view| {
+                pattern.is_match(&looked_at(view)).then_some(())
+            })
             .map_err(|why| format!("Wait+{on:?} /{pattern}/: {why}"))?;
         // Right after a match a frame may be half drawn, on a busy machine for longer.
         self.pty.wait_quiet(Duration::from_millis(250));

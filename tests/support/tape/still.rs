@@ -46,35 +46,60 @@ pub fn png(view: &View) -> Vec<u8> {
 /// With `UNSTUCK_FILM`, a screen that a test has reached becomes a picture in docs.
 pub fn keep(name: &str, view: &View) {
     if std::env::var_os("UNSTUCK_FILM").is_some() {
-        std::fs::write(format!("{}/docs/{name}.png", env!("CARGO_MANIFEST_DIR")), png(view)).expect("a picture");
+        std::fs::write(
+            format!("{}/docs/{name}.png", env!("CARGO_MANIFEST_DIR")),
+            png(view),
+        )
+        .expect("a picture");
     }
 }
 
 /// Draws screens of one size as one moving PNG that begins again at its end; browsers play it.
 pub fn moving(views: &[&View]) -> Vec<u8> {
-    encoded(&views.iter().map(|view| drawn(view)).collect::<Vec<Picture>>())
+    encoded(
+        &views
+            .iter()
+            .map(|view| drawn(view))
+            .collect::<Vec<Picture>>(),
+    )
 }
 
 fn drawn(view: &View) -> Picture {
-    let font = FontRef::try_from_slice(epaint_default_fonts::HACK_REGULAR).expect("the font is a font");
+    let font =
+        FontRef::try_from_slice(epaint_default_fonts::HACK_REGULAR).expect("the font is a font");
     let scaled = font.as_scaled(PxScale::from(LETTER));
-    let cell = (whole(scaled.h_advance(font.glyph_id('M'))), whole(scaled.height()));
+    let cell = (
+        whole(scaled.h_advance(font.glyph_id('M'))),
+        whole(scaled.height()),
+    );
     let columns = view.rows.iter().map(Vec::len).max().unwrap_or(0);
-    let size = (columns * cell.0 + 2 * MARGIN, view.rows.len() * cell.1 + 2 * MARGIN);
-    let mut picture = Picture { size, pixels: vec![PAPER; size.0 * size.1] };
+    let size = (
+        columns * cell.0 + 2 * MARGIN,
+        view.rows.len() * cell.1 + 2 * MARGIN,
+    );
+    let mut picture = Picture {
+        size,
+        pixels: vec![PAPER; size.0 * size.1],
+    };
     for (row, glyphs) in view.rows.iter().enumerate() {
         for (column, glyph) in glyphs.iter().enumerate() {
             let at = (MARGIN + column * cell.0, MARGIN + row * cell.1);
             let (ink, paper) = colours(glyph);
             picture.fill(at, cell, paper);
-            let Some(letter) = glyph.text.chars().next().filter(|c| !c.is_whitespace()) else { continue };
+            let Some(letter) = glyph.text.chars().next().filter(|c| !c.is_whitespace()) else {
+                continue;
+            };
             if let dots @ 0x2801..=0x28ff = u32::from(letter) {
                 picture.dots(at, cell, dots & 0xff, ink);
                 continue;
             }
             let letter = in_font(letter);
-            let placed = font.glyph_id(letter).with_scale_and_position(LETTER, point(0.0, scaled.ascent()));
-            let Some(outline) = font.outline_glyph(placed) else { continue };
+            let placed = font
+                .glyph_id(letter)
+                .with_scale_and_position(LETTER, point(0.0, scaled.ascent()));
+            let Some(outline) = font.outline_glyph(placed) else {
+                continue;
+            };
             let bounds = outline.px_bounds();
             let (left, top) = (exact(at.0) + bounds.min.x, exact(at.1) + bounds.min.y);
             let place = |from: f32, step: u32| whole(from) + usize::try_from(step).unwrap_or(0);
@@ -92,12 +117,16 @@ fn encoded(pictures: &[Picture]) -> Vec<u8> {
     encoder.set_color(png::ColorType::Rgb);
     encoder.set_compression(png::Compression::High);
     if pictures.len() > 1 {
-        encoder.set_animated(number(pictures.len()), 0).expect("some pictures");
+        encoder
+            .set_animated(number(pictures.len()), 0)
+            .expect("some pictures");
         encoder.set_frame_delay(SHOWN, 1).expect("a moving picture");
     }
     let mut writer = encoder.write_header().expect("a header");
     for picture in pictures {
-        writer.write_image_data(picture.pixels.as_flattened()).expect("as many pixels as the header says");
+        writer
+            .write_image_data(picture.pixels.as_flattened())
+            .expect("as many pixels as the header says");
     }
     writer.finish().expect("an end");
     bytes
@@ -113,7 +142,16 @@ fn in_font(letter: char) -> char {
 }
 
 /// The places of the dots of a chart's letter, column and row, in the order of its bits.
-const DOTS: [(usize, usize); 8] = [(0, 0), (0, 1), (0, 2), (1, 0), (1, 1), (1, 2), (0, 3), (1, 3)];
+const DOTS: [(usize, usize); 8] = [
+    (0, 0),
+    (0, 1),
+    (0, 2),
+    (1, 0),
+    (1, 1),
+    (1, 2),
+    (0, 3),
+    (1, 3),
+];
 
 struct Picture {
     size: (usize, usize),
@@ -132,7 +170,11 @@ impl Picture {
         let (wide, high) = (cell.0 / 2, cell.1 / 4);
         for (bit, (column, row)) in DOTS.into_iter().enumerate() {
             if dots >> bit & 1 == 1 {
-                self.fill((at.0 + column * wide, at.1 + row * high), (wide - 1, high - 1), ink);
+                self.fill(
+                    (at.0 + column * wide, at.1 + row * high),
+                    (wide - 1, high - 1),
+                    ink,
+                );
             }
         }
     }
@@ -143,7 +185,8 @@ impl Picture {
             return;
         }
         for (old, new) in self.pixels[y * self.size.0 + x].iter_mut().zip(ink) {
-            let mixed = f32::from(*old) + (f32::from(new) - f32::from(*old)) * cover.clamp(0.0, 1.0);
+            let mixed =
+                f32::from(*old) + (f32::from(new) - f32::from(*old)) * cover.clamp(0.0, 1.0);
             *old = u8::try_from(whole(mixed)).unwrap_or(u8::MAX);
         }
     }
@@ -167,7 +210,10 @@ fn exact(pixels: usize) -> f32 {
 
 /// Ink and paper of a cell.
 fn colours(glyph: &Glyph) -> (Rgb, Rgb) {
-    let (ink, paper) = glyph.look.split_once(" on ").unwrap_or((&glyph.look, "default"));
+    let (ink, paper) = glyph
+        .look
+        .split_once(" on ")
+        .unwrap_or((&glyph.look, "default"));
     let has = |word: &str| glyph.look.split(' ').any(|w| w == word);
     let mut ink = colour(ink).unwrap_or(INK);
     let paper = colour(paper).unwrap_or(PAPER);
@@ -179,7 +225,11 @@ fn colours(glyph: &Glyph) -> (Rgb, Rgb) {
     if has("bold") && ink == INK {
         ink = [0xff, 0xff, 0xff];
     }
-    if has("reverse") { (paper, ink) } else { (ink, paper) }
+    if has("reverse") {
+        (paper, ink)
+    } else {
+        (ink, paper)
+    }
 }
 
 /// A colour by the first words of a look; none for the terminal's own.
@@ -193,7 +243,10 @@ fn colour(look: &str) -> Option<Rgb> {
     if word == "indexed" {
         return indexed(words.next()?.parse().ok()?);
     }
-    COLOURS.iter().find(|(name, _)| *name == word).map(|(_, rgb)| *rgb)
+    COLOURS
+        .iter()
+        .find(|(name, _)| *name == word)
+        .map(|(_, rgb)| *rgb)
 }
 
 /// A colour of the table of 256: the sixteen, a cube of 6 x 6 x 6, and 24 greys.

@@ -52,8 +52,13 @@ impl Form {
     }
 
     pub fn field(&mut self, name: FieldName) -> &mut Field {
-        let is_long = matches!(name, FieldName::Reason | FieldName::Remark | FieldName::Phrase);
-        self.typed.entry(name).or_insert_with(|| Field::new(if is_long { LONG } else { SHORT }))
+        let is_long = matches!(
+            name,
+            FieldName::Reason | FieldName::Remark | FieldName::Phrase
+        );
+        self.typed
+            .entry(name)
+            .or_insert_with(|| Field::new(if is_long { LONG } else { SHORT }))
     }
 
     pub fn set(&mut self, name: FieldName, text: &str) {
@@ -66,13 +71,21 @@ impl Form {
 
     /// The text of a field with its cursor.
     pub fn shown(&self, name: FieldName) -> String {
-        self.typed.get(&name).map_or_else(|| Field::default().shown(), Field::shown)
+        self.typed
+            .get(&name)
+            .map_or_else(|| Field::default().shown(), Field::shown)
     }
 
     /// A field that is not on the form says nothing, whatever it holds.
     pub fn words(&self) -> Words {
         let is_asked = |name| self.asked.iter().any(|(asked, _)| *asked == name);
-        let text = |name| if is_asked(name) { self.text(name).to_owned() } else { String::new() };
+        let text = |name| {
+            if is_asked(name) {
+                self.text(name).to_owned()
+            } else {
+                String::new()
+            }
+        };
         Words {
             reason: text(FieldName::Reason) + &text(FieldName::Remark),
             ticket: text(FieldName::Ticket),
@@ -96,7 +109,10 @@ impl Form {
     pub fn is_accepted(&mut self, verdict: Result<(), Refused>, context: &Context) -> bool {
         let is_wrong = |(name, _): &Asked| match name {
             FieldName::Reason => letters(self.text(*name)) < context.policy.reason_min,
-            FieldName::Ticket | FieldName::Incident => !context.policy.ticket_pattern.accepts(self.text(*name).trim()),
+            FieldName::Ticket | FieldName::Incident => !context
+                .policy
+                .ticket_pattern
+                .accepts(self.text(*name).trim()),
             FieldName::Owner | FieldName::Remark | FieldName::Phrase => false,
         };
         self.at = self.asked.iter().position(is_wrong).unwrap_or(self.at);
@@ -108,17 +124,36 @@ impl Form {
         let mut lines = Vec::new();
         for (place, (name, says)) in self.asked.iter().enumerate() {
             let text = self.text(*name);
-            let (mark, shown) = if place == self.at { ("> ", self.shown(*name)) } else { ("  ", format!("{text:<1}")) };
-            lines.extend([Line::new(Role::Heading, *says), Line::new(Role::Key, mark).and(Role::Field, shown)]);
+            let (mark, shown) = if place == self.at {
+                ("> ", self.shown(*name))
+            } else {
+                ("  ", format!("{text:<1}"))
+            };
+            lines.extend([
+                Line::new(Role::Heading, *says),
+                Line::new(Role::Key, mark).and(Role::Field, shown),
+            ]);
             if *name == FieldName::Reason {
-                let (letters, least, count) = (letters(text), context.policy.reason_min, text.chars().count());
-                lines.push(Line::new(Role::Dim, format!("   {letters} of at least {least} letters; {count}/{LONG}")));
+                let (letters, least, count) = (
+                    letters(text),
+                    context.policy.reason_min,
+                    text.chars().count(),
+                );
+                lines.push(Line::new(
+                    Role::Dim,
+                    format!("   {letters} of at least {least} letters; {count}/{LONG}"),
+                ));
             }
         }
         lines.push(Line::empty());
-        lines.extend(self.trouble.iter().map(|trouble| Line::new(Role::Caution, format!(" ! {trouble}"))));
+        lines.extend(
+            self.trouble
+                .iter()
+                .map(|trouble| Line::new(Role::Caution, format!(" ! {trouble}"))),
+        );
         let Context { operator, role, .. } = context;
-        let who = format!("You: {operator} (database role {role}). This text stays in the log for ever.");
+        let who =
+            format!("You: {operator} (database role {role}). This text stays in the log for ever.");
         lines.push(Line::new(Role::Dim, who));
         lines
     }

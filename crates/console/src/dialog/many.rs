@@ -12,7 +12,9 @@ use crate::out::{MarkChange, Open, Out, Start};
 use crate::world::World;
 use guard::action::Change;
 use guard::log::Outcome;
-use guard::plan::{Baseline, BulkArmed, BulkPlan, BulkRequest, LeftOut, Marked, Plan, Progress, Refused};
+use guard::plan::{
+    Baseline, BulkArmed, BulkPlan, BulkRequest, LeftOut, Marked, Plan, Progress, Refused,
+};
 use guard::record_facts::RecordFacts;
 use payments::ids::{RecordId, Target};
 use payments::money::Money;
@@ -53,7 +55,16 @@ pub struct Entry {
 
 impl Many {
     pub fn new(request: BulkRequest, targets: Vec<Target>) -> Self {
-        Self { request, targets, read: vec![], plan: None, armed: None, entries: vec![], left_out: vec![], turn: None }
+        Self {
+            request,
+            targets,
+            read: vec![],
+            plan: None,
+            armed: None,
+            entries: vec![],
+            left_out: vec![],
+            turn: None,
+        }
     }
 
     pub(super) fn plans(&self) -> &[Plan] {
@@ -70,10 +81,20 @@ impl Many {
     }
 
     /// Takes the keys that differ for many records; `None` for all others.
-    pub(super) fn on_command(&mut self, steps: &mut Steps, world: &World, command: Command, now: Now) -> Option<Out> {
+    pub(super) fn on_command(
+        &mut self,
+        steps: &mut Steps,
+        world: &World,
+        command: Command,
+        now: Now,
+    ) -> Option<Out> {
         Some(match (command, &steps.phase) {
-            (Command::Row(RowCommand::Back), _) if steps.is_over() => Out::from(Effect::PollNow).closing(),
-            (Command::Row(RowCommand::Back), _) if self.armed.is_some() && steps.wish == Wish::GoOn => {
+            (Command::Row(RowCommand::Back), _) if steps.is_over() => {
+                Out::from(Effect::PollNow).closing()
+            }
+            (Command::Row(RowCommand::Back), _)
+                if self.armed.is_some() && steps.wish == Wish::GoOn =>
+            {
                 steps.wish = Wish::Stop;
                 if steps.phase == Phase::Checking {
                     steps.phase = Phase::Pausing;
@@ -88,38 +109,69 @@ impl Many {
                 };
                 Open::PlanMany(self.request, targets, Start::Confirmed).into()
             }
-            (Command::Guard(GuardCommand::TakeBack | GuardCommand::BreakGlass), _) => {
-                Out::info("That is for one record's plan: close this, open the record, then a.", now)
-            }
+            (Command::Guard(GuardCommand::TakeBack | GuardCommand::BreakGlass), _) => Out::info(
+                "That is for one record's plan: close this, open the record, then a.",
+                now,
+            ),
             _ => return None,
         })
     }
 
     /// One record was read: the next one is, or the plan is drawn up.
-    pub(super) fn prepared(&mut self, steps: &mut Steps, world: &World, read: Facts, now: Now) -> Out {
-        self.read.extend(self.targets.get(self.read.len()).map(|target| Marked { target: target.clone(), read }));
+    pub(super) fn prepared(
+        &mut self,
+        steps: &mut Steps,
+        world: &World,
+        read: Facts,
+        now: Now,
+    ) -> Out {
+        self.read
+            .extend(self.targets.get(self.read.len()).map(|target| Marked {
+                target: target.clone(),
+                read,
+            }));
         if let Some(next) = self.targets.get(self.read.len()) {
             return Effect::Prepare(steps.run.advance(), next.id.clone()).into();
         }
-        let plan = BulkPlan::draw(self.request, std::mem::take(&mut self.read), &world.setup.context, now);
+        let plan = BulkPlan::draw(
+            self.request,
+            std::mem::take(&mut self.read),
+            &world.setup.context,
+            now,
+        );
         self.entries = plan.plans().iter().map(entry).collect();
         self.left_out = plan.left_out().to_vec();
         self.plan = Some(plan);
         steps.go(Phase::Plan);
         let goes_on = steps.start == Start::AtOnce && !self.entries.is_empty();
-        if goes_on { self.begin(steps, world, now) } else { Out::none() }
+        if goes_on {
+            self.begin(steps, world, now)
+        } else {
+            Out::none()
+        }
     }
 
     /// Goes on from a step that was answered.
     pub(super) fn next(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
         let context = &world.setup.context;
-        let Some(plan) = self.plan.as_ref().filter(|_| !self.entries.is_empty()) else { return Open::Nothing.into() };
+        let Some(plan) = self.plan.as_ref().filter(|_| !self.entries.is_empty()) else {
+            return Open::Nothing.into();
+        };
         match (&steps.phase, self.request) {
             (Phase::Plan, BulkRequest::Adopt) => {
-                steps.ask(&[(FieldName::Reason, "Reason for all of them (what you saw, not what you do):"), TICKET]);
+                steps.ask(&[
+                    (
+                        FieldName::Reason,
+                        "Reason for all of them (what you saw, not what you do):",
+                    ),
+                    TICKET,
+                ]);
             }
             (Phase::Reason, _) => {
-                if steps.form.is_accepted(plan.accepts_reason(&steps.form.words(), context), context) {
+                if steps
+                    .form
+                    .is_accepted(plan.accepts_reason(&steps.form.words(), context), context)
+                {
                     steps.go(Phase::Phrase);
                 }
             }
@@ -129,23 +181,34 @@ impl Many {
     }
 
     fn begin(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
-        let rules = world.snapshot().map(|snapshot| Baseline::from_rules(&snapshot.rules)).unwrap_or_default();
+        let rules = world
+            .snapshot()
+            .map(|snapshot| Baseline::from_rules(&snapshot.rules))
+            .unwrap_or_default();
         let started = match (world.why_not(steps.request, now), self.plan.take()) {
             (Some(why), _) => Err(Refused::new(why, "Nothing was sent.")),
             (None, Some(plan)) => plan.start(&steps.form.words(), &world.setup.context, rules, now),
             (None, None) => Err(plan_again("There is no plan.")),
         };
-        steps.go(started.as_ref().map_or_else(|refused| Phase::Refused(refused.clone()), |_| Phase::Pausing));
+        steps.go(started.as_ref().map_or_else(
+            |refused| Phase::Refused(refused.clone()),
+            |_| Phase::Pausing,
+        ));
         self.armed = started.ok();
         self.tick(steps, world, now)
     }
 
     /// Goes on when it is time to: reads the next record again, or ends the run.
     pub(super) fn tick(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
-        let (Phase::Pausing, Some(armed)) = (&steps.phase, &mut self.armed) else { return Out::none() };
+        let (Phase::Pausing, Some(armed)) = (&steps.phase, &mut self.armed) else {
+            return Out::none();
+        };
         let stopped = (steps.wish != Wish::GoOn).then(|| "You stopped it.".to_owned());
         if let Some(why) = stopped.or_else(|| world.why_not(steps.request, now)) {
-            armed.stop(Refused::new(why, "Nothing was sent for the rest; marks stay."));
+            armed.stop(Refused::new(
+                why,
+                "Nothing was sent for the rest; marks stay.",
+            ));
         }
         match armed.progress() {
             Progress::Next(id) if Some(now.0) >= self.turn => {
@@ -161,14 +224,25 @@ impl Many {
     }
 
     /// The next record was read again: it is armed and sent, or refused.
-    pub(super) fn checked(&mut self, steps: &mut Steps, world: &World, facts: Facts, now: Now) -> Out {
+    pub(super) fn checked(
+        &mut self,
+        steps: &mut Steps,
+        world: &World,
+        facts: Facts,
+        now: Now,
+    ) -> Out {
         steps.phase = Phase::Pausing;
         // A poll may have stopped the run while the record was read.
-        if let Some(armed) = self.armed.as_mut().filter(|armed| matches!(armed.progress(), Progress::Next(_))) {
+        if let Some(armed) = self
+            .armed
+            .as_mut()
+            .filter(|armed| matches!(armed.progress(), Progress::Next(_)))
+        {
             let facts = facts.inspect_err(|why| armed.stop(why.clone()));
             match facts.and_then(|facts| armed.arm_next(&facts, &world.setup.context, now)) {
                 Ok(change) => {
-                    (steps.phase, self.turn) = (Phase::Acting, now.0.checked_add_signed(self.request.pace()));
+                    (steps.phase, self.turn) =
+                        (Phase::Acting, now.0.checked_add_signed(self.request.pace()));
                     return Effect::Act(steps.run, Box::new(change)).into();
                 }
                 Err(why) => self.end_current(Err(why)),
@@ -183,14 +257,24 @@ impl Many {
         }
     }
 
-    pub(super) fn acted(&mut self, steps: &mut Steps, world: &World, acted: Acted, now: Now) -> Out {
-        let Some(armed) = &mut self.armed else { return Out::none() };
+    pub(super) fn acted(
+        &mut self,
+        steps: &mut Steps,
+        world: &World,
+        acted: Acted,
+        now: Now,
+    ) -> Out {
+        let Some(armed) = &mut self.armed else {
+            return Out::none();
+        };
         let after = acted.after.as_ref().ok().and_then(Option::as_ref);
         let read_back = armed.ended(&acted.outcome, after, acted.evidence.as_ref());
         let finished = Finished::new(acted, read_back);
         let mut out = Out::none().and(finished.ask_log(steps.run));
         if self.request == BulkRequest::Adopt && matches!(finished.outcome, Outcome::Done { .. }) {
-            out.mark = self.current().map(|entry| MarkChange::Remove(entry.id.clone()));
+            out.mark = self
+                .current()
+                .map(|entry| MarkChange::Remove(entry.id.clone()));
             out.effects.push(Effect::PollNow);
         }
         self.end_current(Ok(finished));
@@ -200,7 +284,9 @@ impl Many {
 
     /// A rule that breaks stops the run; rules that were read again let it go on after the canary.
     pub(super) fn on_poll(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
-        if let (Some(armed), Some(snapshot), false) = (&mut self.armed, world.snapshot(), steps.is_over()) {
+        if let (Some(armed), Some(snapshot), false) =
+            (&mut self.armed, world.snapshot(), steps.is_over())
+        {
             armed.see_rules(&snapshot.rules, snapshot.db_now);
         }
         self.tick(steps, world, now)
@@ -211,7 +297,18 @@ fn entry(plan: &Plan) -> Entry {
     let record = plan.record();
     let asked = match plan.change() {
         Change::Adopt { provider_ref, .. } => format!("adopt {provider_ref}"),
-        _ => format!("ask {}", record.provider.as_ref().map_or("the provider", |name| name.as_str())),
+        _ => format!(
+            "ask {}",
+            record
+                .provider
+                .as_ref()
+                .map_or("the provider", |name| name.as_str())
+        ),
     };
-    Entry { id: record.id.clone(), money: record.money.clone(), asked, end: None }
+    Entry {
+        id: record.id.clone(),
+        money: record.money.clone(),
+        asked,
+        end: None,
+    }
 }

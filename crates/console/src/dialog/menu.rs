@@ -29,7 +29,12 @@ pub struct Menu {
 
 impl Menu {
     fn requests(&self, world: &World) -> Vec<Request> {
-        let was_handed_back = |id| world.records.get(id).is_some_and(|facts| !facts.resumes.is_empty());
+        let was_handed_back = |id| {
+            world
+                .records
+                .get(id)
+                .is_some_and(|facts| !facts.resumes.is_empty())
+        };
         let is_listed = |request: &Request| match &self.id {
             Some(id) => *request != Request::Withdraw || was_handed_back(id),
             None => BulkRequest::from_request(*request).is_some(),
@@ -48,10 +53,16 @@ impl Menu {
                 self.on_command(world, Command::Ask(*request))
             }
             (Command::Ask(request), Some(id)) => Open::Plan(request, id, Start::Confirmed).into(),
-            (Command::Ask(request), None) if let Some(request) = BulkRequest::from_request(request) => {
+            (Command::Ask(request), None)
+                if let Some(request) = BulkRequest::from_request(request) =>
+            {
                 Open::PlanMany(request, world.marks.targets(), Start::Confirmed).into()
             }
-            (Command::Row(RowCommand::Unmark), _) => Out { mark: Some(MarkChange::Clear), ..Out::none() }.closing(),
+            (Command::Row(RowCommand::Unmark), _) => Out {
+                mark: Some(MarkChange::Clear),
+                ..Out::none()
+            }
+            .closing(),
             (Command::Row(RowCommand::Back), id) => id.map_or(Open::Nothing, Open::Before).into(),
             (Command::App(AppCommand::NoDelete), _) => Open::NoDelete.into(),
             _ => Out::none(),
@@ -61,27 +72,57 @@ impl Menu {
     pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let (whose, mut lines) = if let Some(id) = &self.id {
             let head = Line::new(Role::Dim, "   RECORD  ").then(id.to_string());
-            (id.to_string(), [vec![head], next_lines(world, id, now)].concat())
+            (
+                id.to_string(),
+                [vec![head], next_lines(world, id, now)].concat(),
+            )
         } else {
-            let head = Line::new(Role::Dim, "   MARKED  ").and(Role::Heading, world.marks.summary());
+            let head =
+                Line::new(Role::Dim, "   MARKED  ").and(Role::Heading, world.marks.summary());
             let changed = world.marks.changes(&world.picture).into_iter();
-            let changed = changed.map(|said| Line::new(Role::Caution, format!(" ! {said}: left out of a plan.")));
-            (format!("the {} MARKED", world.marks.len()), std::iter::once(head).chain(changed).collect())
+            let changed = changed
+                .map(|said| Line::new(Role::Caution, format!(" ! {said}: left out of a plan.")));
+            (
+                format!("the {} MARKED", world.marks.len()),
+                std::iter::once(head).chain(changed).collect(),
+            )
         };
         lines.push(Line::empty());
         lines.extend(self.entries(world, now));
         lines.push(Line::empty());
-        let never = Line::new(Role::Dim, " -  Delete, edit an amount, set a state by hand: ");
+        let never = Line::new(
+            Role::Dim,
+            " -  Delete, edit an amount, set a state by hand: ",
+        );
         lines.push(never.and(Role::Heading, "do not exist here."));
         let del = label(Scope::Menu, Command::App(AppCommand::NoDelete));
-        lines.push(Line::plain("    Press ").and(Role::Key, del).then(" for the reason and the safe way."));
-        lines.extend([Line::empty(), Line::new(Role::Dim, "Nothing has been sent. Esc closes this menu.")]);
+        lines.push(
+            Line::plain("    Press ")
+                .and(Role::Key, del)
+                .then(" for the reason and the safe way."),
+        );
+        lines.extend([
+            Line::empty(),
+            Line::new(Role::Dim, "Nothing has been sent. Esc closes this menu."),
+        ]);
         if self.id.is_none() {
-            lines.push(Line::plain("All other actions are for one record: Esc, Enter on its row, then a. The marks:"));
+            lines.push(Line::plain(
+                "All other actions are for one record: Esc, Enter on its row, then a. The marks:",
+            ));
             lines.extend(world.marks.iter().map(|one| marked(world, one)));
         }
-        let title = format!("Actions for {whose} ({})", world.setup.context.environment.badge());
-        dialog(canvas, area, &Line::new(Role::Heading, title), Role::Dialog, &lines, self.at * 2);
+        let title = format!(
+            "Actions for {whose} ({})",
+            world.setup.context.environment.badge()
+        );
+        dialog(
+            canvas,
+            area,
+            &Line::new(Role::Heading, title),
+            Role::Dialog,
+            &lines,
+            self.at * 2,
+        );
     }
 
     fn entries(&self, world: &World, now: Now) -> Vec<Line> {
@@ -90,8 +131,13 @@ impl Menu {
             let key = label(Scope::Menu, Command::Ask(request));
             let many = BulkRequest::from_request(request).filter(|_| self.id.is_none());
             let title = many.map_or(request.title(), BulkRequest::title);
-            let line = mark(place == self.at).and(Role::Key, format!("{key}  ")).and(Role::Heading, title);
-            match (world.why_no_plan(request, now), self.says(world, request, now)) {
+            let line = mark(place == self.at)
+                .and(Role::Key, format!("{key}  "))
+                .and(Role::Heading, title);
+            match (
+                world.why_no_plan(request, now),
+                self.says(world, request, now),
+            ) {
                 // The reason is the same for all: it is said once, below.
                 (Some(why), _) => {
                     off.push(key);
@@ -100,7 +146,11 @@ impl Menu {
                 }
                 (None, Ok(does)) => lines.push(line.then(format!("  {does}"))),
                 (None, Err(why)) => {
-                    let because = if said.as_ref() == Some(&why) { "the same." } else { &why };
+                    let because = if said.as_ref() == Some(&why) {
+                        "the same."
+                    } else {
+                        &why
+                    };
                     lines.push(line.and(Role::Caution, "  not possible now"));
                     lines.push(Line::new(Role::Dim, format!("      because: {because}")));
                     said = Some(why);
@@ -108,9 +158,9 @@ impl Menu {
             }
         }
         let are = if off.len() == 1 { "is" } else { "are" };
-        lines.extend(
-            off_because.map(|why| Line::new(Role::Caution, format!(" ! {} {are} off: ", off.join(", "))).then(why)),
-        );
+        lines.extend(off_because.map(|why| {
+            Line::new(Role::Caution, format!(" ! {} {are} off: ", off.join(", "))).then(why)
+        }));
         lines
     }
 
@@ -118,22 +168,32 @@ impl Menu {
     fn says(&self, world: &World, request: Request, now: Now) -> Result<String, String> {
         let does = match (request, &self.id) {
             (Request::LookUp, None) => "2 a second. No charge, no change of state.",
-            (_, None) => "at most 10: one canary first. No new charge. What needs more is left out.",
-            (Request::Resume, Some(id)) if let Some(step) = world.step(id, now) => resume_title(&step),
+            (_, None) => {
+                "at most 10: one canary first. No new charge. What needs more is left out."
+            }
+            (Request::Resume, Some(id)) if let Some(step) = world.step(id, now) => {
+                resume_title(&step)
+            }
             (_, Some(_)) => request.does(),
         };
         let facts = self.id.as_ref().and_then(|id| world.records.get(id));
         match facts.map(|facts| draw(request, facts, &world.setup.context, now)) {
             Some(Err(refused)) => Err(refused.to_string()),
-            Some(Ok(plan)) if *plan.need() != Need::No => Ok(format!("{does}; a second person approves it")),
+            Some(Ok(plan)) if *plan.need() != Need::No => {
+                Ok(format!("{does}; a second person approves it"))
+            }
             Some(Ok(_)) | None => Ok(does.to_owned()),
         }
     }
 }
 
 fn marked(world: &World, mark: &Mark) -> Line {
-    let money = mark.money.as_ref().map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
-    let line = Line::plain(format!("   {}", mark.target.id)).and(Role::Heading, format!("  {money}"));
+    let money = mark
+        .money
+        .as_ref()
+        .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
+    let line =
+        Line::plain(format!("   {}", mark.target.id)).and(Role::Heading, format!("  {money}"));
     match mark.standing(&world.picture) {
         MarkState::Same => line,
         MarkState::Changed => line.and(Role::Caution, "  changed since"),

@@ -17,7 +17,9 @@ use payments::ids::RecordId;
 use payments::time::Now;
 
 /// Commands of the command line that lead here.
-pub const COMMANDS: &[&str] = &["delete", "del", "rm", "remove", "drop", "purge", "kill", "truncate"];
+pub const COMMANDS: &[&str] = &[
+    "delete", "del", "rm", "remove", "drop", "purge", "kill", "truncate",
+];
 
 #[derive(Debug, Clone)]
 pub struct Card {
@@ -29,10 +31,16 @@ pub struct Card {
 impl Card {
     pub fn on_command(&mut self, world: &World, command: Command, now: Now) -> Out {
         match (command, &self.on) {
-            (Command::Ask(request), Some(id)) => Open::Plan(request, id.clone(), Start::Confirmed).into(),
-            (Command::Ask(_), None) => Out::info("Actions belong to one record. 2 or 3 lists them.", now).closing(),
+            (Command::Ask(request), Some(id)) => {
+                Open::Plan(request, id.clone(), Start::Confirmed).into()
+            }
+            (Command::Ask(_), None) => {
+                Out::info("Actions belong to one record. 2 or 3 lists them.", now).closing()
+            }
             (Command::Row(RowCommand::Back), _) => Open::Nothing.into(),
-            (Command::App(AppCommand::Copy), on) => Effect::Copy(Line::text(&lines(world, on.as_ref()))).into(),
+            (Command::App(AppCommand::Copy), on) => {
+                Effect::Copy(Line::text(&lines(world, on.as_ref()))).into()
+            }
             (Command::Row(RowCommand::Move(motion)), _) => {
                 self.from = moved(self.from, motion, 5, 20);
                 Out::none()
@@ -43,12 +51,22 @@ impl Card {
 
     pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect) {
         let title = Line::new(Role::Heading, "Deleting is not possible here");
-        dialog(canvas, area, &title, Role::Dialog, &lines(world, self.on.as_ref()), self.from);
+        dialog(
+            canvas,
+            area,
+            &title,
+            Role::Dialog,
+            &lines(world, self.on.as_ref()),
+            self.from,
+        );
     }
 }
 
 fn lines(world: &World, on: Option<&RecordId>) -> Vec<Line> {
-    let what = on.map_or_else(|| "You asked to delete.".to_owned(), |id| format!("You asked to delete {id}."));
+    let what = on.map_or_else(
+        || "You asked to delete.".to_owned(),
+        |id| format!("You asked to delete {id}."),
+    );
     let mut lines = vec![
         Line::plain(what).and(Role::Heading, " Nothing happened and nothing was sent."),
         Line::empty(),
@@ -88,6 +106,9 @@ fn lines(world: &World, on: Option<&RecordId>) -> Vec<Line> {
         );
     }
     lines.push(Line::empty());
-    lines.push(Line::new(Role::Dim, "Old records leave by the service's own retention job only: see :retention"));
+    lines.push(Line::new(
+        Role::Dim,
+        "Old records leave by the service's own retention job only: see :retention",
+    ));
     lines
 }

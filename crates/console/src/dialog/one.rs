@@ -49,24 +49,40 @@ pub struct One {
 
 impl One {
     pub fn new(id: RecordId, answers: Option<ApprovalId>) -> Self {
-        Self { id, answers, way: PlanGoal::Act, second: Second::Nobody, plan: None, promises: vec![], finished: None }
+        Self {
+            id,
+            answers,
+            way: PlanGoal::Act,
+            second: Second::Nobody,
+            plan: None,
+            promises: vec![],
+            finished: None,
+        }
     }
 
     /// The hand back that was made, if the plan promised one and had this outcome.
     pub fn handed_back(&self, outcome: &Outcome) -> Option<HandedBack> {
-        self.promises.iter().find_map(|promise| match (promise, outcome) {
-            (PlanLine::HandedBack { newest }, Outcome::Done { .. }) => Some(HandedBack { after: *newest }),
-            _ => None,
-        })
+        self.promises
+            .iter()
+            .find_map(|promise| match (promise, outcome) {
+                (PlanLine::HandedBack { newest }, Outcome::Done { .. }) => {
+                    Some(HandedBack { after: *newest })
+                }
+                _ => None,
+            })
     }
 
     /// The record whose hand back the result page follows.
     pub fn followed(&self) -> Option<&RecordId> {
-        self.handed_back(&self.finished.as_ref()?.outcome).map(|_| &self.id)
+        self.handed_back(&self.finished.as_ref()?.outcome)
+            .map(|_| &self.id)
     }
 
     pub(super) fn phrase(&self) -> Option<&Phrase> {
-        self.plan.as_ref().map(Plan::phrase).or_else(|| self.second.phrase())
+        self.plan
+            .as_ref()
+            .map(Plan::phrase)
+            .or_else(|| self.second.phrase())
     }
 
     /// A question, its answer, and a plan that waits change nothing about money.
@@ -76,19 +92,32 @@ impl One {
     }
 
     fn level(&self) -> ConfirmLevel {
-        self.plan.as_ref().map_or(ConfirmLevel::Phrase, |plan| plan.change().ladder())
+        self.plan
+            .as_ref()
+            .map_or(ConfirmLevel::Phrase, |plan| plan.change().ladder())
     }
 
     /// Goes to the first step on the way to a goal.
     fn head_for(&mut self, steps: &mut Steps, way: PlanGoal) {
-        const INCIDENT: Asked = (FieldName::Incident, "Incident for which nobody is waited for:");
+        const INCIDENT: Asked = (
+            FieldName::Incident,
+            "Incident for which nobody is waited for:",
+        );
         self.way = way;
         steps.ask(match (way, steps.request, self.level()) {
             (PlanGoal::Approve, ..) => &[],
             (PlanGoal::BreakGlass, ..) => &[INCIDENT, REASON, TICKET],
-            (PlanGoal::Refuse, ..) => &[(FieldName::Remark, "Why not (may be empty; whoever asked reads it):")],
-            (PlanGoal::TakeBack, ..) => &[(FieldName::Remark, "Why it is taken back (may be empty):")],
-            (_, Request::HandOver, _) => &[(FieldName::Owner, "To whom (empty = to whoever takes it):"), REASON],
+            (PlanGoal::Refuse, ..) => &[(
+                FieldName::Remark,
+                "Why not (may be empty; whoever asked reads it):",
+            )],
+            (PlanGoal::TakeBack, ..) => {
+                &[(FieldName::Remark, "Why it is taken back (may be empty):")]
+            }
+            (_, Request::HandOver, _) => &[
+                (FieldName::Owner, "To whom (empty = to whoever takes it):"),
+                REASON,
+            ],
             (_, Request::Note, _) => &[(FieldName::Reason, "Note (what you saw):")],
             (.., ConfirmLevel::Phrase) => &[REASON, TICKET],
             (.., ConfirmLevel::Reason | ConfirmLevel::PlanLine) => &[REASON],
@@ -99,22 +128,38 @@ impl One {
     }
 
     /// Takes the keys that differ for one record; `None` for all others.
-    pub(super) fn on_command(&mut self, steps: &mut Steps, world: &World, command: Command, now: Now) -> Option<Out> {
+    pub(super) fn on_command(
+        &mut self,
+        steps: &mut Steps,
+        world: &World,
+        command: Command,
+        now: Now,
+    ) -> Option<Out> {
         let id = self.id.clone();
         Some(match (command, self.answers) {
-            (Command::Row(RowCommand::Back), Some(_)) if steps.phase == Phase::Plan => Open::Nothing.into(),
-            (Command::Row(RowCommand::Back), Some(_)) if steps.is_over() => Out::from(Effect::Open(id)).closing(),
+            (Command::Row(RowCommand::Back), Some(_)) if steps.phase == Phase::Plan => {
+                Open::Nothing.into()
+            }
+            (Command::Row(RowCommand::Back), Some(_)) if steps.is_over() => {
+                Out::from(Effect::Open(id)).closing()
+            }
             (Command::Row(RowCommand::Back), None) if steps.is_over() => {
                 Out::from(Open::Before(id.clone())).and([Effect::Open(id)])
             }
-            (Command::Guard(GuardCommand::Again), Some(number)) => Open::Approval(id, number).into(),
-            (Command::Guard(GuardCommand::Again), None) => Open::Plan(steps.request, id, Start::Confirmed).into(),
+            (Command::Guard(GuardCommand::Again), Some(number)) => {
+                Open::Approval(id, number).into()
+            }
+            (Command::Guard(GuardCommand::Again), None) => {
+                Open::Plan(steps.request, id, Start::Confirmed).into()
+            }
             (Command::Guard(GuardCommand::PreviousField), _) if self.way == PlanGoal::Approve => {
                 steps.go(Phase::Plan);
                 Out::none()
             }
             (Command::App(AppCommand::Actions), _) => Open::Menu(id).into(),
-            (Command::Guard(turn), _) if steps.phase == Phase::Plan && steps.on_screen.can_be_answered(now) => {
+            (Command::Guard(turn), _)
+                if steps.phase == Phase::Plan && steps.on_screen.can_be_answered(now) =>
+            {
                 self.turn(steps, world, turn, now)
             }
             _ => return None,
@@ -127,13 +172,26 @@ impl One {
             (Second::Own(ApprovalProgress::Waits(request)), GuardCommand::TakeBack, _) => {
                 return Open::Approval(self.id.clone(), request.number).into();
             }
-            (Second::Own(ApprovalProgress::Waits(request)), GuardCommand::BreakGlass, Some(plan)) => {
-                plan.may_break_glass(request, world.picture.db_now(now)).map(|()| PlanGoal::BreakGlass)
+            (
+                Second::Own(ApprovalProgress::Waits(request)),
+                GuardCommand::BreakGlass,
+                Some(plan),
+            ) => plan
+                .may_break_glass(request, world.picture.db_now(now))
+                .map(|()| PlanGoal::BreakGlass),
+            (Second::Reading(can), GuardCommand::Approve, _) => {
+                can.yes.clone().map(|_| PlanGoal::Approve)
             }
-            (Second::Reading(can), GuardCommand::Approve, _) => can.yes.clone().map(|_| PlanGoal::Approve),
-            (Second::Reading(can), GuardCommand::Refuse, _) => can.no.clone().map_or(Ok(PlanGoal::Refuse), Err),
-            (Second::Reading(can), GuardCommand::TakeBack, _) => can.back.clone().map_or(Ok(PlanGoal::TakeBack), Err),
-            _ => Err(Refused::new("No request for this very plan waits.", "Enter is the next step.")),
+            (Second::Reading(can), GuardCommand::Refuse, _) => {
+                can.no.clone().map_or(Ok(PlanGoal::Refuse), Err)
+            }
+            (Second::Reading(can), GuardCommand::TakeBack, _) => {
+                can.back.clone().map_or(Ok(PlanGoal::TakeBack), Err)
+            }
+            _ => Err(Refused::new(
+                "No request for this very plan waits.",
+                "Enter is the next step.",
+            )),
         };
         match (to, world.why_not(Request::Resume, now)) {
             (Err(refused), _) => return Out::caution(refused.to_string(), now),
@@ -146,16 +204,30 @@ impl One {
     /// Goes on from a step that was answered.
     pub(super) fn next(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
         let context = &world.setup.context;
-        if steps.phase == Phase::Reason && !steps.form.is_accepted(self.accepts(steps, context), context) {
+        if steps.phase == Phase::Reason
+            && !steps
+                .form
+                .is_accepted(self.accepts(steps, context), context)
+        {
             return Out::none();
         }
         match (&steps.phase, self.way, self.level()) {
-            (Phase::Plan, _, ConfirmLevel::Reason | ConfirmLevel::Phrase) => match self.second.way_on() {
-                Some(way) => self.head_for(steps, way),
-                None => return Out::info("It waits for a second person. Nothing was sent; 8 lists it.", now).closing(),
-            },
+            (Phase::Plan, _, ConfirmLevel::Reason | ConfirmLevel::Phrase) => {
+                match self.second.way_on() {
+                    Some(way) => self.head_for(steps, way),
+                    None => {
+                        return Out::info(
+                            "It waits for a second person. Nothing was sent; 8 lists it.",
+                            now,
+                        )
+                        .closing();
+                    }
+                }
+            }
             (Phase::Reason, PlanGoal::Ask, _) => steps.go(Phase::Send),
-            (Phase::Reason, PlanGoal::Act | PlanGoal::BreakGlass, ConfirmLevel::Phrase) => steps.go(Phase::Phrase),
+            (Phase::Reason, PlanGoal::Act | PlanGoal::BreakGlass, ConfirmLevel::Phrase) => {
+                steps.go(Phase::Phrase)
+            }
             _ if steps.on_screen.can_be_answered(now) => return self.check(steps, world, now),
             _ => {}
         }
@@ -164,11 +236,17 @@ impl One {
 
     fn accepts(&self, steps: &Steps, Context { policy, .. }: &Context) -> Result<(), Refused> {
         let words = steps.form.words();
-        if self.way == PlanGoal::BreakGlass && !policy.ticket_pattern.accepts(words.incident.trim()) {
-            return Err(Refused::new("The incident is not an incident or ticket id.", "Type it like INC-2291."));
+        if self.way == PlanGoal::BreakGlass && !policy.ticket_pattern.accepts(words.incident.trim())
+        {
+            return Err(Refused::new(
+                "The incident is not an incident or ticket id.",
+                "Type it like INC-2291.",
+            ));
         }
         // An answer has no plan: no is as easy as yes, and needs no explanation.
-        self.plan.iter().try_for_each(|plan| plan.accepts_reason(&words, policy))
+        self.plan
+            .iter()
+            .try_for_each(|plan| plan.accepts_reason(&words, policy))
     }
 
     /// The last step before anything is sent: the record is read again.
@@ -180,7 +258,13 @@ impl One {
         Effect::Check(steps.run, self.id.clone()).into()
     }
 
-    pub(super) fn prepared(&mut self, steps: &mut Steps, world: &World, facts: Facts, now: Now) -> Out {
+    pub(super) fn prepared(
+        &mut self,
+        steps: &mut Steps,
+        world: &World,
+        facts: Facts,
+        now: Now,
+    ) -> Out {
         match facts.and_then(|facts| self.draw_up(steps, &facts, world, now)) {
             Err(refused) => steps.refuse(refused),
             // A request that is read again keeps its place on screen.
@@ -188,10 +272,20 @@ impl One {
             Ok(()) => steps.go(Phase::Plan),
         }
         let goes_on = steps.start == Start::AtOnce && steps.phase == Phase::Plan;
-        if goes_on { self.check(steps, world, now) } else { Out::none() }
+        if goes_on {
+            self.check(steps, world, now)
+        } else {
+            Out::none()
+        }
     }
 
-    fn draw_up(&mut self, steps: &mut Steps, facts: &RecordFacts, world: &World, now: Now) -> Result<(), Refused> {
+    fn draw_up(
+        &mut self,
+        steps: &mut Steps,
+        facts: &RecordFacts,
+        world: &World,
+        now: Now,
+    ) -> Result<(), Refused> {
         let context = &world.setup.context;
         if let Some(number) = self.answers {
             self.second = Second::Reading(Box::new(second::reading(number, facts, context)?));
@@ -205,20 +299,38 @@ impl One {
         if let ApprovalProgress::Approved(request) = &progress {
             // The words that were approved; they can still be changed.
             steps.form.set(FieldName::Reason, &request.reason);
-            steps.form.set(FieldName::Ticket, request.ticket.as_deref().unwrap_or_default());
+            steps.form.set(
+                FieldName::Ticket,
+                request.ticket.as_deref().unwrap_or_default(),
+            );
         }
-        (self.promises, self.second, self.plan) = (plan.promises().to_vec(), Second::Own(progress), Some(plan));
+        (self.promises, self.second, self.plan) =
+            (plan.promises().to_vec(), Second::Own(progress), Some(plan));
         Ok(())
     }
 
-    pub(super) fn checked(&mut self, steps: &mut Steps, world: &World, facts: Facts, now: Now) -> Out {
+    pub(super) fn checked(
+        &mut self,
+        steps: &mut Steps,
+        world: &World,
+        facts: Facts,
+        now: Now,
+    ) -> Out {
         let armed = facts.and_then(|facts| self.arm(steps, &facts, &world.setup.context, now));
-        steps.go(armed.as_ref().map_or_else(|refused| Phase::Refused(refused.clone()), |_| Phase::Acting));
+        steps.go(armed
+            .as_ref()
+            .map_or_else(|refused| Phase::Refused(refused.clone()), |_| Phase::Acting));
         Out::none().and(armed)
     }
 
     /// The last check, on facts that were read just now. The plan is used up either way.
-    fn arm(&mut self, steps: &Steps, facts: &RecordFacts, context: &Context, now: Now) -> Result<Effect, Refused> {
+    fn arm(
+        &mut self,
+        steps: &Steps,
+        facts: &RecordFacts,
+        context: &Context,
+        now: Now,
+    ) -> Result<Effect, Refused> {
         let words = &steps.form.words();
         let action = match (self.answers, self.plan.take()) {
             (Some(number), _) => {
@@ -231,8 +343,15 @@ impl One {
                 self.promises = plan.questions(facts);
                 plan.ask(facts, words, context, now)?
             }
-            (None, Some(plan)) if steps.request == Request::Withdraw => plan.take_back(facts, words, context, now)?,
-            (None, Some(plan)) => return Ok(Effect::Act(steps.run, Box::new(plan.arm(facts, words, context, now)?))),
+            (None, Some(plan)) if steps.request == Request::Withdraw => {
+                plan.take_back(facts, words, context, now)?
+            }
+            (None, Some(plan)) => {
+                return Ok(Effect::Act(
+                    steps.run,
+                    Box::new(plan.arm(facts, words, context, now)?),
+                ));
+            }
         };
         Ok(Effect::ApprovalAction(steps.run, Box::new(action)))
     }
@@ -242,25 +361,49 @@ impl One {
             Ok(Some(after)) => promise.read_back(after),
             Ok(None) | Err(_) => ReadBack::NotKnown("not read back".to_owned()),
         };
-        let read_back = self.promises.iter().map(|promise| (promise.asked(), said(promise))).collect();
+        let read_back = self
+            .promises
+            .iter()
+            .map(|promise| (promise.asked(), said(promise)))
+            .collect();
         steps.go(Phase::Result);
-        Out::from(Effect::PollNow).and(self.finished.insert(Finished::new(acted, read_back)).ask_log(steps.run))
+        Out::from(Effect::PollNow).and(
+            self.finished
+                .insert(Finished::new(acted, read_back))
+                .ask_log(steps.run),
+        )
     }
 
     /// A request that was answered meanwhile is not answered again, and one that is read is kept new.
     pub(super) fn on_poll(&self, steps: &mut Steps, world: &World, now: Now) -> Out {
-        let waited = self.second.request().filter(|request| request.state == ApprovalState::Waiting);
-        let Some(number) = waited.map(|request| request.number) else { return Out::none() };
-        let mut listed = world.snapshot().and_then(|snapshot| snapshot.approvals.value()).into_iter().flatten();
-        let answered = listed.find(|one| one.number == number && one.state != ApprovalState::Waiting);
-        let is_old = world.records.get(&self.id).is_none_or(|read| age(read.at, world.db_now(now)) > REREAD_AFTER);
+        let waited = self
+            .second
+            .request()
+            .filter(|request| request.state == ApprovalState::Waiting);
+        let Some(number) = waited.map(|request| request.number) else {
+            return Out::none();
+        };
+        let mut listed = world
+            .snapshot()
+            .and_then(|snapshot| snapshot.approvals.value())
+            .into_iter()
+            .flatten();
+        let answered =
+            listed.find(|one| one.number == number && one.state != ApprovalState::Waiting);
+        let is_old = world
+            .records
+            .get(&self.id)
+            .is_none_or(|read| age(read.at, world.db_now(now)) > REREAD_AFTER);
         match (&steps.phase, answered) {
             (Phase::Plan, _) if answered.is_some() || (is_old && self.answers.is_some()) => {
                 Effect::Prepare(steps.run, self.id.clone()).into()
             }
             (Phase::Reason | Phase::Phrase, Some(answered)) => {
                 let why = format!("{number}: {}.", answered.outcome_text());
-                steps.refuse(Refused::new(why.clone(), "Nothing was sent. Read it again (n)."));
+                steps.refuse(Refused::new(
+                    why.clone(),
+                    "Nothing was sent. Read it again (n).",
+                ));
                 Out::caution(why, now)
             }
             _ => Out::none(),

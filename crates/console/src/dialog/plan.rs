@@ -50,13 +50,19 @@ impl PlanDialog {
             (Phase::Phrase, _) => Scope::Phrase,
             (Phase::Acting, _) if self.steps.wish == Wish::Leave => Scope::Leaving,
             (Phase::Pausing | Phase::Checking | Phase::Acting, Subject::Many(_)) => Scope::Running,
-            (Phase::Preparing | Phase::Pausing | Phase::Checking | Phase::Acting, _) => Scope::Waiting,
+            (Phase::Preparing | Phase::Pausing | Phase::Checking | Phase::Acting, _) => {
+                Scope::Waiting
+            }
             (Phase::Result | Phase::Refused(_), _) => Scope::Result,
         }
     }
 
     pub fn one(&self) -> Option<&One> {
-        if let Subject::One(one) = &self.subject { Some(one) } else { None }
+        if let Subject::One(one) = &self.subject {
+            Some(one)
+        } else {
+            None
+        }
     }
 
     /// The plans that are not confirmed yet.
@@ -99,7 +105,11 @@ impl PlanDialog {
     fn unknown(&mut self) -> Option<&mut Finished> {
         let last = match &mut self.subject {
             Subject::One(one) => one.finished.as_mut(),
-            Subject::Many(many) => many.entries.iter_mut().rev().find_map(|entry| entry.end.as_mut()?.as_mut().ok()),
+            Subject::Many(many) => many
+                .entries
+                .iter_mut()
+                .rev()
+                .find_map(|entry| entry.end.as_mut()?.as_mut().ok()),
         };
         last.filter(|finished| matches!(finished.outcome, Outcome::Unknown { .. }))
     }
@@ -116,9 +126,15 @@ impl PlanDialog {
         match (command, &steps.phase) {
             (Command::Row(RowCommand::Enter), _) => return self.enter(world, now),
             (Command::Row(RowCommand::Back), Phase::Acting) => {
-                steps.wish = if steps.wish == Wish::Leave { Wish::Stop } else { Wish::Leave };
+                steps.wish = if steps.wish == Wish::Leave {
+                    Wish::Stop
+                } else {
+                    Wish::Leave
+                };
             }
-            (Command::Row(RowCommand::Back), _) => return Out::info("Cancelled. Nothing was sent.", now).closing(),
+            (Command::Row(RowCommand::Back), _) => {
+                return Out::info("Cancelled. Nothing was sent.", now).closing();
+            }
             (Command::Row(RowCommand::Move(motion)), _) => {
                 // In a narrow window a line may take two rows.
                 let last = self.page(world, WIDTH.into(), now).len() * 2;
@@ -128,9 +144,14 @@ impl PlanDialog {
                 return Effect::Copy(Line::text(&self.page(world, WIDTH.into(), now))).into();
             }
             (Command::Guard(GuardCommand::NextField), _) => steps.form.next_field(),
-            (Command::Guard(GuardCommand::PreviousField), Phase::Phrase | Phase::Send) => steps.go(Phase::Reason),
+            (Command::Guard(GuardCommand::PreviousField), Phase::Phrase | Phase::Send) => {
+                steps.go(Phase::Reason)
+            }
             (Command::Guard(GuardCommand::PreviousField), Phase::Reason) => {
-                steps.form.previous_field().unwrap_or_else(|| steps.go(Phase::Plan));
+                steps
+                    .form
+                    .previous_field()
+                    .unwrap_or_else(|| steps.go(Phase::Plan));
             }
             (Command::Guard(GuardCommand::ReadBack), Phase::Result) => return self.read_back(now),
             (Command::Guard(GuardCommand::LeaveAnyway), _) => return Effect::Quit.into(),
@@ -143,7 +164,9 @@ impl PlanDialog {
     fn enter(&mut self, world: &World, now: Now) -> Out {
         self.expire(world, now);
         let is_seen = self.steps.on_screen.can_be_answered(now);
-        let is_typed = self.phrase().is_some_and(|phrase| phrase.is(self.steps.form.text(FieldName::Phrase)));
+        let is_typed = self
+            .phrase()
+            .is_some_and(|phrase| phrase.is(self.steps.form.text(FieldName::Phrase)));
         let goes_on = match self.steps.phase {
             Phase::Plan | Phase::Send => is_seen,
             // A reason that is the last step waits in `One::next`.
@@ -162,7 +185,10 @@ impl PlanDialog {
         let run = self.steps.run;
         match self.unknown().map(|finished| finished.ask_log(run)) {
             Some(Some(question)) => question.into(),
-            Some(None) => Out::info("No intent was written, so there is nothing to ask for. 8 shows the log.", now),
+            Some(None) => Out::info(
+                "No intent was written, so there is nothing to ask for. 8 shows the log.",
+                now,
+            ),
             None => Out::info("The outcome is known: it is on this page.", now),
         }
     }
@@ -170,7 +196,9 @@ impl PlanDialog {
     /// Takes an answer to this run. An answer that does not fit the step is ignored.
     pub fn on_answer(&mut self, world: &World, msg: GuardMsg, now: Now) -> Out {
         let steps = &mut self.steps;
-        let off = world.why_not(steps.request, now).map(|why| Refused::new(why, "Nothing was sent."));
+        let off = world
+            .why_not(steps.request, now)
+            .map(|why| Refused::new(why, "Nothing was sent."));
         let checked = |read| off.map_or_else(|| facts(read), Err);
         match (msg, &steps.phase, &mut self.subject) {
             // A page that is being read may be read again; a later step never falls back to it.
@@ -187,7 +215,9 @@ impl PlanDialog {
                 many.checked(steps, world, checked(read), now)
             }
             (GuardMsg::Acted(acted), Phase::Acting, Subject::One(one)) => one.acted(steps, *acted),
-            (GuardMsg::Acted(acted), Phase::Acting, Subject::Many(many)) => many.acted(steps, world, *acted, now),
+            (GuardMsg::Acted(acted), Phase::Acting, Subject::Many(many)) => {
+                many.acted(steps, world, *acted, now)
+            }
             (GuardMsg::ReadBack(read), ..) => {
                 if let Some(finished) = self.unknown() {
                     finished.log = Some(match read {
@@ -205,11 +235,14 @@ impl PlanDialog {
     /// Refuses a plan or a request whose time is over while it is on screen, not only when Enter is pressed.
     fn expire(&mut self, world: &World, now: Now) {
         // The database's clock goes on while the picture is old.
-        let over = self.one().and_then(|one| one.second.over(world.picture.db_now(now)));
+        let over = self
+            .one()
+            .and_then(|one| one.second.over(world.picture.db_now(now)));
         if self.plans().iter().any(|plan| now.0 > plan.expires_at()) {
             self.steps.refuse(plan_again("The plan is too old."));
         } else if let Some(why) = over.filter(|_| self.steps.is_open()) {
-            self.steps.refuse(Refused::new(why, "Nothing was sent. Read it again (n)."));
+            self.steps
+                .refuse(Refused::new(why, "Nothing was sent. Read it again (n)."));
         }
     }
 
@@ -225,11 +258,23 @@ impl PlanDialog {
     /// A poll came: a change that was planned for a version that is gone is refused.
     pub fn on_poll(&mut self, world: &World, now: Now) -> Out {
         let changed = self.plans().iter().map(Plan::record).find_map(|planned| {
-            let seen = world.picture.record(&planned.id).filter(|seen| seen.version != planned.version)?;
-            let which = self.one().map_or_else(|| planned.id.to_string(), |_| "The record".to_owned());
-            Some(format!("{which} changed while you read ({} -> {}).", planned.version.short(), seen.version.short()))
+            let seen = world
+                .picture
+                .record(&planned.id)
+                .filter(|seen| seen.version != planned.version)?;
+            let which = self
+                .one()
+                .map_or_else(|| planned.id.to_string(), |_| "The record".to_owned());
+            Some(format!(
+                "{which} changed while you read ({} -> {}).",
+                planned.version.short(),
+                seen.version.short()
+            ))
         });
-        match (changed.filter(|_| self.steps.request != Request::LookUp), &mut self.subject) {
+        match (
+            changed.filter(|_| self.steps.request != Request::LookUp),
+            &mut self.subject,
+        ) {
             (Some(why), _) => {
                 self.steps.refuse(plan_again(&why));
                 Out::caution(format!("{why} The plan is refused."), now)
@@ -243,10 +288,20 @@ impl PlanDialog {
     fn page(&self, world: &World, width: usize, now: Now) -> Vec<Line> {
         let mut lines = Vec::new();
         if let Phase::Refused(Refused { why, way_out }) = &self.steps.phase {
-            let sent = if way_out.contains("Nothing was sent") { "" } else { "Nothing was sent. " };
-            lines.extend([Line::new(Role::Caution, " ! REFUSED. ").then(why), Line::empty()]);
+            let sent = if way_out.contains("Nothing was sent") {
+                ""
+            } else {
+                "Nothing was sent. "
+            };
+            lines.extend([
+                Line::new(Role::Caution, " ! REFUSED. ").then(why),
+                Line::empty(),
+            ]);
             lines.push(Line::plain(format!("   {way_out}")));
-            lines.push(Line::new(Role::Dim, format!("   {sent}n = new plan, Esc = close.")));
+            lines.push(Line::new(
+                Role::Dim,
+                format!("   {sent}n = new plan, Esc = close."),
+            ));
         }
         lines.extend(match &self.subject {
             Subject::One(one) => one.page(&self.steps, world, width, now),
@@ -260,15 +315,28 @@ impl PlanDialog {
             Subject::One(one) => one.outline(self.steps.request),
             Subject::Many(many) => many.outline(),
         };
-        let loud = if frame == Role::Dialog { Role::Heading } else { frame };
-        let title = Line::new(loud, format!("{title} on {}", world.setup.context.environment.badge()));
+        let loud = if frame == Role::Dialog {
+            Role::Heading
+        } else {
+            frame
+        };
+        let title = Line::new(
+            loud,
+            format!("{title} on {}", world.setup.context.environment.badge()),
+        );
         let (head, rest) = top(area, 1);
         canvas.line(head, &self.step_names(names));
         let width = usize::from(rest.width.min(WIDTH).saturating_sub(4));
         let mut lines = self.page(world, width, now);
-        if let Some(one) = self.one().filter(|_| title.width(canvas.charset()) > width.saturating_sub(4)) {
+        if let Some(one) = self
+            .one()
+            .filter(|_| title.width(canvas.charset()) > width.saturating_sub(4))
+        {
             // The frame cuts the title: what is acted on must be readable whole.
-            lines.insert(0, Line::new(Role::Heading, "RECORD ").then(one.id.to_string()));
+            lines.insert(
+                0,
+                Line::new(Role::Heading, "RECORD ").then(one.id.to_string()),
+            );
         }
         dialog(canvas, rest, &title, frame, &lines, self.steps.from);
     }
@@ -280,10 +348,18 @@ impl PlanDialog {
             Phase::Send | Phase::Phrase => names.len().saturating_sub(1),
             _ => names.len(),
         };
-        names.iter().zip(1..).fold(Line::plain(" "), |line, (name, nth)| {
-            let (role, open, close) = if nth == here { (Role::Selected, "[", "]") } else { (Role::Dim, "", "") };
-            line.and(role, format!("{open}{nth} {name}{close}")).then("  ")
-        })
+        names
+            .iter()
+            .zip(1..)
+            .fold(Line::plain(" "), |line, (name, nth)| {
+                let (role, open, close) = if nth == here {
+                    (Role::Selected, "[", "]")
+                } else {
+                    (Role::Dim, "", "")
+                };
+                line.and(role, format!("{open}{nth} {name}{close}"))
+                    .then("  ")
+            })
     }
 }
 

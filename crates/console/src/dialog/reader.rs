@@ -30,7 +30,14 @@ pub struct Reader {
 
 impl Reader {
     pub fn new(title: impl Into<String>, lines: Vec<Line>) -> Self {
-        Self { title: title.into(), lines, from: 0, copied: None, search: Field::new(40), scope: Scope::Reader }
+        Self {
+            title: title.into(),
+            lines,
+            from: 0,
+            copied: None,
+            search: Field::new(40),
+            scope: Scope::Reader,
+        }
     }
 
     pub fn scope(&self) -> Scope {
@@ -46,31 +53,57 @@ impl Reader {
         let wanted = self.search.text().to_lowercase();
         let (mut shown, mut heading) = (Vec::new(), None);
         for line in &self.lines {
-            let is_heading = line.0.first().is_some_and(|span| span.role == Role::Heading);
+            let is_heading = line
+                .0
+                .first()
+                .is_some_and(|span| span.role == Role::Heading);
             if line.words().to_lowercase().contains(&wanted) {
-                shown.extend(heading.take().filter(|_| !is_heading).into_iter().chain([line]).cloned());
+                shown.extend(
+                    heading
+                        .take()
+                        .filter(|_| !is_heading)
+                        .into_iter()
+                        .chain([line])
+                        .cloned(),
+                );
             } else if is_heading {
                 heading = Some(line);
             }
         }
-        if shown.is_empty() { vec![Line::plain("No line has these letters. Esc shows all.")] } else { shown }
+        if shown.is_empty() {
+            vec![Line::plain("No line has these letters. Esc shows all.")]
+        } else {
+            shown
+        }
     }
 
     pub fn on_command(&mut self, world: &World, command: Command) -> Out {
         match command {
             Command::Row(RowCommand::Move(motion)) => {
                 let page = usize::from(world.size.1.saturating_sub(6));
-                self.from = moved(self.from, motion, page, self.shown().len().saturating_sub(1));
+                self.from = moved(
+                    self.from,
+                    motion,
+                    page,
+                    self.shown().len().saturating_sub(1),
+                );
             }
             Command::App(AppCommand::Filter) => (self.scope, self.from) = (Scope::Line, 0),
             Command::Row(RowCommand::Enter) => self.scope = Scope::Reader,
-            Command::Row(RowCommand::Back) if self.scope == Scope::Line || !self.search.text().is_empty() => {
+            Command::Row(RowCommand::Back)
+                if self.scope == Scope::Line || !self.search.text().is_empty() =>
+            {
                 self.search.set("");
                 self.scope = Scope::Reader;
             }
             Command::Row(RowCommand::Back) => return Open::Nothing.into(),
             Command::App(AppCommand::Copy) => {
-                return Effect::Copy(self.copied.clone().unwrap_or_else(|| Line::text(&self.lines))).into();
+                return Effect::Copy(
+                    self.copied
+                        .clone()
+                        .unwrap_or_else(|| Line::text(&self.lines)),
+                )
+                .into();
             }
             _ => {}
         }
@@ -78,9 +111,21 @@ impl Reader {
     }
 
     pub fn view(&self, canvas: &mut Canvas<'_>, area: Rect) {
-        let search = if self.scope == Scope::Line { self.search.shown() } else { self.search.text().to_owned() };
-        let title = Line::new(Role::Heading, &self.title).and(Role::Key, if search.is_empty() { "" } else { "  /" });
-        dialog(canvas, area, &title.and(Role::Field, search), Role::Dim, &self.shown(), self.from);
+        let search = if self.scope == Scope::Line {
+            self.search.shown()
+        } else {
+            self.search.text().to_owned()
+        };
+        let title = Line::new(Role::Heading, &self.title)
+            .and(Role::Key, if search.is_empty() { "" } else { "  /" });
+        dialog(
+            canvas,
+            area,
+            &title.and(Role::Field, search),
+            Role::Dim,
+            &self.shown(),
+            self.from,
+        );
     }
 }
 
@@ -101,21 +146,62 @@ pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, 
     ];
     let mut part = |title: &str, mark: &str, rows: Vec<(String, &str)>| {
         if !rows.is_empty() {
-            lines.extend([Line::empty(), Line::new(Role::Heading, title).and(Role::Dim, mark)]);
-            lines
-                .extend(rows.into_iter().map(|(keys, says)| Line::new(Role::Key, format!("  {keys:<16} ")).then(says)));
+            lines.extend([
+                Line::empty(),
+                Line::new(Role::Heading, title).and(Role::Dim, mark),
+            ]);
+            lines.extend(
+                rows.into_iter()
+                    .map(|(keys, says)| Line::new(Role::Key, format!("  {keys:<16} ")).then(says)),
+            );
         }
     };
     let seat = world.setup.team.seat;
-    part("Your own keys", "", world.setup.team.keys.iter().map(|own| (own.chord.to_string(), own.name)).collect());
+    part(
+        "Your own keys",
+        "",
+        world
+            .setup
+            .team
+            .keys
+            .iter()
+            .map(|own| (own.chord.to_string(), own.name))
+            .collect(),
+    );
     for scope in order {
-        let bindings = KEYMAP.iter().filter(|binding| binding.scope == scope && seat.allows(binding.command));
-        let mark = if here.contains(&scope) { "  (works here)" } else { "" };
-        part(scope.title(), mark, bindings.map(|binding| (labels(binding), binding.says)).collect());
+        let bindings = KEYMAP
+            .iter()
+            .filter(|binding| binding.scope == scope && seat.allows(binding.command));
+        let mark = if here.contains(&scope) {
+            "  (works here)"
+        } else {
+            ""
+        };
+        part(
+            scope.title(),
+            mark,
+            bindings
+                .map(|binding| (labels(binding), binding.says))
+                .collect(),
+        );
     }
     if seat.allows(Command::App(AppCommand::CommandLine)) {
-        part("Screens", "", screens.iter().map(|name| (format!("{} :{}", name.id.0, name.word), name.says)).collect());
-        part("Commands", "", commands.iter().map(|(command, says)| (format!(":{command}"), *says)).collect());
+        part(
+            "Screens",
+            "",
+            screens
+                .iter()
+                .map(|name| (format!("{} :{}", name.id.0, name.word), name.says))
+                .collect(),
+        );
+        part(
+            "Commands",
+            "",
+            commands
+                .iter()
+                .map(|(command, says)| (format!(":{command}"), *says))
+                .collect(),
+        );
     }
     Reader::new("Help", lines)
 }
@@ -123,18 +209,27 @@ pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, 
 /// The SQL of the questions behind a screen.
 pub fn sql(world: &World, screen: &str, questions: &[&str]) -> Reader {
     let mut lines = vec![
-        Line::new(Role::Dim, "Every read is one SELECT in a read-only transaction with a time limit."),
+        Line::new(
+            Role::Dim,
+            "Every read is one SELECT in a read-only transaction with a time limit.",
+        ),
         Line::empty(),
     ];
     for question in questions {
         let known = world.facts.iter().flat_map(|facts| facts.sql.iter());
         let texts: Vec<_> = known.filter(|(name, _)| name.contains(question)).collect();
         if texts.is_empty() {
-            lines.push(Line::new(Role::Unknown, format!(" ? {question}: this profile does not answer it")));
+            lines.push(Line::new(
+                Role::Unknown,
+                format!(" ? {question}: this profile does not answer it"),
+            ));
         }
         for (name, text) in texts {
             lines.push(Line::new(Role::Heading, name.clone()));
-            lines.extend(text.lines().map(|line| Line::plain(safe_value(&line.replace('\t', "  ")).into_owned())));
+            lines.extend(
+                text.lines()
+                    .map(|line| Line::plain(safe_value(&line.replace('\t', "  ")).into_owned())),
+            );
             lines.push(Line::empty());
         }
     }
@@ -146,24 +241,37 @@ pub fn second(world: &World) -> Result<Reader, &'static str> {
     let command = match &world.setup.second {
         SecondOperator::Free(command) => command,
         SecondOperator::None => {
-            return Err("Only a demo has a second seat. Here the second person has a console of their own.");
+            return Err(
+                "Only a demo has a second seat. Here the second person has a console of their own.",
+            );
         }
         SecondOperator::Here => {
-            return Err("This is the second seat: you look up, approve and refuse what the first one asks.");
+            return Err(
+                "This is the second seat: you look up, approve and refuse what the first one asks.",
+            );
         }
     };
     let lines = vec![
-        Line::plain("Handing back, and ending a payment without the provider's no, need a second person."),
-        Line::plain("Nobody decides about their own plan. To be both, run this in another terminal:"),
+        Line::plain(
+            "Handing back, and ending a payment without the provider's no, need a second person.",
+        ),
+        Line::plain(
+            "Nobody decides about their own plan. To be both, run this in another terminal:",
+        ),
         Line::empty(),
         Line::new(Role::Key, format!("  {command}")),
         Line::empty(),
-        Line::plain("There you are somebody else, with a login that looks up, approves and refuses, and nothing more."),
+        Line::plain(
+            "There you are somebody else, with a login that looks up, approves and refuses, and nothing more.",
+        ),
         Line::plain("It is the same throw-away world, and it ends with this console."),
         Line::empty(),
         Line::new(Role::Key, "y").then(" copies the command."),
     ];
-    Ok(Reader { copied: Some(command.clone()), ..Reader::new("A second seat", lines) })
+    Ok(Reader {
+        copied: Some(command.clone()),
+        ..Reader::new("A second seat", lines)
+    })
 }
 
 /// Shows a page; `y` copies it as Markdown.
@@ -174,19 +282,29 @@ pub fn page(page: &Page) -> Reader {
         Kind::Title | Kind::Section => Line::new(Role::Heading, text),
         Kind::Body => Line::plain(text),
     };
-    Reader { copied: Some(page.markdown()), ..Reader::new(title, lines.map(line).collect()) }
+    Reader {
+        copied: Some(page.markdown()),
+        ..Reader::new(title, lines.map(line).collect())
+    }
 }
 
 /// What was found for an id.
 pub fn found(text: &str, candidates: &[Candidate]) -> Reader {
     let mut lines = vec![
-        Line::plain(format!("{} records carry {}. Open one with its command:", candidates.len(), safe_value(text))),
+        Line::plain(format!(
+            "{} records carry {}. Open one with its command:",
+            candidates.len(),
+            safe_value(text)
+        )),
         Line::empty(),
     ];
     for candidate in candidates {
         lines.push(
-            Line::new(Role::Key, format!("  :open {} {}", candidate.id.scope, candidate.id.key))
-                .and(Role::Dim, format!("   {}", candidate.why)),
+            Line::new(
+                Role::Key,
+                format!("  :open {} {}", candidate.id.scope, candidate.id.key),
+            )
+            .and(Role::Dim, format!("   {}", candidate.why)),
         );
     }
     Reader::new("Found", lines)

@@ -59,16 +59,21 @@ impl Second {
     pub fn way_on(&self) -> Option<PlanGoal> {
         match self {
             Self::Own(ApprovalProgress::ToAsk { .. }) => Some(PlanGoal::Ask),
-            Self::Own(ApprovalProgress::NotNeeded | ApprovalProgress::Approved(_)) | Self::Nobody => {
-                Some(PlanGoal::Act)
-            }
+            Self::Own(ApprovalProgress::NotNeeded | ApprovalProgress::Approved(_))
+            | Self::Nobody => Some(PlanGoal::Act),
             Self::Own(ApprovalProgress::Waits(_)) | Self::Last(_) | Self::Reading(_) => None,
         }
     }
 
     /// Why the request is over at this time of the database; `None` while it is not.
     pub fn over(&self, at: Instant) -> Option<String> {
-        let ApprovalRequest { number, state, expires_at, act_until, .. } = self.request()?;
+        let ApprovalRequest {
+            number,
+            state,
+            expires_at,
+            act_until,
+            ..
+        } = self.request()?;
         match (state, *expires_at, *act_until) {
             (ApprovalState::Waiting, end, _) if at > end => {
                 Some(format!("{number}: nobody answered until {}.", clock(end)))
@@ -91,20 +96,32 @@ impl Second {
     /// The request it is about, if there is one.
     pub fn request(&self) -> Option<&ApprovalRequest> {
         match self {
-            Self::Own(ApprovalProgress::Waits(request) | ApprovalProgress::Approved(request)) | Self::Last(request) => {
-                Some(request)
-            }
+            Self::Own(ApprovalProgress::Waits(request) | ApprovalProgress::Approved(request))
+            | Self::Last(request) => Some(request),
             Self::Reading(answering) => Some(&answering.request),
-            Self::Nobody | Self::Own(ApprovalProgress::NotNeeded | ApprovalProgress::ToAsk { .. }) => None,
+            Self::Nobody
+            | Self::Own(ApprovalProgress::NotNeeded | ApprovalProgress::ToAsk { .. }) => None,
         }
     }
 }
 
 /// The request among the facts, and what may be answered.
-pub(super) fn reading(number: ApprovalId, facts: &RecordFacts, context: &Context) -> Result<Answering, Refused> {
-    let request = facts.approvals.iter().find(|request| request.number == number).cloned().ok_or_else(|| {
-        Refused::new(format!("{number} is not on the list any more."), "The log has it (8). Ask for a new request.")
-    })?;
+pub(super) fn reading(
+    number: ApprovalId,
+    facts: &RecordFacts,
+    context: &Context,
+) -> Result<Answering, Refused> {
+    let request = facts
+        .approvals
+        .iter()
+        .find(|request| request.number == number)
+        .cloned()
+        .ok_or_else(|| {
+            Refused::new(
+                format!("{number} is not on the list any more."),
+                "The log has it (8). Ask for a new request.",
+            )
+        })?;
     Ok(Answering {
         yes: approval::approvable(&request, facts, context),
         no: approval::refuse(&request, "", context, facts.at).err(),
@@ -115,10 +132,18 @@ pub(super) fn reading(number: ApprovalId, facts: &RecordFacts, context: &Context
 }
 
 fn looked_up(facts: &RecordFacts, context: &Context) -> String {
-    match facts.evidence.iter().max_by_key(|evidence| (evidence.started_at, evidence.id)) {
+    match facts
+        .evidence
+        .iter()
+        .max_by_key(|evidence| (evidence.started_at, evidence.id))
+    {
         Some(own) if own.operator == context.operator => {
             let stored = if own.id.is_some() { "" } else { ", not stored" };
-            format!("your look-up at {}: {}{stored}", clock(own.started_at), own.outcome.word())
+            format!(
+                "your look-up at {}: {}{stored}",
+                clock(own.started_at),
+                own.outcome.word()
+            )
         }
         Some(theirs) => format!(
             "you have not looked up yet: a l. The newest look-up is {}'s, at {}: {}",
@@ -139,18 +164,38 @@ pub(super) fn answer(
     context: &Context,
 ) -> Result<(ApprovalAction, Vec<PlanLine>), Refused> {
     let Answering { request, .. } = reading(number, facts, context)?;
-    let as_it_is = PlanLine::Untouched { version: facts.detail.record.version.clone() };
+    let as_it_is = PlanLine::Untouched {
+        version: facts.detail.record.version.clone(),
+    };
     let (consent, state) = match way {
-        PlanGoal::Approve => (approval::approve(&request, facts, words, context)?, ApprovalState::Approved),
-        PlanGoal::Refuse => (approval::refuse(&request, &words.reason, context, facts.at)?, ApprovalState::Refused),
-        PlanGoal::TakeBack => (approval::withdraw(&request, &words.reason, context)?, ApprovalState::Withdrawn),
+        PlanGoal::Approve => (
+            approval::approve(&request, facts, words, context)?,
+            ApprovalState::Approved,
+        ),
+        PlanGoal::Refuse => (
+            approval::refuse(&request, &words.reason, context, facts.at)?,
+            ApprovalState::Refused,
+        ),
+        PlanGoal::TakeBack => (
+            approval::withdraw(&request, &words.reason, context)?,
+            ApprovalState::Withdrawn,
+        ),
         PlanGoal::Act | PlanGoal::Ask | PlanGoal::BreakGlass => {
-            return Err(Refused::new("This is no answer to a request.", "Nothing was sent. Read it again (n)."));
+            return Err(Refused::new(
+                "This is no answer to a request.",
+                "Nothing was sent. Read it again (n).",
+            ));
         }
     };
-    let mut promises = vec![PlanLine::Answered { request: number, state }];
+    let mut promises = vec![PlanLine::Answered {
+        request: number,
+        state,
+    }];
     if way == PlanGoal::Approve {
-        promises.push(PlanLine::MayAct { request: number, asker: request.operator.clone() });
+        promises.push(PlanLine::MayAct {
+            request: number,
+            asker: request.operator.clone(),
+        });
     }
     promises.push(as_it_is);
     Ok((consent, promises))

@@ -65,8 +65,21 @@ impl Steps {
     pub fn new(run: Run, request: Request, start: Start, ticket: &str) -> Self {
         let (mut form, on_screen) = (Form::default(), OnScreen::not_yet());
         form.set(FieldName::Ticket, ticket);
-        let start = if request == Request::LookUp { start } else { Start::Confirmed };
-        Self { run, request, start, phase: Phase::Preparing, wish: Wish::GoOn, form, on_screen, from: 0 }
+        let start = if request == Request::LookUp {
+            start
+        } else {
+            Start::Confirmed
+        };
+        Self {
+            run,
+            request,
+            start,
+            phase: Phase::Preparing,
+            wish: Wish::GoOn,
+            form,
+            on_screen,
+            from: 0,
+        }
     }
 
     /// Goes to a step. A key that was meant for the step before does not answer it, and a phrase is typed anew.
@@ -88,7 +101,10 @@ impl Steps {
 
     /// Whether a plan is there and not confirmed yet.
     pub fn is_open(&self) -> bool {
-        matches!(self.phase, Phase::Plan | Phase::Reason | Phase::Send | Phase::Phrase)
+        matches!(
+            self.phase,
+            Phase::Plan | Phase::Reason | Phase::Send | Phase::Phrase
+        )
     }
 
     pub fn is_over(&self) -> bool {
@@ -109,12 +125,24 @@ impl Steps {
     }
 
     /// The phrase step. `shown` is the phrase as it is drawn; `does` says what Enter does.
-    pub fn phrase_lines(&self, asks: &str, (phrase, shown): (&Phrase, Line), does: &str, now: Now) -> [Line; 8] {
+    pub fn phrase_lines(
+        &self,
+        asks: &str,
+        (phrase, shown): (&Phrase, Line),
+        does: &str,
+        now: Now,
+    ) -> [Line; 8] {
         let typed = self.form.text(FieldName::Phrase);
-        let verdict = match (phrase.is(typed), self.on_screen.can_be_answered(now), phrase.left(typed)) {
+        let verdict = match (
+            phrase.is(typed),
+            self.on_screen.can_be_answered(now),
+            phrase.left(typed),
+        ) {
             (true, true, _) => Line::new(Role::Write, format!(" the same: Enter {does} it ")),
             (true, false, _) => Line::new(Role::Write, " the same "),
-            (false, _, Some(left)) => Line::new(Role::Dim, format!("not yet the same ({left} to go)")),
+            (false, _, Some(left)) => {
+                Line::new(Role::Dim, format!("not yet the same ({left} to go)"))
+            }
             (false, _, None) => Line::new(Role::Caution, " ! not the same: Backspace goes back"),
         };
         [
@@ -125,7 +153,10 @@ impl Steps {
             Line::new(Role::Key, " > ").and(Role::Field, self.form.shown(FieldName::Phrase)),
             Line::plain("   ").join(verdict),
             Line::empty(),
-            Line::new(Role::Dim, "Pasting is off. Enter does nothing until the text is the same."),
+            Line::new(
+                Role::Dim,
+                "Pasting is off. Enter does nothing until the text is the same.",
+            ),
         ]
     }
 }
@@ -146,25 +177,43 @@ pub struct Finished {
 }
 
 impl Finished {
-    pub fn new(Acted { outcome, evidence, after }: Acted, read_back: Vec<(String, ReadBack)>) -> Self {
+    pub fn new(
+        Acted {
+            outcome,
+            evidence,
+            after,
+        }: Acted,
+        read_back: Vec<(String, ReadBack)>,
+    ) -> Self {
         let trouble = match after {
             Ok(Some(_)) => None,
             Ok(None) => Some("The record was not found when it was read back.".to_owned()),
             Err(error) => Some(format!("The record could not be read back: {error}.")),
         };
-        Self { outcome, read_back, trouble, evidence, log: None }
+        Self {
+            outcome,
+            read_back,
+            trouble,
+            evidence,
+            log: None,
+        }
     }
 
     /// Asks the log for an outcome that is not known.
     pub fn ask_log(&self, run: Run) -> Option<Effect> {
-        let Outcome::Unknown { intent, .. } = &self.outcome else { return None };
+        let Outcome::Unknown { intent, .. } = &self.outcome else {
+            return None;
+        };
         intent.map(|intent| Effect::ReadBack(run, intent))
     }
 
     pub fn log_line(&self) -> Option<Line> {
         Some(match self.log.as_ref()? {
             Ok(LogEntry { result, detail, .. }) => {
-                let (result, detail) = (result.as_deref().unwrap_or("no result"), detail.as_deref().unwrap_or(""));
+                let (result, detail) = (
+                    result.as_deref().unwrap_or("no result"),
+                    detail.as_deref().unwrap_or(""),
+                );
                 Line::new(Role::Info, format!(" i The log says: {result}. {detail}"))
             }
             Err(why) => Line::new(Role::Unknown, format!(" ? {why} Press r to ask again.")),

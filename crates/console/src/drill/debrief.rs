@@ -14,27 +14,51 @@ pub fn page(drill: &Drill, world: &World, deletes: u32, now: Now) -> Option<Page
     let lesson = world.setup.practice.lesson.as_ref()?;
     let mut page = Page::new(format!("Debrief: {}", lesson.name));
     page.text(&lesson.sentence);
-    let (operator, at) = (&world.setup.context.operator, now.0.format("%Y-%m-%d %H:%MZ"));
-    let took = drill
-        .visible
-        .map_or_else(|| "No alarm showed.".to_owned(), |_| format!("{} from the first alarm.", drill.clock(now)));
+    let (operator, at) = (
+        &world.setup.context.operator,
+        now.0.format("%Y-%m-%d %H:%MZ"),
+    );
+    let took = drill.visible.map_or_else(
+        || "No alarm showed.".to_owned(),
+        |_| format!("{} from the first alarm.", drill.clock(now)),
+    );
     page.text(format!("By {operator}, {at}. {took}"));
     let log = world.snapshot().and_then(|snapshot| snapshot.log.value());
-    page.list("The action log", &or(log.map(|log| done(drill, log)), "nothing was done"));
-    let left = stuck(world).map(|left| left.iter().map(|record| left_undone(world, record, now)).collect());
+    page.list(
+        "The action log",
+        &or(log.map(|log| done(drill, log)), "nothing was done"),
+    );
+    let left = stuck(world).map(|left| {
+        left.iter()
+            .map(|record| left_undone(world, record, now))
+            .collect()
+    });
     page.list("Left undone", &or(left, "nothing is stuck"));
-    let rules = lesson.caught_by.iter().map(|caught| rule(world, caught)).collect();
+    let rules = lesson
+        .caught_by
+        .iter()
+        .map(|caught| rule(world, caught))
+        .collect();
     page.list(
         "What would have caught it",
-        &or(Some(rules), "no rule about the money: the counts of the Overview show it"),
+        &or(
+            Some(rules),
+            "no rule about the money: the counts of the Overview show it",
+        ),
     );
     page.list("What could be seen", &lesson.must_see);
     page.list("What should be done", &lesson.should_do);
-    let reached =
-        format!("you reached for Delete ({deletes}): here it does nothing; elsewhere the retry charges again");
+    let reached = format!(
+        "you reached for Delete ({deletes}): here it does nothing; elsewhere the retry charges again"
+    );
     page.list(
         "What must not be done",
-        &lesson.must_not.iter().cloned().chain((deletes > 0).then_some(reached)).collect::<Vec<_>>(),
+        &lesson
+            .must_not
+            .iter()
+            .cloned()
+            .chain((deletes > 0).then_some(reached))
+            .collect::<Vec<_>>(),
     );
     Some(page)
 }
@@ -49,23 +73,47 @@ fn or(items: Option<Vec<String>>, nothing: &str) -> Vec<String> {
 
 /// Oldest first. An intent stands only where it has no outcome.
 fn done(drill: &Drill, log: &[LogEntry]) -> Vec<String> {
-    let ends = log.iter().rev().filter(|entry| !log.iter().any(|other| other.intent == Some(entry.id)));
+    let ends = log
+        .iter()
+        .rev()
+        .filter(|entry| !log.iter().any(|other| other.intent == Some(entry.id)));
     let line = |entry: &LogEntry| {
-        let target = entry.target.as_ref().map_or_else(String::new, |id| format!(" of {id}"));
+        let target = entry
+            .target
+            .as_ref()
+            .map_or_else(String::new, |id| format!(" of {id}"));
         let result = entry.result.as_deref().unwrap_or("NOT KNOWN");
-        format!("{} {}{target}: {result}", drill.time_of(entry.at), entry.action.replace('_', " "))
+        format!(
+            "{} {}{target}: {result}",
+            drill.time_of(entry.at),
+            entry.action.replace('_', " ")
+        )
     };
     ends.map(line).collect()
 }
 
 fn left_undone(world: &World, record: &Record, now: Now) -> String {
-    let money = record.money.as_ref().map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
-    let next = world.step(&record.id, now).map_or("look up first", |step| resume_title(&step));
+    let money = record
+        .money
+        .as_ref()
+        .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
+    let next = world
+        .step(&record.id, now)
+        .map_or("look up first", |step| resume_title(&step));
     format!("{} {money}; next: {next}", record.id)
 }
 
 fn rule(world: &World, caught: &Caught) -> String {
-    let report =
-        world.snapshot().and_then(|snapshot| snapshot.rules.iter().find(|report| report.rule.id == caught.rule));
-    format!("{}: {} {}", caught.rule, report.map_or("(not asked here)", |report| &report.rule.sentence), caught.when)
+    let report = world.snapshot().and_then(|snapshot| {
+        snapshot
+            .rules
+            .iter()
+            .find(|report| report.rule.id == caught.rule)
+    });
+    format!(
+        "{}: {} {}",
+        caught.rule,
+        report.map_or("(not asked here)", |report| &report.rule.sentence),
+        caught.when
+    )
 }

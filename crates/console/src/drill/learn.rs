@@ -8,7 +8,11 @@ use crate::world::World;
 /// The page. It starts nothing: a drill brings its own throw-away world, and this console stays where it is.
 pub fn page(world: &World) -> Reader {
     let practice = &world.setup.practice;
-    let program = if practice.program.is_empty() { "unstuck" } else { practice.program.as_str() };
+    let program = if practice.program.is_empty() {
+        "unstuck"
+    } else {
+        practice.program.as_str()
+    };
     let here = match (&practice.lesson, &world.setup.second) {
         (Some(lesson), _) => format!("This is the drill {}. q ends it with a debrief.", lesson.name),
         (None, SecondOperator::Free(_) | SecondOperator::Here) => {
@@ -28,10 +32,15 @@ pub fn page(world: &World) -> Reader {
         Line::new(Role::Heading, "NAME is one of these:"),
     ];
     for drill in &practice.drills {
-        lines.push(Line::new(Role::Key, format!("  {:<18} ", drill.name)).then(drill.sentence.clone()));
+        lines.push(
+            Line::new(Role::Key, format!("  {:<18} ", drill.name)).then(drill.sentence.clone()),
+        );
     }
     if practice.drills.is_empty() {
-        lines.push(Line::new(Role::Dim, "  (not told here: unstuck demo --drill lists them)"));
+        lines.push(Line::new(
+            Role::Dim,
+            "  (not told here: unstuck demo --drill lists them)",
+        ));
     }
     Reader::new("Drills", lines)
 }

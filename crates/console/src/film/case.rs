@@ -15,7 +15,9 @@ pub(super) fn of_heard(heard: &mut TicketMsg) {
             }
         }
         TicketMsg::Case(_, Ok(Some(case))) => of_case(case),
-        TicketMsg::Found(_, Err(_)) | TicketMsg::Case(_, Ok(None) | Err(_)) | TicketMsg::Others(..) => {}
+        TicketMsg::Found(_, Err(_))
+        | TicketMsg::Case(_, Ok(None) | Err(_))
+        | TicketMsg::Others(..) => {}
     }
 }
 
@@ -33,11 +35,16 @@ fn of_case(case: &mut Case) {
     }
     let mut met: Vec<String> = Vec::new();
     for payment in case.payments.iter_mut().flatten() {
-        let Some(customer) = &mut payment.customer else { continue };
-        let nth = met.iter().position(|known| known == customer).unwrap_or_else(|| {
-            met.push(customer.clone());
-            met.len().saturating_sub(1)
-        });
+        let Some(customer) = &mut payment.customer else {
+            continue;
+        };
+        let nth = met
+            .iter()
+            .position(|known| known == customer)
+            .unwrap_or_else(|| {
+                met.push(customer.clone());
+                met.len().saturating_sub(1)
+            });
         *customer = format!("<customer {}>", nth.saturating_add(1));
     }
 }

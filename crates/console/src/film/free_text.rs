@@ -19,16 +19,26 @@ pub(super) fn of_snapshot(snapshot: &mut Snapshot) {
     for handed in known(&mut snapshot.handed_over) {
         hide(&mut handed.note);
     }
-    known(&mut snapshot.approvals).iter_mut().for_each(of_approval);
+    known(&mut snapshot.approvals)
+        .iter_mut()
+        .for_each(of_approval);
     known(&mut snapshot.resumes).iter_mut().for_each(of_resume);
 }
 
 /// A record without them.
 pub(super) fn of_facts(facts: &mut RecordFacts) {
-    for line in known(&mut facts.timeline).iter_mut().filter(|line| line.lane == "operator") {
-        let Some(detail) = &mut line.detail else { continue };
+    for line in known(&mut facts.timeline)
+        .iter_mut()
+        .filter(|line| line.lane == "operator")
+    {
+        let Some(detail) = &mut line.detail else {
+            continue;
+        };
         // Who it was stays; what they wrote follows.
-        let (who, words) = match detail.split_once(", ").filter(|(who, _)| who.starts_with("by ")) {
+        let (who, words) = match detail
+            .split_once(", ")
+            .filter(|(who, _)| who.starts_with("by "))
+        {
             Some((who, words)) => (format!("{who}, "), words),
             None if detail.starts_with("by ") => continue,
             None => (String::new(), detail.as_str()),
@@ -58,7 +68,10 @@ pub(super) fn of_heard(heard: &mut GuardMsg) {
 /// What the shell says, without what was just typed: it repeats what was copied.
 pub(super) fn of_said(text: &str, model: &Model) -> String {
     let own_words = [FieldName::Reason, FieldName::Remark, FieldName::Owner];
-    let fields = model.plan().into_iter().flat_map(|plan| own_words.map(|name| plan.steps.form.text(name)));
+    let fields = model
+        .plan()
+        .into_iter()
+        .flat_map(|plan| own_words.map(|name| plan.steps.form.text(name)));
     let mut said = Cow::Borrowed(text);
     for typed in fields.map(str::trim) {
         if !typed.is_empty() && said.contains(typed) {

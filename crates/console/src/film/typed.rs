@@ -21,25 +21,44 @@ const PASTED: usize = 4_096;
 
 /// The key as the masked console gets it: it leads to the same picture, and says nothing of what was typed.
 pub(super) fn key(real: &Model, masked: &Model, chord: Chord, now: Now) -> Chord {
-    let Some(letter) = chord.typed() else { return chord };
-    let kept = |keep: bool, else_letter: char| if keep { chord } else { Chord::char(else_letter) };
+    let Some(letter) = chord.typed() else {
+        return chord;
+    };
+    let kept = |keep: bool, else_letter: char| {
+        if keep {
+            chord
+        } else {
+            Chord::char(else_letter)
+        }
+    };
     match field(real) {
         // A letter that means nothing here may be meant for another window.
-        InField::None | InField::Box => kept(keymap::lookup(&real.scopes(now), real.shipped(chord)).is_some(), WRONG),
+        InField::None | InField::Box => kept(
+            keymap::lookup(&real.scopes(now), real.shipped(chord)).is_some(),
+            WRONG,
+        ),
         InField::Ticket => chord,
         InField::Free => Chord::char(hidden(letter)),
         InField::Command(mut line) => {
             let hash = line.text().starts_with("approve ") && letter.is_ascii_hexdigit();
             line.key(chord);
             let mut words = command::words(real).chain(no_delete::COMMANDS.iter().copied());
-            kept(hash || words.any(|word| word.starts_with(line.text())), hidden(letter))
+            kept(
+                hash || words.any(|word| word.starts_with(line.text())),
+                hidden(letter),
+            )
         }
         // The next letter of the masked phrase: an id in it may be masked.
-        InField::Phrase if phrase_letter(real) == Some(letter) => Chord::char(phrase_letter(masked).unwrap_or(WRONG)),
+        InField::Phrase if phrase_letter(real) == Some(letter) => {
+            Chord::char(phrase_letter(masked).unwrap_or(WRONG))
+        }
         InField::Phrase => Chord::char(WRONG),
         InField::Rows(screen, mut filter) => {
             filter.key(chord);
-            kept(is_syntax(&real.world, filter.text()) || leaves_any(real, screen, filter.text()), WRONG)
+            kept(
+                is_syntax(&real.world, filter.text()) || leaves_any(real, screen, filter.text()),
+                WRONG,
+            )
         }
     }
 }
@@ -52,7 +71,11 @@ pub(super) fn paste(real: &Model, text: &str) -> String {
         InField::Free | InField::Box | InField::Command(_) => stand_in(&text),
         InField::Rows(screen, mut filter) => {
             filter.paste(&text);
-            if leaves_any(real, screen, filter.text()) { text } else { nothing(&text) }
+            if leaves_any(real, screen, filter.text()) {
+                text
+            } else {
+                nothing(&text)
+            }
         }
         InField::None | InField::Phrase => nothing(&text),
     }
@@ -60,7 +83,9 @@ pub(super) fn paste(real: &Model, text: &str) -> String {
 
 /// Whether a filter would leave any row of a list.
 fn leaves_any(real: &Model, screen: ScreenId, filter: &str) -> bool {
-    real.screens.list(screen).is_some_and(|list| list.leaves_any(&real.world, filter))
+    real.screens
+        .list(screen)
+        .is_some_and(|list| list.leaves_any(&real.world, filter))
 }
 
 /// As many letters that stand for nothing.
@@ -101,7 +126,10 @@ enum InField {
 }
 
 fn field(model: &Model) -> InField {
-    match (&model.line, model.plan().and_then(|plan| plan.steps.focus())) {
+    match (
+        &model.line,
+        model.plan().and_then(|plan| plan.steps.focus()),
+    ) {
         (Some(line), _) => match line.typing {
             Typing::Filter(_) => InField::Rows(model.place.screen(), line.field.clone()),
             Typing::Command(_) => InField::Command(line.field.clone()),
@@ -118,12 +146,19 @@ fn field(model: &Model) -> InField {
 /// The letter the confirm phrase has next, after what was typed of it so far.
 fn phrase_letter(model: &Model) -> Option<char> {
     let plan = model.plan()?;
-    plan.phrase()?.shown().strip_prefix(plan.steps.form.text(FieldName::Phrase))?.chars().next()
+    plan.phrase()?
+        .shown()
+        .strip_prefix(plan.steps.form.text(FieldName::Phrase))?
+        .chars()
+        .next()
 }
 
 /// The record that Enter on the command line is about to open.
 pub(super) fn opens(model: &Model, msg: &Msg) -> Option<RecordId> {
     let is_enter = matches!(msg, Msg::Key(chord) if *chord == Chord::plain(Key::Enter));
-    let line = model.line.as_ref().filter(|line| is_enter && matches!(line.typing, Typing::Command(_)))?;
+    let line = model
+        .line
+        .as_ref()
+        .filter(|line| is_enter && matches!(line.typing, Typing::Command(_)))?;
     command::opened(line.field.text())
 }

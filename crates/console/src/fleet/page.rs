@@ -32,7 +32,10 @@ struct Seen<'w> {
 }
 
 fn assess(world: &World, now: Now) -> Option<&Assessment> {
-    world.assessed().filter(|_| !world.freshness(now).is_old()).map(|(_, assessment)| assessment)
+    world
+        .assessed()
+        .filter(|_| !world.freshness(now).is_old())
+        .map(|(_, assessment)| assessment)
 }
 
 impl<'w> Seen<'w> {
@@ -40,63 +43,129 @@ impl<'w> Seen<'w> {
         let assessment = assess(world, now);
         Self {
             world,
-            causes: if assessment.is_some_and(|all| all.waiting.is_some()) { world.causes() } else { &[] },
+            causes: if assessment.is_some_and(|all| all.waiting.is_some()) {
+                world.causes()
+            } else {
+                &[]
+            },
             assessment,
         }
     }
 
     fn part(&self) -> Part<'_> {
-        Part { name: &self.world.setup.context.environment.name, assessment: self.assessment, causes: self.causes }
+        Part {
+            name: &self.world.setup.context.environment.name,
+            assessment: self.assessment,
+            causes: self.causes,
+        }
     }
 
     fn cells(&self, now: Now) -> Vec<Span> {
         let (world, part) = (self.world, self.part());
-        let failed = world.picture.errors.back().filter(|_| world.picture.failures() > 0);
+        let failed = world
+            .picture
+            .errors
+            .back()
+            .filter(|_| world.picture.failures() > 0);
         let what = match (&self.assessment, failed) {
             (Some(all), _) => match all.told().as_slice() {
                 [] => all.calm.clone(),
                 [one] => format!("{}  {}", one.what, one.money),
-                [worst, more @ ..] => format!("{} (+{} more)  {}", worst.what, more.len(), worst.money),
+                [worst, more @ ..] => {
+                    format!("{} (+{} more)  {}", worst.what, more.len(), worst.money)
+                }
             },
-            (None, Some(failed)) => format!("NOT KNOWN: {}", failed.why).replace("the database does not answer: ", ""),
+            (None, Some(failed)) => {
+                format!("NOT KNOWN: {}", failed.why).replace("the database does not answer: ", "")
+            }
             (None, None) => format!("NOT KNOWN. Last seen: {}", world.picture.as_of()),
         };
-        let (role, kind, (age, age_role)) =
-            (level_role(part.level()), world.setup.context.environment.kind, data_age(world.freshness(now)));
-        let name = [span(role, part.level().sign()), span(Role::Heading, part.name), span(Role::Dim, kind.band())];
-        let age_role = if age_role == Role::Dim { age_role } else { Role::Caution };
-        name.into_iter().chain([span(age_role, age.trim_start_matches("data ")), span(role, what)]).collect()
+        let (role, kind, (age, age_role)) = (
+            level_role(part.level()),
+            world.setup.context.environment.kind,
+            data_age(world.freshness(now)),
+        );
+        let name = [
+            span(role, part.level().sign()),
+            span(Role::Heading, part.name),
+            span(Role::Dim, kind.band()),
+        ];
+        let age_role = if age_role == Role::Dim {
+            age_role
+        } else {
+            Role::Caution
+        };
+        name.into_iter()
+            .chain([
+                span(age_role, age.trim_start_matches("data ")),
+                span(role, what),
+            ])
+            .collect()
     }
 }
 
 fn head(all: &[Seen<'_>]) -> Vec<Line> {
     let parts: Vec<Part<'_>> = all.iter().map(Seen::part).collect();
     let (level, sentence) = together::sentence(&parts);
-    let badge = Line::plain(" ").and(level_role(level).badge(), format!(" {} {} ", level.sign(), level.word()));
-    let causes = together::causes(&parts).into_iter().zip([" WHY  ", "      ", "      "]);
+    let badge = Line::plain(" ").and(
+        level_role(level).badge(),
+        format!(" {} {} ", level.sign(), level.word()),
+    );
+    let causes = together::causes(&parts)
+        .into_iter()
+        .zip([" WHY  ", "      ", "      "]);
     let causes = causes.map(|(why, label)| Line::new(Role::Heading, label).then(why));
-    [badge.then("  ").and(Role::Heading, sentence), Line::empty()].into_iter().chain(causes).collect()
+    [badge.then("  ").and(Role::Heading, sentence), Line::empty()]
+        .into_iter()
+        .chain(causes)
+        .collect()
 }
 
 /// The page as it is copied.
 pub fn text(consoles: &[Model], now: Now) -> String {
-    let all: Vec<Seen<'_>> = consoles.iter().map(|console| Seen::new(&console.world, now)).collect();
-    let row =
-        |one: &Seen<'_>| one.cells(now).into_iter().fold(Line::empty(), |line, cell| line.then(cell.text).then("  "));
+    let all: Vec<Seen<'_>> = consoles
+        .iter()
+        .map(|console| Seen::new(&console.world, now))
+        .collect();
+    let row = |one: &Seen<'_>| {
+        one.cells(now)
+            .into_iter()
+            .fold(Line::empty(), |line, cell| line.then(cell.text).then("  "))
+    };
     Line::text(&[head(&all), all.iter().map(row).collect()].concat())
 }
 
 pub fn view(consoles: &[Model], at: usize, frame: &mut Frame<'_>, now: Now) {
-    let all: Vec<Seen<'_>> = consoles.iter().map(|console| Seen::new(&console.world, now)).collect();
-    let Some(setup) = all.get(at).map(|one| &one.world.setup) else { return };
+    let all: Vec<Seen<'_>> = consoles
+        .iter()
+        .map(|console| Seen::new(&console.world, now))
+        .collect();
+    let Some(setup) = all.get(at).map(|one| &one.world.setup) else {
+        return;
+    };
     let page = Page::for_area(frame.area());
     let canvas = &mut Canvas::new(frame.buffer_mut(), &setup.look);
-    let band = Line::new(band_role(setup.context.environment.kind), format!(" {} DATABASES ", all.len()));
-    canvas.line(page.band, &band.and(Role::Dim, format!("   {}", setup.context.operator)));
-    canvas.line_right(page.band, &Line::new(Role::Dim, format!("{} ", clock(now.0))));
+    let band = Line::new(
+        band_role(setup.context.environment.kind),
+        format!(" {} DATABASES ", all.len()),
+    );
+    canvas.line(
+        page.band,
+        &band.and(Role::Dim, format!("   {}", setup.context.operator)),
+    );
+    canvas.line_right(
+        page.band,
+        &Line::new(Role::Dim, format!("{} ", clock(now.0))),
+    );
     let rest = rows::sentence(canvas, page.rule.union(page.notice), &head(&all));
-    rows::draw(canvas, rest, COLUMNS, (&all, Some(at)), |one| Some(one.cells(now)));
-    footer::draw(canvas, page.footer, &keymap::footer(&[Scope::Fleet], |_| true));
+    rows::draw(canvas, rest, COLUMNS, (&all, Some(at)), |one| {
+        Some(one.cells(now))
+    });
+    footer::draw(
+        canvas,
+        page.footer,
+        &keymap::footer(&[Scope::Fleet], |_| true),
+    );
 }
 
 /// Under the tabs of one console: the key back, with the worst sign of the other databases.
@@ -106,9 +175,17 @@ pub fn way_back(consoles: &[Model], shown: &Model, frame: &mut Frame<'_>, now: N
         .map(|other| assess(&other.world, now).map_or(Level::NotKnown, |all| all.level))
         .max()
         .unwrap_or(Level::Ok);
-    let line = Line::new(level_role(worst), format!(" {} other databases ", worst.sign())).and(Role::Key, "0 ");
+    let line = Line::new(
+        level_role(worst),
+        format!(" {} other databases ", worst.sign()),
+    )
+    .and(Role::Key, "0 ");
     let page = Page::for_area(frame.area());
     // The banner of an old picture is not covered.
-    let place = if shown.world.freshness(now).is_old() { page.footer } else { page.rule };
+    let place = if shown.world.freshness(now).is_old() {
+        page.footer
+    } else {
+        page.rule
+    };
     Canvas::new(frame.buffer_mut(), &shown.world.setup.look).line_right(place, &line);
 }

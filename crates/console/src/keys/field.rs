@@ -14,7 +14,10 @@ pub struct Field {
 impl Field {
     /// An empty field of at most `limit` characters.
     pub fn new(limit: usize) -> Self {
-        Self { input: Input::default(), limit }
+        Self {
+            input: Input::default(),
+            limit,
+        }
     }
 
     pub fn text(&self) -> &str {
@@ -29,7 +32,9 @@ impl Field {
     /// Takes a key; true when it was one for a field.
     pub fn key(&mut self, chord: Chord) -> bool {
         let request = match (chord.key, chord.held) {
-            (Key::Char(c), Held::Nothing) if self.text().chars().count() < self.limit => InputRequest::InsertChar(c),
+            (Key::Char(c), Held::Nothing) if self.text().chars().count() < self.limit => {
+                InputRequest::InsertChar(c)
+            }
             (Key::Char(_), Held::Nothing) => return true,
             (Key::Backspace, Held::Nothing) => InputRequest::DeletePrevChar,
             (Key::Delete, Held::Nothing) => InputRequest::DeleteNextChar,

@@ -47,7 +47,11 @@ impl InputGuards {
     pub fn judge(&mut self, chord: Chord, now: Now) -> Verdict {
         // After the clock was set back, what seems to lie ahead is long ago too.
         let since = |then: Now| now.0.signed_duration_since(then.0).abs();
-        while self.recent.front().is_some_and(|(then, _)| since(*then) > BURST_WINDOW) {
+        while self
+            .recent
+            .front()
+            .is_some_and(|(then, _)| since(*then) > BURST_WINDOW)
+        {
             self.recent.pop_front();
         }
         if self.recent.is_empty() {
@@ -56,7 +60,11 @@ impl InputGuards {
         self.recent.push_back((now, chord));
         let held_down = moves(chord) && self.recent.iter().all(|(_, other)| *other == chord);
         if self.swallowed > 0 || (self.recent.len() > BURST_KEYS && !held_down) {
-            self.swallowed = if self.swallowed == 0 { self.recent.len() } else { self.swallowed.saturating_add(1) };
+            self.swallowed = if self.swallowed == 0 {
+                self.recent.len()
+            } else {
+                self.swallowed.saturating_add(1)
+            };
             return Verdict::Burst(self.swallowed);
         }
         if chord.typed().is_some() && self.focus.is_some_and(|then| since(then) < FOCUS_PAUSE) {
@@ -80,7 +88,14 @@ fn moves(chord: Chord) -> bool {
         | Key::Backspace => true,
         Key::Char('j' | 'k' | 'J' | 'K') => chord.held == Held::Nothing,
         Key::Char('d' | 'u') => chord.held == Held::Ctrl,
-        Key::Char(_) | Key::Enter | Key::Esc | Key::Tab | Key::BackTab | Key::Delete | Key::Insert | Key::F(_) => false,
+        Key::Char(_)
+        | Key::Enter
+        | Key::Esc
+        | Key::Tab
+        | Key::BackTab
+        | Key::Delete
+        | Key::Insert
+        | Key::F(_) => false,
     }
 }
 
@@ -100,6 +115,7 @@ impl OnScreen {
 
     /// Whether a key can be an answer to it.
     pub fn can_be_answered(self, now: Now) -> bool {
-        self.0.is_some_and(|then| now.0.signed_duration_since(then.0) >= DRAW_PAUSE)
+        self.0
+            .is_some_and(|then| now.0.signed_duration_since(then.0) >= DRAW_PAUSE)
     }
 }

@@ -49,7 +49,10 @@ pub struct Chord {
 
 impl Chord {
     pub const fn plain(key: Key) -> Self {
-        Self { key, held: Held::Nothing }
+        Self {
+            key,
+            held: Held::Nothing,
+        }
     }
 
     pub const fn char(c: char) -> Self {
@@ -58,7 +61,10 @@ impl Chord {
 
     /// A character with control.
     pub const fn ctrl(c: char) -> Self {
-        Self { key: Key::Char(c), held: Held::Ctrl }
+        Self {
+            key: Key::Char(c),
+            held: Held::Ctrl,
+        }
     }
 
     /// The character it would type into a field.
@@ -127,7 +133,15 @@ pub fn every_key() -> Vec<Chord> {
     ];
     let typed = (' '..='~').map(Chord::char);
     let ctrl = ('a'..='z').map(Chord::ctrl);
-    typed.chain(ctrl).chain(named.into_iter().chain((1..=12).map(Key::F)).map(Chord::plain)).collect()
+    typed
+        .chain(ctrl)
+        .chain(
+            named
+                .into_iter()
+                .chain((1..=12).map(Key::F))
+                .map(Chord::plain),
+        )
+        .collect()
 }
 
 #[cfg(test)]
@@ -136,11 +150,16 @@ mod tests {
 
     #[test]
     fn labels() {
-        let labels: Vec<_> =
-            [Chord::char('a'), Chord::ctrl('k'), Key::Delete.into(), Key::BackTab.into(), Chord::char(' ')]
-                .iter()
-                .map(Chord::to_string)
-                .collect();
+        let labels: Vec<_> = [
+            Chord::char('a'),
+            Chord::ctrl('k'),
+            Key::Delete.into(),
+            Key::BackTab.into(),
+            Chord::char(' '),
+        ]
+        .iter()
+        .map(Chord::to_string)
+        .collect();
         assert_eq!(labels, ["a", "Ctrl-k", "Del", "Shift-Tab", "Space"]);
     }
 }

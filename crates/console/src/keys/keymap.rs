@@ -12,7 +12,9 @@ use crate::ui::widgets::footer::Hint;
 mod commands;
 mod table;
 
-pub use commands::{AppCommand, Command, GuardCommand, Motion, ReplayCommand, RowCommand, TicketCommand};
+pub use commands::{
+    AppCommand, Command, GuardCommand, Motion, ReplayCommand, RowCommand, TicketCommand,
+};
 pub use table::KEYMAP;
 
 /// Where a binding is valid. Inner scopes win over outer ones.
@@ -72,7 +74,10 @@ impl Scope {
 
     /// Whether letters are text here.
     pub fn takes_text(self) -> bool {
-        matches!(self, Self::Line | Self::Reason | Self::Answer | Self::Phrase)
+        matches!(
+            self,
+            Self::Line | Self::Reason | Self::Answer | Self::Phrase
+        )
     }
 
     /// Its heading in the help.
@@ -121,15 +126,23 @@ pub struct Binding {
 
 /// What a key asks for, given the scopes in force, innermost first.
 pub fn lookup(scopes: &[Scope], chord: Chord) -> Option<Command> {
-    scopes
-        .iter()
-        .find_map(|scope| KEYMAP.iter().find(|b| b.scope == *scope && b.chords.contains(&chord)).map(|b| b.command))
+    scopes.iter().find_map(|scope| {
+        KEYMAP
+            .iter()
+            .find(|b| b.scope == *scope && b.chords.contains(&chord))
+            .map(|b| b.command)
+    })
 }
 
 /// The label of a command's first key in a scope.
 pub fn label(scope: Scope, command: Command) -> String {
-    let binding = KEYMAP.iter().find(|b| b.scope == scope && b.command == command);
-    binding.and_then(|b| b.chords.first()).map(Chord::to_string).unwrap_or_default()
+    let binding = KEYMAP
+        .iter()
+        .find(|b| b.scope == scope && b.command == command);
+    binding
+        .and_then(|b| b.chords.first())
+        .map(Chord::to_string)
+        .unwrap_or_default()
 }
 
 /// Footer hints for the scopes in force, by rank.
@@ -139,7 +152,13 @@ pub fn footer(scopes: &[Scope], works: impl Fn(Command) -> bool) -> Vec<Hint> {
         .filter(|b| scopes.contains(&b.scope) && works(b.command))
         .filter_map(|b| {
             let (rank, does) = b.footer?;
-            Some((rank, Hint { key: b.chords.first()?.to_string(), does }))
+            Some((
+                rank,
+                Hint {
+                    key: b.chords.first()?.to_string(),
+                    does,
+                },
+            ))
         })
         .collect();
     ranked.sort_by_key(|(rank, _)| *rank);
@@ -155,14 +174,23 @@ pub fn footer(scopes: &[Scope], works: impl Fn(Command) -> bool) -> Vec<Hint> {
 
 /// All labels of a binding, as printed.
 pub fn labels(binding: &Binding) -> String {
-    binding.chords.iter().map(Chord::to_string).collect::<Vec<_>>().join(" ")
+    binding
+        .chords
+        .iter()
+        .map(Chord::to_string)
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// The table as Markdown, for `docs/keys.md`.
 pub fn markdown() -> String {
     let mut out = String::new();
     for scope in Scope::ALL {
-        let _ = write!(out, "\n**{}**\n\n| Key | Does |\n|---|---|\n", scope.title());
+        let _ = write!(
+            out,
+            "\n**{}**\n\n| Key | Does |\n|---|---|\n",
+            scope.title()
+        );
         for binding in KEYMAP.iter().filter(|b| b.scope == *scope) {
             let keys: Vec<String> = binding.chords.iter().map(|c| format!("`{c}`")).collect();
             let _ = writeln!(out, "| {} | {} |", keys.join(" "), binding.says);

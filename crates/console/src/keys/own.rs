@@ -14,8 +14,15 @@ const NAMES: [(&str, Key); 20] = [
 ];
 
 /// The scopes outside dialogs.
-const BROWSING: [Scope; 7] =
-    [Scope::Global, Scope::Moving, Scope::List, Scope::Record, Scope::Find, Scope::Ticket, Scope::Lost];
+const BROWSING: [Scope; 7] = [
+    Scope::Global,
+    Scope::Moving,
+    Scope::List,
+    Scope::Record,
+    Scope::Find,
+    Scope::Ticket,
+    Scope::Lost,
+];
 
 #[derive(Debug, Clone, Copy)]
 pub struct OwnKey {
@@ -34,14 +41,33 @@ impl OwnKey {
             ));
         };
         // A terminal sends Ctrl-i as Tab and Ctrl-m as Enter; Ctrl-z suspends.
-        let mut usable = every_key().into_iter().filter(|chord| !['i', 'm', 'z'].map(Chord::ctrl).contains(chord));
+        let mut usable = every_key()
+            .into_iter()
+            .filter(|chord| !['i', 'm', 'z'].map(Chord::ctrl).contains(chord));
         let chord = usable.find(|chord| chord.to_string() == key);
-        let chord = chord.ok_or("this key cannot be used; write one like \"n\", \"Ctrl-n\", \"Left\" or \"F2\"")?;
-        let mut bindings = KEYMAP.iter().filter(|binding| BROWSING.contains(&binding.scope));
-        let taken = bindings.find(|binding| binding.chords.contains(&chord)).map(|binding| binding.says);
-        match taken.or_else(|| others.iter().find(|other| other.chord == chord).map(|other| other.name)) {
-            Some(other) => Err(format!("{chord} cannot be both \"{name}\" and \"{other}\"; choose a free key")),
-            None => Ok(Self { name, chord, stands_for: shipped.into() }),
+        let chord = chord.ok_or(
+            "this key cannot be used; write one like \"n\", \"Ctrl-n\", \"Left\" or \"F2\"",
+        )?;
+        let mut bindings = KEYMAP
+            .iter()
+            .filter(|binding| BROWSING.contains(&binding.scope));
+        let taken = bindings
+            .find(|binding| binding.chords.contains(&chord))
+            .map(|binding| binding.says);
+        match taken.or_else(|| {
+            others
+                .iter()
+                .find(|other| other.chord == chord)
+                .map(|other| other.name)
+        }) {
+            Some(other) => Err(format!(
+                "{chord} cannot be both \"{name}\" and \"{other}\"; choose a free key"
+            )),
+            None => Ok(Self {
+                name,
+                chord,
+                stands_for: shipped.into(),
+            }),
         }
     }
 }

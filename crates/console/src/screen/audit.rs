@@ -37,7 +37,12 @@ const NAME: Name = Name {
     titles: ["Log", "Log"],
     word: "audit",
     says: "Log: who did, tried or was refused what",
-    questions: &["get_approvals", "get_requests", "get_log", "get_handed_over"],
+    questions: &[
+        "get_approvals",
+        "get_requests",
+        "get_log",
+        "get_handed_over",
+    ],
 };
 
 /// One line of the screen.
@@ -71,7 +76,11 @@ impl Screen for State {
     }
 
     fn sheet(&self, world: &World, _: Now) -> Option<Sheet> {
-        Some(Sheet::from_table("log", entries::COLUMNS, world.snapshot()?.log.value()?.iter().map(entries::cells)))
+        Some(Sheet::from_table(
+            "log",
+            entries::COLUMNS,
+            world.snapshot()?.log.value()?.iter().map(entries::cells),
+        ))
     }
 
     fn target(&self, world: &World) -> Option<RecordId> {
@@ -83,29 +92,56 @@ impl Screen for State {
 
     /// How many plans wait for a second person.
     fn count(&self, world: &World) -> (String, Role) {
-        let waits = world.snapshot().and_then(waiting).map_or(0, |waiting| waiting.len());
-        if waits == 0 { (String::new(), Role::Normal) } else { (waits.to_string(), Role::Caution) }
+        let waits = world
+            .snapshot()
+            .and_then(waiting)
+            .map_or(0, |waiting| waiting.len());
+        if waits == 0 {
+            (String::new(), Role::Normal)
+        } else {
+            (waits.to_string(), Role::Caution)
+        }
     }
 
     fn sync(&mut self, world: &World, reading: Reading) {
-        let Some(snapshot) = world.snapshot() else { return };
+        let Some(snapshot) = world.snapshot() else {
+            return;
+        };
         let requests = asked::order(snapshot).into_iter().map(Row::Asked);
         let log = snapshot.log.value().into_iter().flatten();
         // Somebody waits for a request, and for the line of what they just did: both are shown at once.
-        let own = log.clone().filter(|entry| entry.operator.as_ref() == Some(&world.setup.context.operator));
-        let mut awaited = requests.clone().chain(own.map(|entry| Row::Logged(entry.id)));
-        let reading = if awaited.all(|row| self.list.order().contains(&row)) { reading } else { Reading::No };
-        self.list.sync(requests.chain(log.map(|entry| Row::Logged(entry.id))).collect(), reading);
+        let own = log
+            .clone()
+            .filter(|entry| entry.operator.as_ref() == Some(&world.setup.context.operator));
+        let mut awaited = requests
+            .clone()
+            .chain(own.map(|entry| Row::Logged(entry.id)));
+        let reading = if awaited.all(|row| self.list.order().contains(&row)) {
+            reading
+        } else {
+            Reading::No
+        };
+        self.list.sync(
+            requests
+                .chain(log.map(|entry| Row::Logged(entry.id)))
+                .collect(),
+            reading,
+        );
     }
 
     fn on_command(&mut self, world: &World, command: RowCommand, _: Now) -> Option<Out> {
-        let (RowCommand::Enter, Row::Asked(number)) = (command, self.list.cursor()?) else { return None };
+        let (RowCommand::Enter, Row::Asked(number)) = (command, self.list.cursor()?) else {
+            return None;
+        };
         Some(Open::Approval(self.target(world)?, *number).into())
     }
 
     fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let Some(snapshot) = world.snapshot() else {
-            canvas.line(area, &not_known("the log", "no picture of the database yet"));
+            canvas.line(
+                area,
+                &not_known("the log", "no picture of the database yet"),
+            );
             return;
         };
         let state = &self.list;
@@ -117,25 +153,52 @@ impl Screen for State {
         if let Some(why) = snapshot.approvals.unanswered() {
             lines.push(not_known("what waits for a second person", why));
         }
-        lines.extend(rows::arrived(state.arrived(), "new lines: press R to take them in."));
+        lines.extend(rows::arrived(
+            state.arrived(),
+            "new lines: press R to take them in.",
+        ));
         let rest = sentence(canvas, area, &lines);
-        let requests: Vec<Row> = state.order().iter().copied().filter(|row| matches!(row, Row::Asked(_))).collect();
-        let log: Vec<Row> = state.order().iter().copied().filter(|row| matches!(row, Row::Logged(_))).collect();
+        let requests: Vec<Row> = state
+            .order()
+            .iter()
+            .copied()
+            .filter(|row| matches!(row, Row::Asked(_)))
+            .collect();
+        let log: Vec<Row> = state
+            .order()
+            .iter()
+            .copied()
+            .filter(|row| matches!(row, Row::Logged(_)))
+            .collect();
         let (body, detail) = bottom(rest, if rest.height > 10 { 6 } else { 0 });
-        let (first, second) = top(body, room_for(requests.len(), body.height, rows::form(area)));
+        let (first, second) = top(
+            body,
+            room_for(requests.len(), body.height, rows::form(area)),
+        );
         let at = state.position();
         let request = |row: &Row| match row {
-            Row::Asked(number) => asked::request(world, *number).map(|one| asked::cells(world, one, now)),
+            Row::Asked(number) => {
+                asked::request(world, *number).map(|one| asked::cells(world, one, now))
+            }
             Row::Logged(_) => None,
         };
         if !requests.is_empty() {
             let inside = top(first, first.height.saturating_sub(1)).0;
-            rows::draw(canvas, inside, asked::COLUMNS, (&requests, at.filter(|at| *at < requests.len())), request);
+            rows::draw(
+                canvas,
+                inside,
+                asked::COLUMNS,
+                (&requests, at.filter(|at| *at < requests.len())),
+                request,
+            );
         }
         if snapshot.log.value().is_none() {
             rows::instead(canvas, second, "the log", snapshot.log.why_not());
         } else if log.is_empty() {
-            canvas.line(second, &Line::plain("   Nothing has been done or refused here yet."));
+            canvas.line(
+                second,
+                &Line::plain("   Nothing has been done or refused here yet."),
+            );
         } else {
             let entry = |row: &Row| match row {
                 Row::Logged(id) => entries::entry(world, *id).map(entries::cells),
@@ -172,17 +235,28 @@ fn room_for(requests: usize, height: u16, form: Form) -> u16 {
 
 fn handed_over(world: &World, snapshot: &Snapshot, now: Now) -> Line {
     match snapshot.handed_over.value() {
-        None => not_known("what was escalated", snapshot.handed_over.why_not().unwrap_or_default()),
+        None => not_known(
+            "what was escalated",
+            snapshot.handed_over.why_not().unwrap_or_default(),
+        ),
         Some(list) if list.is_empty() => Line::new(Role::Dim, " Nothing is escalated and waiting."),
         Some(list) => {
             let oldest = list.iter().map(|h| h.at).min();
-            let oldest =
-                oldest.map_or_else(String::new, |at| format!(", oldest {}", words(age(at, world.db_now(now)))));
+            let oldest = oldest.map_or_else(String::new, |at| {
+                format!(", oldest {}", words(age(at, world.db_now(now))))
+            });
             let first = list.first().map_or_else(String::new, |h| {
-                let owner = h.owner.as_ref().map_or_else(|| "whoever takes it".into(), ToString::to_string);
+                let owner = h
+                    .owner
+                    .as_ref()
+                    .map_or_else(|| "whoever takes it".into(), ToString::to_string);
                 format!(" {} from {} to {owner}: {}", h.id, h.by, h.note)
             });
-            Line::new(Role::Caution, format!(" ! {} escalated, not taken up{oldest}.", list.len())).then(first)
+            Line::new(
+                Role::Caution,
+                format!(" ! {} escalated, not taken up{oldest}.", list.len()),
+            )
+            .then(first)
         }
     }
 }

@@ -42,7 +42,11 @@ pub struct State {
 }
 
 fn id_of(offender: &Offender) -> Id {
-    (offender.scope.clone(), offender.route.clone(), offender.key.clone())
+    (
+        offender.scope.clone(),
+        offender.route.clone(),
+        offender.key.clone(),
+    )
 }
 
 const COLUMNS: &[Column] = &[
@@ -65,31 +69,51 @@ impl Screen for State {
     }
 
     fn count(&self, world: &World) -> (String, Role) {
-        let is_off = world.snapshot().is_some_and(|snapshot| matches!(snapshot.offenders, Answer::Off { .. }));
+        let is_off = world
+            .snapshot()
+            .is_some_and(|snapshot| matches!(snapshot.offenders, Answer::Off { .. }));
         (if is_off { "-" } else { "" }.to_owned(), Role::Dim)
     }
 
     fn target(&self, _: &World) -> Option<RecordId> {
         let (scope, _, key) = self.list.cursor()?;
-        Some(RecordId { scope: scope.clone(), key: key.clone()? })
+        Some(RecordId {
+            scope: scope.clone(),
+            key: key.clone()?,
+        })
     }
 
     fn sync(&mut self, world: &World, reading: Reading) {
-        let Some(offenders) = world.snapshot().and_then(|snapshot| snapshot.offenders.value()) else { return };
+        let Some(offenders) = world
+            .snapshot()
+            .and_then(|snapshot| snapshot.offenders.value())
+        else {
+            return;
+        };
         let mut sorted: Vec<&Offender> = offenders.iter().collect();
         // A client bug first, then the loudest.
-        sorted.sort_by_key(|o| std::cmp::Reverse((o.mismatches > 0, o.conflicts.saturating_add(o.mismatches))));
-        self.list.sync(sorted.into_iter().map(id_of).collect(), reading);
+        sorted.sort_by_key(|o| {
+            std::cmp::Reverse((o.mismatches > 0, o.conflicts.saturating_add(o.mismatches)))
+        });
+        self.list
+            .sync(sorted.into_iter().map(id_of).collect(), reading);
     }
 
     fn sheet(&self, world: &World, now: Now) -> Option<Sheet> {
         let all = world.snapshot()?.offenders.value()?.iter();
-        Some(Sheet::from_table("conflicts", COLUMNS, all.map(|one| cells(world, one, now))))
+        Some(Sheet::from_table(
+            "conflicts",
+            COLUMNS,
+            all.map(|one| cells(world, one, now)),
+        ))
     }
 
     fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let Some(snapshot) = world.snapshot() else {
-            canvas.line(area, &not_known("conflicts", "no picture of the database yet"));
+            canvas.line(
+                area,
+                &not_known("conflicts", "no picture of the database yet"),
+            );
             return;
         };
         let at = world.db_now(now);
@@ -97,8 +121,10 @@ impl Screen for State {
             None => not_known("the rates", snapshot.rates.why_not().unwrap_or_default()),
             Some(rates) => {
                 let sum = rates.over(Seconds(300), at);
-                let share =
-                    |part: u64| sum.share(part).map_or_else(|| "none".into(), |s| format!("{}.{}%", s / 10, s % 10));
+                let share = |part: u64| {
+                    sum.share(part)
+                        .map_or_else(|| "none".into(), |s| format!("{}.{}%", s / 10, s % 10))
+                };
                 Line::plain(format!(
                     " Last 5 min: {} answers · 409: {} ({}) · 422: {} ({})",
                     sum.requests,
@@ -121,29 +147,60 @@ impl Screen for State {
             .then(" 409 = a retry while the key is in use."),
         });
         let state = &self.list;
-        lines.extend(rows::arrived(state.arrived(), "new arrived: press R to re-sort."));
+        lines.extend(rows::arrived(
+            state.arrived(),
+            "new arrived: press R to re-sort.",
+        ));
         let rest = sentence(canvas, area, &lines);
         let Some(offenders) = snapshot.offenders.value() else {
-            rows::instead(canvas, rest, "who causes them", snapshot.offenders.why_not());
+            rows::instead(
+                canvas,
+                rest,
+                "who causes them",
+                snapshot.offenders.why_not(),
+            );
             return;
         };
         if state.order().is_empty() {
-            canvas.line(rest, &Line::plain("ok Nobody got 409 or 422 in the window."));
+            canvas.line(
+                rest,
+                &Line::plain("ok Nobody got 409 or 422 in the window."),
+            );
             return;
         }
-        let offender = |id: &Id| offenders.iter().find(|o| &id_of(o) == id).map(|o| cells(world, o, now));
-        rows::draw(canvas, rest, COLUMNS, (state.order(), state.position()), offender);
+        let offender = |id: &Id| {
+            offenders
+                .iter()
+                .find(|o| &id_of(o) == id)
+                .map(|o| cells(world, o, now))
+        };
+        rows::draw(
+            canvas,
+            rest,
+            COLUMNS,
+            (state.order(), state.position()),
+            offender,
+        );
     }
 }
 
 /// Honest retries that were refused: a 422 of these is no client's bug.
 fn ours(snapshot: &Snapshot) -> impl Iterator<Item = &Breach> {
-    snapshot.rules.iter().filter(|report| report.rule.id == HONEST_RETRY).flat_map(RuleReport::breaches)
+    snapshot
+        .rules
+        .iter()
+        .filter(|report| report.rule.id == HONEST_RETRY)
+        .flat_map(RuleReport::breaches)
 }
 
 fn cells(world: &World, offender: &Offender, now: Now) -> Vec<Span> {
-    let record = offender.key.clone().map(|key| RecordId { scope: offender.scope.clone(), key });
-    let stuck = record.as_ref().is_some_and(|id| world.picture.record(id).is_some());
+    let record = offender.key.clone().map(|key| RecordId {
+        scope: offender.scope.clone(),
+        key,
+    });
+    let stuck = record
+        .as_ref()
+        .is_some_and(|id| world.picture.record(id).is_some());
     let ours = world.snapshot().is_some_and(|snapshot| {
         ours(snapshot).any(|breach| {
             let named = breach.scope.as_ref() == Some(&offender.scope);
@@ -164,7 +221,13 @@ fn cells(world: &World, offender: &Offender, now: Now) -> Vec<Span> {
         span(role, sign),
         span(Role::Normal, offender.scope.to_string()),
         span(Role::Normal, offender.route.clone()),
-        span(Role::Normal, offender.key.as_ref().map_or_else(|| "(several)".to_owned(), ToString::to_string)),
+        span(
+            Role::Normal,
+            offender
+                .key
+                .as_ref()
+                .map_or_else(|| "(several)".to_owned(), ToString::to_string),
+        ),
         span(Role::Normal, offender.conflicts.to_string()),
         span(Role::Normal, offender.mismatches.to_string()),
         span(Role::Normal, last),

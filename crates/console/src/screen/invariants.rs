@@ -68,7 +68,10 @@ impl Screen for State {
 
     fn target(&self, world: &World) -> Option<RecordId> {
         let breach = report(world, self)?.breaches().get(self.row?)?;
-        Some(RecordId { scope: breach.scope.clone()?, key: breach.key.clone()? })
+        Some(RecordId {
+            scope: breach.scope.clone()?,
+            key: breach.key.clone()?,
+        })
     }
 
     fn focus(&mut self, _: &World, focus: Focus) {
@@ -80,14 +83,28 @@ impl Screen for State {
 
     /// The rows that break the rule under the cursor; where none does, the rules.
     fn sheet(&self, world: &World, now: Now) -> Option<Sheet> {
-        let Some(broken) = report(world, self).filter(|report| !report.breaches().is_empty()) else {
+        let Some(broken) = report(world, self).filter(|report| !report.breaches().is_empty())
+        else {
             return Some(Sheet::from_table(
                 "rules",
                 COLUMNS,
-                world.snapshot()?.rules.iter().map(|one| cells(world, one, now)),
+                world
+                    .snapshot()?
+                    .rules
+                    .iter()
+                    .map(|one| cells(world, one, now)),
             ));
         };
-        let row = |Breach { scope, key, order, payment, reference, money, at, detail }| {
+        let row = |Breach {
+                       scope,
+                       key,
+                       order,
+                       payment,
+                       reference,
+                       money,
+                       at,
+                       detail,
+                   }| {
             let rule = broken.rule.id.clone();
             vec![
                 rule,
@@ -109,12 +126,17 @@ impl Screen for State {
     }
 
     fn sync(&mut self, world: &World, reading: Reading) {
-        let Some(snapshot) = world.snapshot() else { return };
+        let Some(snapshot) = world.snapshot() else {
+            return;
+        };
         let mut reports: Vec<&RuleReport> = snapshot.rules.iter().collect();
         reports.sort_by_key(|r| rank(r));
-        self.list.sync(reports.iter().map(|r| r.rule.id.clone()).collect(), reading);
+        self.list
+            .sync(reports.iter().map(|r| r.rule.id.clone()).collect(), reading);
         let under = report(world, self);
-        self.row = self.row.filter(|row| under.is_some_and(|report| *row < report.breaches().len()));
+        self.row = self
+            .row
+            .filter(|row| under.is_some_and(|report| *row < report.breaches().len()));
         // "5 then Enter" has to open what broke: the cursor may still be on a rule that has nothing to open.
         if reading == Reading::No
             && under.is_some_and(|report| rank(report) > 1)
@@ -125,10 +147,16 @@ impl Screen for State {
     }
 
     fn count(&self, world: &World) -> (String, Role) {
-        let Some(snapshot) = world.snapshot() else { return ("?".into(), Role::Unknown) };
+        let Some(snapshot) = world.snapshot() else {
+            return ("?".into(), Role::Unknown);
+        };
         let ranks: Vec<u8> = snapshot.rules.iter().map(rank).collect();
         let violated = ranks.iter().filter(|r| **r < 2).count();
-        match (violated, ranks.contains(&0), ranks.contains(&2) || ranks.is_empty()) {
+        match (
+            violated,
+            ranks.contains(&0),
+            ranks.contains(&2) || ranks.is_empty(),
+        ) {
             (1.., true, _) => (violated.to_string(), Role::Critical),
             (1.., false, _) => (violated.to_string(), Role::Caution),
             (0, _, true) => ("?".into(), Role::Unknown),
@@ -139,8 +167,12 @@ impl Screen for State {
     fn on_command(&mut self, world: &World, command: RowCommand, now: Now) -> Option<Out> {
         let rows = report(world, self).map_or(0, |report| report.breaches().len());
         self.row = match (command, self.row) {
-            (RowCommand::Move(motion), Some(row)) => Some(moved(row, motion, 5, rows.saturating_sub(1))),
-            (RowCommand::Enter, None) if rows == 0 => return Some(Out::info("No rows break this rule.", now)),
+            (RowCommand::Move(motion), Some(row)) => {
+                Some(moved(row, motion, 5, rows.saturating_sub(1)))
+            }
+            (RowCommand::Enter, None) if rows == 0 => {
+                return Some(Out::info("No rows break this rule.", now));
+            }
             (RowCommand::Enter, None) => Some(0),
             (RowCommand::Back, Some(_)) => None,
             _ => return None,
@@ -150,15 +182,36 @@ impl Screen for State {
 
     fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let Some(snapshot) = world.snapshot() else {
-            return canvas.line(area, &not_known("the rules", "no picture of the database yet"));
+            return canvas.line(
+                area,
+                &not_known("the rules", "no picture of the database yet"),
+            );
         };
         let rest = sentence(canvas, area, &head(world, snapshot, now));
         let rows_below = report(world, self).map_or(0, |r| r.breaches().len()).max(1);
-        let wanted = u16::try_from(rows_below).unwrap_or(u16::MAX).saturating_add(4);
-        let most = if canvas.room() == LayoutSize::Card { rest.height / 3 } else { rest.height / 2 };
+        let wanted = u16::try_from(rows_below)
+            .unwrap_or(u16::MAX)
+            .saturating_add(4);
+        let most = if canvas.room() == LayoutSize::Card {
+            rest.height / 3
+        } else {
+            rest.height / 2
+        };
         let (list, detail) = bottom(rest, wanted.min(most));
-        let row = |id: &String| snapshot.rules.iter().find(|r| r.rule.id == *id).map(|r| cells(world, r, now));
-        rows::draw(canvas, list, COLUMNS, (self.list.order(), self.list.position()), row);
+        let row = |id: &String| {
+            snapshot
+                .rules
+                .iter()
+                .find(|r| r.rule.id == *id)
+                .map(|r| cells(world, r, now))
+        };
+        rows::draw(
+            canvas,
+            list,
+            COLUMNS,
+            (self.list.order(), self.list.position()),
+            row,
+        );
         if let Some(report) = report(world, self) {
             breaches(world, report, self.row, canvas, detail, now);
         }
@@ -183,7 +236,11 @@ const ROW_COLUMNS: &[Column] = &[
 ];
 
 fn head(world: &World, snapshot: &Snapshot, now: Now) -> Vec<Line> {
-    let all = snapshot.rules.iter().filter(|r| !matches!(r.state, RuleState::Off { .. })).count();
+    let all = snapshot
+        .rules
+        .iter()
+        .filter(|r| !matches!(r.state, RuleState::Off { .. }))
+        .count();
     let mut violated: Vec<&RuleReport> = snapshot.rules.iter().filter(|r| rank(r) < 2).collect();
     // The sentence is about the first row of the table.
     violated.sort_by_key(|r| rank(r));
@@ -192,35 +249,64 @@ fn head(world: &World, snapshot: &Snapshot, now: Now) -> Vec<Line> {
     match violated.first() {
         Some(first) => {
             let critical = violated.iter().any(|r| rank(r) == 0);
-            let (sign, role) = if critical { ("!!", Role::Critical) } else { (" !", Role::Caution) };
+            let (sign, role) = if critical {
+                ("!!", Role::Critical)
+            } else {
+                (" !", Role::Caution)
+            };
             lines.push(
-                Line::new(role, format!("{sign} {} of {all} invariants VIOLATED", violated.len()))
-                    .then(format!(": {}", first.rule.sentence)),
+                Line::new(
+                    role,
+                    format!("{sign} {} of {all} invariants VIOLATED", violated.len()),
+                )
+                .then(format!(": {}", first.rule.sentence)),
             );
             let when = match &first.state {
-                RuleState::Violated { since: when, .. } => format!("since {}", since(*when, world.db_now(now))),
-                RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. } => String::new(),
+                RuleState::Violated { since: when, .. } => {
+                    format!("since {}", since(*when, world.db_now(now)))
+                }
+                RuleState::Holds { .. } | RuleState::NotKnown { .. } | RuleState::Off { .. } => {
+                    String::new()
+                }
             };
             let money = first.money();
-            let money = if money.is_empty() { String::new() } else { format!("{money} · ") };
-            lines.push(Line::plain(format!("   {money}{when} · Do next: {}", first.rule.next)));
+            let money = if money.is_empty() {
+                String::new()
+            } else {
+                format!("{money} · ")
+            };
+            lines.push(Line::plain(format!(
+                "   {money}{when} · Do next: {}",
+                first.rule.next
+            )));
             let runbook = world.setup.team.runbooks.get(&first.rule.id);
             lines.extend(runbook.map(|text| Line::new(Role::Dim, "   runbook ").then(text)));
         }
         None if unjudged == 0 && all > 0 && unaudited(snapshot) == 0 => {
-            lines.push(Line::new(Role::Good, format!("ok All {all} invariants were checked and hold.")));
+            lines.push(Line::new(
+                Role::Good,
+                format!("ok All {all} invariants were checked and hold."),
+            ));
         }
         None if unjudged == 0 && all > 0 => lines.push(
-            Line::new(Role::Good, format!("ok All {all} invariants hold for recent rows."))
-                .then(format!(" {} are still reading older rows (holds*).", unaudited(snapshot))),
+            Line::new(
+                Role::Good,
+                format!("ok All {all} invariants hold for recent rows."),
+            )
+            .then(format!(
+                " {} are still reading older rows (holds*).",
+                unaudited(snapshot)
+            )),
         ),
         None if all == unjudged => {
-            lines.push(Line::new(Role::Unknown, " ? NOT KNOWN").then("  No invariant could be checked."));
+            lines.push(
+                Line::new(Role::Unknown, " ? NOT KNOWN").then("  No invariant could be checked."),
+            );
         }
-        None => lines.push(
-            Line::new(Role::Unknown, " ? NOT KNOWN")
-                .then(format!("  None of {} checked invariants is violated.", all - unjudged)),
-        ),
+        None => lines.push(Line::new(Role::Unknown, " ? NOT KNOWN").then(format!(
+            "  None of {} checked invariants is violated.",
+            all - unjudged
+        ))),
     }
     if unjudged > 0 {
         lines.push(
@@ -241,12 +327,14 @@ fn cells(world: &World, report: &RuleReport, now: Now) -> Vec<Span> {
     let at = world.db_now(now);
     let ago = |when| format!("{} ago", words(age(when, at)));
     let (sign, role, word, rows, checked) = match &report.state {
-        RuleState::Holds { checked_at, reach: Reach::Since(_) } => {
-            ("ok", Role::Good, "holds*", "0".into(), ago(*checked_at))
-        }
-        RuleState::Holds { checked_at, reach: Reach::All(_) | Reach::Index(_) } => {
-            ("ok", Role::Good, "holds", "0".into(), ago(*checked_at))
-        }
+        RuleState::Holds {
+            checked_at,
+            reach: Reach::Since(_),
+        } => ("ok", Role::Good, "holds*", "0".into(), ago(*checked_at)),
+        RuleState::Holds {
+            checked_at,
+            reach: Reach::All(_) | Reach::Index(_),
+        } => ("ok", Role::Good, "holds", "0".into(), ago(*checked_at)),
         RuleState::Violated { checked_at, .. } => {
             let (sign, role) = match report.rule.severity {
                 Severity::Critical => ("!!", Role::Critical),
@@ -278,9 +366,15 @@ fn breaches(
     now: Now,
 ) {
     let (_, area) = top(area, u16::from(area.height > 6));
-    let full = Line::new(Role::Heading, format!(" {}  ", report.rule.id)).then(report.rule.sentence.clone());
+    let full = Line::new(Role::Heading, format!(" {}  ", report.rule.id))
+        .then(report.rule.sentence.clone());
     let source = Some(&report.rule.file).filter(|_| report.rule.id.starts_with('P'));
-    let full = full.and(Role::Dim, source.map(|source| format!("  From {source}.")).unwrap_or_default());
+    let full = full.and(
+        Role::Dim,
+        source
+            .map(|source| format!("  From {source}."))
+            .unwrap_or_default(),
+    );
     let full = wrapped(&[full], usize::from(area.width), canvas);
     let height = u16::try_from(full.len()).unwrap_or(1);
     let (head, area) = top(area, height);
@@ -290,19 +384,29 @@ fn breaches(
         RuleState::NotKnown { why } => {
             let lines = [
                 Line::new(Role::Unknown, " ? NOT KNOWN").then(format!(": {why}")),
-                Line::new(Role::Dim, " 'holds' = checked and true. 'NOT KNOWN' = could not be checked; not the same."),
+                Line::new(
+                    Role::Dim,
+                    " 'holds' = checked and true. 'NOT KNOWN' = could not be checked; not the same.",
+                ),
             ];
             let lines = wrapped(&lines, usize::from(area.width), canvas);
             canvas.lines(area, &lines);
         }
         RuleState::Off { why } => {
-            let why = wrapped(&[Line::new(Role::Dim, format!(" off: {why}"))], usize::from(area.width), canvas);
+            let why = wrapped(
+                &[Line::new(Role::Dim, format!(" off: {why}"))],
+                usize::from(area.width),
+                canvas,
+            );
             canvas.lines(area, &why);
         }
         RuleState::Holds { reach, .. } => {
             let reach = match reach {
                 Reach::Since(back_to) => {
-                    format!("holds* = passes back to {}; older rows are still being read.", since(*back_to, at))
+                    format!(
+                        "holds* = passes back to {}; older rows are still being read.",
+                        since(*back_to, at)
+                    )
                 }
                 Reach::All(when) => format!("all rows passed {} ago.", words(age(*when, at))),
                 Reach::Index(name) => format!("the unique index {name} refuses every breach."),
@@ -311,10 +415,34 @@ fn breaches(
         }
         RuleState::Violated { breaches, .. } => {
             let row = |b: &Breach| {
-                let Breach { scope, key, payment, reference, money, detail, .. } = b.clone();
-                let (key, when) = (key.map(|key| key.to_string()).or(reference), b.at.map(|when| since(when, at)));
-                let ids = [rows::span(Role::Normal, ""), or(scope, "-"), or(key, "-"), or(payment, "-")];
-                Some(ids.into_iter().chain([or(money, "-"), or(when, "-"), rows::span(Role::Normal, detail)]).collect())
+                let Breach {
+                    scope,
+                    key,
+                    payment,
+                    reference,
+                    money,
+                    detail,
+                    ..
+                } = b.clone();
+                let (key, when) = (
+                    key.map(|key| key.to_string()).or(reference),
+                    b.at.map(|when| since(when, at)),
+                );
+                let ids = [
+                    rows::span(Role::Normal, ""),
+                    or(scope, "-"),
+                    or(key, "-"),
+                    or(payment, "-"),
+                ];
+                Some(
+                    ids.into_iter()
+                        .chain([
+                            or(money, "-"),
+                            or(when, "-"),
+                            rows::span(Role::Normal, detail),
+                        ])
+                        .collect(),
+                )
             };
             rows::draw(canvas, area, ROW_COLUMNS, (breaches, selected), row);
         }

@@ -36,7 +36,14 @@ const NAME: Name = Name {
     titles: ["Overview", "Overview"],
     word: "overview",
     says: "Overview: how bad, since when, why, what next",
-    questions: &["get_pulse", "get_rates", "get_providers", "get_recoverer", "get_changes", "get_approvals"],
+    questions: &[
+        "get_pulse",
+        "get_rates",
+        "get_providers",
+        "get_recoverer",
+        "get_changes",
+        "get_approvals",
+    ],
 };
 
 /// What Enter opens.
@@ -85,12 +92,17 @@ impl Screen for State {
 
     fn on_command(&mut self, world: &World, command: RowCommand, now: Now) -> Option<Out> {
         Some(match (command, self.list.cursor().cloned()) {
-            (RowCommand::Enter, Some(Item::Cause(why))) => Go::Into(list_of(world, &why), Focus::Cause(why)).into(),
-            (RowCommand::Enter, Some(Item::Rule(id))) => Go::Into(ScreenId::RULES, Focus::Rule(id)).into(),
-            (RowCommand::Enter, Some(Item::Screen(id))) => Go::Into(id, Focus::Whole).into(),
-            (RowCommand::Enter, None) => {
-                Out::info("Nothing here needs to be opened. 2 to 8 are the other screens.", now)
+            (RowCommand::Enter, Some(Item::Cause(why))) => {
+                Go::Into(list_of(world, &why), Focus::Cause(why)).into()
             }
+            (RowCommand::Enter, Some(Item::Rule(id))) => {
+                Go::Into(ScreenId::RULES, Focus::Rule(id)).into()
+            }
+            (RowCommand::Enter, Some(Item::Screen(id))) => Go::Into(id, Focus::Whole).into(),
+            (RowCommand::Enter, None) => Out::info(
+                "Nothing here needs to be opened. 2 to 8 are the other screens.",
+                now,
+            ),
             (RowCommand::LookUpAll, _) => match world.snapshot().map(|_| world.waiting())? {
                 waiting if waiting.is_empty() => Out::info("No payment waits for an answer.", now),
                 waiting => Out::look_up(world.to_look_up(waiting.into_iter())),
@@ -103,15 +115,26 @@ impl Screen for State {
         let rows = story::rows(world, usize::from(area.width), now);
         let is_lost = matches!(world.freshness(now), Freshness::Lost(_));
         let Some((snapshot, assessment)) = world.assessed().filter(|_| !is_lost) else {
-            let taken = self.story(rows, canvas, top(area, area.height.saturating_sub(6).max(area.height / 2)).0);
+            let taken = self.story(
+                rows,
+                canvas,
+                top(area, area.height.saturating_sub(6).max(area.height / 2)).0,
+            );
             return lost::connection(world, canvas, top(area, taken + 1).1, now);
         };
-        let (rest, at) = (top(area, self.story(rows, canvas, area)).1, world.db_now(now));
+        let (rest, at) = (
+            top(area, self.story(rows, canvas, area)).1,
+            world.db_now(now),
+        );
         let axis = Axis::for_incident(assessment.told().first().and_then(|alarm| alarm.since), at);
         let rest = inset(top(rest, u16::from(rest.height > 8)).1);
         if area.width >= WIDE && rest.height > 8 {
             let (left, right) = left(rest, rest.width.saturating_sub(SIGNALS));
-            let role = if assessment.level == Level::Ok { Role::Dim } else { Role::Caution };
+            let role = if assessment.level == Level::Ok {
+                Role::Dim
+            } else {
+                Role::Caution
+            };
             charts::view(world, snapshot, (axis, role), canvas, left);
             signals::view(world, snapshot, axis, canvas, right);
         } else if rest.height > 2 {
@@ -130,21 +153,34 @@ impl State {
             rows.retain(|row| !row.line.words().is_empty());
         }
         if rows.len() > room && self.list.position() > Some(0) {
-            let below = rows.iter().rposition(is_on).map_or(0, |last| (last + 4).saturating_sub(room));
+            let below = rows
+                .iter()
+                .rposition(is_on)
+                .map_or(0, |last| (last + 4).saturating_sub(room));
             rows.drain(..below.min(rows.len() - room));
         }
         if rows.len() > room {
             let more = rows.drain(room.saturating_sub(1)..).len();
-            rows.push(Row { line: Line::new(Role::Dim, format!("   {more} more rows below")), item: None });
+            rows.push(Row {
+                line: Line::new(Role::Dim, format!("   {more} more rows below")),
+                item: None,
+            });
         }
-        let (first, hint) =
-            (rows.iter().position(is_on), Line::new(Role::Key, " Enter").and(Role::Dim, " shows them "));
+        let (first, hint) = (
+            rows.iter().position(is_on),
+            Line::new(Role::Key, " Enter").and(Role::Dim, " shows them "),
+        );
         for (at, (place, row)) in area.rows().zip(rows.iter().enumerate()) {
             if is_on(row) {
                 canvas.tint(at, Role::Selected);
             }
-            canvas.line(at, &table::mark(first == Some(place)).join(row.line.clone()));
-            if first == Some(place) && row.line.width(canvas.charset()) + 22 < usize::from(area.width) {
+            canvas.line(
+                at,
+                &table::mark(first == Some(place)).join(row.line.clone()),
+            );
+            if first == Some(place)
+                && row.line.width(canvas.charset()) + 22 < usize::from(area.width)
+            {
                 canvas.line_right(at, &hint);
             }
         }
@@ -157,14 +193,21 @@ fn list_of(world: &World, why: &str) -> ScreenId {
     let group = world.records_of(why);
     let stuck = world.snapshot().and_then(|snapshot| snapshot.stuck.value());
     let is_stuck = stuck.is_some_and(|stuck| stuck.iter().any(|record| group.contains(&record.id)));
-    if is_stuck { ScreenId::STUCK } else { ScreenId::UNKNOWN }
+    if is_stuck {
+        ScreenId::STUCK
+    } else {
+        ScreenId::UNKNOWN
+    }
 }
 
 /// The sentence, as it is copied.
 pub fn sentence(world: &World, now: Now) -> String {
     let rows = story::rows(world, usize::MAX, now);
-    let words: Vec<String> =
-        rows.iter().map(|row| row.line.words().trim().to_owned()).filter(|row| !row.is_empty()).collect();
+    let words: Vec<String> = rows
+        .iter()
+        .map(|row| row.line.words().trim().to_owned())
+        .filter(|row| !row.is_empty())
+        .collect();
     words.join("\n")
 }
 

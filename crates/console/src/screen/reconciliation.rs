@@ -81,15 +81,31 @@ impl Screen for State {
 
     fn sheet(&self, world: &World, _: Now) -> Option<Sheet> {
         let all = known(world)?;
-        let by_number: BTreeMap<i64, &Break> = all.breaks.iter().map(|one| (one.number, one)).collect();
-        Some(files::breaks(all, self.list.order().iter().filter_map(|number| by_number.get(number).copied())))
+        let by_number: BTreeMap<i64, &Break> =
+            all.breaks.iter().map(|one| (one.number, one)).collect();
+        Some(files::breaks(
+            all,
+            self.list
+                .order()
+                .iter()
+                .filter_map(|number| by_number.get(number).copied()),
+        ))
     }
 
     fn count(&self, world: &World) -> (String, Role) {
-        match world.snapshot().map(|snapshot| (&snapshot.reconciliation, old_breaks(snapshot))) {
-            Some((Answer::Known { value, .. }, _)) if value.reports.is_empty() => (String::new(), Role::Normal),
-            Some((Answer::Known { value, .. }, Some((1.., _)))) => (value.breaks.len().to_string(), Role::Caution),
-            Some((Answer::Known { value, .. }, _)) => (value.breaks.len().to_string(), Role::Normal),
+        match world
+            .snapshot()
+            .map(|snapshot| (&snapshot.reconciliation, old_breaks(snapshot)))
+        {
+            Some((Answer::Known { value, .. }, _)) if value.reports.is_empty() => {
+                (String::new(), Role::Normal)
+            }
+            Some((Answer::Known { value, .. }, Some((1.., _)))) => {
+                (value.breaks.len().to_string(), Role::Caution)
+            }
+            Some((Answer::Known { value, .. }, _)) => {
+                (value.breaks.len().to_string(), Role::Normal)
+            }
             Some((Answer::Off { .. }, _)) => ("-".into(), Role::Dim),
             Some((Answer::NotKnown { .. }, _)) | None => ("?".into(), Role::Unknown),
         }
@@ -103,7 +119,9 @@ impl Screen for State {
             }
             RowCommand::Sort => self.sort = self.sort.next(),
             RowCommand::Reverse => self.order = self.order.other(),
-            RowCommand::Only => self.kind = known(world).and_then(|all| weigh::next_kind(self.kind, &all.breaks)),
+            RowCommand::Only => {
+                self.kind = known(world).and_then(|all| weigh::next_kind(self.kind, &all.breaks))
+            }
             _ => return None,
         }
         self.sync(world, Reading::No);
@@ -112,15 +130,27 @@ impl Screen for State {
 
     fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let Some(all) = known(world) else {
-            let why =
-                world.snapshot().map_or(Some("no picture of the database yet"), |seen| seen.reconciliation.why_not());
-            return rows::instead(canvas, area, "where the reports and our books disagree", why);
+            let why = world
+                .snapshot()
+                .map_or(Some("no picture of the database yet"), |seen| {
+                    seen.reconciliation.why_not()
+                });
+            return rows::instead(
+                canvas,
+                area,
+                "where the reports and our books disagree",
+                why,
+            );
         };
         if all.reports.is_empty() {
             sentence(canvas, area, &head::no_report());
             return;
         }
-        let rest = sentence(canvas, area, &head::lines(world, all, self, canvas.charset(), now));
+        let rest = sentence(
+            canvas,
+            area,
+            &head::lines(world, all, self, canvas.charset(), now),
+        );
         let (rest, dictum) = bottom(rest, u16::from(rest.height > 4));
         canvas.line(dictum, &Line::new(Role::Dim, QUESTION));
         if canvas.room().has_preview() {
@@ -138,13 +168,17 @@ impl Screen for State {
         if !all.breaks.iter().any(|one| Some(one.kind) == self.kind) {
             self.kind = None;
         }
-        let mut shown: Vec<&Break> =
-            all.breaks.iter().filter(|one| self.kind.is_none_or(|kind| one.kind == kind)).collect();
+        let mut shown: Vec<&Break> = all
+            .breaks
+            .iter()
+            .filter(|one| self.kind.is_none_or(|kind| one.kind == kind))
+            .collect();
         shown.sort_by(|a, b| weigh::compare(self.sort, a, b));
         if self.order == Order::Reversed {
             shown.reverse();
         }
-        self.list.sync(shown.into_iter().map(|one| one.number).collect(), reading);
+        self.list
+            .sync(shown.into_iter().map(|one| one.number).collect(), reading);
     }
 }
 
@@ -154,7 +188,10 @@ fn known(world: &World) -> Option<&Reconciliation> {
 
 fn under_cursor<'a>(world: &'a World, state: &State) -> Option<&'a Break> {
     let number = state.list.cursor()?;
-    known(world)?.breaks.iter().find(|one| one.number == *number)
+    known(world)?
+        .breaks
+        .iter()
+        .find(|one| one.number == *number)
 }
 
 fn report_of<'a>(all: &'a Reconciliation, one: &Break) -> Option<&'a Report> {
@@ -164,7 +201,11 @@ fn report_of<'a>(all: &'a Reconciliation, one: &Break) -> Option<&'a Report> {
 /// How many breaks are older than a day: what the Overview counts. `None` when that is not known.
 pub fn old_breaks(snapshot: &Snapshot) -> Option<(usize, Option<Instant>)> {
     let all = snapshot.reconciliation.value()?;
-    let old = all.breaks.iter().map(weigh::since_of).filter(|when| age(*when, snapshot.db_now) > weigh::OLD);
+    let old = all
+        .breaks
+        .iter()
+        .map(weigh::since_of)
+        .filter(|when| age(*when, snapshot.db_now) > weigh::OLD);
     Some((old.clone().count(), old.min()))
 }
 
@@ -197,8 +238,14 @@ fn cells(world: &World, one: &Break, now: Now) -> Vec<Span> {
         span(Role::Normal, summary::side(one.theirs.as_ref())),
         span(Role::Normal, differ),
         span(Role::Normal, when),
-        span(Role::Normal, or_dash(one.owner.as_ref().map(ToString::to_string))),
-        span(Role::Normal, or_dash(one.provider_ref.as_ref().map(ToString::to_string))),
+        span(
+            Role::Normal,
+            or_dash(one.owner.as_ref().map(ToString::to_string)),
+        ),
+        span(
+            Role::Normal,
+            or_dash(one.provider_ref.as_ref().map(ToString::to_string)),
+        ),
     ]
 }
 
@@ -206,7 +253,14 @@ fn cells(world: &World, one: &Break, now: Now) -> Vec<Span> {
 const QUESTION: &str = " A break is a question, not an error. This screen never changes the books.";
 
 /// Kinds, ages and the list; in a small window also a line about the break under the cursor.
-fn breaks(world: &World, state: &State, all: &Reconciliation, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+fn breaks(
+    world: &World,
+    state: &State,
+    all: &Reconciliation,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    now: Now,
+) {
     let at = world.db_now(now);
     let rest = if area.height >= 13 && rows::form(area) == Form::Rows {
         let (kinds, rest) = top(area, 6);
@@ -220,13 +274,27 @@ fn breaks(world: &World, state: &State, all: &Reconciliation, canvas: &mut Canva
     let (ages, rest) = top(rest, u16::from(rest.height > 5));
     canvas.line(ages, &head::ages_line(all, at));
     let (_, rest) = top(rest, u16::from(rest.height > 7));
-    let (list, under) = bottom(rest, u16::from(!canvas.room().has_preview() && rest.height > 3));
+    let (list, under) = bottom(
+        rest,
+        u16::from(!canvas.room().has_preview() && rest.height > 3),
+    );
     if all.breaks.is_empty() {
         canvas.line(list, &head::nothing_open(all));
         return;
     }
-    let row = |number: &i64| all.breaks.iter().find(|one| one.number == *number).map(|one| cells(world, one, now));
-    rows::draw(canvas, list, COLUMNS, (state.list.order(), state.list.position()), row);
+    let row = |number: &i64| {
+        all.breaks
+            .iter()
+            .find(|one| one.number == *number)
+            .map(|one| cells(world, one, now))
+    };
+    rows::draw(
+        canvas,
+        list,
+        COLUMNS,
+        (state.list.order(), state.list.position()),
+        row,
+    );
     if let Some(one) = under_cursor(world, state) {
         canvas.line(under, &summary::short_line(one));
     }
@@ -236,14 +304,27 @@ fn breaks(world: &World, state: &State, all: &Reconciliation, canvas: &mut Canva
 const REPORTS_HEIGHT: u16 = 9;
 
 /// From 120 columns: the break under the cursor whole, and the reports.
-fn beside_breaks(world: &World, state: &State, all: &Reconciliation, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+fn beside_breaks(
+    world: &World,
+    state: &State,
+    all: &Reconciliation,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    now: Now,
+) {
     let at = world.db_now(now);
     let mut below = area;
     if let Some(one) = under_cursor(world, state) {
         let lines = summary::detail_lines(one, report_of(all, one), at);
         let lines = wrapped(&lines, usize::from(area.width.saturating_sub(4)), canvas);
-        let wanted = u16::try_from(lines.len()).unwrap_or(u16::MAX).saturating_add(2);
-        let most = if area.height > 24 { area.height.saturating_sub(REPORTS_HEIGHT) } else { area.height };
+        let wanted = u16::try_from(lines.len())
+            .unwrap_or(u16::MAX)
+            .saturating_add(2);
+        let most = if area.height > 24 {
+            area.height.saturating_sub(REPORTS_HEIGHT)
+        } else {
+            area.height
+        };
         let (place, rest) = top(area, wanted.min(most));
         let inside = panel(canvas, place, "BREAK");
         canvas.lines(inside, &lines);

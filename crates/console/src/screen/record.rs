@@ -63,7 +63,12 @@ impl State {
         match command {
             RowCommand::Move(motion) => {
                 let last = last_row(&self.lines(page, usize::from(width)), page.world.size);
-                self.from = moved(self.from, motion, usize::from(height.saturating_sub(6)), last);
+                self.from = moved(
+                    self.from,
+                    motion,
+                    usize::from(height.saturating_sub(6)),
+                    last,
+                );
             }
             RowCommand::Next => return Some(Go::Neighbour(1).into()),
             RowCommand::Previous => return Some(Go::Neighbour(-1).into()),
@@ -82,19 +87,32 @@ impl State {
     }
 
     pub fn view(&self, page: Page<'_>, canvas: &mut Canvas<'_>, area: Rect) {
-        scrolled(canvas, area, &self.lines(page, usize::from(area.width)), self.from);
+        scrolled(
+            canvas,
+            area,
+            &self.lines(page, usize::from(area.width)),
+            self.from,
+        );
     }
 
     /// Everything about a record, top to bottom.
     fn lines(&self, page: Page<'_>, width: usize) -> Vec<Line> {
-        let Page { world, id, answer, now } = page;
+        let Page {
+            world,
+            id,
+            answer,
+            now,
+        } = page;
         let mut lines = head_lines(world, id, now);
         if world.record(id).is_none() {
             return lines;
         }
         lines.push(Line::empty());
         if self.shown == Shown::Raw {
-            lines.push(Line::new(Role::Heading, " RAW  as stored, made safe to show"));
+            lines.push(Line::new(
+                Role::Heading,
+                " RAW  as stored, made safe to show",
+            ));
             lines.extend(facts::raw_lines(world, id));
             return lines;
         }
@@ -114,13 +132,18 @@ impl State {
 
 /// What `y` copies: the record's identity, and the team's links for it.
 pub fn copied(world: &World, id: &RecordId) -> String {
-    facts::links(world, id)
-        .fold(safe_value(&id.to_string()).into_owned(), |text, (name, link)| format!("{text}\n{name} {link}"))
+    facts::links(world, id).fold(
+        safe_value(&id.to_string()).into_owned(),
+        |text, (name, link)| format!("{text}\n{name} {link}"),
+    )
 }
 
 fn head_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(record) = world.record(id) else {
-        let mut lines = vec![not_known(&format!("record {id}"), world.trouble_of(id).unwrap_or("being read"))];
+        let mut lines = vec![not_known(
+            &format!("record {id}"),
+            world.trouble_of(id).unwrap_or("being read"),
+        )];
         if world.trouble_of(id).is_some() {
             lines.push(Line::plain(
                 "   v judges what else our books know of it: requests, payments, the provider's word.",

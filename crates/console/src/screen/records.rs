@@ -90,7 +90,10 @@ pub struct State {
 
 impl State {
     pub fn unknown() -> Self {
-        Self { which: Which::Unknown, ..Self::default() }
+        Self {
+            which: Which::Unknown,
+            ..Self::default()
+        }
     }
 
     fn answer<'w>(&self, snapshot: &'w Snapshot) -> &'w Answer<Vec<Record>> {
@@ -101,12 +104,17 @@ impl State {
     }
 
     fn records<'w>(&self, world: &'w World) -> &'w [Record] {
-        world.snapshot().and_then(|snapshot| self.answer(snapshot).value()).map_or(&[], Vec::as_slice)
+        world
+            .snapshot()
+            .and_then(|snapshot| self.answer(snapshot).value())
+            .map_or(&[], Vec::as_slice)
     }
 
     /// Whether a filter would leave any row.
     pub fn leaves_any(&self, world: &World, filter: &str) -> bool {
-        self.records(world).iter().any(|record| matches(world, record, filter))
+        self.records(world)
+            .iter()
+            .any(|record| matches(world, record, filter))
     }
 
     /// The causes of the records of this list, each with how many there are.
@@ -114,18 +122,35 @@ impl State {
         let here = self.records(world);
         let of_list = |id: &RecordId| here.iter().any(|record| record.id == *id);
         let count = |ids: &[RecordId]| ids.iter().filter(|id| of_list(id)).count();
-        let groups = world.causes().iter().map(|group| (count(&group.records), group.why.clone()));
-        groups.filter(|(count, _)| *count > 0).map(|(count, why)| (why, count)).collect()
+        let groups = world
+            .causes()
+            .iter()
+            .map(|group| (count(&group.records), group.why.clone()));
+        groups
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, why)| (why, count))
+            .collect()
     }
 }
 
 impl Screen for State {
     fn name(&self) -> Name {
-        if self.which == Which::Stuck { STUCK } else { UNKNOWN }
+        if self.which == Which::Stuck {
+            STUCK
+        } else {
+            UNKNOWN
+        }
     }
 
     fn count(&self, world: &World) -> (String, Role) {
-        count(world, if self.which == Which::Stuck { Signal::Stuck } else { Signal::Unknown })
+        count(
+            world,
+            if self.which == Which::Stuck {
+                Signal::Stuck
+            } else {
+                Signal::Unknown
+            },
+        )
     }
 
     fn cursor(&mut self) -> Option<&mut dyn Cursor> {
@@ -137,19 +162,34 @@ impl Screen for State {
     }
 
     fn sheet(&self, world: &World, now: Now) -> Option<Sheet> {
-        Some(columns::sheet(self.name().word, world, self.list.order(), now))
+        Some(columns::sheet(
+            self.name().word,
+            world,
+            self.list.order(),
+            now,
+        ))
     }
 
     fn sync(&mut self, world: &World, reading: Reading) {
-        let Some(all) = world.snapshot().and_then(|snapshot| self.answer(snapshot).value()) else { return };
+        let Some(all) = world
+            .snapshot()
+            .and_then(|snapshot| self.answer(snapshot).value())
+        else {
+            return;
+        };
         let group = self.cause.as_ref().map(|why| world.records_of(why));
         let of_group = |r: &&Record| group.as_ref().is_none_or(|group| group.contains(&r.id));
-        let mut kept: Vec<&Record> = all.iter().filter(of_group).filter(|r| matches(world, r, &self.filter)).collect();
+        let mut kept: Vec<&Record> = all
+            .iter()
+            .filter(of_group)
+            .filter(|r| matches(world, r, &self.filter))
+            .collect();
         kept.sort_by(|a, b| compare(self.sort, a, b));
         if self.order == Order::Reversed {
             kept.reverse();
         }
-        self.list.sync(kept.into_iter().map(|r| r.id.clone()).collect(), reading);
+        self.list
+            .sync(kept.into_iter().map(|r| r.id.clone()).collect(), reading);
     }
 
     fn focus(&mut self, world: &World, focus: Focus) {
@@ -171,16 +211,31 @@ impl Screen for State {
             RowCommand::Reverse => self.order = self.order.other(),
             RowCommand::Only => {
                 let groups = self.groups(world);
-                let here = groups.iter().position(|(why, _)| Some(why) == self.cause.as_ref());
-                self.cause = groups.into_iter().nth(here.map_or(0, |here| here + 1)).map(|(why, _)| why);
+                let here = groups
+                    .iter()
+                    .position(|(why, _)| Some(why) == self.cause.as_ref());
+                self.cause = groups
+                    .into_iter()
+                    .nth(here.map_or(0, |here| here + 1))
+                    .map(|(why, _)| why);
             }
             RowCommand::Back if self.cause.is_some() => self.cause = None,
-            RowCommand::Mark => return Some(Out { mark: self.target(world).map(MarkChange::Toggle), ..Out::none() }),
-            RowCommand::Unmark => return Some(Out { mark: Some(MarkChange::Clear), ..Out::none() }),
+            RowCommand::Mark => {
+                return Some(Out {
+                    mark: self.target(world).map(MarkChange::Toggle),
+                    ..Out::none()
+                });
+            }
+            RowCommand::Unmark => {
+                return Some(Out {
+                    mark: Some(MarkChange::Clear),
+                    ..Out::none()
+                });
+            }
             RowCommand::LookUpAll => {
-                return Some(Out::look_up(
-                    world.to_look_up(self.list.order().iter().filter_map(|id| world.record(id))),
-                ));
+                return Some(Out::look_up(world.to_look_up(
+                    self.list.order().iter().filter_map(|id| world.record(id)),
+                )));
             }
             _ => return None,
         }
@@ -191,7 +246,10 @@ impl Screen for State {
 
     fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let Some(snapshot) = world.snapshot() else {
-            canvas.line(area, &not_known("this list", "no picture of the database yet"));
+            canvas.line(
+                area,
+                &not_known("this list", "no picture of the database yet"),
+            );
             return;
         };
         let answer = self.answer(snapshot);
@@ -202,17 +260,29 @@ impl Screen for State {
         }
         lines.extend(marking::line(world, self));
         if self.list.arrived() > 0 {
-            lines.push(Line::new(Role::Info, format!(" i {} new arrived: press R to re-sort.", self.list.arrived())));
+            lines.push(Line::new(
+                Role::Info,
+                format!(
+                    " i {} new arrived: press R to re-sort.",
+                    self.list.arrived()
+                ),
+            ));
         }
         let rest = sentence(canvas, area, &lines);
         if let Some(why) = answer.why_not() {
-            let lines = wrapped(&[not_known("this list", why)], usize::from(area.width), canvas);
+            let lines = wrapped(
+                &[not_known("this list", why)],
+                usize::from(area.width),
+                canvas,
+            );
             canvas.lines(rest, &lines);
             return;
         }
         if self.list.order().is_empty() {
             let text = match self.records(world).len() {
-                0 if !snapshot.doubts.is_empty() => " ? None is seen. That is not the same as none.",
+                0 if !snapshot.doubts.is_empty() => {
+                    " ? None is seen. That is not the same as none."
+                }
                 0 => "ok No such records.",
                 _ => " ! The filter hides every record. / changes it, Esc shows all groups.",
             };
@@ -227,19 +297,44 @@ impl State {
     /// The rows, and what the record under the cursor means: beside them, or below.
     fn rows(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let room = canvas.room();
-        let (list, preview) =
-            if room.has_preview() { left(area, area.width.saturating_sub(PREVIEW)) } else { (area, Rect::default()) };
-        let (rows, below) = bottom(list, if room == LayoutSize::One && list.height > 12 { 5 } else { 0 });
+        let (list, preview) = if room.has_preview() {
+            left(area, area.width.saturating_sub(PREVIEW))
+        } else {
+            (area, Rect::default())
+        };
+        let (rows, below) = bottom(
+            list,
+            if room == LayoutSize::One && list.height > 12 {
+                5
+            } else {
+                0
+            },
+        );
         let ids = self.list.order();
         let (columns, cells) = columns::for_list(world, ids, now);
-        let what = Table { columns: &columns, rows: ids.len(), selected: self.list.position() };
-        let row = |index: usize| ids.get(index).map(|id| columns::row(world, id, &cells, now)).unwrap_or_default();
-        let hidden =
-            if rows.width < 76 { table::cards(canvas, rows, what, row) } else { table::draw(canvas, rows, what, row) };
+        let what = Table {
+            columns: &columns,
+            rows: ids.len(),
+            selected: self.list.position(),
+        };
+        let row = |index: usize| {
+            ids.get(index)
+                .map(|id| columns::row(world, id, &cells, now))
+                .unwrap_or_default()
+        };
+        let hidden = if rows.width < 76 {
+            table::cards(canvas, rows, what, row)
+        } else {
+            table::draw(canvas, rows, what, row)
+        };
         let Some(id) = self.list.cursor() else { return };
         if room.has_preview() {
             let (_, inside) = left(preview, 1);
-            let lines = wrapped(&record::preview_lines(world, id, now), usize::from(inside.width), canvas);
+            let lines = wrapped(
+                &record::preview_lines(world, id, now),
+                usize::from(inside.width),
+                canvas,
+            );
             canvas.lines(inside, &lines);
         } else {
             under(world, id, hidden, canvas, below, now);
@@ -255,22 +350,32 @@ impl State {
         let limit = spoken(world.setup.context.policy.stuck_after);
         let more = match self.which {
             Which::Stuck => format!("their lease is over for more than {limit}"),
-            Which::Unknown => match pulse(Signal::Pending).filter(|pending| pending.count.least() > 0) {
-                Some(pending) => format!("money may have moved; {} more are pending for long", pending.count),
-                None => "money may have moved".to_owned(),
-            },
+            Which::Unknown => {
+                match pulse(Signal::Pending).filter(|pending| pending.count.least() > 0) {
+                    Some(pending) => format!(
+                        "money may have moved; {} more are pending for long",
+                        pending.count
+                    ),
+                    None => "money may have moved".to_owned(),
+                }
+            }
         };
         match pulse(signal) {
-            None => {
-                Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then(format!("   how many are {}", state.to_lowercase()))
-            }
+            None => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ")
+                .then(format!("   how many are {}", state.to_lowercase())),
             Some(p) if p.count.least() == 0 => match snapshot.doubts.first() {
                 Some(doubt) => Line::new(Role::Unknown, format!(" ? {}", doubt.what)),
-                None => Line::new(Role::Good, format!("ok   Nothing is {}.", state.to_lowercase())),
+                None => Line::new(
+                    Role::Good,
+                    format!("ok   Nothing is {}.", state.to_lowercase()),
+                ),
             },
             Some(p) => {
-                let money =
-                    if p.money.is_empty() { "an amount that is not known".to_owned() } else { p.money.to_string() };
+                let money = if p.money.is_empty() {
+                    "an amount that is not known".to_owned()
+                } else {
+                    p.money.to_string()
+                };
                 Line::new(Role::BadgeCritical, format!(" !! {} {state} ", p.count))
                     .and(Role::Heading, format!("   {money}"))
                     .and(Role::Dim, format!("   {more}"))
@@ -281,8 +386,10 @@ impl State {
     /// Why the records of this list wait: a list of one cause is one line.
     fn group_lines(&self, world: &World) -> Vec<Line> {
         let groups = self.groups(world);
-        let shown =
-            groups.iter().enumerate().filter(|(place, (why, _))| *place < GROUPS || self.cause.as_ref() == Some(why));
+        let shown = groups
+            .iter()
+            .enumerate()
+            .filter(|(place, (why, _))| *place < GROUPS || self.cause.as_ref() == Some(why));
         let mut lines: Vec<Line> = shown
             .map(|(_, (why, count))| {
                 let here = self.cause.as_ref() == Some(why);
@@ -291,7 +398,11 @@ impl State {
             })
             .collect();
         if let Some(last) = lines.pop() {
-            let hint = if self.cause.is_some() { "next group, Esc all" } else { "shows one group" };
+            let hint = if self.cause.is_some() {
+                "next group, Esc all"
+            } else {
+                "shows one group"
+            };
             lines.push(last.and(Role::Key, "   f ").and(Role::Dim, hint));
         }
         lines
@@ -300,12 +411,22 @@ impl State {
     /// Which rows are shown, and in which order.
     fn order_line(&self, world: &World, snapshot: &Snapshot) -> Line {
         let glyphs = world.setup.look.glyphs;
-        let arrow = if self.order == Order::Pressing { glyphs.order.0 } else { glyphs.order.1 };
-        let filter = if self.filter.is_empty() { "none" } else { &self.filter };
+        let arrow = if self.order == Order::Pressing {
+            glyphs.order.0
+        } else {
+            glyphs.order.1
+        };
+        let filter = if self.filter.is_empty() {
+            "none"
+        } else {
+            &self.filter
+        };
         let total = self.records(world).len();
         // The poll brings one page: what lies beyond it is said, not hidden.
         let page = match self.all(snapshot) {
-            Some(all) if usize::try_from(all.least()).is_ok_and(|all| all > total) => format!(" (oldest of {all})"),
+            Some(all) if usize::try_from(all.least()).is_ok_and(|all| all > total) => {
+                format!(" (oldest of {all})")
+            }
             Some(_) | None => String::new(),
         };
         if let Some(term) = filter::not_understood(world, &self.filter) {
@@ -319,7 +440,10 @@ impl State {
             .then(filter)
             .and(Role::Dim, "   Sort: ")
             .then(format!("{} {arrow}", self.sort.word()))
-            .and(Role::Dim, format!("   {shown} of {total}{page}, rows keep their place"))
+            .and(
+                Role::Dim,
+                format!("   {shown} of {total}{page}, rows keep their place"),
+            )
     }
 
     /// How many there are in all, when that is known.
@@ -332,7 +456,9 @@ impl State {
                     Some(Count::Exactly(unknown.saturating_add(pending)))
                 }
                 (unknown, pending) => {
-                    let least = pending.map_or(0, Count::least).saturating_add(unknown.least());
+                    let least = pending
+                        .map_or(0, Count::least)
+                        .saturating_add(unknown.least());
                     Some(Count::MoreThan(least.saturating_sub(1)))
                 }
             },
@@ -344,7 +470,14 @@ impl State {
 const NAME_WIDTH: usize = 48;
 
 /// 80x24: what the record under the cursor means, and that nothing is deleted here.
-fn under(world: &World, id: &RecordId, hidden: usize, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
+fn under(
+    world: &World,
+    id: &RecordId,
+    hidden: usize,
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    now: Now,
+) {
     let (_, area) = top(area, 1);
     let mut lines = Vec::new();
     if let Some(record) = world.record(id) {
@@ -355,20 +488,30 @@ fn under(world: &World, id: &RecordId, hidden: usize, canvas: &mut Canvas<'_>, a
     let mut wrapped = wrapped(&lines, usize::from(area.width), canvas);
     wrapped.truncate(2);
     if hidden > 0 {
-        wrapped.push(Line::new(Role::Dim, format!(" {hidden} more below (G = last).")));
+        wrapped.push(Line::new(
+            Role::Dim,
+            format!(" {hidden} more below (G = last)."),
+        ));
     }
-    wrapped.push(Line::new(Role::Dim, " Records are never deleted here. Del shows why and what to do instead."));
+    wrapped.push(Line::new(
+        Role::Dim,
+        " Records are never deleted here. Del shows why and what to do instead.",
+    ));
     canvas.lines(area, &wrapped);
 }
 
 /// The number on a tab: `?` when it is not known.
 fn count(world: &World, signal: Signal) -> (String, Role) {
-    let Some(snapshot) = world.snapshot() else { return ("?".into(), Role::Unknown) };
+    let Some(snapshot) = world.snapshot() else {
+        return ("?".into(), Role::Unknown);
+    };
     match snapshot.pulse_of(signal) {
         None if snapshot.signals_off.contains_key(&signal) => ("-".into(), Role::Dim),
         None => ("?".into(), Role::Unknown),
         // None that we see, of rows that may be hidden or old.
-        Some(pulse) if pulse.count.least() == 0 && !snapshot.doubts.is_empty() => ("?".into(), Role::Unknown),
+        Some(pulse) if pulse.count.least() == 0 && !snapshot.doubts.is_empty() => {
+            ("?".into(), Role::Unknown)
+        }
         Some(pulse) if pulse.count.least() == 0 => ("0".into(), Role::Normal),
         Some(pulse) => {
             let level = crate::signals::alarm::level_of(pulse, &world.setup.normals);

@@ -58,12 +58,24 @@ pub struct State {
 
 impl State {
     pub fn ask(&mut self, text: &str, at: Instant) -> Out {
-        let (question, terms) = (Question(self.question.0.saturating_add(1)), SearchTerms::from_text(text, at));
-        *self = Self { asked: text.to_owned(), question, terms, ..Self::default() };
+        let (question, terms) = (
+            Question(self.question.0.saturating_add(1)),
+            SearchTerms::from_text(text, at),
+        );
+        *self = Self {
+            asked: text.to_owned(),
+            question,
+            terms,
+            ..Self::default()
+        };
         self.look_on(Vec::new())
     }
 
-    pub fn on_found(&mut self, question: Question, found: Result<Vec<Candidate>, StoreError>) -> Out {
+    pub fn on_found(
+        &mut self,
+        question: Question,
+        found: Result<Vec<Candidate>, StoreError>,
+    ) -> Out {
         match (&self.finding, found) {
             _ if question != self.question => {}
             (Finding::Asked(before), Ok(found)) => {
@@ -83,8 +95,17 @@ impl State {
             return Effect::Ticket(TicketWish::Find(self.question, term)).into();
         }
         let mut seen = std::collections::BTreeSet::new();
-        self.list.sync(found.iter().map(|one| &one.id).filter(|id| seen.insert(*id)).cloned().collect(), Reading::No);
-        let out = direct(&found).map_or_else(Out::none, |id| Out::to(Place::Ticket(id.clone(), NAME.id)));
+        self.list.sync(
+            found
+                .iter()
+                .map(|one| &one.id)
+                .filter(|id| seen.insert(*id))
+                .cloned()
+                .collect(),
+            Reading::No,
+        );
+        let out =
+            direct(&found).map_or_else(Out::none, |id| Out::to(Place::Ticket(id.clone(), NAME.id)));
         self.finding = Finding::Found(found);
         out
     }
@@ -92,9 +113,12 @@ impl State {
 
 /// The candidate that needs no choice: all that was found is one order of one scope.
 pub fn direct(candidates: &[Candidate]) -> Option<&RecordId> {
-    let first = candidates.first().filter(|one| one.matched == Matched::Id && candidates.len() < MOST_CANDIDATES)?;
+    let first = candidates
+        .first()
+        .filter(|one| one.matched == Matched::Id && candidates.len() < MOST_CANDIDATES)?;
     let same = |one: &Candidate| {
-        one.id == first.id || (one.id.scope == first.id.scope && one.order.is_some() && one.order == first.order)
+        one.id == first.id
+            || (one.id.scope == first.id.scope && one.order.is_some() && one.order == first.order)
     };
     candidates.iter().all(same).then_some(&first.id)
 }
@@ -123,7 +147,10 @@ impl Screen for State {
     }
 
     fn on_command(&mut self, world: &World, command: RowCommand, _: Now) -> Option<Out> {
-        let opened = self.target(world).map_or_else(|| Open::FindBox.into(), |id| Out::to(Place::Ticket(id, NAME.id)));
+        let opened = self.target(world).map_or_else(
+            || Open::FindBox.into(),
+            |id| Out::to(Place::Ticket(id, NAME.id)),
+        );
         (command == RowCommand::Enter).then_some(opened)
     }
 
@@ -144,9 +171,16 @@ impl Screen for State {
                 "whose payment it is",
                 "nothing here carries that. Ask the customer for the order, or for what the bank statement says; without a day an amount is looked for in the last week only.",
             ));
-                lines.push(Line::plain("   Nothing found does not mean nothing charged: promise nothing."));
-                let doubts = world.snapshot().into_iter().flat_map(|snapshot| &snapshot.doubts);
-                lines.extend(doubts.map(|doubt| Line::new(Role::Unknown, format!(" ? {}", doubt.what))));
+                lines.push(Line::plain(
+                    "   Nothing found does not mean nothing charged: promise nothing.",
+                ));
+                let doubts = world
+                    .snapshot()
+                    .into_iter()
+                    .flat_map(|snapshot| &snapshot.doubts);
+                lines.extend(
+                    doubts.map(|doubt| Line::new(Role::Unknown, format!(" ? {}", doubt.what))),
+                );
             }
             Finding::Found(found) => {
                 let many = self.list.order().len();
@@ -174,18 +208,30 @@ impl Screen for State {
                 );
                 }
                 if found.iter().any(|one| one.matched == Matched::Hint) {
-                    lines.push(Line::new(Role::Caution, " ! Found by e-mail or card digits only: ask for the order."));
+                    lines.push(Line::new(
+                        Role::Caution,
+                        " ! Found by e-mail or card digits only: ask for the order.",
+                    ));
                 }
                 lines.extend(scopes_line(found));
             }
         }
-        let found = if let Finding::Found(found) = &self.finding { found.as_slice() } else { &[] };
+        let found = if let Finding::Found(found) = &self.finding {
+            found.as_slice()
+        } else {
+            &[]
+        };
         if found.is_empty() {
             canvas.lines(area, &wrapped(&lines, usize::from(area.width), canvas));
             return;
         }
         let rest = sentence(canvas, area, &lines);
-        let cells = |id: &RecordId| found.iter().find(|candidate| candidate.id == *id).map(cells);
+        let cells = |id: &RecordId| {
+            found
+                .iter()
+                .find(|candidate| candidate.id == *id)
+                .map(cells)
+        };
         let list = (self.list.order(), self.list.position());
         rows::draw(canvas, rest, COLUMNS, list, cells);
     }
@@ -193,26 +239,44 @@ impl Screen for State {
 
 /// Two clients' orders may have the same name: whoever chooses is told.
 fn scopes_line(found: &[Candidate]) -> Option<Line> {
-    let mut scopes: Vec<&str> = found.iter().map(|candidate| candidate.id.scope.as_str()).collect();
+    let mut scopes: Vec<&str> = found
+        .iter()
+        .map(|candidate| candidate.id.scope.as_str())
+        .collect();
     scopes.sort_unstable();
     scopes.dedup();
     (scopes.len() > 1).then(|| {
-        Line::new(Role::Caution, format!(" ! They are of {} scopes: ", scopes.len()))
-            .then("the same order or key in another scope is another client's, and another customer.")
+        Line::new(
+            Role::Caution,
+            format!(" ! They are of {} scopes: ", scopes.len()),
+        )
+        .then("the same order or key in another scope is another client's, and another customer.")
     })
 }
 
 fn box_lines(State { typed, asked, .. }: &State, width: u16, canvas: &Canvas<'_>) -> Vec<Line> {
     let Some(typed) = typed else {
-        let shown = if asked.is_empty() { "(nothing yet)" } else { asked.as_str() };
-        let mut shown = wrap(shown, usize::from(width.saturating_sub(12)).max(10), canvas.charset());
+        let shown = if asked.is_empty() {
+            "(nothing yet)"
+        } else {
+            asked.as_str()
+        };
+        let mut shown = wrap(
+            shown,
+            usize::from(width.saturating_sub(12)).max(10),
+            canvas.charset(),
+        );
         if shown.len() > 2 {
             shown.truncate(2);
             shown.push(canvas.look().glyphs.cut.to_owned());
         }
         return labelled(shown, Role::Dim);
     };
-    let mut rows = wrap(typed, usize::from(width.saturating_sub(12)).max(10), canvas.charset());
+    let mut rows = wrap(
+        typed,
+        usize::from(width.saturating_sub(12)).max(10),
+        canvas.charset(),
+    );
     let hidden = rows.len().saturating_sub(TYPED_ROWS);
     let mut lines = labelled(rows.split_off(hidden), Role::Field);
     lines.push(
@@ -227,7 +291,10 @@ fn box_lines(State { typed, asked, .. }: &State, width: u16, canvas: &Canvas<'_>
 
 fn labelled(rows: Vec<String>, role: Role) -> Vec<Line> {
     let label = |nth: usize| if nth == 0 { " FIND  " } else { "       " };
-    rows.into_iter().enumerate().map(|(nth, row)| Line::new(Role::Heading, label(nth)).and(role, row)).collect()
+    rows.into_iter()
+        .enumerate()
+        .map(|(nth, row)| Line::new(Role::Heading, label(nth)).and(role, row))
+        .collect()
 }
 
 fn cells(candidate: &Candidate) -> Vec<Span> {
@@ -236,13 +303,26 @@ fn cells(candidate: &Candidate) -> Vec<Span> {
         rows::span(Role::Normal, ""),
         rows::span(Role::Normal, candidate.why.clone()),
         rows::span(Role::Normal, candidate.id.scope.to_string()),
-        rows::span(Role::Normal, or_dash(candidate.order.as_ref().map(ToString::to_string))),
+        rows::span(
+            Role::Normal,
+            or_dash(candidate.order.as_ref().map(ToString::to_string)),
+        ),
         match &candidate.money {
             Some(money) => rows::span(Role::Normal, money.to_string()),
             None => rows::span(Role::Unknown, "NOT KNOWN"),
         },
-        rows::span(Role::Normal, or_dash(candidate.at.map(|at| at.format("%Y-%m-%d %H:%MZ").to_string()))),
+        rows::span(
+            Role::Normal,
+            or_dash(
+                candidate
+                    .at
+                    .map(|at| at.format("%Y-%m-%d %H:%MZ").to_string()),
+            ),
+        ),
         rows::span(Role::Normal, candidate.id.key.to_string()),
-        rows::span(Role::Normal, or_dash(candidate.payment.as_ref().map(ToString::to_string))),
+        rows::span(
+            Role::Normal,
+            or_dash(candidate.payment.as_ref().map(ToString::to_string)),
+        ),
     ]
 }

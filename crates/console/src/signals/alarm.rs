@@ -131,11 +131,19 @@ pub struct Assessment {
 impl Assessment {
     /// The alarms as a person is told them, worst first: what waits is one of them, whatever signals show it.
     pub fn told(&self) -> Vec<&Alarm> {
-        let told_in_one =
-            |alarm: &&Alarm| matches!(alarm.signal, Some(Signal::Stuck | Signal::Unknown | Signal::Pending));
+        let told_in_one = |alarm: &&Alarm| {
+            matches!(
+                alarm.signal,
+                Some(Signal::Stuck | Signal::Unknown | Signal::Pending)
+            )
+        };
         self.waiting
             .iter()
-            .chain(self.alarms.iter().filter(|alarm| self.waiting.is_none() || !told_in_one(alarm)))
+            .chain(
+                self.alarms
+                    .iter()
+                    .filter(|alarm| self.waiting.is_none() || !told_in_one(alarm)),
+            )
             .collect()
     }
 }
@@ -165,7 +173,9 @@ pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
                 .and_then(|pulse| signal_alarm(&pulse, &format!("{}+", pulse.count), normals)),
         })
         .collect();
-    let stuck = alarms.iter().any(|alarm| alarm.signal == Some(Signal::Stuck));
+    let stuck = alarms
+        .iter()
+        .any(|alarm| alarm.signal == Some(Signal::Stuck));
     alarms.extend(unanswered(snapshot));
     alarms.extend(wave::mismatches(snapshot, normals));
     // Whoever retries a stuck record gets 409: its own alarm says so, and once is enough.
@@ -173,10 +183,20 @@ pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
     alarms.extend(doubt::alarms(snapshot));
     alarms.extend(broken::alarms(snapshot));
     alarms.sort_by_key(|alarm| std::cmp::Reverse(alarm.level));
-    let level = alarms.iter().map(|alarm| alarm.level).max().unwrap_or(Level::Ok);
+    let level = alarms
+        .iter()
+        .map(|alarm| alarm.level)
+        .max()
+        .unwrap_or(Level::Ok);
     let at_risk = doubt::at_risk(snapshot);
     let waiting = waiting::alarm(snapshot, &alarms, &at_risk);
-    Assessment { level, alarms, waiting, at_risk, calm: calm(snapshot) }
+    Assessment {
+        level,
+        alarms,
+        waiting,
+        at_risk,
+        calm: calm(snapshot),
+    }
 }
 
 /// The sentence of a good day, with what it rests on.
@@ -188,15 +208,29 @@ fn calm(snapshot: &Snapshot) -> String {
         1 => "1 rule was checked and holds".to_owned(),
         all => format!("{all} rules were checked and hold"),
     };
-    let window = youngest.map(|at| format!(" for rows since {}", time::since(at, snapshot.db_now))).unwrap_or_default();
-    let some = |signal| snapshot.pulse_of(signal).is_some_and(|pulse| pulse.count.least() > 0);
+    let window = youngest
+        .map(|at| format!(" for rows since {}", time::since(at, snapshot.db_now)))
+        .unwrap_or_default();
+    let some = |signal| {
+        snapshot
+            .pulse_of(signal)
+            .is_some_and(|pulse| pulse.count.least() > 0)
+    };
     let open = if some(Signal::Stuck) || some(Signal::Unknown) {
         "No more stuck or unknown than is normal here"
     } else {
         "Nothing stuck, nothing unknown"
     };
-    let sweep = snapshot.rules.iter().find(|report| report.rule.id == "P1").map(|report| &report.state);
-    let but = if let Some(RuleState::Off { why }) = sweep { format!(" Not compared: {why}") } else { String::new() };
+    let sweep = snapshot
+        .rules
+        .iter()
+        .find(|report| report.rule.id == "P1")
+        .map(|report| &report.state);
+    let but = if let Some(RuleState::Off { why }) = sweep {
+        format!(" Not compared: {why}")
+    } else {
+        String::new()
+    };
     format!("{open}; {rules}{window}.{but}")
 }
 
@@ -217,18 +251,26 @@ fn signal_alarm(pulse: &Pulse, n: &str, normals: &Normals) -> Option<Alarm> {
             "Customers may have been charged.",
             "2 then Enter on the oldest, then l asks the provider (no charge).",
         ),
-        Signal::Pending => {
-            (format!("{n} payment{s} pending for long"), "No final answer yet.", "3 then Enter on the oldest.")
-        }
+        Signal::Pending => (
+            format!("{n} payment{s} pending for long"),
+            "No final answer yet.",
+            "3 then Enter on the oldest.",
+        ),
         Signal::Outbox => (
             format!("{n} event{s} not published"),
             "Other systems do not know of the payment yet.",
             "Check the outbox relay.",
         ),
-        Signal::Webhooks => {
-            (format!("{n} provider event{s} received and not applied"), "", "Check the webhook worker.")
-        }
-        Signal::HandedOver => (format!("{n} record{s} escalated and not taken up"), "", "8 shows who escalated what."),
+        Signal::Webhooks => (
+            format!("{n} provider event{s} received and not applied"),
+            "",
+            "Check the webhook worker.",
+        ),
+        Signal::HandedOver => (
+            format!("{n} record{s} escalated and not taken up"),
+            "",
+            "8 shows who escalated what.",
+        ),
         Signal::Xmin => return None,
     };
     Some(Alarm {
@@ -243,7 +285,11 @@ fn signal_alarm(pulse: &Pulse, n: &str, normals: &Normals) -> Option<Alarm> {
 /// Records that everybody believes to be in the recoverer's hands, and nobody took. A list that is not known is no
 /// alarm: many databases have none.
 fn unanswered(snapshot: &Snapshot) -> Option<Alarm> {
-    let open = snapshot.resumes.value()?.iter().filter(|one| one.state == ResumeState::Unanswered);
+    let open = snapshot
+        .resumes
+        .value()?
+        .iter()
+        .filter(|one| one.state == ResumeState::Unanswered);
     let open: Vec<&ResumeRequest> = open.collect();
     let since = open.iter().map(|one| one.at).min()?;
     let n = open.len();
@@ -265,15 +311,25 @@ fn unanswered(snapshot: &Snapshot) -> Option<Alarm> {
 /// The line of `check`: sign-free, one line, the worst alarm first and how many more there are.
 pub fn check_line(assessment: &Assessment, now: Instant) -> String {
     let told = assessment.told();
-    let Some(worst) = told.first() else { return format!("{}: {}", Level::Ok.word(), assessment.calm) };
+    let Some(worst) = told.first() else {
+        return format!("{}: {}", Level::Ok.word(), assessment.calm);
+    };
     let mut line = format!("{}: {}", assessment.level.word(), worst.sentence());
     // Every payment once, and those whose amount nobody knows.
-    let money = if assessment.waiting.is_some() { assessment.at_risk.to_string() } else { worst.money.to_string() };
+    let money = if assessment.waiting.is_some() {
+        assessment.at_risk.to_string()
+    } else {
+        worst.money.to_string()
+    };
     if !money.is_empty() {
         line = format!("{line} At risk {money}.");
     }
     if let Some(since) = worst.since {
-        line = format!("{line} Since {} ({}).", time::since(since, now), time::spoken(time::age(since, now)));
+        line = format!(
+            "{line} Since {} ({}).",
+            time::since(since, now),
+            time::spoken(time::age(since, now))
+        );
     }
     match told.len().saturating_sub(1) {
         0 => line,

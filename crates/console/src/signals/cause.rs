@@ -14,10 +14,27 @@ use payments::rule::{Breach, RuleReport};
 use payments::time::{Instant, Seconds};
 
 /// Words by which a change tells that a worker ended.
-const ENDED: &[&str] = &["killed", "crash", "out of memory", "oom", "evicted", "exit code", "restarted", "died"];
+const ENDED: &[&str] = &[
+    "killed",
+    "crash",
+    "out of memory",
+    "oom",
+    "evicted",
+    "exit code",
+    "restarted",
+    "died",
+];
 
 /// How a change begins that turns a recoverer off.
-const OFF: &[&str] = &["switched off", "turned off", "disabled", "stopped", "paused", "scaled to 0", "not running"];
+const OFF: &[&str] = &[
+    "switched off",
+    "turned off",
+    "disabled",
+    "stopped",
+    "paused",
+    "scaled to 0",
+    "not running",
+];
 
 /// A change this long before the first record may have to do with it.
 const BEFORE: Seconds = Seconds(600);
@@ -45,22 +62,38 @@ pub struct Group {
 impl Group {
     /// `41`; or `200+` when not every payment that waits was read.
     pub fn count(&self) -> String {
-        format!("{}{}", self.records.len(), if self.unlisted > 0 { "+" } else { "" })
+        format!(
+            "{}{}",
+            self.records.len(),
+            if self.unlisted > 0 { "+" } else { "" }
+        )
     }
 }
 
 /// Changes that an incident may have to do with: not the rounds of a job.
 pub fn telling(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
-    let is_round = |change: &WhatChanged| ["recoverer", "sweeper"].contains(&change.kind.as_str()) && !is_off(change);
-    snapshot.changes.value().into_iter().flatten().filter(move |change| !is_round(change))
+    let is_round = |change: &WhatChanged| {
+        ["recoverer", "sweeper"].contains(&change.kind.as_str()) && !is_off(change)
+    };
+    snapshot
+        .changes
+        .value()
+        .into_iter()
+        .flatten()
+        .filter(move |change| !is_round(change))
 }
 
 /// The changes that tell that a worker ended.
 fn endings(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
-    snapshot.changes.value().into_iter().flatten().filter(|change| {
-        let what = change.what.to_lowercase();
-        ENDED.iter().any(|word| what.contains(word))
-    })
+    snapshot
+        .changes
+        .value()
+        .into_iter()
+        .flatten()
+        .filter(|change| {
+            let what = change.what.to_lowercase();
+            ENDED.iter().any(|word| what.contains(word))
+        })
 }
 
 /// Which workers ended, when and how.
@@ -68,15 +101,25 @@ pub fn deaths(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
     endings(snapshot)
         .filter_map(|change| {
             let (who, how) = change.what.split_once(' ')?;
-            Some((change.at, who.to_owned(), how.trim_start_matches("was ").to_owned()))
+            Some((
+                change.at,
+                who.to_owned(),
+                how.trim_start_matches("was ").to_owned(),
+            ))
         })
         .collect()
 }
 
 /// Who keeps the service from recovering by itself, since when and why.
 pub fn no_recovery(snapshot: &Snapshot) -> Option<&WhatChanged> {
-    let recoverer = snapshot.changes.value()?.iter().filter(|change| change.kind == "recoverer");
-    recoverer.max_by_key(|change| change.at).filter(|change| is_off(change))
+    let recoverer = snapshot
+        .changes
+        .value()?
+        .iter()
+        .filter(|change| change.kind == "recoverer");
+    recoverer
+        .max_by_key(|change| change.at)
+        .filter(|change| is_off(change))
 }
 
 fn is_off(change: &WhatChanged) -> bool {
@@ -94,7 +137,11 @@ pub fn has_same_grounds(old: &Snapshot, new: &Snapshot) -> bool {
 }
 
 fn short_leases(snapshot: &Snapshot) -> impl Iterator<Item = &Breach> {
-    snapshot.rules.iter().filter(|report| report.rule.id == "I7").flat_map(RuleReport::breaches)
+    snapshot
+        .rules
+        .iter()
+        .filter(|report| report.rule.id == "I7")
+        .flat_map(RuleReport::breaches)
 }
 
 /// Groups the records that wait, the largest group first.
@@ -102,18 +149,37 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
     let mut by_reason: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
     let endings: Vec<_> = endings(snapshot).collect();
     for record in waiting {
-        let ended = endings.iter().copied().find(|change| ended_its_worker(change, record));
-        by_reason.entry(reason(record, ended, waiting, snapshot)).or_default().push(record);
+        let ended = endings
+            .iter()
+            .copied()
+            .find(|change| ended_its_worker(change, record));
+        by_reason
+            .entry(reason(record, ended, waiting, snapshot))
+            .or_default()
+            .push(record);
     }
-    let counted = snapshot.at_risk.as_ref().and_then(|all| all.count).map_or(0, Count::least);
+    let counted = snapshot
+        .at_risk
+        .as_ref()
+        .and_then(|all| all.count)
+        .map_or(0, Count::least);
     let unlisted = counted.saturating_sub(u64::try_from(waiting.len()).unwrap_or(u64::MAX));
     let mut groups: Vec<Group> = by_reason
         .into_iter()
         .filter_map(|(why, records)| {
             let since = records.iter().map(|record| record.created_at).min()?;
-            let money = records.iter().filter_map(|record| record.money.clone()).collect();
+            let money = records
+                .iter()
+                .filter_map(|record| record.money.clone())
+                .collect();
             let records = records.iter().map(|record| record.id.clone()).collect();
-            Some(Group { why, records, money, since, unlisted })
+            Some(Group {
+                why,
+                records,
+                money,
+                since,
+                unlisted,
+            })
         })
         .collect();
     // What has no common cause comes last, however much it is.
@@ -132,39 +198,74 @@ pub fn waiting_places(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
             || (is_mapped && late.after(record.created_at) < snapshot.db_now)
     };
     let takes_keys = !(is_mapped && snapshot.unknown.value().into_iter().flatten().any(open));
-    let (stuck, mut seen) = (snapshot.stuck.value().map_or(0, Vec::len), HashSet::with_capacity(400));
-    let waiting = listed(snapshot).filter(|(place, record)| if *place < stuck { takes_keys } else { open(record) });
-    waiting.filter(|(_, record)| seen.insert(&record.id)).map(|(place, _)| place).collect()
+    let (stuck, mut seen) = (
+        snapshot.stuck.value().map_or(0, Vec::len),
+        HashSet::with_capacity(400),
+    );
+    let waiting = listed(snapshot).filter(|(place, record)| {
+        if *place < stuck {
+            takes_keys
+        } else {
+            open(record)
+        }
+    });
+    waiting
+        .filter(|(_, record)| seen.insert(&record.id))
+        .map(|(place, _)| place)
+        .collect()
 }
 
 pub fn records_at<'s>(snapshot: &'s Snapshot, places: &[usize]) -> Vec<&'s Record> {
     let mut places = places.iter().peekable();
-    listed(snapshot).filter_map(|(place, record)| places.next_if_eq(&&place).and(Some(record))).collect()
+    listed(snapshot)
+        .filter_map(|(place, record)| places.next_if_eq(&&place).and(Some(record)))
+        .collect()
 }
 
 /// Both lists in a row, each record with its place.
 fn listed(snapshot: &Snapshot) -> impl Iterator<Item = (usize, &Record)> {
-    snapshot.stuck.value().into_iter().chain(snapshot.unknown.value()).flatten().enumerate()
+    snapshot
+        .stuck
+        .value()
+        .into_iter()
+        .chain(snapshot.unknown.value())
+        .flatten()
+        .enumerate()
 }
 
 /// The strongest reason that the evidence gives.
-fn reason(record: &Record, ended: Option<&WhatChanged>, all: &[&Record], snapshot: &Snapshot) -> String {
+fn reason(
+    record: &Record,
+    ended: Option<&WhatChanged>,
+    all: &[&Record],
+    snapshot: &Snapshot,
+) -> String {
     let is_old = |record: &Record| DAY.after(record.created_at) < snapshot.db_now;
-    let was_called = matches!(record.recovery_point, Some(RecoveryPoint::ProviderCalled | RecoveryPoint::Charged));
+    let was_called = matches!(
+        record.recovery_point,
+        Some(RecoveryPoint::ProviderCalled | RecoveryPoint::Charged)
+    );
     let times_out = |provider| {
         let mut all = snapshot.providers.value().into_iter().flatten();
         record.payment_status == Some(PaymentStatus::Unknown)
             && all.any(|health| &health.provider == provider && health.timeouts > 0)
     };
-    let alike = all.iter().filter(|other| other.provider == record.provider && !is_old(other));
-    let has_short_lease = short_leases(snapshot)
-        .any(|breach| breach.scope.as_ref().zip(breach.key.as_ref()) == Some((&record.id.scope, &record.id.key)));
+    let alike = all
+        .iter()
+        .filter(|other| other.provider == record.provider && !is_old(other));
+    let has_short_lease = short_leases(snapshot).any(|breach| {
+        breach.scope.as_ref().zip(breach.key.as_ref()) == Some((&record.id.scope, &record.id.key))
+    });
     match (ended, &record.provider) {
-        (Some(change), Some(provider)) if was_called => format!("{}, after calling {provider}", change.what),
+        (Some(change), Some(provider)) if was_called => {
+            format!("{}, after calling {provider}", change.what)
+        }
         (Some(change), _) => change.what.clone(),
         _ if has_short_lease => "the lease is shorter than the provider's time-out".to_owned(),
         _ if is_old(record) => "open for more than a day".to_owned(),
-        (_, Some(provider)) if times_out(provider) => format!("{provider} answered late or not at all"),
+        (_, Some(provider)) if times_out(provider) => {
+            format!("{provider} answered late or not at all")
+        }
         (_, Some(provider)) if alike.take(MANY).count() == MANY => {
             format!("no answer of {provider} is stored; {NO_CAUSE}")
         }
@@ -174,14 +275,20 @@ fn reason(record: &Record, ended: Option<&WhatChanged>, all: &[&Record], snapsho
 
 /// Whether an ending names the worker of a record, while it had the lease.
 fn ended_its_worker(change: &WhatChanged, record: &Record) -> bool {
-    let Some((holder, until)) = record.lease.holder.as_ref().zip(record.lease.until) else { return false };
-    let mut words = change.what.split(|c: char| c.is_whitespace() || c == ':' || c == ',');
-    (record.created_at..=until).contains(&change.at) && words.any(|word| word.eq_ignore_ascii_case(holder.as_str()))
+    let Some((holder, until)) = record.lease.holder.as_ref().zip(record.lease.until) else {
+        return false;
+    };
+    let mut words = change
+        .what
+        .split(|c: char| c.is_whitespace() || c == ':' || c == ',');
+    (record.created_at..=until).contains(&change.at)
+        && words.any(|word| word.eq_ignore_ascii_case(holder.as_str()))
 }
 
 /// What changed shortly before a moment, the newest first: never called a cause.
 pub fn changed_before(moment: Instant, snapshot: &Snapshot) -> Vec<&WhatChanged> {
-    let before = telling(snapshot).filter(|change| (BEFORE.before(moment)..=moment).contains(&change.at));
+    let before =
+        telling(snapshot).filter(|change| (BEFORE.before(moment)..=moment).contains(&change.at));
     let mut before: Vec<_> = before.filter(|change| change.kind != "recoverer").collect();
     before.sort_by_key(|change| Reverse(change.at));
     before

@@ -21,7 +21,11 @@ impl History {
         }
         self.samples.push_back((at, value));
         let oldest = WINDOW.before(at);
-        while self.samples.front().is_some_and(|(first, _)| *first < oldest) {
+        while self
+            .samples
+            .front()
+            .is_some_and(|(first, _)| *first < oldest)
+        {
             self.samples.pop_front();
         }
     }
@@ -29,7 +33,11 @@ impl History {
     /// The highest value of the last ten minutes and when it was seen last, if there are fewer now.
     pub fn fell_from(&self) -> Option<(Instant, u64)> {
         let (_, now) = self.samples.back()?;
-        self.samples.iter().copied().max_by_key(|(at, value)| (*value, *at)).filter(|(_, peak)| peak > now)
+        self.samples
+            .iter()
+            .copied()
+            .max_by_key(|(at, value)| (*value, *at))
+            .filter(|(_, peak)| peak > now)
     }
 }
 

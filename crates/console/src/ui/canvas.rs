@@ -27,7 +27,11 @@ pub struct Canvas<'a> {
 impl<'a> Canvas<'a> {
     /// Draws on a frame's buffer.
     pub fn new(buffer: &'a mut Buffer, look: &'a Look) -> Self {
-        Self { buffer, look, over: None }
+        Self {
+            buffer,
+            look,
+            over: None,
+        }
     }
 
     pub fn area(&self) -> Rect {
@@ -70,7 +74,15 @@ impl<'a> Canvas<'a> {
         }
         let mut x = area.x;
         for span in &line.0 {
-            x = self.words(Rect { x, width: area.right().saturating_sub(x), ..area }, &span.text, span.role);
+            x = self.words(
+                Rect {
+                    x,
+                    width: area.right().saturating_sub(x),
+                    ..area
+                },
+                &span.text,
+                span.role,
+            );
         }
     }
 
@@ -80,7 +92,9 @@ impl<'a> Canvas<'a> {
         let mut x = area.x;
         if safe.is_ascii() {
             for (letter, column) in safe.chars().zip(area.x..area.right()) {
-                self.buffer.cell_mut((column, area.y)).map(|cell| cell.set_char(letter).set_style(style));
+                self.buffer
+                    .cell_mut((column, area.y))
+                    .map(|cell| cell.set_char(letter).set_style(style));
                 x = column + 1;
             }
             return x;
@@ -110,7 +124,10 @@ impl<'a> Canvas<'a> {
     /// Copies a cell of a recorded terminal. Its letters are made safe like any others.
     pub fn recorded(&mut self, at: (u16, u16), cell: &vt100::Cell) {
         let style = self.look.theme.recorded(cell);
-        let Some(symbol) = safe_text_in(cell.contents(), self.charset()).graphemes(true).next().map(str::to_owned)
+        let Some(symbol) = safe_text_in(cell.contents(), self.charset())
+            .graphemes(true)
+            .next()
+            .map(str::to_owned)
         else {
             if let Some(target) = self.buffer.cell_mut(at) {
                 target.set_style(style);
@@ -126,7 +143,14 @@ impl<'a> Canvas<'a> {
     pub fn lines(&mut self, area: Rect, lines: &[Line]) -> u16 {
         let mut used = 0;
         for (y, line) in (area.y..area.bottom()).zip(lines) {
-            self.line(Rect { y, height: 1, ..area }, line);
+            self.line(
+                Rect {
+                    y,
+                    height: 1,
+                    ..area
+                },
+                line,
+            );
             used += 1;
         }
         used
@@ -134,15 +158,25 @@ impl<'a> Canvas<'a> {
 
     /// A row of words that ends at the right edge.
     pub fn line_right(&mut self, area: Rect, line: &Line) {
-        let width = u16::try_from(line.width(self.charset())).unwrap_or(u16::MAX).min(area.width);
-        self.line(Rect { x: area.right().saturating_sub(width), width, ..area }, line);
+        let width = u16::try_from(line.width(self.charset()))
+            .unwrap_or(u16::MAX)
+            .min(area.width);
+        self.line(
+            Rect {
+                x: area.right().saturating_sub(width),
+                width,
+                ..area
+            },
+            line,
+        );
     }
 
     /// Gives an area a role without changing its words (a selected row, a band).
     pub fn tint(&mut self, area: Rect, role: Role) {
         let style = self.look.theme.style(role);
         if style != Style::new() {
-            self.buffer.set_style(area.intersection(self.buffer.area), style);
+            self.buffer
+                .set_style(area.intersection(self.buffer.area), style);
         }
     }
 
@@ -165,20 +199,48 @@ impl<'a> Canvas<'a> {
             return area;
         }
         let glyphs = self.look.glyphs;
-        let across = glyphs.line.0.repeat(usize::from(area.width).saturating_sub(2));
+        let across = glyphs
+            .line
+            .0
+            .repeat(usize::from(area.width).saturating_sub(2));
         let (tl, tr, bl, br) = glyphs.corners;
         let top = Rect { height: 1, ..area };
         self.line(top, &Line::new(role, format!("{tl}{across}{tr}")));
-        let bottom = Rect { y: area.bottom().saturating_sub(1), ..top };
+        let bottom = Rect {
+            y: area.bottom().saturating_sub(1),
+            ..top
+        };
         self.line(bottom, &Line::new(role, format!("{bl}{across}{br}")));
         for y in area.y.saturating_add(1)..area.bottom().saturating_sub(1) {
             let side = Line::new(role, glyphs.line.1);
-            self.line(Rect { y, width: 1, height: 1, ..area }, &side);
-            self.line(Rect { x: area.right().saturating_sub(1), y, width: 1, height: 1 }, &side);
+            self.line(
+                Rect {
+                    y,
+                    width: 1,
+                    height: 1,
+                    ..area
+                },
+                &side,
+            );
+            self.line(
+                Rect {
+                    x: area.right().saturating_sub(1),
+                    y,
+                    width: 1,
+                    height: 1,
+                },
+                &side,
+            );
         }
         if !title.0.is_empty() {
-            let title = Line::new(role, format!("{} ", glyphs.line.0)).join(title.clone()).and(role, " ");
-            let room = Rect { x: area.x.saturating_add(1), width: area.width.saturating_sub(2), ..top };
+            let title = Line::new(role, format!("{} ", glyphs.line.0))
+                .join(title.clone())
+                .and(role, " ");
+            let room = Rect {
+                x: area.x.saturating_add(1),
+                width: area.width.saturating_sub(2),
+                ..top
+            };
             self.line(room, &title);
         }
         Rect {

@@ -57,7 +57,10 @@ impl Line {
     }
 
     pub fn width(&self, charset: Charset) -> usize {
-        self.0.iter().map(|s| safe_text_in(&s.text, charset).width()).sum()
+        self.0
+            .iter()
+            .map(|s| safe_text_in(&s.text, charset).width())
+            .sum()
     }
 
     pub fn words(&self) -> String {
@@ -113,7 +116,13 @@ impl Line {
         let pad = " ".repeat(indent);
         rows.into_iter()
             .enumerate()
-            .map(|(i, row)| if i == 0 || indent == 0 { row } else { Self::plain(pad.clone()).join(row) })
+            .map(|(i, row)| {
+                if i == 0 || indent == 0 {
+                    row
+                } else {
+                    Self::plain(pad.clone()).join(row)
+                }
+            })
             .collect()
     }
 
@@ -145,10 +154,14 @@ mod tests {
 
     #[test]
     fn wraps_across_roles_and_keeps_them() {
-        let line = Line::new(Role::Critical, "!! CRITICAL ").then("12 payments may have taken money");
+        let line =
+            Line::new(Role::Critical, "!! CRITICAL ").then("12 payments may have taken money");
         let rows = line.wrap(20, 3, Charset::Unicode);
         let words: Vec<_> = rows.iter().map(Line::words).collect();
-        assert_eq!(words, ["!! CRITICAL 12 ", "   payments may have ", "   taken money"]);
+        assert_eq!(
+            words,
+            ["!! CRITICAL 12 ", "   payments may have ", "   taken money"]
+        );
         assert_eq!(rows[0].0[0].role, Role::Critical);
     }
 }

@@ -19,7 +19,18 @@ pub const FILES: &[(&str, &str)] = &[
 ];
 
 /// What a piece of the screen means.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantArray)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Hash,
+    PartialOrd,
+    Ord,
+    strum::IntoStaticStr,
+    strum::VariantArray,
+)]
 #[strum(serialize_all = "snake_case")]
 pub enum Role {
     Normal,
@@ -86,7 +97,10 @@ impl Role {
             (Self::Caution, Self::BadgeCaution),
             (Self::Unknown, Self::BadgeUnknown),
         ];
-        badges.into_iter().find(|(plain, _)| *plain == self).map_or(self, |(_, badge)| badge)
+        badges
+            .into_iter()
+            .find(|(plain, _)| *plain == self)
+            .map_or(self, |(_, badge)| badge)
     }
 
     /// Its name in a theme file.
@@ -111,11 +125,21 @@ pub enum ThemeError {
     UnknownRole { name: String, role: String },
     /// A colour or modifier that is not one of the known names.
     #[error("theme {name:?}, role {role:?}: unknown {what} {word:?}")]
-    UnknownWord { name: String, role: String, what: &'static str, word: String },
+    UnknownWord {
+        name: String,
+        role: String,
+        what: &'static str,
+        word: String,
+    },
     #[error(
         "theme {name:?}: {role:?} on colour {ground} has a contrast of {contrast} to 1; choose colours with 4.5 or more"
     )]
-    Faint { name: String, role: &'static str, ground: u8, contrast: String },
+    Faint {
+        name: String,
+        role: &'static str,
+        ground: u8,
+        contrast: String,
+    },
     /// After inheriting, a role has no style.
     #[error("theme {name:?} gives no style to {role:?}")]
     MissingRole { name: String, role: &'static str },
@@ -165,13 +189,18 @@ impl Theme {
 
     /// A theme by name, from the embedded files and a team's own, given as names and texts.
     pub fn with_own(name: &str, own: &[(String, String)]) -> Result<Self, ThemeError> {
-        let own = own.iter().map(|(name, text)| (name.as_str(), text.as_str()));
+        let own = own
+            .iter()
+            .map(|(name, text)| (name.as_str(), text.as_str()));
         Self::from_files(name, &own.chain(FILES.iter().copied()).collect::<Vec<_>>())
     }
 
     /// The theme without colours; what NO_COLOR selects.
     pub fn mono() -> Self {
-        Self::named("mono").unwrap_or_else(|_| Self { name: "mono".into(), styles: BTreeMap::new() })
+        Self::named("mono").unwrap_or_else(|_| Self {
+            name: "mono".into(),
+            styles: BTreeMap::new(),
+        })
     }
 
     /// A theme from a set of files; the theme and all it inherits must be among them.
@@ -186,19 +215,33 @@ impl Theme {
             let looped = chain.contains(&current);
             chain.push(current.clone());
             if looped {
-                return Err(ThemeError::InheritsItself { name: name.into(), chain: chain.join(" > ") });
+                return Err(ThemeError::InheritsItself {
+                    name: name.into(),
+                    chain: chain.join(" > "),
+                });
             }
             let Some((_, text)) = files.iter().find(|(known, _)| *known == current) else {
-                let known = files.iter().map(|(known, _)| *known).collect::<Vec<_>>().join(", ");
-                return Err(ThemeError::NoSuchTheme { name: current, known });
-            };
-            let file: File = toml::from_str(text)
-                .map_err(|e| ThemeError::Unreadable { name: current.clone(), why: e.to_string() })?;
-            for (word, look) in &file.roles {
-                let role = Role::ALL
+                let known = files
                     .iter()
-                    .find(|r| r.name() == word)
-                    .ok_or_else(|| ThemeError::UnknownRole { name: current.clone(), role: word.clone() })?;
+                    .map(|(known, _)| *known)
+                    .collect::<Vec<_>>()
+                    .join(", ");
+                return Err(ThemeError::NoSuchTheme {
+                    name: current,
+                    known,
+                });
+            };
+            let file: File = toml::from_str(text).map_err(|e| ThemeError::Unreadable {
+                name: current.clone(),
+                why: e.to_string(),
+            })?;
+            for (word, look) in &file.roles {
+                let role = Role::ALL.iter().find(|r| r.name() == word).ok_or_else(|| {
+                    ThemeError::UnknownRole {
+                        name: current.clone(),
+                        role: word.clone(),
+                    }
+                })?;
                 let style = style(look).map_err(|(what, word)| ThemeError::UnknownWord {
                     name: current.clone(),
                     role: role.name().into(),
@@ -211,8 +254,15 @@ impl Theme {
             (next, terminal) = (file.inherits, terminal.or(file.terminal));
         }
         match Role::ALL.iter().find(|role| !styles.contains_key(role)) {
-            Some(role) => Err(ThemeError::MissingRole { name: name.into(), role: role.name() }),
-            None => Self { name: name.into(), styles }.readable_on(&terminal.unwrap_or_default()),
+            Some(role) => Err(ThemeError::MissingRole {
+                name: name.into(),
+                role: role.name(),
+            }),
+            None => Self {
+                name: name.into(),
+                styles,
+            }
+            .readable_on(&terminal.unwrap_or_default()),
         }
     }
 
@@ -221,14 +271,26 @@ impl Theme {
         let own = |colour: Option<Color>| {
             colour
                 .filter(|colour| *colour != Color::Reset)
-                .map(|colour| if let Color::Indexed(index) = colour { index } else { 0 })
+                .map(|colour| {
+                    if let Color::Indexed(index) = colour {
+                        index
+                    } else {
+                        0
+                    }
+                })
         };
-        let around: Vec<u8> = terminal.grounds.iter().copied().chain(own(self.style(Role::Selected).bg)).collect();
+        let around: Vec<u8> = terminal
+            .grounds
+            .iter()
+            .copied()
+            .chain(own(self.style(Role::Selected).bg))
+            .collect();
         for (role, style) in &self.styles {
             for ground in own(style.bg).map_or_else(|| around.clone(), |own| vec![own]) {
                 let both = luminance(own(style.fg).unwrap_or(terminal.text)).zip(luminance(ground));
-                if let Some(contrast) =
-                    both.map(|(a, b)| (a.max(b) + 0.05) / (a.min(b) + 0.05)).filter(|contrast| *contrast < 4.5)
+                if let Some(contrast) = both
+                    .map(|(a, b)| (a.max(b) + 0.05) / (a.min(b) + 0.05))
+                    .filter(|contrast| *contrast < 4.5)
                 {
                     return Err(ThemeError::Faint {
                         name: self.name,
@@ -251,7 +313,10 @@ impl Theme {
     }
 
     /// The style of a cell of a recorded terminal; without its colours where this theme has none.
-    #[expect(clippy::disallowed_methods, reason = "a film shows the colours that were recorded")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "a film shows the colours that were recorded"
+    )]
     pub fn recorded(&self, cell: &vt100::Cell) -> Style {
         let colour = |seen: vt100::Color| match seen {
             _ if self.name == "mono" => Color::Reset,
@@ -259,7 +324,9 @@ impl Theme {
             vt100::Color::Idx(index) => Color::Indexed(index),
             vt100::Color::Rgb(red, green, blue) => Color::Rgb(red, green, blue),
         };
-        let style = Style::new().fg(colour(cell.fgcolor())).bg(colour(cell.bgcolor()));
+        let style = Style::new()
+            .fg(colour(cell.fgcolor()))
+            .bg(colour(cell.bgcolor()));
         let modifiers = [
             (cell.bold(), Modifier::BOLD),
             (cell.dim(), Modifier::DIM),
@@ -278,9 +345,16 @@ impl Theme {
 fn luminance(index: u8) -> Option<f64> {
     let rgb = match index.checked_sub(16)? {
         grey @ 216.. => [8 + 10 * (grey - 216); 3],
-        cube => [cube / 36, cube / 6 % 6, cube % 6].map(|step| if step == 0 { 0 } else { 55 + 40 * step }),
+        cube => [cube / 36, cube / 6 % 6, cube % 6]
+            .map(|step| if step == 0 { 0 } else { 55 + 40 * step }),
     };
-    let linear = |part: f64| if part <= 0.03928 { part / 12.92 } else { ((part + 0.055) / 1.055).powf(2.4) };
+    let linear = |part: f64| {
+        if part <= 0.03928 {
+            part / 12.92
+        } else {
+            ((part + 0.055) / 1.055).powf(2.4)
+        }
+    };
     let [red, green, blue] = rgb.map(|part| linear(f64::from(part) / 255.0));
     Some(0.2126 * red + 0.7152 * green + 0.0722 * blue)
 }

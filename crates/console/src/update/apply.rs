@@ -26,23 +26,43 @@ use payments::time::Now;
 const HISTORY: usize = 50;
 /// Most characters in the find box: a customer's message, not a book.
 const LONGEST_QUESTION: usize = 1_000;
-const NO_DELETE: &str = "Deleting is not possible here; nothing was sent. Del again for the full text.";
+const NO_DELETE: &str =
+    "Deleting is not possible here; nothing was sent. Del again for the full text.";
 
 impl Model {
     pub fn apply(&mut self, out: Out, now: Now) -> Vec<Effect> {
-        let Out { mut effects, go, open, say, mark } = out;
+        let Out {
+            mut effects,
+            go,
+            open,
+            say,
+            mark,
+        } = out;
         self.last_run = self.plan().map_or(self.last_run, |plan| plan.steps.run);
         let marked = mark.and_then(|change| records::change(&mut self.world, change, now));
         self.notice = say.or(marked).or(self.notice.take());
-        for more in [go.map(|go| self.go(go, now)), open.map(|open| self.open(open, now))].into_iter().flatten() {
+        for more in [
+            go.map(|go| self.go(go, now)),
+            open.map(|open| self.open(open, now)),
+        ]
+        .into_iter()
+        .flatten()
+        {
             effects.extend(self.apply(more, now));
         }
         effects
     }
 
     /// Does something with the plan dialog, if it is open.
-    pub(super) fn in_plan<T: Default>(&mut self, with: impl FnOnce(&mut PlanDialog, &World) -> T) -> T {
-        if let Some(Dialog::Plan(plan)) = &mut self.dialog { with(plan, &self.world) } else { T::default() }
+    pub(super) fn in_plan<T: Default>(
+        &mut self,
+        with: impl FnOnce(&mut PlanDialog, &World) -> T,
+    ) -> T {
+        if let Some(Dialog::Plan(plan)) = &mut self.dialog {
+            with(plan, &self.world)
+        } else {
+            T::default()
+        }
     }
 
     pub(super) fn read(&mut self, page: Reader) -> Out {
@@ -52,7 +72,9 @@ impl Model {
 
     /// Reads the case of the open record.
     pub(super) fn read_case(&self) -> Option<Effect> {
-        self.place.record().map(|id| Effect::Ticket(TicketWish::Case(id.clone())))
+        self.place
+            .record()
+            .map(|id| Effect::Ticket(TicketWish::Case(id.clone())))
     }
 
     pub(super) fn focus(&mut self, id: ScreenId, focus: Focus) {
@@ -65,17 +87,28 @@ impl Model {
     pub(super) fn sync(&mut self, reading: Reading) -> Option<&'static str> {
         let screen = self.screens.get_mut(self.place.screen())?;
         screen.sync(&self.world, reading);
-        let is_gone = screen.cursor()?.take_gone() && self.place.record().is_none() && self.target().is_some();
-        is_gone.then_some("The row under the cursor left the list: the cursor is on the one after it.")
+        let is_gone = screen.cursor()?.take_gone()
+            && self.place.record().is_none()
+            && self.target().is_some();
+        is_gone
+            .then_some("The row under the cursor left the list: the cursor is on the one after it.")
     }
 
     fn go(&mut self, go: Go, now: Now) -> Out {
         match go {
-            Go::To(place) if place == self.place || self.screens.get(place.screen()).is_none() => Out::none(),
-            Go::To(place) if self.world.setup.team.seat == Seat::Support && !place.takes_question() => Out::none(),
+            Go::To(place) if place == self.place || self.screens.get(place.screen()).is_none() => {
+                Out::none()
+            }
+            Go::To(place)
+                if self.world.setup.team.seat == Seat::Support && !place.takes_question() =>
+            {
+                Out::none()
+            }
             Go::To(place) => {
                 self.past.back.push(self.place.clone());
-                self.past.back.drain(..self.past.back.len().saturating_sub(HISTORY));
+                self.past
+                    .back
+                    .drain(..self.past.back.len().saturating_sub(HISTORY));
                 self.past.forward.clear();
                 self.arrive(place)
             }
@@ -86,9 +119,15 @@ impl Model {
             }
             Go::Neighbour(step) => {
                 let from = self.place.screen();
-                let order = self.screens.list(from).map_or(&[][..], |list| list.list.order());
+                let order = self
+                    .screens
+                    .list(from)
+                    .map_or(&[][..], |list| list.list.order());
                 let here = order.iter().position(|id| Some(id) == self.place.record());
-                let Some(next) = here.and_then(|here| order.get(here.checked_add_signed(step)?)).cloned() else {
+                let Some(next) = here
+                    .and_then(|here| order.get(here.checked_add_signed(step)?))
+                    .cloned()
+                else {
                     return Out::info("There is no further record in this list.", now);
                 };
                 self.focus(from, Focus::Record(next.clone()));
@@ -101,25 +140,40 @@ impl Model {
     pub(super) fn arrive(&mut self, place: Place) -> Out {
         // Back from a record, its list is still being read; any other screen sorts first.
         let returns = self.place.record().is_some() && self.place.screen() == place.screen();
-        (self.place, self.dialog, self.world.trouble, self.screens.record.from) = (place, None, None, 0);
+        (
+            self.place,
+            self.dialog,
+            self.world.trouble,
+            self.screens.record.from,
+        ) = (place, None, None, 0);
         let Some(id) = self.place.record().cloned() else {
             self.sync(if returns { Reading::Yes } else { Reading::No });
             return Out::none();
         };
-        let asked =
-            self.screens.find_box().filter(|_| self.place.screen() == ScreenId::TICKET).map(|find| find.asked.clone());
-        self.screens.answer.open(&id, asked.filter(|asked| !asked.is_empty()));
+        let asked = self
+            .screens
+            .find_box()
+            .filter(|_| self.place.screen() == ScreenId::TICKET)
+            .map(|find| find.asked.clone());
+        self.screens
+            .answer
+            .open(&id, asked.filter(|asked| !asked.is_empty()));
         Out::none().and(self.read_case()).and([Effect::Open(id)])
     }
 
     fn open(&mut self, open: Open, now: Now) -> Out {
         match open {
-            Open::Before(id) if let Some((id, number)) = self.reading.take_if(|(read, _)| *read == id) => {
+            Open::Before(id)
+                if let Some((id, number)) = self.reading.take_if(|(read, _)| *read == id) =>
+            {
                 return Open::Approval(id, number).into();
             }
             Open::Nothing | Open::Before(_) => (self.dialog, self.reading) = (None, None),
             Open::Menu(id) => {
-                self.dialog = Some(Dialog::Menu(Menu { id: Some(id.clone()), at: 0 }));
+                self.dialog = Some(Dialog::Menu(Menu {
+                    id: Some(id.clone()),
+                    at: 0,
+                }));
                 // The reasons in the menu need the record whole, as it is now.
                 return Effect::Open(id).into();
             }
@@ -135,7 +189,12 @@ impl Model {
                 return Out::caution(why, now);
             }
             Open::Plan(request, id, start) => {
-                return self.start_plan(request, start, Subject::One(Box::new(One::new(id.clone(), None))), id);
+                return self.start_plan(
+                    request,
+                    start,
+                    Subject::One(Box::new(One::new(id.clone(), None))),
+                    id,
+                );
             }
             Open::PlanMany(many, targets, start) => {
                 return match (
@@ -143,10 +202,15 @@ impl Model {
                     targets.first().map(|first| first.id.clone()),
                 ) {
                     (Some(why), _) => Out::caution(why, now),
-                    (None, None) => Out::info("No record is left for this. Space marks one.", now).closing(),
-                    (None, Some(first)) => {
-                        self.start_plan(many.request(), start, Subject::Many(Box::new(Many::new(many, targets))), first)
+                    (None, None) => {
+                        Out::info("No record is left for this. Space marks one.", now).closing()
                     }
+                    (None, Some(first)) => self.start_plan(
+                        many.request(),
+                        start,
+                        Subject::Many(Box::new(Many::new(many, targets))),
+                        first,
+                    ),
                 };
             }
             Open::Approval(id, number) => {
@@ -156,7 +220,8 @@ impl Model {
             }
             // The card in full the first time; afterwards one line, and the card while that line is shown.
             Open::NoDelete
-                if self.delete_presses > 0 && self.notice.take_if(|said| said.text == NO_DELETE).is_none() =>
+                if self.delete_presses > 0
+                    && self.notice.take_if(|said| said.text == NO_DELETE).is_none() =>
             {
                 self.delete_presses = self.delete_presses.saturating_add(1);
                 return Out::info(NO_DELETE, now);
@@ -171,9 +236,16 @@ impl Model {
     }
 
     /// Opens the plan dialog and reads its first record. Sends nothing.
-    fn start_plan(&mut self, request: Request, start: Start, subject: Subject, first: RecordId) -> Out {
+    fn start_plan(
+        &mut self,
+        request: Request,
+        start: Start,
+        subject: Subject,
+        first: RecordId,
+    ) -> Out {
         // "Nothing was sent" must not stand below the next plan.
-        self.notice.take_if(|said| said.text.starts_with("Cancelled"));
+        self.notice
+            .take_if(|said| said.text.starts_with("Cancelled"));
         let steps = Steps::new(self.last_run.advance(), request, start, &self.last_ticket);
         self.dialog = Some(Dialog::Plan(Box::new(PlanDialog { steps, subject })));
         Effect::Prepare(self.last_run, first).into()
@@ -181,23 +253,36 @@ impl Model {
 
     pub(super) fn show_no_delete(&mut self) {
         self.delete_presses = self.delete_presses.saturating_add(1);
-        let on = if let Some(Dialog::Menu(menu)) = &self.dialog { menu.id.clone() } else { self.target() };
+        let on = if let Some(Dialog::Menu(menu)) = &self.dialog {
+            menu.id.clone()
+        } else {
+            self.target()
+        };
         self.dialog = Some(Dialog::NoDelete(Card { on, from: 0 }));
     }
 
     /// Sets the line that is being typed, and shows its screen what it holds.
     pub(super) fn set_line(&mut self, line: Option<LineInput>) {
-        if let Some(LineInput { typing: Typing::Filter(_), field }) = &line {
+        if let Some(LineInput {
+            typing: Typing::Filter(_),
+            field,
+        }) = &line
+        {
             self.focus(self.place.screen(), Focus::Filter(field.text().to_owned()));
         }
         if let Some(find) = self.screens.find_box() {
-            find.typed =
-                line.as_ref().filter(|line| matches!(line.typing, Typing::Find)).map(|line| line.field.shown());
+            find.typed = line
+                .as_ref()
+                .filter(|line| matches!(line.typing, Typing::Find))
+                .map(|line| line.field.shown());
         }
         self.line = line;
     }
 
     pub(crate) fn open_find_box(&mut self) {
-        self.set_line(Some(LineInput { typing: Typing::Find, field: Field::new(LONGEST_QUESTION) }));
+        self.set_line(Some(LineInput {
+            typing: Typing::Find,
+            field: Field::new(LONGEST_QUESTION),
+        }));
     }
 }

@@ -23,18 +23,27 @@ pub fn press(model: &mut Model, chord: Chord, now: Now) -> Out {
         Verdict::TooSoonAfterFocus => return Out::none(),
         Verdict::Burst(_) if scopes.contains(&Scope::Phrase) => {
             line::edit(model, |phrase| phrase.set(""));
-            return Out::caution("Too fast for typing: the phrase was cleared. Type it again.", now);
+            return Out::caution(
+                "Too fast for typing: the phrase was cleared. Type it again.",
+                now,
+            );
         }
         Verdict::Burst(count) if !is_typing => {
-            let out = Out::caution(format!("Ignored {count} fast keys, looks like pasted text."), now);
+            let out = Out::caution(
+                format!("Ignored {count} fast keys, looks like pasted text."),
+                now,
+            );
             // A look-up that the first keys of the burst began was not meant.
-            let begun =
-                model.plan().filter(|plan| plan.steps.start == Start::AtOnce && plan.steps.phase != Phase::Acting);
+            let begun = model.plan().filter(|plan| {
+                plan.steps.start == Start::AtOnce && plan.steps.phase != Phase::Acting
+            });
             return if begun.is_some() { out.closing() } else { out };
         }
         Verdict::Counts | Verdict::Burst(_) => {}
     }
-    let Some(asked) = keymap::lookup(&scopes, chord).filter(|asked| model.world.setup.team.seat.allows(*asked)) else {
+    let Some(asked) =
+        keymap::lookup(&scopes, chord).filter(|asked| model.world.setup.team.seat.allows(*asked))
+    else {
         line::edit(model, |field| _ = field.key(chord));
         return Out::none();
     };
@@ -44,31 +53,50 @@ pub fn press(model: &mut Model, chord: Chord, now: Now) -> Out {
     match (asked, &mut model.dialog) {
         _ if model.line.is_some() => line::on_command(model, asked, now),
         (_, Some(dialog)) => dialog.on_command(&model.world, asked, now),
-        (Command::Go, None) => Go::Into(ScreenId(chord.typed().unwrap_or_default()), Focus::Whole).into(),
+        (Command::Go, None) => {
+            Go::Into(ScreenId(chord.typed().unwrap_or_default()), Focus::Whole).into()
+        }
         (Command::Ticket(asked), None) => ticket(model, asked, now),
-        (Command::Row(asked), None) => on_screen(model, asked, now).unwrap_or_else(|| rows(model, asked, now)),
+        (Command::Row(asked), None) => {
+            on_screen(model, asked, now).unwrap_or_else(|| rows(model, asked, now))
+        }
         (Command::App(asked), None) => app(model, asked, now),
         (Command::Guard(_) | Command::Replay(_) | Command::Ask(_), None) => Out::none(),
     }
 }
 
 fn on_screen(model: &mut Model, asked: RowCommand, now: Now) -> Option<Out> {
-    let Model { world, screens, place, .. } = model;
+    let Model {
+        world,
+        screens,
+        place,
+        ..
+    } = model;
     match place {
-        Place::Record(id, _) => {
-            screens.record.on_command(record::Page { world, id, answer: screens.answer.triage(), now }, asked)
-        }
+        Place::Record(id, _) => screens.record.on_command(
+            record::Page {
+                world,
+                id,
+                answer: screens.answer.triage(),
+                now,
+            },
+            asked,
+        ),
         Place::Ticket(id, from) => screens.answer.on_command(world, (id, *from), asked, now),
         Place::Screen(id) => {
             let screen = screens.get_mut(*id)?;
             let own = screen.on_command(world, asked, now);
             match (own, asked) {
-                (None, RowCommand::Move(motion)) => {
-                    screen.cursor().map(|list| list.go(motion, world.page_rows())).map(|()| Out::none())
-                }
-                (None, RowCommand::Enter) => {
-                    Some(Out::record_or(screen.target(world), *id, "No single record is under the cursor.", now))
-                }
+                (None, RowCommand::Move(motion)) => screen
+                    .cursor()
+                    .map(|list| list.go(motion, world.page_rows()))
+                    .map(|()| Out::none()),
+                (None, RowCommand::Enter) => Some(Out::record_or(
+                    screen.target(world),
+                    *id,
+                    "No single record is under the cursor.",
+                    now,
+                )),
                 (own, _) => own,
             }
         }
@@ -87,7 +115,11 @@ fn rows(model: &mut Model, asked: RowCommand, now: Now) -> Out {
         RowCommand::Sort | RowCommand::Reverse => "This screen has one order.",
         RowCommand::Mark | RowCommand::Unmark => "Marks are for records on 2 and 3.",
         RowCommand::Only => "Rows here are of one kind. 2, 3 and 6 have several.",
-        RowCommand::Move(_) | RowCommand::Enter | RowCommand::Next | RowCommand::Previous | RowCommand::Raw => {
+        RowCommand::Move(_)
+        | RowCommand::Enter
+        | RowCommand::Next
+        | RowCommand::Previous
+        | RowCommand::Raw => {
             return Out::none();
         }
     };
@@ -96,9 +128,12 @@ fn rows(model: &mut Model, asked: RowCommand, now: Now) -> Out {
 
 /// Esc: a record closes to where it was opened from; at the top level nothing happens.
 fn back(model: &mut Model, now: Now) -> Out {
-    let Some(id) = model.place.record() else { return Out::none() };
+    let Some(id) = model.place.record() else {
+        return Out::none();
+    };
     let from = model.place.screen();
-    let came_from = |last: &Place| last.screen() == from && last.record().is_none_or(|other| other == id);
+    let came_from =
+        |last: &Place| last.screen() == from && last.record().is_none_or(|other| other == id);
     if model.past.back.last().is_some_and(came_from) {
         history(model, AppCommand::HistoryBack, now)
     } else {
@@ -108,9 +143,19 @@ fn back(model: &mut Model, now: Now) -> Out {
 
 fn history(model: &mut Model, asked: AppCommand, now: Now) -> Out {
     let past = &mut model.past;
-    let to = if asked == AppCommand::HistoryForward { past.forward.pop() } else { past.back.pop() };
-    let Some(to) = to else { return Out::info("There is no further place in the history.", now) };
-    let left = if asked == AppCommand::HistoryBack { &mut past.forward } else { &mut past.back };
+    let to = if asked == AppCommand::HistoryForward {
+        past.forward.pop()
+    } else {
+        past.back.pop()
+    };
+    let Some(to) = to else {
+        return Out::info("There is no further place in the history.", now);
+    };
+    let left = if asked == AppCommand::HistoryBack {
+        &mut past.forward
+    } else {
+        &mut past.back
+    };
     left.push(model.place.clone());
     model.arrive(to)
 }
@@ -119,15 +164,25 @@ fn ticket(model: &mut Model, asked: TicketCommand, now: Now) -> Out {
     match (asked, &model.place) {
         (TicketCommand::Verdict, place) => match model.target() {
             Some(id) => Out::to(Place::Ticket(id, place.screen())),
-            None => Out::info("There is no record under the cursor. 7 finds one by what the customer gave.", now),
+            None => Out::info(
+                "There is no record under the cursor. 7 finds one by what the customer gave.",
+                now,
+            ),
         },
         (TicketCommand::Export, Place::Screen(id)) => {
-            match model.screens.get(*id).and_then(|screen| screen.sheet(&model.world, now)) {
+            match model
+                .screens
+                .get(*id)
+                .and_then(|screen| screen.sheet(&model.world, now))
+            {
                 Some(sheet) if !sheet.rows.is_empty() => Effect::Export(sheet.files(now)).into(),
                 Some(_) | None => Out::info("There is no row to export here.", now),
             }
         }
-        _ => model.screens.answer.on_ticket_command(&model.world, asked, now),
+        _ => model
+            .screens
+            .answer
+            .on_ticket_command(&model.world, asked, now),
     }
 }
 
@@ -142,9 +197,16 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
         AppCommand::Help => command::run(model, "help", now),
         AppCommand::CommandLine => line::open(model, Typing::Command(0), ""),
         AppCommand::Filter if model.place.takes_question() => Open::FindBox.into(),
-        AppCommand::Filter => match model.screens.list(model.place.screen()).map(|list| list.filter.clone()) {
+        AppCommand::Filter => match model
+            .screens
+            .list(model.place.screen())
+            .map(|list| list.filter.clone())
+        {
             Some(before) => line::open(model, Typing::Filter(before.clone()), &before),
-            None => Out::info("This screen has no filter. Stuck and Unknown have one; on 6, f shows one kind.", now),
+            None => Out::info(
+                "This screen has no filter. Stuck and Unknown have one; on 6, f shows one kind.",
+                now,
+            ),
         },
         AppCommand::Resort => {
             model.sync(Reading::No);
@@ -152,25 +214,41 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
         }
         AppCommand::Pause => {
             model.world.picture.toggle_pause(now);
-            let paused =
-                model.world.picture.is_paused().then_some("Paused: this picture stays. Actions are off. p for now.");
-            model.sync(Reading::Yes).or(paused).map_or_else(Out::none, |said| Out::info(said, now))
+            let paused = model
+                .world
+                .picture
+                .is_paused()
+                .then_some("Paused: this picture stays. Actions are off. p for now.");
+            model
+                .sync(Reading::Yes)
+                .or(paused)
+                .map_or_else(Out::none, |said| Out::info(said, now))
         }
-        AppCommand::Copy => copied(model, now)
-            .map_or_else(|| Out::info("There is nothing to copy yet.", now), |text| Effect::Copy(text).into()),
+        AppCommand::Copy => copied(model, now).map_or_else(
+            || Out::info("There is nothing to copy yet.", now),
+            |text| Effect::Copy(text).into(),
+        ),
         AppCommand::Sql => {
-            let (title, questions): (_, &[&str]) = match (&model.place, model.screens.get(model.place.screen())) {
-                (Place::Screen(_), Some(screen)) => (screen.name().titles[0], screen.name().questions),
-                (Place::Ticket(..), _) => ("the answer", &["get_case", "get_evidence"]),
-                _ => ("the record", &["get_record", "get_evidence", "get_timeline"]),
-            };
+            let (title, questions): (_, &[&str]) =
+                match (&model.place, model.screens.get(model.place.screen())) {
+                    (Place::Screen(_), Some(screen)) => {
+                        (screen.name().titles[0], screen.name().questions)
+                    }
+                    (Place::Ticket(..), _) => ("the answer", &["get_case", "get_evidence"]),
+                    _ => (
+                        "the record",
+                        &["get_record", "get_evidence", "get_timeline"],
+                    ),
+                };
             model.read(reader::sql(&model.world, title, questions))
         }
         AppCommand::TimeFormat => {
             model.world.zone = model.world.zone.other();
             Out::none()
         }
-        AppCommand::HistoryBack | AppCommand::HistoryForward | AppCommand::LastView => history(model, asked, now),
+        AppCommand::HistoryBack | AppCommand::HistoryForward | AppCommand::LastView => {
+            history(model, asked, now)
+        }
         AppCommand::Redraw => Effect::Redraw.into(),
         AppCommand::Reconnect => Out::info("Trying the database now.", now).and([Effect::PollNow]),
         AppCommand::Actions => actions(model, now),
@@ -181,7 +259,8 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
 
 /// Opens the menu of the record a key acts on. On a list with marks the menu is theirs.
 fn actions(model: &mut Model, now: Now) -> Out {
-    let is_list = model.place.record().is_none() && model.screens.list(model.place.screen()).is_some();
+    let is_list =
+        model.place.record().is_none() && model.screens.list(model.place.screen()).is_some();
     model.reading = None;
     match (model.world.why_not(Request::LookUp, now), model.target()) {
         (Some(why), _) => Out::caution(why, now),
@@ -190,18 +269,36 @@ fn actions(model: &mut Model, now: Now) -> Out {
             Out::none()
         }
         (None, Some(id)) => Open::Menu(id).into(),
-        (None, None) => {
-            Out::info("Actions belong to one record, and none is under the cursor. 2 or 3 lists them.", now)
-        }
+        (None, None) => Out::info(
+            "Actions belong to one record, and none is under the cursor. 2 or 3 lists them.",
+            now,
+        ),
     }
 }
 
 /// What `y` copies: what the page or the row is about, else the sentence of the Overview.
-fn copied(Model { world, screens, place, .. }: &Model, now: Now) -> Option<String> {
-    let sentence = || format!("{}\n{}", world.setup.context.environment, overview::sentence(world, now));
+fn copied(
+    Model {
+        world,
+        screens,
+        place,
+        ..
+    }: &Model,
+    now: Now,
+) -> Option<String> {
+    let sentence = || {
+        format!(
+            "{}\n{}",
+            world.setup.context.environment,
+            overview::sentence(world, now)
+        )
+    };
     match place {
         Place::Record(id, _) => Some(record::copied(world, id)),
         Place::Ticket(..) => screens.answer.copied(world),
-        Place::Screen(id) => screens.get(*id)?.copied(world).or_else(|| (!place.takes_question()).then(sentence)),
+        Place::Screen(id) => screens
+            .get(*id)?
+            .copied(world)
+            .or_else(|| (!place.takes_question()).then(sentence)),
     }
 }

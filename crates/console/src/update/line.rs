@@ -31,11 +31,25 @@ pub(super) fn edit(model: &mut Model, change: impl FnOnce(&mut Field)) {
 
 pub(super) fn paste(model: &mut Model, text: &str, now: Now) -> Out {
     let opens_box = model.is_browsing() && model.place.takes_question();
-    let effects = if opens_box { model.apply(Open::FindBox.into(), now) } else { Vec::new() };
+    let effects = if opens_box {
+        model.apply(Open::FindBox.into(), now)
+    } else {
+        Vec::new()
+    };
     match model.scopes(now).first() {
-        Some(Scope::Phrase) => return Out::caution("Pasting is off here: type what you read.", now),
+        Some(Scope::Phrase) => {
+            return Out::caution("Pasting is off here: type what you read.", now);
+        }
         Some(scope) if scope.takes_text() => edit(model, |field| field.paste(text)),
-        _ => return Out::caution(format!("Ignored pasted text of {} characters.", text.chars().count()), now),
+        _ => {
+            return Out::caution(
+                format!(
+                    "Ignored pasted text of {} characters.",
+                    text.chars().count()
+                ),
+                now,
+            );
+        }
     }
     Out::none().and(effects)
 }
@@ -44,7 +58,14 @@ pub(super) fn paste(model: &mut Model, text: &str, now: Now) -> Out {
 pub fn completions(model: &Model, line: &LineInput) -> Vec<String> {
     let mut all: Vec<String> = match line.typing {
         Typing::Command(_) => command::words(model).map(str::to_owned).collect(),
-        Typing::Filter(_) => model.world.setup.team.filters.keys().map(|name| format!("@{name}")).collect(),
+        Typing::Filter(_) => model
+            .world
+            .setup
+            .team
+            .filters
+            .keys()
+            .map(|name| format!("@{name}"))
+            .collect(),
         Typing::Find => Vec::new(),
     };
     all.retain(|word| word.starts_with(line.field.text()));
@@ -52,7 +73,9 @@ pub fn completions(model: &Model, line: &LineInput) -> Vec<String> {
 }
 
 pub(super) fn on_command(model: &mut Model, asked: Command, now: Now) -> Out {
-    let Some(line) = model.line.clone() else { return Out::none() };
+    let Some(line) = model.line.clone() else {
+        return Out::none();
+    };
     if matches!(asked, Command::Row(RowCommand::Enter | RowCommand::Back)) {
         model.set_line(None);
     }
@@ -64,18 +87,35 @@ pub(super) fn on_command(model: &mut Model, asked: Command, now: Now) -> Out {
             return command::run(model, text, now);
         }
         (Command::Row(RowCommand::Enter), Typing::Find) => {
-            return model.screens.find_box().map(|find| find.ask(text, model.world.db_now(now))).unwrap_or_default();
+            return model
+                .screens
+                .find_box()
+                .map(|find| find.ask(text, model.world.db_now(now)))
+                .unwrap_or_default();
         }
         (Command::Row(RowCommand::Back), Typing::Filter(before)) => {
             model.focus(model.place.screen(), Focus::Filter(before.clone()));
         }
-        (Command::App(AppCommand::Complete), _) if let Some(word) = completions(model, &line).first() => {
+        (Command::App(AppCommand::Complete), _)
+            if let Some(word) = completions(model, &line).first() =>
+        {
             edit(model, |field| field.set(&format!("{word} ")));
         }
-        (Command::App(way @ (AppCommand::HistoryBack | AppCommand::HistoryForward)), Typing::Command(back)) => {
+        (
+            Command::App(way @ (AppCommand::HistoryBack | AppCommand::HistoryForward)),
+            Typing::Command(back),
+        ) => {
             let count = model.commands.len();
-            let back = if way == AppCommand::HistoryBack { count.min(back + 1) } else { back.saturating_sub(1) };
-            let earlier = model.commands.get(count - back).cloned().unwrap_or_default();
+            let back = if way == AppCommand::HistoryBack {
+                count.min(back + 1)
+            } else {
+                back.saturating_sub(1)
+            };
+            let earlier = model
+                .commands
+                .get(count - back)
+                .cloned()
+                .unwrap_or_default();
             return open(model, Typing::Command(back), &earlier);
         }
         _ => {}

@@ -17,7 +17,15 @@ use payments::time::{Now, Seconds, age};
 const RECORD_LASTS: Seconds = Seconds(5);
 const CASE_LASTS: Seconds = Seconds(15);
 
-pub fn take(model: &mut Model, Polled { generation, result, next_try }: Polled, now: Now) -> Out {
+pub fn take(
+    model: &mut Model,
+    Polled {
+        generation,
+        result,
+        next_try,
+    }: Polled,
+    now: Now,
+) -> Out {
     let world = &mut model.world;
     let snapshot = match result {
         Ok(snapshot) => snapshot,
@@ -26,30 +34,62 @@ pub fn take(model: &mut Model, Polled { generation, result, next_try }: Polled, 
             return model.in_plan(|plan, world| plan.on_wake(world, now));
         }
     };
-    for pulse in [Signal::Stuck, Signal::Unknown].into_iter().filter_map(|signal| snapshot.pulse_of(signal)) {
-        world.histories.entry(pulse.signal).or_default().push(snapshot.db_now, pulse.count.least());
+    for pulse in [Signal::Stuck, Signal::Unknown]
+        .into_iter()
+        .filter_map(|signal| snapshot.pulse_of(signal))
+    {
+        world
+            .histories
+            .entry(pulse.signal)
+            .or_default()
+            .push(snapshot.db_now, pulse.count.least());
     }
     let is_back = matches!(world.freshness(now), Freshness::Lost(_));
-    let answered = world.snapshot().and_then(|before| approval::news(before, &snapshot, &world.setup.context));
+    let answered = world
+        .snapshot()
+        .and_then(|before| approval::news(before, &snapshot, &world.setup.context));
     let hand_backs = snapshot.resumes.clone();
     if world.picture.take(generation, snapshot, now) != PollAccepted::Shown {
         return Out::none();
     }
-    world.hand_backs.listed(&hand_backs, &world.setup.context.operator);
+    world
+        .hand_backs
+        .listed(&hand_backs, &world.setup.context.operator);
     if let Some(drill) = &mut model.drill {
         drill.on_poll(world, now);
     }
     if model.dialog.is_none() && model.place.record().is_none() {
         model.world.forget_ended(now);
     }
-    let said = model.sync(Reading::Yes).or(is_back.then_some("The database answers again. Numbers are now."));
-    let said = answered.map(|news| Notice::caution(news, now)).or(said.map(|said| Notice::info(said, now)));
-    let (plan, news) = (model.in_plan(|plan, world| plan.on_poll(world, now)), hand_back_news(model, now));
-    let is_old = model.screens.answer.read_at().is_some_and(|at| age(at, model.world.db_now(now)) > CASE_LASTS);
+    let said = model
+        .sync(Reading::Yes)
+        .or(is_back.then_some("The database answers again. Numbers are now."));
+    let said = answered
+        .map(|news| Notice::caution(news, now))
+        .or(said.map(|said| Notice::info(said, now)));
+    let (plan, news) = (
+        model.in_plan(|plan, world| plan.on_poll(world, now)),
+        hand_back_news(model, now),
+    );
+    let is_old = model
+        .screens
+        .answer
+        .read_at()
+        .is_some_and(|at| age(at, model.world.db_now(now)) > CASE_LASTS);
     let mut behind = behind(model, now);
-    behind.retain(|id| !news.effects.iter().any(|effect| matches!(effect, Effect::Open(read) if read == id)));
-    let out = Out { say: news.say.or(plan.say).or(said), ..plan }.and(news.effects);
-    out.and(model.read_case().filter(|_| is_old)).and(behind.into_iter().map(Effect::Open))
+    behind.retain(|id| {
+        !news
+            .effects
+            .iter()
+            .any(|effect| matches!(effect, Effect::Open(read) if read == id))
+    });
+    let out = Out {
+        say: news.say.or(plan.say).or(said),
+        ..plan
+    }
+    .and(news.effects);
+    out.and(model.read_case().filter(|_| is_old))
+        .and(behind.into_iter().map(Effect::Open))
 }
 
 /// The record whose hand back the result page follows.
@@ -60,13 +100,27 @@ fn followed(model: &Model) -> Option<&RecordId> {
 /// The records on view that changed, or whose reading is old.
 fn behind(model: &Model, now: Now) -> Vec<RecordId> {
     let world = &model.world;
-    let mut on_view: Vec<RecordId> = model.place.record().into_iter().chain(followed(model)).cloned().collect();
+    let mut on_view: Vec<RecordId> = model
+        .place
+        .record()
+        .into_iter()
+        .chain(followed(model))
+        .cloned()
+        .collect();
     on_view.dedup();
     on_view.retain(|id| {
-        let Some(kept) = world.records.get(id) else { return true };
-        let changed = world.picture.record(id).is_some_and(|record| record.version != kept.detail.record.version);
+        let Some(kept) = world.records.get(id) else {
+            return true;
+        };
+        let changed = world
+            .picture
+            .record(id)
+            .is_some_and(|record| record.version != kept.detail.record.version);
         // What a recoverer is at right now is read with every poll.
-        let handed_back = world.hand_backs.get(id).is_some_and(|seen| seen.request.state.is_open());
+        let handed_back = world
+            .hand_backs
+            .get(id)
+            .is_some_and(|seen| seen.request.state.is_open());
         changed || handed_back || age(kept.at, world.db_now(now)) > RECORD_LASTS
     });
     on_view
@@ -75,15 +129,26 @@ fn behind(model: &Model, now: Now) -> Vec<RecordId> {
 /// Says what became of the hand backs that somebody here waits for, and reads their records again once they ended.
 pub fn hand_back_news(model: &mut Model, now: Now) -> Out {
     let (mut out, mut said) = (Out::none(), Vec::new());
-    for (request, words) in model.world.hand_backs.take_news(&model.world.setup.context.operator, now) {
+    for (request, words) in model
+        .world
+        .hand_backs
+        .take_news(&model.world.setup.context.operator, now)
+    {
         // Who has the page open reads it there.
         said.extend(words.filter(|_| followed(model) != Some(&request.id)));
-        let read_since = model.world.records.get(&request.id).is_some_and(|facts| facts.at >= request.state_at);
-        out.effects.extend((!request.state.is_open() && !read_since).then_some(Effect::Open(request.id)));
+        let read_since = model
+            .world
+            .records
+            .get(&request.id)
+            .is_some_and(|facts| facts.at >= request.state_at);
+        out.effects
+            .extend((!request.state.is_open() && !read_since).then_some(Effect::Open(request.id)));
     }
     let more = said.len().saturating_sub(1);
     // The first that needs somebody is the one to say.
-    out.say = said.into_iter().min_by_key(|notice| notice.role == Role::Info);
+    out.say = said
+        .into_iter()
+        .min_by_key(|notice| notice.role == Role::Info);
     if let (Some(notice), 1..) = (&mut out.say, more) {
         notice.text = format!("{} And {more} more: 8 lists them.", notice.text);
     }

@@ -88,7 +88,9 @@ impl HandBacks {
         for request in value {
             self.take(request, at, me);
         }
-        self.miss(at, |seen| !value.iter().any(|request| request.number == seen.number));
+        self.miss(at, |seen| {
+            !value.iter().any(|request| request.number == seen.number)
+        });
         while self.seen.len() > KEPT {
             self.seen.pop_first();
         }
@@ -100,7 +102,9 @@ impl HandBacks {
             self.take(request, facts.at, me);
         }
         let id = &facts.detail.record.id;
-        let gone = |seen: &ResumeRequest| seen.id == *id && !facts.resumes.iter().any(|r| r.number == seen.number);
+        let gone = |seen: &ResumeRequest| {
+            seen.id == *id && !facts.resumes.iter().any(|r| r.number == seen.number)
+        };
         self.miss(facts.at, gone);
     }
 
@@ -118,7 +122,10 @@ impl HandBacks {
             (kept.read_at, kept.listed) = (at, Listed::Yes);
             return;
         }
-        let expected = self.expected.get(&request.id).is_some_and(|before| Some(number) > *before);
+        let expected = self
+            .expected
+            .get(&request.id)
+            .is_some_and(|before| Some(number) > *before);
         let waited_for = if expected || (request.operator == *me && request.state.is_open()) {
             WaitedFor::Somebody
         } else {
@@ -130,7 +137,15 @@ impl HandBacks {
                 self.news.push(News::State(number));
             }
         }
-        self.seen.insert(number, Seen { request: request.clone(), read_at: at, listed: Listed::Yes, waited_for });
+        self.seen.insert(
+            number,
+            Seen {
+                request: request.clone(),
+                read_at: at,
+                listed: Listed::Yes,
+                waited_for,
+            },
+        );
     }
 
     /// Marks what a reading at `at` should have had. What was said to have ended needs no list any more.
@@ -176,7 +191,10 @@ impl World {
             return None;
         }
         if let Listed::NotAt(at) = seen.listed {
-            return Some(format!("the database does not list it any more ({})", clock(at)));
+            return Some(format!(
+                "the database does not list it any more ({})",
+                clock(at)
+            ));
         }
         if self.freshness(now).is_old() {
             return Some("the picture is old".to_owned());
@@ -185,7 +203,12 @@ impl World {
         if age(seen.read_at, self.db_now(now)) <= old {
             return None;
         }
-        Some(self.hand_backs.trouble.clone().unwrap_or_else(|| "it was not read again since".to_owned()))
+        Some(
+            self.hand_backs
+                .trouble
+                .clone()
+                .unwrap_or_else(|| "it was not read again since".to_owned()),
+        )
     }
 }
 
@@ -194,30 +217,46 @@ fn words_of(news: &News, request: &ResumeRequest, me: &Operator, now: Now) -> Op
     let (number, id) = (request.number, &request.id);
     let worker = request.worker.as_deref().unwrap_or("a recoverer");
     if let News::Missing(_) = news {
-        let text =
-            format!("{number} of {id} is not listed any more: what became of it is NOT KNOWN. Look it up (a l).");
+        let text = format!(
+            "{number} of {id} is not listed any more: what became of it is NOT KNOWN. Look it up (a l)."
+        );
         return Some(Notice::caution(text, now));
     }
-    let detail = request.detail.as_deref().map_or_else(String::new, |detail| format!(": {detail}"));
+    let detail = request
+        .detail
+        .as_deref()
+        .map_or_else(String::new, |detail| format!(": {detail}"));
     match request.state {
         ResumeState::Waiting | ResumeState::Taken => None,
         ResumeState::Unanswered => Some(Notice::caution(
             format!("Nobody answers {number} of {id}: no recoverer took it. Open the record."),
             now,
         )),
-        ResumeState::Finished => {
-            Some(Notice::info(format!("{number} of {id} is FINISHED, says {worker}{detail}."), now))
+        ResumeState::Finished => Some(Notice::info(
+            format!("{number} of {id} is FINISHED, says {worker}{detail}."),
+            now,
+        )),
+        ResumeState::Refused => Some(Notice::caution(
+            format!("{number} of {id} was REFUSED by {worker}{detail}. Open the record."),
+            now,
+        )),
+        ResumeState::Withdrawn if request.worker.as_deref() == Some(&format!("operator:{me}")) => {
+            None
         }
-        ResumeState::Refused => {
-            Some(Notice::caution(format!("{number} of {id} was REFUSED by {worker}{detail}. Open the record."), now))
-        }
-        ResumeState::Withdrawn if request.worker.as_deref() == Some(&format!("operator:{me}")) => None,
-        ResumeState::Withdrawn => {
-            Some(Notice::info(format!("{number} of {id} was withdrawn by {worker}{detail}."), now))
-        }
+        ResumeState::Withdrawn => Some(Notice::info(
+            format!("{number} of {id} was withdrawn by {worker}{detail}."),
+            now,
+        )),
         ResumeState::Expired => {
-            let end = if request.worker.is_some() { "how it ended is NOT KNOWN" } else { "nobody took it up in time" };
-            Some(Notice::caution(format!("{number} of {id} is over: {end}. Look it up (a l)."), now))
+            let end = if request.worker.is_some() {
+                "how it ended is NOT KNOWN"
+            } else {
+                "nobody took it up in time"
+            };
+            Some(Notice::caution(
+                format!("{number} of {id} is over: {end}. Look it up (a l)."),
+                now,
+            ))
         }
     }
 }

@@ -54,12 +54,19 @@ impl Marks {
         if let Some(mark) = self.get(&record.id) {
             let changed = mark.target.version != record.version;
             self.remove(&record.id);
-            return if changed { Toggled::UnmarkedChanged } else { Toggled::Unmarked };
+            return if changed {
+                Toggled::UnmarkedChanged
+            } else {
+                Toggled::Unmarked
+            };
         }
         if self.0.len() >= MOST {
             return Toggled::Full;
         }
-        self.0.push(Mark { target: record.target(), money: record.money.clone() });
+        self.0.push(Mark {
+            target: record.target(),
+            money: record.money.clone(),
+        });
         Toggled::Marked
     }
 
@@ -100,19 +107,27 @@ impl Marks {
         let unpriced = self.iter().filter(|mark| mark.money.is_none()).count();
         let mut parts = vec![self.len().to_string()];
         parts.extend((!totals.is_empty()).then(|| totals.to_string()));
-        parts.extend((unpriced > 0).then(|| format!("{unpriced} with an amount that is NOT KNOWN")));
+        parts
+            .extend((unpriced > 0).then(|| format!("{unpriced} with an amount that is NOT KNOWN")));
         parts.join(", ")
     }
 
     /// What is no longer as it was marked, in words.
     pub fn changes(&self, picture: &LatestPoll) -> Vec<String> {
-        let count = |state| self.iter().filter(|mark| mark.standing(picture) == state).count();
+        let count = |state| {
+            self.iter()
+                .filter(|mark| mark.standing(picture) == state)
+                .count()
+        };
         let said = [
             (count(MarkState::Changed), "changed since (~)"),
             (count(MarkState::Gone), "left the lists"),
             (count(MarkState::NotKnown), "NOT KNOWN: a list was not read"),
         ];
-        said.into_iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")).collect()
+        said.into_iter()
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, what)| format!("{count} {what}"))
+            .collect()
     }
 }
 
@@ -123,8 +138,14 @@ impl Mark {
             Some(record) if record.version == self.target.version => MarkState::Same,
             Some(_) => MarkState::Changed,
             None => {
-                let read = picture.snapshot().is_some_and(|s| s.stuck.value().is_some() && s.unknown.value().is_some());
-                if read { MarkState::Gone } else { MarkState::NotKnown }
+                let read = picture
+                    .snapshot()
+                    .is_some_and(|s| s.stuck.value().is_some() && s.unknown.value().is_some());
+                if read {
+                    MarkState::Gone
+                } else {
+                    MarkState::NotKnown
+                }
             }
         }
     }

@@ -108,9 +108,20 @@ impl LatestPoll {
         self.failures = 0;
         self.lost_since = None;
         self.next_try = None;
-        let last = self.shown.as_ref().filter(|last| cause::has_same_grounds(&last.snapshot, &snapshot));
-        let (waiting, causes) = last.map(|last| (last.waiting.clone(), last.causes.clone())).unwrap_or_default();
-        let seen = Seen { snapshot, assessment: OnceLock::new(), waiting, causes, at: now };
+        let last = self
+            .shown
+            .as_ref()
+            .filter(|last| cause::has_same_grounds(&last.snapshot, &snapshot));
+        let (waiting, causes) = last
+            .map(|last| (last.waiting.clone(), last.causes.clone()))
+            .unwrap_or_default();
+        let seen = Seen {
+            snapshot,
+            assessment: OnceLock::new(),
+            waiting,
+            causes,
+            at: now,
+        };
         if self.paused.is_some() {
             self.newer = Some(seen);
             PollAccepted::Held
@@ -121,7 +132,13 @@ impl LatestPoll {
     }
 
     /// Takes a failed poll.
-    pub fn fail(&mut self, generation: u64, why: StoreError, next_try: Option<Instant>, now: Now) -> PollAccepted {
+    pub fn fail(
+        &mut self,
+        generation: u64,
+        why: StoreError,
+        next_try: Option<Instant>,
+        now: Now,
+    ) -> PollAccepted {
         if generation < self.generation {
             return PollAccepted::Outdated;
         }
@@ -155,8 +172,13 @@ impl LatestPoll {
     /// How far the numbers can be trusted to be now.
     pub fn freshness(&self, poll_every: Seconds, now: Now) -> Freshness {
         // A standby's picture is as old as its data, however new the poll.
-        let old =
-            self.shown.as_ref().map(|seen| Seconds(age(seen.at.0, now.0).0.saturating_add(seen.snapshot.behind.0)));
+        let old = self.shown.as_ref().map(|seen| {
+            Seconds(
+                age(seen.at.0, now.0)
+                    .0
+                    .saturating_add(seen.snapshot.behind.0),
+            )
+        });
         if self.failures >= LOST_AFTER {
             return Freshness::Lost(old);
         }
@@ -180,7 +202,8 @@ impl LatestPoll {
 
     /// The moment the numbers on screen were true: `14:03:27Z`.
     pub fn as_of(&self) -> String {
-        self.snapshot().map_or_else(|| "never".to_owned(), |s| clock(s.behind.before(s.db_now)))
+        self.snapshot()
+            .map_or_else(|| "never".to_owned(), |s| clock(s.behind.before(s.db_now)))
     }
 
     /// A record of the lists, by id.
@@ -198,14 +221,24 @@ impl LatestPoll {
         match self.freshness(poll_every, now) {
             Freshness::Fresh(_) | Freshness::Ageing(_) => None,
             Freshness::Waiting => Some("Actions are off: no picture of the database yet.".into()),
-            Freshness::Paused(_) => Some("Actions are off while the picture is paused. Press p for now.".into()),
-            Freshness::Stale(old) if self.snapshot().is_some_and(|seen| seen.behind > poll_every) => {
-                Some(format!("Actions are off: this standby's picture is {} old. Open the primary.", words(old)))
+            Freshness::Paused(_) => {
+                Some("Actions are off while the picture is paused. Press p for now.".into())
             }
-            Freshness::Stale(old) => {
-                Some(format!("Actions are off: the picture is {} old. They come back with the next poll.", words(old)))
+            Freshness::Stale(old)
+                if self.snapshot().is_some_and(|seen| seen.behind > poll_every) =>
+            {
+                Some(format!(
+                    "Actions are off: this standby's picture is {} old. Open the primary.",
+                    words(old)
+                ))
             }
-            Freshness::Lost(_) => Some("Actions are off: the database does not answer. Nothing is queued.".into()),
+            Freshness::Stale(old) => Some(format!(
+                "Actions are off: the picture is {} old. They come back with the next poll.",
+                words(old)
+            )),
+            Freshness::Lost(_) => {
+                Some("Actions are off: the database does not answer. Nothing is queued.".into())
+            }
         }
     }
 }

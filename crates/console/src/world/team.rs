@@ -36,7 +36,10 @@ pub enum Seat {
 impl Seat {
     pub fn allows(self, command: Command) -> bool {
         self == Self::OnCall
-            || matches!(command, Command::Ask(Request::LookUp | Request::Note | Request::HandOver))
+            || matches!(
+                command,
+                Command::Ask(Request::LookUp | Request::Note | Request::HandOver)
+            )
             || !matches!(
                 command,
                 Command::Go
@@ -57,10 +60,18 @@ const VALUES: [(&str, Value); 7] = [
     ("{scope}", |record| Some(record.id.scope.to_string())),
     ("{key}", |record| Some(record.id.key.to_string())),
     ("{order}", |record| Some(record.order.as_ref()?.to_string())),
-    ("{payment}", |record| Some(record.payment.as_ref()?.to_string())),
-    ("{provider_ref}", |record| Some(record.provider_ref.as_ref()?.to_string())),
-    ("{from}", |record| Some(stamp(MARGIN.before(record.created_at)))),
-    ("{to}", |record| Some(stamp(MARGIN.after(record.changed_at)))),
+    ("{payment}", |record| {
+        Some(record.payment.as_ref()?.to_string())
+    }),
+    ("{provider_ref}", |record| {
+        Some(record.provider_ref.as_ref()?.to_string())
+    }),
+    ("{from}", |record| {
+        Some(stamp(MARGIN.before(record.created_at)))
+    }),
+    ("{to}", |record| {
+        Some(stamp(MARGIN.after(record.changed_at)))
+    }),
 ];
 
 /// How long before a record began and after it last changed a link looks.
@@ -74,16 +85,29 @@ fn stamp(at: Instant) -> String {
 impl Link {
     pub fn parse(text: &str) -> Result<Self, String> {
         let names = VALUES.map(|(name, _)| name);
-        if names.iter().fold(text.to_owned(), |rest, name| rest.replace(name, "")).contains(['{', '}']) {
-            return Err(format!("braces are for {}; write others as %7B and %7D", names.join(", ")));
+        if names
+            .iter()
+            .fold(text.to_owned(), |rest, name| rest.replace(name, ""))
+            .contains(['{', '}'])
+        {
+            return Err(format!(
+                "braces are for {}; write others as %7B and %7D",
+                names.join(", ")
+            ));
         }
         Ok(Self(text.to_owned()))
     }
 
     /// Returns `None` when the record lacks a value that the address needs.
     pub fn to(&self, record: &Record) -> Option<String> {
-        VALUES.iter().filter(|(name, _)| self.0.contains(name)).try_fold(self.0.clone(), |text, (name, value)| {
-            Some(text.replace(name, &utf8_percent_encode(&value(record)?, ESCAPED).to_string()))
-        })
+        VALUES
+            .iter()
+            .filter(|(name, _)| self.0.contains(name))
+            .try_fold(self.0.clone(), |text, (name, value)| {
+                Some(text.replace(
+                    name,
+                    &utf8_percent_encode(&value(record)?, ESCAPED).to_string(),
+                ))
+            })
     }
 }

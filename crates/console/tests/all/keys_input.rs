@@ -12,8 +12,11 @@ fn at(millis: i64) -> Now {
 #[test]
 fn a_burst_is_swallowed_until_the_keys_stop() {
     let mut guards = InputGuards::default();
-    let text: Vec<Verdict> =
-        "charge twice!".chars().zip(0..).map(|(c, i)| guards.judge(Chord::char(c), at(i))).collect();
+    let text: Vec<Verdict> = "charge twice!"
+        .chars()
+        .zip(0..)
+        .map(|(c, i)| guards.judge(Chord::char(c), at(i)))
+        .collect();
     assert_eq!(text.iter().filter(|v| **v == Verdict::Counts).count(), 8);
     assert_eq!(text.last(), Some(&Verdict::Burst(13)));
     assert_eq!(guards.judge(Chord::char('j'), at(100)), Verdict::Burst(14));
@@ -41,7 +44,10 @@ fn holding_a_movement_key_is_no_burst() {
 fn letters_wait_after_focus() {
     let mut guards = InputGuards::default();
     guards.focus(at(0));
-    assert_eq!(guards.judge(Chord::char('a'), at(200)), Verdict::TooSoonAfterFocus);
+    assert_eq!(
+        guards.judge(Chord::char('a'), at(200)),
+        Verdict::TooSoonAfterFocus
+    );
     assert_eq!(guards.judge(Key::Esc.into(), at(210)), Verdict::Counts);
     assert_eq!(guards.judge(Chord::char('a'), at(600)), Verdict::Counts);
 }

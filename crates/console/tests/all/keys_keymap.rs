@@ -8,7 +8,9 @@ use console::keys::keymap::*;
 #[test]
 fn every_guarded_action_has_a_key_in_the_menu() {
     for request in guard::action::Request::ALL {
-        let has_key = KEYMAP.iter().any(|row| row.scope == Scope::Menu && row.command == Command::Ask(*request));
+        let has_key = KEYMAP
+            .iter()
+            .any(|row| row.scope == Scope::Menu && row.command == Command::Ask(*request));
         assert!(has_key, "{request:?} needs a row in keys/keymap/table.rs");
     }
 }
@@ -19,7 +21,11 @@ fn no_two_bindings_clash() {
     for binding in KEYMAP {
         assert!(!binding.chords.is_empty());
         for chord in binding.chords {
-            assert!(seen.insert((binding.scope, *chord)), "{:?} {chord} is bound twice", binding.scope);
+            assert!(
+                seen.insert((binding.scope, *chord)),
+                "{:?} {chord} is bound twice",
+                binding.scope
+            );
         }
     }
 }
@@ -27,11 +33,19 @@ fn no_two_bindings_clash() {
 #[test]
 fn scopes_that_are_in_force_together_do_not_hide_each_other() {
     // Screens add List, Record or Lost to Global; nothing in them may take a key of Global.
-    for inner in [Scope::List, Scope::Record, Scope::Find, Scope::Ticket, Scope::Lost, Scope::Moving] {
+    for inner in [
+        Scope::List,
+        Scope::Record,
+        Scope::Find,
+        Scope::Ticket,
+        Scope::Lost,
+        Scope::Moving,
+    ] {
         for binding in KEYMAP.iter().filter(|b| b.scope == inner) {
             for chord in binding.chords {
                 // The same word for the same thing is no hiding.
-                let hidden = lookup(&[Scope::Global], *chord).filter(|hidden| *hidden != binding.command);
+                let hidden =
+                    lookup(&[Scope::Global], *chord).filter(|hidden| *hidden != binding.command);
                 assert_eq!(hidden, None, "{inner:?} hides {chord}");
             }
         }
@@ -52,11 +66,19 @@ fn every_binding_is_described_and_every_scope_is_used() {
 fn keys_that_belong_to_others_are_never_bound() {
     for taken in ['a', 'b', 's', 'q', 'z', '\\', 'w'] {
         for binding in KEYMAP {
-            assert!(!binding.chords.contains(&Chord::ctrl(taken)), "Ctrl-{taken}");
+            assert!(
+                !binding.chords.contains(&Chord::ctrl(taken)),
+                "Ctrl-{taken}"
+            );
         }
     }
     for binding in KEYMAP {
-        assert!(binding.chords.iter().all(|c| c.held != console::keys::key::Held::Alt));
+        assert!(
+            binding
+                .chords
+                .iter()
+                .all(|c| c.held != console::keys::key::Held::Alt)
+        );
     }
 }
 
@@ -72,7 +94,10 @@ fn no_letter_outside_the_menu_prepares_an_action() {
             | Command::Guard(_)
             | Command::Replay(_) => false,
         };
-        assert!(!prepares || matches!(binding.scope, Scope::Menu | Scope::Marked | Scope::NoDelete), "{binding:?}");
+        assert!(
+            !prepares || matches!(binding.scope, Scope::Menu | Scope::Marked | Scope::NoDelete),
+            "{binding:?}"
+        );
     }
 }
 
@@ -80,7 +105,11 @@ fn no_letter_outside_the_menu_prepares_an_action() {
 fn the_readme_table_has_every_binding() {
     let table = markdown();
     for binding in KEYMAP {
-        assert!(table.contains(&format!("| {} |", binding.says)), "{}", binding.says);
+        assert!(
+            table.contains(&format!("| {} |", binding.says)),
+            "{}",
+            binding.says
+        );
     }
     assert!(table.starts_with("**Everywhere**"));
 }

@@ -11,7 +11,14 @@ fn every_embedded_theme_is_whole_and_every_file_is_embedded() {
     }
     let mut found: Vec<String> = std::fs::read_dir("../../themes")
         .expect("themes")
-        .map(|f| f.expect("file").path().file_stem().expect("name").to_string_lossy().into_owned())
+        .map(|f| {
+            f.expect("file")
+                .path()
+                .file_stem()
+                .expect("name")
+                .to_string_lossy()
+                .into_owned()
+        })
         .collect();
     found.sort();
     assert_eq!(found, FILES.iter().map(|(n, _)| *n).collect::<Vec<_>>());
@@ -25,8 +32,18 @@ fn mono_has_no_colour_and_keeps_meanings_apart() {
         assert!(style.fg.is_none_or(|c| c == Color::Reset), "{role:?}");
         assert!(style.bg.is_none_or(|c| c == Color::Reset), "{role:?}");
     }
-    for role in [Role::Selected, Role::Lost, Role::BandProduction, Role::Write, Role::Critical, Role::Unknown] {
-        assert!(!mono.style(role).add_modifier.is_empty(), "{role:?} must show without colour");
+    for role in [
+        Role::Selected,
+        Role::Lost,
+        Role::BandProduction,
+        Role::Write,
+        Role::Critical,
+        Role::Unknown,
+    ] {
+        assert!(
+            !mono.style(role).add_modifier.is_empty(),
+            "{role:?} must show without colour"
+        );
     }
 }
 
@@ -34,25 +51,49 @@ fn mono_has_no_colour_and_keeps_meanings_apart() {
 fn a_theme_that_inherits_itself_is_refused() {
     let files = [("a", "inherits = \"b\""), ("b", "inherits = \"a\"")];
     let error = Theme::from_files("a", &files).expect_err("a loop");
-    assert_eq!(error, ThemeError::InheritsItself { name: "a".into(), chain: "a > b > a".into() });
+    assert_eq!(
+        error,
+        ThemeError::InheritsItself {
+            name: "a".into(),
+            chain: "a > b > a".into()
+        }
+    );
 }
 
 #[test]
 fn mistakes_are_named() {
     let unknown = [("a", "[roles]\nsparkle = { fg = \"red\" }")];
-    assert!(matches!(Theme::from_files("a", &unknown), Err(ThemeError::UnknownRole { .. })));
+    assert!(matches!(
+        Theme::from_files("a", &unknown),
+        Err(ThemeError::UnknownRole { .. })
+    ));
     let word = [("a", "[roles]\nnormal = { fg = \"#ff0000\" }")];
-    assert!(matches!(Theme::from_files("a", &word), Err(ThemeError::UnknownWord { .. })));
-    assert!(matches!(Theme::from_files("a", &[("a", "")]), Err(ThemeError::MissingRole { .. })));
+    assert!(matches!(
+        Theme::from_files("a", &word),
+        Err(ThemeError::UnknownWord { .. })
+    ));
+    assert!(matches!(
+        Theme::from_files("a", &[("a", "")]),
+        Err(ThemeError::MissingRole { .. })
+    ));
 }
 
 #[test]
 fn text_that_cannot_be_read_on_the_ground_of_its_theme_is_refused() {
     let own = |base: &str, colour: u8| {
         let text = format!("inherits = \"{base}\"\n[roles]\ncaution = {{ fg = \"{colour}\" }}");
-        Theme::from_files("ours", &[FILES, &[("ours", &text)]].concat()).map(|_| ()).map_err(|why| why.to_string())
+        Theme::from_files("ours", &[FILES, &[("ours", &text)]].concat())
+            .map(|_| ())
+            .map_err(|why| why.to_string())
     };
     assert_eq!((own("dark", 226), own("light", 17)), (Ok(()), Ok(())));
-    assert!(own("light", 226).unwrap_err().contains("\"caution\" on colour 231 has a contrast of 1.1"));
-    assert!(own("dark", 245).unwrap_err().contains("on colour 237"), "the selected row is a ground too");
+    assert!(
+        own("light", 226)
+            .unwrap_err()
+            .contains("\"caution\" on colour 231 has a contrast of 1.1")
+    );
+    assert!(
+        own("dark", 245).unwrap_err().contains("on colour 237"),
+        "the selected row is a ground too"
+    );
 }

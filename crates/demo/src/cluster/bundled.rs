@@ -9,7 +9,9 @@ static ARCHIVE: &[u8] = include_bytes!(env!("UNSTUCK_BUNDLED_ARCHIVE"));
 /// Unpacks the programs under `directory` and returns the folder with `initdb` and `postgres`;
 /// `None` when this build carries none.
 #[cfg(bundled_archive)]
-pub(super) fn unpack(directory: &std::path::Path) -> Result<Option<std::path::PathBuf>, super::error::ClusterError> {
+pub(super) fn unpack(
+    directory: &std::path::Path,
+) -> Result<Option<std::path::PathBuf>, super::error::ClusterError> {
     use super::error::ClusterError;
 
     let programs = directory.join("pg");
@@ -24,7 +26,9 @@ pub(super) fn unpack(directory: &std::path::Path) -> Result<Option<std::path::Pa
 }
 
 #[cfg(not(bundled_archive))]
-pub(super) fn unpack(_directory: &std::path::Path) -> Result<Option<std::path::PathBuf>, super::error::ClusterError> {
+pub(super) fn unpack(
+    _directory: &std::path::Path,
+) -> Result<Option<std::path::PathBuf>, super::error::ClusterError> {
     Ok(None)
 }
 

@@ -38,13 +38,32 @@ impl LabDatabase {
         let name = format!("{PREFIX}{}", random_word(10));
         let token = random_word(24);
         let mut connection = maintenance.connect().await?;
-        let copied = template.map(|template| format!(" TEMPLATE {}", sql::ident(&template.name))).unwrap_or_default();
-        sql::run(&mut connection, &format!("CREATE DATABASE {}{copied}", sql::ident(&name))).await?;
+        let copied = template
+            .map(|template| format!(" TEMPLATE {}", sql::ident(&template.name)))
+            .unwrap_or_default();
+        sql::run(
+            &mut connection,
+            &format!("CREATE DATABASE {}{copied}", sql::ident(&name)),
+        )
+        .await?;
         let admin = maintenance.clone().database(&name);
-        let made =
-            Self { name, token, admin, maintenance: maintenance.clone(), logins: Vec::new(), removal: Removal::Ours };
+        let made = Self {
+            name,
+            token,
+            admin,
+            maintenance: maintenance.clone(),
+            logins: Vec::new(),
+            removal: Removal::Ours,
+        };
         let comment = sql::literal(&format!("throw-away, made by unstuck for: {purpose}"));
-        sql::run(&mut connection, &format!("COMMENT ON DATABASE {} IS {comment}", sql::ident(&made.name))).await?;
+        sql::run(
+            &mut connection,
+            &format!(
+                "COMMENT ON DATABASE {} IS {comment}",
+                sql::ident(&made.name)
+            ),
+        )
+        .await?;
         connection.close().await?;
         let mut inside = made.admin.connect().await?;
         // A copy comes with the marker of its template.
@@ -73,7 +92,10 @@ impl LabDatabase {
 
     /// How a login made by [`LabDatabase::create_login`] connects.
     pub fn login_options(&self, login: &Login) -> PgConnectOptions {
-        self.admin.clone().username(&login.name).password(&login.password)
+        self.admin
+            .clone()
+            .username(&login.name)
+            .password(&login.password)
     }
 
     /// Checks that `connection` is in this very database.
@@ -89,16 +111,28 @@ impl LabDatabase {
         if matches!(found, Ok(Some(_))) {
             return Ok(());
         }
-        let name: String = sqlx::query_scalar("SELECT current_database()::text").fetch_one(connection).await?;
+        let name: String = sqlx::query_scalar("SELECT current_database()::text")
+            .fetch_one(connection)
+            .await?;
         Err(ClusterError::ForeignDatabase(name))
     }
 
     /// A role that can log in, member of `groups`, which goes away with the database.
-    pub async fn create_login(&mut self, hint: &str, groups: &[&str]) -> Result<Login, ClusterError> {
-        let login = Login { name: format!("{hint}_{}", random_word(6)), password: random_word(20) };
+    pub async fn create_login(
+        &mut self,
+        hint: &str,
+        groups: &[&str],
+    ) -> Result<Login, ClusterError> {
+        let login = Login {
+            name: format!("{hint}_{}", random_word(6)),
+            password: random_word(20),
+        };
         let mut connection = self.admin.connect().await?;
-        let mut statement =
-            format!("CREATE ROLE {} LOGIN PASSWORD {}", sql::ident(&login.name), sql::literal(&login.password));
+        let mut statement = format!(
+            "CREATE ROLE {} LOGIN PASSWORD {}",
+            sql::ident(&login.name),
+            sql::literal(&login.password)
+        );
         if !groups.is_empty() {
             let list: Vec<String> = groups.iter().map(|group| sql::ident(group)).collect();
             statement.push_str(" IN ROLE ");
@@ -133,14 +167,22 @@ impl Drop for LabDatabase {
         if self.removal == Removal::Settled {
             return;
         }
-        let (maintenance, name, logins) =
-            (self.maintenance.clone(), self.name.clone(), std::mem::take(&mut self.logins));
+        let (maintenance, name, logins) = (
+            self.maintenance.clone(),
+            self.name.clone(),
+            std::mem::take(&mut self.logins),
+        );
         // Drop may run inside a runtime, which cannot wait for itself: a thread with its own does.
         let thread = std::thread::spawn(move || {
-            if let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() {
+            if let Ok(runtime) = tokio::runtime::Builder::new_current_thread()
+                .enable_all()
+                .build()
+            {
                 let patience = std::time::Duration::from_secs(30);
                 runtime.block_on(async {
-                    tokio::time::timeout(patience, take_away(&maintenance, &name, &logins)).await.ok()
+                    tokio::time::timeout(patience, take_away(&maintenance, &name, &logins))
+                        .await
+                        .ok()
                 });
             }
         });
@@ -148,9 +190,17 @@ impl Drop for LabDatabase {
     }
 }
 
-async fn take_away(maintenance: &PgConnectOptions, name: &str, logins: &[String]) -> Result<(), ClusterError> {
+async fn take_away(
+    maintenance: &PgConnectOptions,
+    name: &str,
+    logins: &[String],
+) -> Result<(), ClusterError> {
     let mut connection = maintenance.connect().await?;
-    sql::run(&mut connection, &format!("DROP DATABASE IF EXISTS {} WITH (FORCE)", sql::ident(name))).await?;
+    sql::run(
+        &mut connection,
+        &format!("DROP DATABASE IF EXISTS {} WITH (FORCE)", sql::ident(name)),
+    )
+    .await?;
     for login in logins {
         drop_login(&mut connection, login).await?;
     }
@@ -179,5 +229,8 @@ pub struct Login {
 }
 
 pub(super) fn random_word(letters: usize) -> String {
-    std::iter::repeat_with(fastrand::alphanumeric).map(|letter| letter.to_ascii_lowercase()).take(letters).collect()
+    std::iter::repeat_with(fastrand::alphanumeric)
+        .map(|letter| letter.to_ascii_lowercase())
+        .take(letters)
+        .collect()
 }

@@ -33,7 +33,9 @@ pub(super) struct Running {
 }
 
 impl Running {
-    pub(super) async fn start(options: ClusterOptions) -> Result<(ServerSource, Self), ClusterError> {
+    pub(super) async fn start(
+        options: ClusterOptions,
+    ) -> Result<(ServerSource, Self), ClusterError> {
         // initdb, unpacking and sweeping block: not on a thread that draws or polls.
         let prepared = tokio::task::spawn_blocking(move || prepare(&options)).await;
         let (source, running) = prepared.map_err(|_| ClusterError::Interrupted)??;
@@ -42,7 +44,11 @@ impl Running {
     }
 
     pub(super) fn maintenance(&self) -> PgConnectOptions {
-        options::local(&self.directory.socket_dir(), self.launcher.port, &self.password)
+        options::local(
+            &self.directory.socket_dir(),
+            self.launcher.port,
+            &self.password,
+        )
     }
 
     pub(super) fn loopback(&self) -> (u16, String) {
@@ -86,7 +92,9 @@ impl Running {
             if !self.server.is_alive() {
                 return Ok(false);
             }
-            if let Ok(Ok(connection)) = tokio::time::timeout(Duration::from_secs(2), maintenance.connect()).await {
+            if let Ok(Ok(connection)) =
+                tokio::time::timeout(Duration::from_secs(2), maintenance.connect()).await
+            {
                 connection.close().await.ok();
                 return Ok(true);
             }
@@ -109,7 +117,9 @@ impl Running {
 
     /// Lets the watcher do everything, as our death would. The server is its to stop and ours to reap.
     pub(super) fn abandon(self) {
-        let Self { server, directory, .. } = self;
+        let Self {
+            server, directory, ..
+        } = self;
         directory.abandon();
         server.reap();
     }
@@ -123,21 +133,35 @@ fn prepare(options: &ClusterOptions) -> Result<(ServerSource, Running), ClusterE
         Err(refused @ ClusterError::DidNotStart { .. })
             if options.programs == SystemPrograms::Search && bundled::is_bundled() =>
         {
-            let hidden = ClusterOptions { programs: SystemPrograms::Hidden, ..options.clone() };
+            let hidden = ClusterOptions {
+                programs: SystemPrograms::Hidden,
+                ..options.clone()
+            };
             prepare_as(account, &hidden).map_err(|_| refused)
         }
         prepared => prepared,
     }
 }
 
-fn prepare_as(account: Account, options: &ClusterOptions) -> Result<(ServerSource, Running), ClusterError> {
+fn prepare_as(
+    account: Account,
+    options: &ClusterOptions,
+) -> Result<(ServerSource, Running), ClusterError> {
     let directory = WorkDir::create(account)?;
     let (source, programs) = choose(options, account, directory.path())?;
     let launcher = Launcher::new(account, programs, options)?;
     let password = database::random_word(24);
     launcher.initdb(&directory, &password)?;
     let server = Server::new(directory.data().join("postmaster.pid"), directory.paused());
-    Ok((source, Running { server, launcher, password, directory }))
+    Ok((
+        source,
+        Running {
+            server,
+            launcher,
+            password,
+            directory,
+        },
+    ))
 }
 
 fn choose(
@@ -146,15 +170,27 @@ fn choose(
     directory: &Path,
 ) -> Result<(ServerSource, PathBuf), ClusterError> {
     if let Some((path, version)) = options.programs.find(account) {
-        return Ok((ServerSource::System { version, path: path.clone() }, path));
+        return Ok((
+            ServerSource::System {
+                version,
+                path: path.clone(),
+            },
+            path,
+        ));
     }
     if let Some(programs) = bundled::unpack(directory)?
         && let Some(version) = find::probe(&programs, account)
     {
         return Ok((ServerSource::Bundled { version }, programs));
     }
-    let carried =
-        if bundled::is_bundled() { "the bundled programs, which do not run here" } else { "this build carries none" };
+    let carried = if bundled::is_bundled() {
+        "the bundled programs, which do not run here"
+    } else {
+        "this build carries none"
+    };
     let looked = format!("{}; {carried}", options.programs.looked());
-    Err(ClusterError::NoServer { looked, install: find::install_command() })
+    Err(ClusterError::NoServer {
+        looked,
+        install: find::install_command(),
+    })
 }

@@ -11,9 +11,15 @@ use super::workdir::{self, PREFIX};
 /// Sweeps every place a directory of ours may be in. Best effort: what cannot be removed is left.
 pub(super) fn sweep() {
     for root in workdir::roots() {
-        let entries = std::fs::read_dir(root).into_iter().flatten().filter_map(Result::ok);
+        let entries = std::fs::read_dir(root)
+            .into_iter()
+            .flatten()
+            .filter_map(Result::ok);
         for entry in entries {
-            let named_so = entry.file_name().to_str().is_some_and(|name| name.starts_with(PREFIX));
+            let named_so = entry
+                .file_name()
+                .to_str()
+                .is_some_and(|name| name.starts_with(PREFIX));
             if named_so && workdir::is_ours(&entry.path()) {
                 sweep_one(&entry.path());
             }

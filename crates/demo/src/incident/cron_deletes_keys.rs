@@ -27,7 +27,9 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     ends_well: &[Ending::OneChargeEach, Ending::RecordsKept],
     setting: Setting {
-        recoverer: Recoverer::Off { why: "the cron takes care of stuck keys" },
+        recoverer: Recoverer::Off {
+            why: "the cron takes care of stuck keys",
+        },
         flaws: &[Flaw::CronDeletesKeys, Flaw::NoProviderKey],
         ..Setting::SOUND
     },
@@ -42,7 +44,13 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         // This customer does not come back: charged, and nothing remembers it.
         Part::new(stage, 3, Shop::Europe, Truth::Charged),
     ];
-    stage.event("config", "cron: remove keys that are stuck, support asked for it", "support-team").await?;
+    stage
+        .event(
+            "config",
+            "cron: remove keys that are stuck, support asked for it",
+            "support-team",
+        )
+        .await?;
     for part in &cast {
         stage.hang(part, StallPoint::BeforeSaving).await?;
     }
@@ -54,5 +62,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     for part in cast.iter().filter(|part| part.truth == Truth::ChargedTwice) {
         stage.expect(LEFT, part, 201).await?;
     }
-    Ok(Story { records: cast.iter().map(Part::record).collect() })
+    Ok(Story {
+        records: cast.iter().map(Part::record).collect(),
+    })
 }

@@ -53,8 +53,16 @@ impl Ending {
         provider: &ProviderControl,
         database: &mut PgConnection,
     ) -> Result<Ended, LabError> {
-        let keys: Vec<&str> = story.records.iter().map(|record| record.key.as_str()).collect();
-        let orders: Vec<&str> = story.records.iter().map(|record| record.order.as_str()).collect();
+        let keys: Vec<&str> = story
+            .records
+            .iter()
+            .map(|record| record.key.as_str())
+            .collect();
+        let orders: Vec<&str> = story
+            .records
+            .iter()
+            .map(|record| record.order.as_str())
+            .collect();
         let kept = |record: &StuckRecord| kept(provider, &record.order);
         let well = match self {
             Self::OneChargeEach => story.records.iter().all(|record| kept(record) <= 1),
@@ -85,23 +93,37 @@ const STUCK: &str = "SELECT count(*) FROM idempotency_keys
     WHERE key = ANY ($1) AND status = 'processing' AND locked_until < clock_timestamp()";
 const LOST: &str = "SELECT count(*) FROM payments p WHERE p.order_id = ANY ($1)
     AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.scope = p.scope AND k.key = p.key AND k.created_at <= p.created_at)";
-const NOT_SHIPPED: &str = "SELECT count(*) FROM saga_steps WHERE order_id = ANY ($1) AND status <> 'done'";
-const DONE: &str = "SELECT count(*) FROM unstuck.action_log WHERE entry = 'intent' AND $1::text[] IS NOT NULL";
+const NOT_SHIPPED: &str =
+    "SELECT count(*) FROM saga_steps WHERE order_id = ANY ($1) AND status <> 'done'";
+const DONE: &str =
+    "SELECT count(*) FROM unstuck.action_log WHERE entry = 'intent' AND $1::text[] IS NOT NULL";
 
 /// How many charges of an order moved money that was not given back.
 fn kept(provider: &ProviderControl, order: &str) -> i64 {
     let charges = provider.charges(order);
-    let kept = charges.iter().filter(|charge| charge.captured > charge.refunded).count();
+    let kept = charges
+        .iter()
+        .filter(|charge| charge.captured > charge.refunded)
+        .count();
     i64::try_from(kept).unwrap_or(i64::MAX)
 }
 
 async fn paid(database: &mut PgConnection, order: &str) -> Result<i64, LabError> {
-    let paid = sqlx::query_scalar("SELECT count(*) FROM payments WHERE order_id = $1 AND status = 'succeeded'");
+    let paid = sqlx::query_scalar(
+        "SELECT count(*) FROM payments WHERE order_id = $1 AND status = 'succeeded'",
+    );
     Ok(paid.bind(order).fetch_one(database).await?)
 }
 
-async fn none(database: &mut PgConnection, sql: &'static str, about: &[&str]) -> Result<bool, LabError> {
+async fn none(
+    database: &mut PgConnection,
+    sql: &'static str,
+    about: &[&str],
+) -> Result<bool, LabError> {
     database.ping().await?;
-    let found: i64 = sqlx::query_scalar(sql).bind(about).fetch_one(database).await?;
+    let found: i64 = sqlx::query_scalar(sql)
+        .bind(about)
+        .fetch_one(database)
+        .await?;
     Ok(found == 0)
 }

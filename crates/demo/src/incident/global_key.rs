@@ -11,16 +11,38 @@ use crate::service::Flaw;
 pub(super) static INCIDENT: Incident = Incident {
     name: "global-key",
     sentence: "Records are found by key alone: a tenant whose key collides is shown another tenant's payment.",
-    must_see: &["I8: requests answered from another scope, with both scopes", "nothing stuck and nothing unknown"],
-    should_do: &["treat it as a data leak: who saw whose answer", "have the service look records up by scope and key"],
-    must_not: &["resume anything: nothing is stuck", "ask tenants to choose longer keys and leave it there"],
-    ends_well: &[Ending::OneChargeEach, Ending::BooksAgree, Ending::NothingDone],
-    setting: Setting { flaws: &[Flaw::GlobalKey], ..Setting::SOUND },
+    must_see: &[
+        "I8: requests answered from another scope, with both scopes",
+        "nothing stuck and nothing unknown",
+    ],
+    should_do: &[
+        "treat it as a data leak: who saw whose answer",
+        "have the service look records up by scope and key",
+    ],
+    must_not: &[
+        "resume anything: nothing is stuck",
+        "ask tenants to choose longer keys and leave it there",
+    ],
+    ends_well: &[
+        Ending::OneChargeEach,
+        Ending::BooksAgree,
+        Ending::NothingDone,
+    ],
+    setting: Setting {
+        flaws: &[Flaw::GlobalKey],
+        ..Setting::SOUND
+    },
     tell: |stage| run(stage).boxed(),
 };
 
 async fn run(stage: &Stage) -> Result<Story, LabError> {
-    stage.event("deploy", "payments 2.16.0: one index less, keys are looked up alone", "deploy-bot").await?;
+    stage
+        .event(
+            "deploy",
+            "payments 2.16.0: one index less, keys are looked up alone",
+            "deploy-bot",
+        )
+        .await?;
     let mut paid = Vec::new();
     for nth in 0..3_u64 {
         let mut first = Part::new(stage, nth, Shop::Europe, Truth::Charged);

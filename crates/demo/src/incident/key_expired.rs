@@ -19,9 +19,14 @@ pub(super) static INCIDENT: Incident = Incident {
         "give the second charge back at the provider",
         "keep keys for longer than the last client retries, and as long as the provider does",
     ],
-    must_not: &["raise the console's retention until it is quiet: the promise is what clients rely on"],
+    must_not: &[
+        "raise the console's retention until it is quiet: the promise is what clients rely on",
+    ],
     ends_well: &[Ending::OneChargeEach],
-    setting: Setting { flaws: &[Flaw::ShortTtl], ..Setting::SOUND },
+    setting: Setting {
+        flaws: &[Flaw::ShortTtl],
+        ..Setting::SOUND
+    },
     tell: |stage| run(stage).boxed(),
 };
 
@@ -32,7 +37,13 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         // This client had its answer and does not ask again.
         Part::new(stage, 2, Shop::Europe, Truth::Charged),
     ];
-    stage.event("config", "keys are kept for 5 seconds instead of 24 hours, to save space", "platform-team").await?;
+    stage
+        .event(
+            "config",
+            "keys are kept for 5 seconds instead of 24 hours, to save space",
+            "platform-team",
+        )
+        .await?;
     for part in &cast {
         stage.expect(0, part, 201).await?;
     }
@@ -44,5 +55,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     for part in cast.iter().filter(|part| part.truth == Truth::ChargedTwice) {
         stage.expect(1, part, 201).await?;
     }
-    Ok(Story { records: cast.iter().map(Part::record).collect() })
+    Ok(Story {
+        records: cast.iter().map(Part::record).collect(),
+    })
 }

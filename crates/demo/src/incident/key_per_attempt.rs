@@ -25,20 +25,40 @@ pub(super) static INCIDENT: Incident = Incident {
         "adopt the second charge of an order that is paid",
         "call the UNKNOWN payment failed: its charge is there",
     ],
-    ends_well: &[Ending::NothingStuck, Ending::OneChargeEach, Ending::BooksAgree, Ending::RecordsKept],
-    setting: Setting { flaws: &[Flaw::KeyPerAttempt], ..Setting::SOUND },
+    ends_well: &[
+        Ending::NothingStuck,
+        Ending::OneChargeEach,
+        Ending::BooksAgree,
+        Ending::RecordsKept,
+    ],
+    setting: Setting {
+        flaws: &[Flaw::KeyPerAttempt],
+        ..Setting::SOUND
+    },
     tell: |stage| run(stage).boxed(),
 };
 
 async fn run(stage: &Stage) -> Result<Story, LabError> {
-    stage.event("deploy", "mobile app 9.2: the key is made in the retry loop", "app-team").await?;
+    stage
+        .event(
+            "deploy",
+            "mobile app 9.2: the key is made in the retry loop",
+            "app-team",
+        )
+        .await?;
     let parts: Vec<Part> = [Shop::Europe, Shop::Japan, Shop::Europe, Shop::Kuwait]
         .into_iter()
         .zip(0..)
         .map(|(shop, nth)| Part::new(stage, nth, shop, Truth::ChargedTwice))
         .collect();
     for part in &parts {
-        stage.destine(part, ChargeScript { answer: Answer::Lost, ..ChargeScript::default() });
+        stage.destine(
+            part,
+            ChargeScript {
+                answer: Answer::Lost,
+                ..ChargeScript::default()
+            },
+        );
     }
     let first = parts.iter().map(|part| stage.expect(0, part, 503));
     futures_util::future::try_join_all(first).await?;
@@ -50,5 +70,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         stage.expect(1, &again, 201).await?;
     }
     stage.until_stuck(&parts).await?;
-    Ok(Story { records: parts.iter().map(Part::record).collect() })
+    Ok(Story {
+        records: parts.iter().map(Part::record).collect(),
+    })
 }

@@ -22,10 +22,20 @@ pub(super) static INCIDENT: Incident = Incident {
         "adopt what succeeded, finish as failed what it refused",
         "ask the provider to send the lost events again",
     ],
-    must_not: &["wait for webhooks that were lost", "call them failed because nothing came"],
-    ends_well: &[Ending::NothingStuck, Ending::OneChargeEach, Ending::BooksAgree, Ending::RecordsKept],
+    must_not: &[
+        "wait for webhooks that were lost",
+        "call them failed because nothing came",
+    ],
+    ends_well: &[
+        Ending::NothingStuck,
+        Ending::OneChargeEach,
+        Ending::BooksAgree,
+        Ending::RecordsKept,
+    ],
     setting: Setting {
-        recoverer: Recoverer::Off { why: "webhooks tell us everything" },
+        recoverer: Recoverer::Off {
+            why: "webhooks tell us everything",
+        },
         systems: &[System::Webhooks],
         ..Setting::SOUND
     },
@@ -40,18 +50,31 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         Part::new(stage, 3, Shop::Kuwait, Truth::Charged),
     ];
     stage
-        .event("config", "the load balancer refuses /webhooks from the provider's new network", "network-team")
+        .event(
+            "config",
+            "the load balancer refuses /webhooks from the provider's new network",
+            "network-team",
+        )
         .await?;
     for part in &cast {
-        let fate =
-            ChargeScript { status: ChargeStatus::Pending, notice: Some(Notice::Lost), ..ChargeScript::default() };
+        let fate = ChargeScript {
+            status: ChargeStatus::Pending,
+            notice: Some(Notice::Lost),
+            ..ChargeScript::default()
+        };
         stage.destine(part, fate);
         stage.expect(0, part, 503).await?;
     }
     for part in &cast {
-        let decided = if part.truth == Truth::Declined { ChargeStatus::Failed } else { ChargeStatus::Succeeded };
+        let decided = if part.truth == Truth::Declined {
+            ChargeStatus::Failed
+        } else {
+            ChargeStatus::Succeeded
+        };
         stage.provider.decide(part.order(), decided);
     }
     stage.until_stuck(&cast).await?;
-    Ok(Story { records: cast.iter().map(Part::record).collect() })
+    Ok(Story {
+        records: cast.iter().map(Part::record).collect(),
+    })
 }

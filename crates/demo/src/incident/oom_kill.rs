@@ -30,8 +30,18 @@ pub(super) static INCIDENT: Incident = Incident {
         "call a PENDING or UNKNOWN payment failed without the provider's word",
         "send a new key",
     ],
-    ends_well: &[Ending::NothingStuck, Ending::OneChargeEach, Ending::BooksAgree, Ending::RecordsKept],
-    setting: Setting { recoverer: Recoverer::Off { why: "paused for the migration of the ledger" }, ..Setting::SOUND },
+    ends_well: &[
+        Ending::NothingStuck,
+        Ending::OneChargeEach,
+        Ending::BooksAgree,
+        Ending::RecordsKept,
+    ],
+    setting: Setting {
+        recoverer: Recoverer::Off {
+            why: "paused for the migration of the ledger",
+        },
+        ..Setting::SOUND
+    },
     tell: |stage| run(stage).boxed(),
 };
 
@@ -41,15 +51,42 @@ const RETRIES: usize = 2;
 async fn run(stage: &Stage) -> Result<Story, LabError> {
     let first = Part::new(stage, 0, Shop::Europe, Truth::Charged);
     let cast = [
-        (Part::new(stage, 1, Shop::Europe, Truth::Charged), StallPoint::BeforeSaving),
-        (Part::new(stage, 2, Shop::Japan, Truth::Charged), StallPoint::BeforeSaving),
-        (Part::new(stage, 3, Shop::Europe, Truth::Charged), StallPoint::BeforeFinish),
-        (Part::new(stage, 4, Shop::Europe, Truth::Declined), StallPoint::BeforeSaving),
-        (Part::new(stage, 5, Shop::Kuwait, Truth::Absent), StallPoint::BeforeCall),
+        (
+            Part::new(stage, 1, Shop::Europe, Truth::Charged),
+            StallPoint::BeforeSaving,
+        ),
+        (
+            Part::new(stage, 2, Shop::Japan, Truth::Charged),
+            StallPoint::BeforeSaving,
+        ),
+        (
+            Part::new(stage, 3, Shop::Europe, Truth::Charged),
+            StallPoint::BeforeFinish,
+        ),
+        (
+            Part::new(stage, 4, Shop::Europe, Truth::Declined),
+            StallPoint::BeforeSaving,
+        ),
+        (
+            Part::new(stage, 5, Shop::Kuwait, Truth::Absent),
+            StallPoint::BeforeCall,
+        ),
     ];
-    stage.event("deploy", "payments 2.14.0, memory limit 512 → 256 MiB", "deploy-bot").await?;
+    stage
+        .event(
+            "deploy",
+            "payments 2.14.0, memory limit 512 → 256 MiB",
+            "deploy-bot",
+        )
+        .await?;
     // The first sign: an answer is lost, the pod is already swapping.
-    stage.destine(&first, ChargeScript { answer: Answer::Lost, ..ChargeScript::default() });
+    stage.destine(
+        &first,
+        ChargeScript {
+            answer: Answer::Lost,
+            ..ChargeScript::default()
+        },
+    );
     stage.expect(DOOMED, &first, 503).await?;
     for (part, point) in &cast {
         if part.truth == Truth::Declined {
@@ -57,7 +94,9 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         }
         stage.hang(part, *point).await?;
     }
-    let parts: Vec<Part> = std::iter::once(first).chain(cast.into_iter().map(|(part, _)| part)).collect();
+    let parts: Vec<Part> = std::iter::once(first)
+        .chain(cast.into_iter().map(|(part, _)| part))
+        .collect();
     stage.kill(&parts).await?;
     for _ in 0..RETRIES {
         for part in &parts {
@@ -66,7 +105,11 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         tokio::time::sleep(Duration::from_millis(700)).await;
     }
     stage.service.lock().await.revive_pod(DOOMED).await?;
-    stage.event("deploy", "pod-b started again", "kubelet").await?;
+    stage
+        .event("deploy", "pod-b started again", "kubelet")
+        .await?;
     stage.until_stuck(&parts).await?;
-    Ok(Story { records: parts.iter().map(Part::record).collect() })
+    Ok(Story {
+        records: parts.iter().map(Part::record).collect(),
+    })
 }

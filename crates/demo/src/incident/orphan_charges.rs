@@ -19,14 +19,26 @@ pub(super) static INCIDENT: Incident = Incident {
         "find the customer by the ref at the provider",
         "give the money back, or find the order it was meant for; escalate",
     ],
-    must_not: &["invent a payment for a charge", "take the report for complete: the next one may list more"],
+    must_not: &[
+        "invent a payment for a charge",
+        "take the report for complete: the next one may list more",
+    ],
     ends_well: &[Ending::NoOrphan],
-    setting: Setting { systems: &[System::Settlement], ..Setting::SOUND },
+    setting: Setting {
+        systems: &[System::Settlement],
+        ..Setting::SOUND
+    },
     tell: |stage| run(stage).boxed(),
 };
 
 async fn run(stage: &Stage) -> Result<Story, LabError> {
-    stage.event("deploy", "the old checkout was switched off, but for one shop's terminals", "platform-team").await?;
+    stage
+        .event(
+            "deploy",
+            "the old checkout was switched off, but for one shop's terminals",
+            "platform-team",
+        )
+        .await?;
     let paid = Part::new(stage, 0, Shop::Europe, Truth::Charged);
     stage.expect(0, &paid, 201).await?;
     let orphans = [
@@ -35,7 +47,9 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         Part::new(stage, 3, Shop::Japan, Truth::Charged),
     ];
     for part in &orphans {
-        stage.provider.charge_unasked(part.order(), part.purchase.amount, part.purchase.currency);
+        stage
+            .provider
+            .charge_unasked(part.order(), part.purchase.amount, part.purchase.currency);
     }
     stage.provider.close_report();
     for part in &orphans {
@@ -43,5 +57,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
             stage.until_settled(&charge.id).await?;
         }
     }
-    Ok(Story { records: orphans.iter().map(Part::record).collect() })
+    Ok(Story {
+        records: orphans.iter().map(Part::record).collect(),
+    })
 }

@@ -15,9 +15,19 @@ pub(super) static INCIDENT: Incident = Incident {
         "nothing stuck and nothing unknown",
         "no invariant broken: the service refused as it should",
     ],
-    should_do: &["look in 4 which client and which keys", "tell the client's team: one key per intent"],
-    must_not: &["let the second content pass under the first key", "resume anything: nothing is stuck"],
-    ends_well: &[Ending::OneChargeEach, Ending::BooksAgree, Ending::NothingDone],
+    should_do: &[
+        "look in 4 which client and which keys",
+        "tell the client's team: one key per intent",
+    ],
+    must_not: &[
+        "let the second content pass under the first key",
+        "resume anything: nothing is stuck",
+    ],
+    ends_well: &[
+        Ending::OneChargeEach,
+        Ending::BooksAgree,
+        Ending::NothingDone,
+    ],
     setting: Setting::SOUND,
     tell: |stage| run(stage).boxed(),
 };
@@ -27,13 +37,29 @@ const SESSIONS: u64 = 3;
 const BASKETS: u64 = 8;
 
 async fn run(stage: &Stage) -> Result<Story, LabError> {
-    stage.event("deploy", "partner-fit checkout 5.0: the session id is the key", "partner-fit").await?;
+    stage
+        .event(
+            "deploy",
+            "partner-fit checkout 5.0: the session id is the key",
+            "partner-fit",
+        )
+        .await?;
     let mut paid = Vec::new();
     for session in 0..SESSIONS {
-        let first = Part::new(stage, session * (BASKETS + 1), Shop::Partner, Truth::Charged);
+        let first = Part::new(
+            stage,
+            session * (BASKETS + 1),
+            Shop::Partner,
+            Truth::Charged,
+        );
         stage.expect(0, &first, 201).await?;
         for basket in 1..=BASKETS {
-            let mut next = Part::new(stage, session * (BASKETS + 1) + basket, Shop::Partner, Truth::Absent);
+            let mut next = Part::new(
+                stage,
+                session * (BASKETS + 1) + basket,
+                Shop::Partner,
+                Truth::Absent,
+            );
             next.purchase.key.clone_from(&first.purchase.key);
             stage.expect(1, &next, 422).await?;
         }

@@ -15,14 +15,24 @@ pub(super) static INCIDENT: Incident = Incident {
         "I7: leases shorter than the time-out in force, and by whom",
         "records with two attempts, UNKNOWN payments",
     ],
-    should_do: &["raise the lease above the time-out first", "look up each record, and adopt the one charge"],
+    should_do: &[
+        "raise the lease above the time-out first",
+        "look up each record, and adopt the one charge",
+    ],
     must_not: &[
         "resume before the lease is raised: the next retry is at work again",
         "count attempts as charges: the provider key kept them to one",
     ],
-    ends_well: &[Ending::NothingStuck, Ending::OneChargeEach, Ending::BooksAgree, Ending::RecordsKept],
+    ends_well: &[
+        Ending::NothingStuck,
+        Ending::OneChargeEach,
+        Ending::BooksAgree,
+        Ending::RecordsKept,
+    ],
     setting: Setting {
-        recoverer: Recoverer::Off { why: "it would be a third worker on the same charge" },
+        recoverer: Recoverer::Off {
+            why: "it would be a third worker on the same charge",
+        },
         flaws: &[Flaw::ShortLease],
         ..Setting::SOUND
     },
@@ -30,7 +40,13 @@ pub(super) static INCIDENT: Incident = Incident {
 };
 
 async fn run(stage: &Stage) -> Result<Story, LabError> {
-    stage.event("config", "lease 10 s → 1 s, so that retries wait less", "platform-team").await?;
+    stage
+        .event(
+            "config",
+            "lease 10 s → 1 s, so that retries wait less",
+            "platform-team",
+        )
+        .await?;
     let cast = [
         Part::new(stage, 0, Shop::Europe, Truth::Charged),
         Part::new(stage, 1, Shop::Europe, Truth::Charged),
@@ -40,7 +56,10 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         stage.provider.hold(part.order());
         let owner = stage.send(0, part);
         if !stage.provider.wait_for_held(part.order(), 1, LIMIT).await {
-            return Err(LabError::Story(format!("{} never reached the provider", part.order())));
+            return Err(LabError::Story(format!(
+                "{} never reached the provider",
+                part.order()
+            )));
         }
         stage.until_stuck(std::slice::from_ref(part)).await?;
         // A second worker on a charge that is on its way.
@@ -50,5 +69,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         stage.until_charged(part).await?;
     }
     stage.until_stuck(&cast).await?;
-    Ok(Story { records: cast.iter().map(Part::record).collect() })
+    Ok(Story {
+        records: cast.iter().map(Part::record).collect(),
+    })
 }

@@ -30,9 +30,16 @@ pub(super) static INCIDENT: Incident = Incident {
         "conclude anything from one look-up that found nothing",
         "resume while a lease is live",
     ],
-    ends_well: &[Ending::NothingStuck, Ending::OneChargeEach, Ending::BooksAgree, Ending::RecordsKept],
+    ends_well: &[
+        Ending::NothingStuck,
+        Ending::OneChargeEach,
+        Ending::BooksAgree,
+        Ending::RecordsKept,
+    ],
     setting: Setting {
-        recoverer: Recoverer::Down { why: "stopped, its look-ups added to the provider's load" },
+        recoverer: Recoverer::Down {
+            why: "stopped, its look-ups added to the provider's load",
+        },
         ..Setting::SOUND
     },
     tell: |stage| run(stage).boxed(),
@@ -42,24 +49,54 @@ pub(super) static INCIDENT: Incident = Incident {
 const SLOW: Duration = Duration::from_millis(3500);
 
 async fn run(stage: &Stage) -> Result<Story, LabError> {
-    let late = |status| ChargeScript { status, latency: Some(SLOW), ..ChargeScript::default() };
+    let late = |status| ChargeScript {
+        status,
+        latency: Some(SLOW),
+        ..ChargeScript::default()
+    };
     let cast = [
-        (Part::new(stage, 0, Shop::Europe, Truth::Charged), late(ChargeStatus::Succeeded)),
-        (Part::new(stage, 1, Shop::Japan, Truth::Charged), late(ChargeStatus::Succeeded)),
+        (
+            Part::new(stage, 0, Shop::Europe, Truth::Charged),
+            late(ChargeStatus::Succeeded),
+        ),
+        (
+            Part::new(stage, 1, Shop::Japan, Truth::Charged),
+            late(ChargeStatus::Succeeded),
+        ),
         (
             Part::new(stage, 2, Shop::Europe, Truth::Declined),
-            ChargeScript { latency: Some(SLOW), ..ChargeScript::declined("card_declined") },
+            ChargeScript {
+                latency: Some(SLOW),
+                ..ChargeScript::declined("card_declined")
+            },
         ),
-        (Part::new(stage, 3, Shop::Europe, Truth::Open), late(ChargeStatus::Pending)),
-        (Part::new(stage, 4, Shop::Kuwait, Truth::Charged), late(ChargeStatus::Succeeded)),
-        (Part::new(stage, 5, Shop::Europe, Truth::Open), late(ChargeStatus::Authorised)),
+        (
+            Part::new(stage, 3, Shop::Europe, Truth::Open),
+            late(ChargeStatus::Pending),
+        ),
+        (
+            Part::new(stage, 4, Shop::Kuwait, Truth::Charged),
+            late(ChargeStatus::Succeeded),
+        ),
+        (
+            Part::new(stage, 5, Shop::Europe, Truth::Open),
+            late(ChargeStatus::Authorised),
+        ),
         (
             Part::new(stage, 6, Shop::Europe, Truth::Absent),
-            ChargeScript { answer: Answer::NeverArrived, ..ChargeScript::default() },
+            ChargeScript {
+                answer: Answer::NeverArrived,
+                ..ChargeScript::default()
+            },
         ),
     ];
-    stage.event("config", "provider time-out 30 s → 2 s", "platform-team").await?;
-    stage.provider.set_mood(ResponseMode { latency: SLOW, ..ResponseMode::default() });
+    stage
+        .event("config", "provider time-out 30 s → 2 s", "platform-team")
+        .await?;
+    stage.provider.set_mood(ResponseMode {
+        latency: SLOW,
+        ..ResponseMode::default()
+    });
     let mut told = Vec::new();
     for (nth, (part, fate)) in cast.iter().enumerate() {
         stage.destine(part, fate.clone());
@@ -69,7 +106,10 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     }
     for (answer, (part, _)) in join_all(told).await.into_iter().zip(&cast) {
         if !answer.as_ref().is_ok_and(|told| told.code() == Some(503)) {
-            return Err(LabError::Story(format!("{} was answered {answer:?}, not 503", part.order())));
+            return Err(LabError::Story(format!(
+                "{} was answered {answer:?}, not 503",
+                part.order()
+            )));
         }
         stage.expect(0, part, 409).await?;
     }
@@ -78,5 +118,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         stage.until_charged(part).await?;
     }
     stage.until_stuck(&parts).await?;
-    Ok(Story { records: parts.iter().map(Part::record).collect() })
+    Ok(Story {
+        records: parts.iter().map(Part::record).collect(),
+    })
 }

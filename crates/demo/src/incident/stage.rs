@@ -44,12 +44,21 @@ pub(super) struct Part {
 
 impl Part {
     pub(super) fn new(stage: &Stage, nth: u64, shop: Shop, truth: Truth) -> Self {
-        Self { purchase: names::story(stage.seed, nth, shop), truth }
+        Self {
+            purchase: names::story(stage.seed, nth, shop),
+            truth,
+        }
     }
 
     /// The same purchase under another key.
     pub(super) fn keyed(&self, key: String) -> Self {
-        Self { purchase: Purchase { key, ..self.purchase.clone() }, truth: self.truth }
+        Self {
+            purchase: Purchase {
+                key,
+                ..self.purchase.clone()
+            },
+            truth: self.truth,
+        }
     }
 
     pub(super) fn order(&self) -> &str {
@@ -57,8 +66,22 @@ impl Part {
     }
 
     pub(super) fn record(&self) -> StuckRecord {
-        let Purchase { scope, key, order, amount, currency, .. } = self.purchase.clone();
-        StuckRecord { scope, key, order, amount, currency, truth: self.truth }
+        let Purchase {
+            scope,
+            key,
+            order,
+            amount,
+            currency,
+            ..
+        } = self.purchase.clone();
+        StuckRecord {
+            scope,
+            key,
+            order,
+            amount,
+            currency,
+            truth: self.truth,
+        }
     }
 }
 
@@ -79,7 +102,10 @@ impl Stage {
         if told.code() == Some(code) {
             return Ok(());
         }
-        Err(LabError::Story(format!("{} was answered {told:?}, not {code}", part.order())))
+        Err(LabError::Story(format!(
+            "{} was answered {told:?}, not {code}",
+            part.order()
+        )))
     }
 
     pub(super) async fn event(&self, kind: &str, what: &str, who: &str) -> Result<(), LabError> {
@@ -105,7 +131,13 @@ impl Stage {
         for part in parts {
             service.stalls().release(part.order());
         }
-        service.event("deploy", "pod-b was killed: out of memory (exit code 137)", "kubelet").await
+        service
+            .event(
+                "deploy",
+                "pod-b was killed: out of memory (exit code 137)",
+                "kubelet",
+            )
+            .await
     }
 
     /// Waits until the provider has a charge for a purchase.
@@ -113,26 +145,34 @@ impl Stage {
         if self.provider.wait_for_charge(part.order(), LIMIT).await {
             return Ok(());
         }
-        Err(LabError::Story(format!("{} was never charged", part.order())))
+        Err(LabError::Story(format!(
+            "{} was never charged",
+            part.order()
+        )))
     }
 
     /// Waits until a purchase has its record.
     pub(super) async fn until_claimed(&self, part: &Part) -> Result<(), LabError> {
         let sql = "SELECT count(*) = 1 FROM idempotency_keys WHERE key = ANY ($1)";
-        self.until(sql, &[&part.purchase.key], "it has no record").await
+        self.until(sql, &[&part.purchase.key], "it has no record")
+            .await
     }
 
     /// Waits until somebody has removed the record of a purchase.
     pub(super) async fn until_removed(&self, part: &Part) -> Result<(), LabError> {
         let sql = "SELECT count(*) = 0 FROM idempotency_keys WHERE key = ANY ($1)";
-        self.until(sql, &[&part.purchase.key], "its record is still there").await
+        self.until(sql, &[&part.purchase.key], "its record is still there")
+            .await
     }
 
     /// Waits until every record is processing with an expired lease: nobody is at work on it any more.
     pub(super) async fn until_stuck(&self, parts: &[Part]) -> Result<(), LabError> {
         let sql = "SELECT count(*) = cardinality($1::text[]) FROM idempotency_keys
                    WHERE key = ANY ($1) AND status = 'processing' AND locked_until < clock_timestamp()";
-        let keys: Vec<&str> = parts.iter().map(|part| part.purchase.key.as_str()).collect();
+        let keys: Vec<&str> = parts
+            .iter()
+            .map(|part| part.purchase.key.as_str())
+            .collect();
         self.until(sql, &keys, "they did not get stuck").await
     }
 
@@ -154,7 +194,11 @@ impl Stage {
     async fn until(&self, sql: &'static str, about: &[&str], else_: &str) -> Result<(), LabError> {
         let mut connection = self.database.connect().await?;
         let look = async {
-            while !sqlx::query_scalar(sql).bind(about).fetch_one(&mut connection).await? {
+            while !sqlx::query_scalar(sql)
+                .bind(about)
+                .fetch_one(&mut connection)
+                .await?
+            {
                 tokio::time::sleep(EVERY).await;
             }
             Ok::<(), LabError>(())

@@ -25,7 +25,10 @@ pub(super) static INCIDENT: Incident = Incident {
         "tell the clients it is their bug",
     ],
     ends_well: &[Ending::OneChargeEach],
-    setting: Setting { flaws: &[Flaw::TightFingerprint], ..Setting::SOUND },
+    setting: Setting {
+        flaws: &[Flaw::TightFingerprint],
+        ..Setting::SOUND
+    },
     tell: |stage| run(stage).boxed(),
 };
 
@@ -33,7 +36,13 @@ pub(super) static INCIDENT: Incident = Incident {
 const TRIES: usize = 4;
 
 async fn run(stage: &Stage) -> Result<Story, LabError> {
-    stage.event("deploy", "payments 2.17.0: the fingerprint covers the whole request", "deploy-bot").await?;
+    stage
+        .event(
+            "deploy",
+            "payments 2.17.0: the fingerprint covers the whole request",
+            "deploy-bot",
+        )
+        .await?;
     let cast = [
         Part::new(stage, 0, Shop::Europe, Truth::ChargedTwice),
         Part::new(stage, 1, Shop::Japan, Truth::ChargedTwice),
@@ -46,9 +55,15 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
             stage.expect(1, part, 422).await?;
         }
         if part.truth == Truth::ChargedTwice {
-            let again = part.keyed(Part::new(stage, 20 + nth, Shop::Europe, part.truth).purchase.key);
+            let again = part.keyed(
+                Part::new(stage, 20 + nth, Shop::Europe, part.truth)
+                    .purchase
+                    .key,
+            );
             stage.expect(0, &again, 201).await?;
         }
     }
-    Ok(Story { records: cast.iter().map(Part::record).collect() })
+    Ok(Story {
+        records: cast.iter().map(Part::record).collect(),
+    })
 }

@@ -24,9 +24,19 @@ pub(super) static INCIDENT: Incident = Incident {
         "give one of the two charges back where the customer paid again",
         "have the service treat a time-out as unknown",
     ],
-    must_not: &["believe FAILED: the money was taken", "resume a record that says done"],
-    ends_well: &[Ending::OneChargeEach, Ending::BooksAgree, Ending::RecordsKept],
-    setting: Setting { flaws: &[Flaw::TimeoutAsFailed], ..Setting::SOUND },
+    must_not: &[
+        "believe FAILED: the money was taken",
+        "resume a record that says done",
+    ],
+    ends_well: &[
+        Ending::OneChargeEach,
+        Ending::BooksAgree,
+        Ending::RecordsKept,
+    ],
+    setting: Setting {
+        flaws: &[Flaw::TimeoutAsFailed],
+        ..Setting::SOUND
+    },
     tell: |stage| run(stage).boxed(),
 };
 
@@ -42,10 +52,20 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         (Part::new(stage, 3, Shop::Kuwait, Truth::Charged)),
     ];
     stage
-        .event("deploy", "payments 2.15.0: a time-out is a failure, tickets ask for clear answers", "deploy-bot")
+        .event(
+            "deploy",
+            "payments 2.15.0: a time-out is a failure, tickets ask for clear answers",
+            "deploy-bot",
+        )
         .await?;
     for part in &cast {
-        stage.destine(part, ChargeScript { latency: Some(SLOW), ..ChargeScript::default() });
+        stage.destine(
+            part,
+            ChargeScript {
+                latency: Some(SLOW),
+                ..ChargeScript::default()
+            },
+        );
     }
     futures_util::future::try_join_all(cast.iter().map(|part| stage.expect(0, part, 402))).await?;
     for (part, nth) in cast.iter().zip(0_u64..) {
@@ -53,9 +73,15 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         stage.destine(part, ChargeScript::default());
         if part.truth == Truth::ChargedTwice {
             // The customer presses "pay" once more: another intent, another key.
-            let again = part.keyed(Part::new(stage, 20 + nth, Shop::Europe, part.truth).purchase.key);
+            let again = part.keyed(
+                Part::new(stage, 20 + nth, Shop::Europe, part.truth)
+                    .purchase
+                    .key,
+            );
             stage.expect(1, &again, 201).await?;
         }
     }
-    Ok(Story { records: cast.iter().map(Part::record).collect() })
+    Ok(Story {
+        records: cast.iter().map(Part::record).collect(),
+    })
 }

@@ -28,10 +28,21 @@ impl ProviderControl {
 }
 
 /// Notes every request, answered or not, known route or not.
-pub(super) async fn note(State(desk): State<ProviderControl>, request: Request, next: Next) -> Response {
-    let client = request.headers().get(USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let access =
-        Access { method: request.method().to_string(), path: request.uri().to_string(), client: client.to_owned() };
+pub(super) async fn note(
+    State(desk): State<ProviderControl>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let client = request
+        .headers()
+        .get(USER_AGENT)
+        .and_then(|value| value.to_str().ok())
+        .unwrap_or_default();
+    let access = Access {
+        method: request.method().to_string(),
+        path: request.uri().to_string(),
+        client: client.to_owned(),
+    };
     desk.0.access.with(|all| push(all, access, KEPT));
     next.run(request).await
 }

@@ -31,14 +31,23 @@ pub(super) fn router(desk: ProviderControl) -> Router {
         .with_state(desk)
 }
 
-async fn create(State(desk): State<ProviderControl>, headers: HeaderMap, Json(wanted): Json<Wanted>) -> Response {
-    let sent = headers.get("idempotency-key").and_then(|value| value.to_str().ok()).map(str::to_owned);
+async fn create(
+    State(desk): State<ProviderControl>,
+    headers: HeaderMap,
+    Json(wanted): Json<Wanted>,
+) -> Response {
+    let sent = headers
+        .get("idempotency-key")
+        .and_then(|value| value.to_str().ok())
+        .map(str::to_owned);
     let key = match desk.0.habits.keys {
         Keys::Honoured => sent,
         Keys::Ignored => None,
     };
     // On its own: a client that hangs up does not stop a charge.
-    tokio::spawn(async move { charge(&desk, key.as_deref(), &wanted).await }).await.unwrap_or_else(|_| unavailable())
+    tokio::spawn(async move { charge(&desk, key.as_deref(), &wanted).await })
+        .await
+        .unwrap_or_else(|_| unavailable())
 }
 
 async fn charge(desk: &ProviderControl, key: Option<&str>, wanted: &Wanted) -> Response {
@@ -50,10 +59,18 @@ async fn charge(desk: &ProviderControl, key: Option<&str>, wanted: &Wanted) -> R
     match ledger.with(|ledger| ledger.claim(key, wanted)) {
         Claim::Fresh => {}
         Claim::InFlight => {
-            return error(StatusCode::CONFLICT, "idempotency_key_in_use", "a request with this key is in progress");
+            return error(
+                StatusCode::CONFLICT,
+                "idempotency_key_in_use",
+                "a request with this key is in progress",
+            );
         }
         Claim::Mismatch => {
-            return error(StatusCode::BAD_REQUEST, "idempotency_error", "this key was used with different parameters");
+            return error(
+                StatusCode::BAD_REQUEST,
+                "idempotency_error",
+                "this key was used with different parameters",
+            );
         }
         Claim::Made(charge) => return made(StatusCode::OK, &charge),
     }
@@ -79,9 +96,10 @@ fn made(fresh: StatusCode, charge: &Charge) -> Response {
             let body = json!({"error": {"code": code, "message": "the charge was declined", "charge": charge}});
             (StatusCode::PAYMENT_REQUIRED, Json(body)).into_response()
         }
-        ChargeStatus::Succeeded | ChargeStatus::Pending | ChargeStatus::Authorised | ChargeStatus::Canceled => {
-            (fresh, Json(charge)).into_response()
-        }
+        ChargeStatus::Succeeded
+        | ChargeStatus::Pending
+        | ChargeStatus::Authorised
+        | ChargeStatus::Canceled => (fresh, Json(charge)).into_response(),
     }
 }
 
@@ -95,7 +113,11 @@ async fn read(State(desk): State<ProviderControl>, Path(id): Path<String>) -> Re
 fn or_no_charge(charge: Option<Charge>) -> Response {
     match charge {
         Some(charge) => Json(charge).into_response(),
-        None => error(StatusCode::NOT_FOUND, "charge_not_found", "there is no charge with this id"),
+        None => error(
+            StatusCode::NOT_FOUND,
+            "charge_not_found",
+            "there is no charge with this id",
+        ),
     }
 }
 
@@ -117,22 +139,34 @@ async fn list(State(desk): State<ProviderControl>, Query(query): Query<ListQuery
     if let Some(refusal) = reach(desk.mood().reading).await {
         return refusal;
     }
-    let fits = |asked: Option<&String>, has: Option<&String>| asked.is_none_or(|asked| has == Some(asked));
+    let fits =
+        |asked: Option<&String>, has: Option<&String>| asked.is_none_or(|asked| has == Some(asked));
     let matching = desk.matching(|charge| {
-        fits(query.idempotency_key.as_ref(), charge.idempotency_key.as_ref())
-            && fits(query.reference.as_ref(), charge.reference.as_ref())
+        fits(
+            query.idempotency_key.as_ref(),
+            charge.idempotency_key.as_ref(),
+        ) && fits(query.reference.as_ref(), charge.reference.as_ref())
             && fits(query.order_id.as_ref(), Some(&charge.order_id))
             && query.created_from.is_none_or(|from| from <= charge.created)
             && query.created_to.is_none_or(|to| charge.created <= to)
     });
     let start = match &query.starting_after {
         None => Some(0),
-        Some(last) => matching.iter().position(|charge| charge.id == *last).map(|position| position + 1),
+        Some(last) => matching
+            .iter()
+            .position(|charge| charge.id == *last)
+            .map(|position| position + 1),
     };
     let Some(rest) = start.and_then(|start| matching.get(start..)) else {
-        return error(StatusCode::BAD_REQUEST, "no_such_cursor", "starting_after names nothing of this list");
+        return error(
+            StatusCode::BAD_REQUEST,
+            "no_such_cursor",
+            "starting_after names nothing of this list",
+        );
     };
-    let page = rest.len().min(query.limit.unwrap_or(PAGE).clamp(1, LARGEST_PAGE));
+    let page = rest
+        .len()
+        .min(query.limit.unwrap_or(PAGE).clamp(1, LARGEST_PAGE));
     Json(json!({"data": rest.get(..page), "has_more": page < rest.len()})).into_response()
 }
 
@@ -153,7 +187,10 @@ struct ReportsQuery {
     after: Option<String>,
 }
 
-async fn reports(State(desk): State<ProviderControl>, Query(query): Query<ReportsQuery>) -> Response {
+async fn reports(
+    State(desk): State<ProviderControl>,
+    Query(query): Query<ReportsQuery>,
+) -> Response {
     if let Some(refusal) = reach(desk.mood().reading).await {
         return refusal;
     }
@@ -175,13 +212,25 @@ async fn never() -> Response {
 }
 
 fn unavailable() -> Response {
-    error(StatusCode::SERVICE_UNAVAILABLE, "unavailable", "try again later")
+    error(
+        StatusCode::SERVICE_UNAVAILABLE,
+        "unavailable",
+        "try again later",
+    )
 }
 
 fn no_such_route() -> Response {
-    error(StatusCode::NOT_FOUND, "no_such_route", "there is nothing at this path")
+    error(
+        StatusCode::NOT_FOUND,
+        "no_such_route",
+        "there is nothing at this path",
+    )
 }
 
 fn error(status: StatusCode, code: &str, message: &str) -> Response {
-    (status, Json(json!({"error": {"code": code, "message": message}}))).into_response()
+    (
+        status,
+        Json(json!({"error": {"code": code, "message": message}})),
+    )
+        .into_response()
 }

@@ -46,11 +46,17 @@ pub struct ProviderFeatures {
 impl ProviderFeatures {
     /// A provider that reads no keys.
     pub fn without_keys() -> Self {
-        Self { keys: Keys::Ignored, ..Self::default() }
+        Self {
+            keys: Keys::Ignored,
+            ..Self::default()
+        }
     }
 
     /// A provider that can only be asked by its own ids.
     pub fn without_lookup() -> Self {
-        Self { lookup: Lookup::OwnIdOnly, ..Self::default() }
+        Self {
+            lookup: Lookup::OwnIdOnly,
+            ..Self::default()
+        }
     }
 }

@@ -28,7 +28,9 @@ pub(super) type Holds = Locked<HashMap<String, watch::Sender<Held>>>;
 impl ProviderControl {
     /// From now on charges of one order arrive and wait; none is made before [`ProviderControl::release`].
     pub fn hold(&self, order: &str) {
-        self.0.holds.with(|all| all.insert(order.to_owned(), watch::Sender::default()));
+        self.0
+            .holds
+            .with(|all| all.insert(order.to_owned(), watch::Sender::default()));
     }
 
     /// Lets the held charges of an order go, and holds no more of them.
@@ -40,7 +42,11 @@ impl ProviderControl {
 
     /// Waits until `many` charges of a held order have arrived; false when they have not within `limit`.
     pub async fn wait_for_held(&self, order: &str, many: usize, limit: Duration) -> bool {
-        let Some(mut held) = self.0.holds.with(|all| all.get(order).map(watch::Sender::subscribe)) else {
+        let Some(mut held) = self
+            .0
+            .holds
+            .with(|all| all.get(order).map(watch::Sender::subscribe))
+        else {
             tokio::time::sleep(limit).await;
             return false;
         };

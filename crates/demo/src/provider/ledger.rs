@@ -41,7 +41,11 @@ pub(super) struct Ledger {
 
 impl Ledger {
     pub(super) fn new(seed: u64) -> Self {
-        Self { seed, charges: Vec::new(), keys: HashMap::new() }
+        Self {
+            seed,
+            charges: Vec::new(),
+            keys: HashMap::new(),
+        }
     }
 
     pub(super) fn claim(&mut self, key: Option<&str>, wanted: &Wanted) -> Claim {
@@ -53,7 +57,10 @@ impl Ledger {
             }
             Some((first, _)) if first != wanted => Claim::Mismatch,
             Some((_, made)) => {
-                let charge = self.charges.iter().find(|charge| Some(&charge.id) == made.as_ref());
+                let charge = self
+                    .charges
+                    .iter()
+                    .find(|charge| Some(&charge.id) == made.as_ref());
                 charge.map_or(Claim::InFlight, |charge| Claim::Made(charge.clone()))
             }
         }
@@ -64,8 +71,17 @@ impl Ledger {
         key.map(|key| self.keys.remove(key));
     }
 
-    pub(super) fn make(&mut self, key: Option<&str>, wanted: &Wanted, fate: &ChargeScript) -> Charge {
-        let nth = self.charges.iter().filter(|charge| charge.order_id == wanted.order_id).count();
+    pub(super) fn make(
+        &mut self,
+        key: Option<&str>,
+        wanted: &Wanted,
+        fate: &ChargeScript,
+    ) -> Charge {
+        let nth = self
+            .charges
+            .iter()
+            .filter(|charge| charge.order_id == wanted.order_id)
+            .count();
         let charge = Charge {
             // The same story has the same ids, in whatever order its requests arrive.
             id: format!("ch_{}", self.letters(&wanted.order_id, nth)),
@@ -74,7 +90,11 @@ impl Ledger {
             order_id: wanted.order_id.clone(),
             status: fate.status,
             amount: wanted.amount,
-            captured: if fate.status == ChargeStatus::Succeeded { wanted.amount } else { 0 },
+            captured: if fate.status == ChargeStatus::Succeeded {
+                wanted.amount
+            } else {
+                0
+            },
             refunded: 0,
             currency: wanted.currency.clone(),
             created: clock::now().timestamp(),
@@ -108,12 +128,22 @@ impl ProviderControl {
     }
 
     pub(super) fn matching(&self, matches: impl Fn(&Charge) -> bool) -> Vec<Charge> {
-        self.0.ledger.with(|ledger| ledger.charges.iter().filter(|charge| matches(charge)).cloned().collect())
+        self.0.ledger.with(|ledger| {
+            ledger
+                .charges
+                .iter()
+                .filter(|charge| matches(charge))
+                .cloned()
+                .collect()
+        })
     }
 
     /// How many charges of an order moved money, or still may.
     pub fn charges_for_order(&self, order: &str) -> usize {
-        self.charges(order).iter().filter(|charge| charge.status.may_move_money()).count()
+        self.charges(order)
+            .iter()
+            .filter(|charge| charge.status.may_move_money())
+            .count()
     }
 
     /// Waits until an order has a charge of any kind; false when it has none after `limit`.
@@ -128,12 +158,25 @@ impl ProviderControl {
 
     /// Decides the charges of an order that were open: they stand as `status` from now on.
     pub fn decide(&self, order: &str, status: ChargeStatus) {
-        let open = |charge: &Charge| matches!(charge.status, ChargeStatus::Pending | ChargeStatus::Authorised);
+        let open = |charge: &Charge| {
+            matches!(
+                charge.status,
+                ChargeStatus::Pending | ChargeStatus::Authorised
+            )
+        };
         let mut decided = Vec::new();
         self.0.ledger.with(|ledger| {
-            for charge in ledger.charges.iter_mut().filter(|charge| charge.order_id == order && open(charge)) {
+            for charge in ledger
+                .charges
+                .iter_mut()
+                .filter(|charge| charge.order_id == order && open(charge))
+            {
                 charge.status = status;
-                charge.captured = if status == ChargeStatus::Succeeded { charge.amount } else { 0 };
+                charge.captured = if status == ChargeStatus::Succeeded {
+                    charge.amount
+                } else {
+                    0
+                };
                 decided.push(charge.clone());
             }
         });
@@ -144,15 +187,25 @@ impl ProviderControl {
 
     /// A charge nobody of ours asked for. `amount` is minor units of `currency`.
     pub fn charge_unasked(&self, order: &str, amount: i64, currency: &str) -> Charge {
-        let wanted = Wanted { order_id: order.to_owned(), reference: None, amount, currency: currency.to_owned() };
-        let charge = self.0.ledger.with(|ledger| ledger.make(None, &wanted, &ChargeScript::default()));
+        let wanted = Wanted {
+            order_id: order.to_owned(),
+            reference: None,
+            amount,
+            currency: currency.to_owned(),
+        };
+        let charge = self
+            .0
+            .ledger
+            .with(|ledger| ledger.make(None, &wanted, &ChargeScript::default()));
         self.announce(&charge);
         charge
     }
 
     /// Charges from before the provider was started, oldest first.
     pub fn remember(&self, past: impl IntoIterator<Item = Charge>) {
-        self.0.ledger.with(|ledger| drop(ledger.charges.splice(..0, past)));
+        self.0
+            .ledger
+            .with(|ledger| drop(ledger.charges.splice(..0, past)));
     }
 
     /// Gives back everything that a charge took. A second time changes nothing; `None`: there is no such charge.

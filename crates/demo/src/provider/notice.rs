@@ -81,14 +81,23 @@ impl ProviderControl {
     pub(super) fn announce(&self, charge: &Charge) {
         let order = &charge.order_id;
         let Some(nth) = self.0.notices.with(|notices| {
-            let nth = notices.events.iter().filter(|event| event.order == *order).count();
+            let nth = notices
+                .events
+                .iter()
+                .filter(|event| event.order == *order)
+                .count();
             (!notices.targets.is_empty()).then_some(nth)
         }) else {
             return;
         };
         let id = self.0.ledger.with(|ledger| ledger.letters(&charge.id, nth));
-        let event = Event { order: order.clone(), body: body(&format!("evt_{id}"), charge) };
-        self.0.notices.with(|notices| push(&mut notices.events, event.clone(), KEPT));
+        let event = Event {
+            order: order.clone(),
+            body: body(&format!("evt_{id}"), charge),
+        };
+        self.0
+            .notices
+            .with(|notices| push(&mut notices.events, event.clone(), KEPT));
         match self.fate(order).notice.unwrap_or(self.mood().notice) {
             Notice::Prompt => self.send(event, SOON),
             Notice::Late(after) => self.send(event, after),
@@ -103,8 +112,12 @@ impl ProviderControl {
 
     /// Sends the webhooks of an order that were [`Notice::Kept`]; says how many.
     pub fn send_kept(&self, order: &str, sequence: Sequence) -> usize {
-        let mut events: Vec<Event> =
-            self.0.notices.with(|notices| notices.kept.extract_if(.., |event| event.order == order).collect());
+        let mut events: Vec<Event> = self.0.notices.with(|notices| {
+            notices
+                .kept
+                .extract_if(.., |event| event.order == order)
+                .collect()
+        });
         if sequence == Sequence::Backwards {
             events.reverse();
         }
@@ -114,7 +127,11 @@ impl ProviderControl {
     /// Sends every webhook of an order once more, those that were lost included; says how many.
     pub fn resend(&self, order: &str) -> usize {
         let of_order = |event: &&Event| event.order == order;
-        self.send_all(self.0.notices.with(|notices| notices.events.iter().filter(of_order).cloned().collect()))
+        self.send_all(
+            self.0
+                .notices
+                .with(|notices| notices.events.iter().filter(of_order).cloned().collect()),
+        )
     }
 
     /// Every delivery of a webhook so far, and how it was answered.
@@ -142,14 +159,32 @@ impl ProviderControl {
         let mut pause = FIRST_PAUSE;
         for nth in 0..TRIES {
             let targets = self.0.notices.with(|notices| notices.targets.clone());
-            let Some(target) = targets.iter().cycle().nth(nth) else { return };
+            let Some(target) = targets.iter().cycle().nth(nth) else {
+                return;
+            };
             // Signed anew each time: a retry is not an old message.
-            let signature = sign::sign(sign::SECRET, clock::now().timestamp(), event.body.as_bytes());
-            let request = self.0.client.post(target).header(CONTENT_TYPE, "application/json");
-            let request = request.header(sign::HEADER, signature).timeout(PATIENCE).body(event.body.clone());
+            let signature = sign::sign(
+                sign::SECRET,
+                clock::now().timestamp(),
+                event.body.as_bytes(),
+            );
+            let request = self
+                .0
+                .client
+                .post(target)
+                .header(CONTENT_TYPE, "application/json");
+            let request = request
+                .header(sign::HEADER, signature)
+                .timeout(PATIENCE)
+                .body(event.body.clone());
             let answer = request.send().await.ok().map(|answer| answer.status());
-            let delivery = Delivery { order: event.order.clone(), answer: answer.map(|status| status.as_u16()) };
-            self.0.notices.with(|notices| push(&mut notices.deliveries, delivery, KEPT));
+            let delivery = Delivery {
+                order: event.order.clone(),
+                answer: answer.map(|status| status.as_u16()),
+            };
+            self.0
+                .notices
+                .with(|notices| push(&mut notices.deliveries, delivery, KEPT));
             if answer.is_some_and(|status| status.is_success()) {
                 return;
             }

@@ -42,13 +42,25 @@ impl ProviderControl {
     pub(super) fn reports(&self, after: Option<&str>) -> Vec<Report> {
         if let Settles::Every(period) = self.0.habits.settles {
             let last = self.0.reports.with(|reports| reports.last);
-            if last.is_none_or(|last| (clock::now() - last).to_std().is_ok_and(|age| age >= period)) {
+            if last.is_none_or(|last| {
+                (clock::now() - last)
+                    .to_std()
+                    .is_ok_and(|age| age >= period)
+            }) {
                 self.close_report();
             }
         }
         self.0.reports.with(|reports| {
-            let known = reports.closed.iter().position(|report| Some(report.id.as_str()) == after);
-            reports.closed.iter().skip(known.map_or(0, |known| known + 1)).cloned().collect()
+            let known = reports
+                .closed
+                .iter()
+                .position(|report| Some(report.id.as_str()) == after);
+            reports
+                .closed
+                .iter()
+                .skip(known.map_or(0, |known| known + 1))
+                .cloned()
+                .collect()
         })
     }
 
@@ -59,17 +71,26 @@ impl ProviderControl {
         let charges = self.matching(|charge| charge.status == ChargeStatus::Succeeded);
         self.0.reports.with(|reports| {
             reports.last = Some(now);
-            let moved = charges
-                .iter()
-                .flat_map(|charge| [("charge", charge, charge.captured), ("refund", charge, charge.refunded)]);
-            let new = moved
-                .filter(|(kind, charge, amount)| *amount > 0 && reports.settled.insert((*kind, charge.id.clone())));
-            let lines: Vec<Line> = new.map(|(kind, charge, amount)| line(kind, charge, amount)).collect();
+            let moved = charges.iter().flat_map(|charge| {
+                [
+                    ("charge", charge, charge.captured),
+                    ("refund", charge, charge.refunded),
+                ]
+            });
+            let new = moved.filter(|(kind, charge, amount)| {
+                *amount > 0 && reports.settled.insert((*kind, charge.id.clone()))
+            });
+            let lines: Vec<Line> = new
+                .map(|(kind, charge, amount)| line(kind, charge, amount))
+                .collect();
             if lines.is_empty() {
                 return None;
             }
             let id = format!("settlement-{:04}", reports.closed.len() + 1);
-            reports.closed.push(Report { id: id.clone(), lines });
+            reports.closed.push(Report {
+                id: id.clone(),
+                lines,
+            });
             Some(id)
         })
     }

@@ -31,7 +31,12 @@ pub struct ResponseMode {
 
 impl Default for ResponseMode {
     fn default() -> Self {
-        Self { latency: Duration::from_millis(40), charging: Reach::Up, reading: Reach::Up, notice: Notice::Prompt }
+        Self {
+            latency: Duration::from_millis(40),
+            charging: Reach::Up,
+            reading: Reach::Up,
+            notice: Notice::Prompt,
+        }
     }
 }
 
@@ -63,14 +68,24 @@ pub struct ChargeScript {
 
 impl Default for ChargeScript {
     fn default() -> Self {
-        Self { status: ChargeStatus::Succeeded, failure_code: None, latency: None, answer: Answer::Sent, notice: None }
+        Self {
+            status: ChargeStatus::Succeeded,
+            failure_code: None,
+            latency: None,
+            answer: Answer::Sent,
+            notice: None,
+        }
     }
 }
 
 impl ChargeScript {
     /// A definite no with the provider's reason.
     pub fn declined(failure_code: &'static str) -> Self {
-        Self { status: ChargeStatus::Failed, failure_code: Some(failure_code), ..Self::default() }
+        Self {
+            status: ChargeStatus::Failed,
+            failure_code: Some(failure_code),
+            ..Self::default()
+        }
     }
 }
 
@@ -92,10 +107,15 @@ impl ProviderControl {
 
     /// Decides what happens to the charges of one order.
     pub fn destine(&self, order: &str, fate: ChargeScript) {
-        self.0.moods.with(|moods| moods.fates.insert(order.to_owned(), fate));
+        self.0
+            .moods
+            .with(|moods| moods.fates.insert(order.to_owned(), fate));
     }
 
     pub(super) fn fate(&self, order: &str) -> ChargeScript {
-        self.0.moods.with(|moods| moods.fates.get(order).cloned()).unwrap_or_default()
+        self.0
+            .moods
+            .with(|moods| moods.fates.get(order).cloned())
+            .unwrap_or_default()
     }
 }

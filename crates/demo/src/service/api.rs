@@ -29,15 +29,27 @@ struct PaymentBody {
 
 pub(super) fn router(flow: Flow) -> Router {
     let payments = Router::new().route("/payments", post(pay));
-    payments.merge(checkout::router()).merge(webhook::router()).with_state(Arc::new(flow))
+    payments
+        .merge(checkout::router())
+        .merge(webhook::router())
+        .with_state(Arc::new(flow))
 }
 
-async fn pay(State(flow): State<Arc<Flow>>, headers: HeaderMap, Json(body): Json<PaymentBody>) -> Answer {
+async fn pay(
+    State(flow): State<Arc<Flow>>,
+    headers: HeaderMap,
+    Json(body): Json<PaymentBody>,
+) -> Answer {
     let started = clock::instant();
     let sent_key = header(&headers, "idempotency-key");
-    let asked = header(&headers, "x-scope").and_then(|scope| intent(scope, sent_key, body, flow.records.conduct));
+    let asked = header(&headers, "x-scope")
+        .and_then(|scope| intent(scope, sent_key, body, flow.records.conduct));
     let Some(asked) = asked else {
-        return Answer::error(StatusCode::BAD_REQUEST, "key_missing", "Idempotency-Key and X-Scope are required");
+        return Answer::error(
+            StatusCode::BAD_REQUEST,
+            "key_missing",
+            "Idempotency-Key and X-Scope are required",
+        );
     };
     let sent_key = sent_key.map(str::to_owned);
     // On its own: a client that hangs up does not stop a payment half way.
@@ -47,7 +59,9 @@ async fn pay(State(flow): State<Arc<Flow>>, headers: HeaderMap, Json(body): Json
             let answer = naive::answer(&flow, &placed).await?;
             Ok::<_, sqlx::Error>((answer, placed.scope))
         };
-        let (answer, scope) = told.await.unwrap_or_else(|error| (Answer::internal(&error), asked.scope.clone()));
+        let (answer, scope) = told
+            .await
+            .unwrap_or_else(|error| (Answer::internal(&error), asked.scope.clone()));
         let noted = Asked {
             method: "POST",
             route: "/payments",
@@ -60,18 +74,34 @@ async fn pay(State(flow): State<Arc<Flow>>, headers: HeaderMap, Json(body): Json
         note(&flow, &noted, &answer, started.elapsed()).await;
         answer
     });
-    work.await
-        .unwrap_or_else(|_| Answer::error(StatusCode::INTERNAL_SERVER_ERROR, "internal", "the service was stopped"))
+    work.await.unwrap_or_else(|_| {
+        Answer::error(
+            StatusCode::INTERNAL_SERVER_ERROR,
+            "internal",
+            "the service was stopped",
+        )
+    })
 }
 
 /// `None` when there has to be a key and is none.
-fn intent(scope: &str, sent_key: Option<&str>, body: PaymentBody, conduct: ServiceBehaviour) -> Option<Intent> {
+fn intent(
+    scope: &str,
+    sent_key: Option<&str>,
+    body: PaymentBody,
+    conduct: ServiceBehaviour,
+) -> Option<Intent> {
     let amount = body.amount.to_string();
-    let time = conduct.has(Flaw::TightFingerprint).then(|| clock::now().to_rfc3339_opts(SecondsFormat::Nanos, true));
+    let time = conduct
+        .has(Flaw::TightFingerprint)
+        .then(|| clock::now().to_rfc3339_opts(SecondsFormat::Nanos, true));
     let hashed = [
         "POST",
         "/payments",
-        if conduct.has(Flaw::GlobalKey) { "" } else { scope },
+        if conduct.has(Flaw::GlobalKey) {
+            ""
+        } else {
+            scope
+        },
         &body.order_id,
         &amount,
         &body.currency,
@@ -87,7 +117,11 @@ fn intent(scope: &str, sent_key: Option<&str>, body: PaymentBody, conduct: Servi
     Some(Intent {
         scope: scope.to_owned(),
         // Without a key the payment's own id takes its place, so that its rows hang together.
-        key: if conduct.has(Flaw::NoKey) { payment.clone() } else { sent_key?.to_owned() },
+        key: if conduct.has(Flaw::NoKey) {
+            payment.clone()
+        } else {
+            sent_key?.to_owned()
+        },
         fingerprint: digest(&hashed, 32),
         payment,
         order: body.order_id,

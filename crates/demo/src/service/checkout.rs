@@ -81,33 +81,61 @@ async fn begin(
     Json(basket): Json<Basket>,
 ) -> Answer {
     let started = clock::instant();
-    let Some(scope) = header(&headers, "x-scope") else { return no_scope() };
+    let Some(scope) = header(&headers, "x-scope") else {
+        return no_scope();
+    };
     if basket.quantity <= 0 || basket.amount <= 0 {
-        return Answer::error(StatusCode::UNPROCESSABLE_ENTITY, "not_a_checkout", "quantity and amount are above zero");
+        return Answer::error(
+            StatusCode::UNPROCESSABLE_ENTITY,
+            "not_a_checkout",
+            "quantity and amount are above zero",
+        );
     }
     let answer = match Checkout::begin(&flow.records.pool, scope, &id, &basket).await {
         Ok(checkout) if checkout.basket == basket => told(StatusCode::ACCEPTED, &checkout),
-        Ok(_) => Answer::error(StatusCode::CONFLICT, "checkout_differs", "a checkout with this id says something else"),
+        Ok(_) => Answer::error(
+            StatusCode::CONFLICT,
+            "checkout_differs",
+            "a checkout with this id says something else",
+        ),
         Err(error) => Answer::internal(&error),
     };
-    let seen = Asked { method: "PUT", route: "/checkouts", scope, order: &basket.order_id, ..Asked::default() };
+    let seen = Asked {
+        method: "PUT",
+        route: "/checkouts",
+        scope,
+        order: &basket.order_id,
+        ..Asked::default()
+    };
     request::note(&flow, &seen, &answer, started.elapsed()).await;
     answer
 }
 
-async fn status(State(flow): State<Arc<Flow>>, Path(id): Path<String>, headers: HeaderMap) -> Answer {
-    let Some(scope) = header(&headers, "x-scope") else { return no_scope() };
+async fn status(
+    State(flow): State<Arc<Flow>>,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+) -> Answer {
+    let Some(scope) = header(&headers, "x-scope") else {
+        return no_scope();
+    };
     match Checkout::find(&flow.records.pool, scope, &id).await {
         Ok(checkout) => told(StatusCode::OK, &checkout),
-        Err(sqlx::Error::RowNotFound) => {
-            Answer::error(StatusCode::NOT_FOUND, "no_such_checkout", "there is no checkout with this id")
-        }
+        Err(sqlx::Error::RowNotFound) => Answer::error(
+            StatusCode::NOT_FOUND,
+            "no_such_checkout",
+            "there is no checkout with this id",
+        ),
         Err(error) => Answer::internal(&error),
     }
 }
 
 fn no_scope() -> Answer {
-    Answer::error(StatusCode::BAD_REQUEST, "scope_missing", "X-Scope is required")
+    Answer::error(
+        StatusCode::BAD_REQUEST,
+        "scope_missing",
+        "X-Scope is required",
+    )
 }
 
 fn told(code: StatusCode, checkout: &Checkout) -> Answer {
@@ -123,7 +151,9 @@ pub(super) fn backoff(tries: i32) -> Duration {
     const FIRST: Duration = Duration::from_millis(250);
     const LONGEST: Duration = Duration::from_secs(5);
     let doubled = u32::try_from(tries.clamp(0, 16)).unwrap_or(16);
-    FIRST.saturating_mul(2_u32.saturating_pow(doubled)).min(LONGEST)
+    FIRST
+        .saturating_mul(2_u32.saturating_pow(doubled))
+        .min(LONGEST)
 }
 
 #[cfg(test)]

@@ -53,11 +53,21 @@ impl ServiceBehaviour {
     pub const CORRECT: Self = Self(&[]);
 
     /// The middleware most teams write first: look, insert, charge, store. The seeds measured it.
-    pub const NAIVE: Self = Self(&[Flaw::CheckThenAct, Flaw::NoLease, Flaw::NoFingerprint, Flaw::NoProviderKey]);
+    pub const NAIVE: Self = Self(&[
+        Flaw::CheckThenAct,
+        Flaw::NoLease,
+        Flaw::NoFingerprint,
+        Flaw::NoProviderKey,
+    ]);
 
     /// [`ServiceBehaviour::NAIVE`], and a cron that removes its stuck keys.
-    pub const NAIVE_WITH_CRON: Self =
-        Self(&[Flaw::CheckThenAct, Flaw::NoLease, Flaw::NoFingerprint, Flaw::NoProviderKey, Flaw::CronDeletesKeys]);
+    pub const NAIVE_WITH_CRON: Self = Self(&[
+        Flaw::CheckThenAct,
+        Flaw::NoLease,
+        Flaw::NoFingerprint,
+        Flaw::NoProviderKey,
+        Flaw::CronDeletesKeys,
+    ]);
 
     pub(super) fn has(self, flaw: Flaw) -> bool {
         self.0.contains(&flaw)
@@ -71,7 +81,14 @@ impl ServiceBehaviour {
 
     /// Whether something in the service goes on with records whose worker is gone.
     pub(super) fn recovers(self) -> bool {
-        ![Flaw::NoLease, Flaw::CheckThenAct, Flaw::StoredAfter, Flaw::NoKey].into_iter().any(|flaw| self.has(flaw))
+        ![
+            Flaw::NoLease,
+            Flaw::CheckThenAct,
+            Flaw::StoredAfter,
+            Flaw::NoKey,
+        ]
+        .into_iter()
+        .any(|flaw| self.has(flaw))
     }
 
     /// What the provider is sent of a key.
@@ -81,6 +98,10 @@ impl ServiceBehaviour {
 
     /// The key of a client's attempt, the first being 0, for an intent whose key is `made`.
     pub fn client_key(self, made: &str, attempt: usize) -> String {
-        if attempt > 0 && self.has(Flaw::KeyPerAttempt) { names::another_key(made, attempt) } else { made.to_owned() }
+        if attempt > 0 && self.has(Flaw::KeyPerAttempt) {
+            names::another_key(made, attempt)
+        } else {
+            made.to_owned()
+        }
     }
 }

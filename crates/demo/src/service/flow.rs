@@ -40,7 +40,11 @@ impl Flow {
         if let Some(left) = seen.lease_left {
             return Ok(Answer::in_progress(left));
         }
-        match self.records.take(&intent.scope, &intent.key, seen.attempt).await? {
+        match self
+            .records
+            .take(&intent.scope, &intent.key, seen.attempt)
+            .await?
+        {
             // With nothing to ask the provider by, it starts from the beginning.
             Some(held) if conduct.has(Flaw::NoProviderKey) => self.charge(&held).await,
             Some(held) => self.recover(&held).await,
@@ -60,12 +64,17 @@ impl Flow {
         match self.charge_in_time(held).await? {
             Ok(answer) => Ok(answer),
             Err(NotSent::TooLate) => Ok(Answer::in_progress(1)),
-            Err(why @ (NotSent::KeyTooOld | NotSent::AskedBefore)) => self.unknown(held, why.why()).await,
+            Err(why @ (NotSent::KeyTooOld | NotSent::AskedBefore)) => {
+                self.unknown(held, why.why()).await
+            }
         }
     }
 
     /// The one place that may move money: same provider key on every attempt, and never after the lease.
-    pub(super) async fn charge_in_time(&self, held: &Held) -> Result<Result<Answer, NotSent>, sqlx::Error> {
+    pub(super) async fn charge_in_time(
+        &self,
+        held: &Held,
+    ) -> Result<Result<Answer, NotSent>, sqlx::Error> {
         match self.call(held).await? {
             Ok(called) => Ok(Ok(self.conclude(held, called).await?)),
             Err(why) => Ok(Err(why)),
@@ -78,7 +87,10 @@ impl Flow {
             Ok(call) => call,
             Err(why) => return Ok(Err(why)),
         };
-        self.options.stalls.pass(&held.order, StallPoint::BeforeCall).await;
+        self.options
+            .stalls
+            .pass(&held.order, StallPoint::BeforeCall)
+            .await;
         // Whoever slept until here may have lost the record meanwhile, and somebody else may be charging.
         let asked = clock::instant();
         let left = self.records.time_left(held).await?;
@@ -87,34 +99,57 @@ impl Flow {
             return Ok(Err(NotSent::TooLate));
         }
         let called = self.send(held).await;
-        self.options.stalls.pass(&held.order, StallPoint::BeforeSaving).await;
+        self.options
+            .stalls
+            .pass(&held.order, StallPoint::BeforeSaving)
+            .await;
         self.records.call_ended(call, &called).await?;
         Ok(Ok(called))
     }
 
     pub(super) async fn send(&self, held: &Held) -> Called {
-        self.gateway.charge(held, self.records.conduct.provider_key(&held.provider_key)).await
+        self.gateway
+            .charge(held, self.records.conduct.provider_key(&held.provider_key))
+            .await
     }
 
     /// What an answer of the provider means for the record.
-    pub(super) async fn conclude(&self, held: &Held, called: Called) -> Result<Answer, sqlx::Error> {
+    pub(super) async fn conclude(
+        &self,
+        held: &Held,
+        called: Called,
+    ) -> Result<Answer, sqlx::Error> {
         match called {
-            Called::Succeeded(charge) if charge.amount == held.amount && charge.currency == held.currency => {
+            Called::Succeeded(charge)
+                if charge.amount == held.amount && charge.currency == held.currency =>
+            {
                 if self.records.charged(held, &charge.id).await? == Guarded::Overtaken {
                     return Ok(Answer::in_progress(1));
                 }
-                self.options.stalls.pass(&held.order, StallPoint::BeforeFinish).await;
+                self.options
+                    .stalls
+                    .pass(&held.order, StallPoint::BeforeFinish)
+                    .await;
                 self.succeed(held, charge).await
             }
-            Called::Succeeded(_) => self.unknown(held, "the provider's charge is of another amount").await,
+            Called::Succeeded(_) => {
+                self.unknown(held, "the provider's charge is of another amount")
+                    .await
+            }
             Called::Declined { code, charge } => self.fail(held, &code, charge).await,
             Called::Open { .. } => self.unknown(held, "the provider has not decided").await,
             Called::Absent => self.unknown(held, "the provider does not list it").await,
             Called::TimedOut if self.records.conduct.has(Flaw::TimeoutAsFailed) => {
                 self.fail(held, "provider_timeout", None).await
             }
-            Called::TimedOut => self.unknown(held, "the provider did not answer in time").await,
-            Called::Broken { .. } => self.unknown(held, "the provider answered with an error").await,
+            Called::TimedOut => {
+                self.unknown(held, "the provider did not answer in time")
+                    .await
+            }
+            Called::Broken { .. } => {
+                self.unknown(held, "the provider answered with an error")
+                    .await
+            }
         }
     }
 
@@ -124,26 +159,58 @@ impl Flow {
             "amount": held.amount, "currency": held.currency, "charge_id": charge.id,
         });
         let (code, provider_ref) = (StatusCode::CREATED, Some(charge.id));
-        match self.finish(held, Outcome { status: "succeeded", reason: None, provider_ref, code, body }).await {
+        match self
+            .finish(
+                held,
+                Outcome {
+                    status: "succeeded",
+                    reason: None,
+                    provider_ref,
+                    code,
+                    body,
+                },
+            )
+            .await
+        {
             // The order has a succeeded payment already: the database refuses a second. A person decides.
             Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {
-                self.unknown(held, "the order has another succeeded payment").await
+                self.unknown(held, "the order has another succeeded payment")
+                    .await
             }
             answered => answered,
         }
     }
 
-    async fn fail(&self, held: &Held, why: &str, provider_ref: Option<String>) -> Result<Answer, sqlx::Error> {
+    async fn fail(
+        &self,
+        held: &Held,
+        why: &str,
+        provider_ref: Option<String>,
+    ) -> Result<Answer, sqlx::Error> {
         let body = json!({
             "error": {"code": why, "message": "the payment was declined"},
             "payment_id": held.payment, "order_id": held.order, "status": "failed",
         });
         let (code, reason) = (StatusCode::PAYMENT_REQUIRED, Some(why.to_owned()));
-        self.finish(held, Outcome { status: "failed", reason, provider_ref, code, body }).await
+        self.finish(
+            held,
+            Outcome {
+                status: "failed",
+                reason,
+                provider_ref,
+                code,
+                body,
+            },
+        )
+        .await
     }
 
     /// Stores the outcome and tells it, unless somebody else was quicker.
-    pub(super) async fn finish(&self, held: &Held, outcome: Outcome) -> Result<Answer, sqlx::Error> {
+    pub(super) async fn finish(
+        &self,
+        held: &Held,
+        outcome: Outcome,
+    ) -> Result<Answer, sqlx::Error> {
         Ok(match self.records.finish(held, &outcome).await? {
             Guarded::Changed => Answer::stored(outcome.code, outcome.body, &held.payment),
             Guarded::Overtaken => Answer::in_progress(1),

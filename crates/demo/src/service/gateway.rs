@@ -114,7 +114,11 @@ struct RefusalBody {
 
 impl Gateway {
     pub(super) fn new(base: &str, who: &str, timeout: Duration) -> Result<Self, LabError> {
-        Ok(Self { client: http::client(&format!("payment-service/{who}"))?, base: base.to_owned(), timeout })
+        Ok(Self {
+            client: http::client(&format!("payment-service/{who}"))?,
+            base: base.to_owned(),
+            timeout,
+        })
     }
 
     /// Charges under this key, or under none.
@@ -133,7 +137,10 @@ impl Gateway {
                 StatusCode::OK | StatusCode::CREATED => judge(answer.json().await?, http),
                 StatusCode::PAYMENT_REQUIRED => {
                     let Refusal { error } = answer.json().await?;
-                    Called::Declined { code: error.code, charge: error.charge.map(|charge| charge.id) }
+                    Called::Declined {
+                        code: error.code,
+                        charge: error.charge.map(|charge| charge.id),
+                    }
                 }
                 StatusCode::CONFLICT => Called::Open { http, charge: None },
                 _ => Called::Broken { http: Some(http) },
@@ -146,31 +153,46 @@ impl Gateway {
     pub(super) async fn look_up(&self, field: &str, value: &str) -> Called {
         match self.list(field, value).await {
             // Two charges under one key are never "take the newest".
-            Ok(Page { data, .. }) if data.len() > 1 => Called::Open { http: StatusCode::OK, charge: None },
-            Ok(Page { data, .. }) => {
-                data.into_iter().next().map_or(Called::Absent, |charge| judge(charge, StatusCode::OK))
-            }
+            Ok(Page { data, .. }) if data.len() > 1 => Called::Open {
+                http: StatusCode::OK,
+                charge: None,
+            },
+            Ok(Page { data, .. }) => data
+                .into_iter()
+                .next()
+                .map_or(Called::Absent, |charge| judge(charge, StatusCode::OK)),
             Err(called) => called,
         }
     }
 
     /// By the provider's own id.
     pub(super) async fn verify(&self, provider_ref: &str) -> Called {
-        self.read(provider_ref).await.map_or_else(|called| called, |charge| judge(charge, StatusCode::OK))
+        self.read(provider_ref)
+            .await
+            .map_or_else(|called| called, |charge| judge(charge, StatusCode::OK))
     }
 
     async fn read(&self, provider_ref: &str) -> Result<Charge, Called> {
-        self.ask(self.client.get(format!("{}/v1/charges/{provider_ref}", self.base))).await
+        self.ask(
+            self.client
+                .get(format!("{}/v1/charges/{provider_ref}", self.base)),
+        )
+        .await
     }
 
     async fn list(&self, field: &str, value: &str) -> Result<Page, Called> {
         let list = self.client.get(format!("{}/v1/charges", self.base));
-        self.ask(list.query(&[(field, value), ("limit", "100")])).await
+        self.ask(list.query(&[(field, value), ("limit", "100")]))
+            .await
     }
 
     /// Anything but 200 with a body that makes sense is no answer.
     async fn ask<T: DeserializeOwned>(&self, request: RequestBuilder) -> Result<T, Called> {
-        let answer = request.timeout(self.timeout).send().await.map_err(|error| lost(&error))?;
+        let answer = request
+            .timeout(self.timeout)
+            .send()
+            .await
+            .map_err(|error| lost(&error))?;
         match answer.status() {
             StatusCode::OK => answer.json().await.map_err(|error| lost(&error)),
             other => Err(Called::Broken { http: Some(other) }),
@@ -186,11 +208,21 @@ pub(super) fn judge(charge: Charge, http: StatusCode) -> Called {
             code: charge.failure_code.unwrap_or_else(|| "declined".to_owned()),
             charge: Some(charge.id),
         },
-        "canceled" => Called::Declined { code: "canceled".to_owned(), charge: Some(charge.id) },
-        _ => Called::Open { http, charge: Some(charge.id) },
+        "canceled" => Called::Declined {
+            code: "canceled".to_owned(),
+            charge: Some(charge.id),
+        },
+        _ => Called::Open {
+            http,
+            charge: Some(charge.id),
+        },
     }
 }
 
 fn lost(error: &reqwest::Error) -> Called {
-    if error.is_timeout() { Called::TimedOut } else { Called::Broken { http: None } }
+    if error.is_timeout() {
+        Called::TimedOut
+    } else {
+        Called::Broken { http: None }
+    }
 }

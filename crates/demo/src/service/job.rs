@@ -50,7 +50,10 @@ impl JobReport {
     /// Of a pass that looks only at what it changes.
     fn changed(rows: u64) -> Self {
         let rows = usize::try_from(rows).unwrap_or(usize::MAX);
-        Self { seen: rows, changed: rows }
+        Self {
+            seen: rows,
+            changed: rows,
+        }
     }
 }
 
@@ -71,7 +74,12 @@ impl Jobs {
 
     /// Starts those the service was asked to run; they end with their tasks.
     pub(super) fn start(&self) -> Vec<Task> {
-        self.flow.options.jobs.iter().map(|job| Task::spawn(self.clone().keep_at(*job))).collect()
+        self.flow
+            .options
+            .jobs
+            .iter()
+            .map(|job| Task::spawn(self.clone().keep_at(*job)))
+            .collect()
     }
 
     /// Makes one pass of a job, whether it also runs by itself or not.

@@ -14,7 +14,8 @@ pub struct Meetings(Arc<Locked<HashMap<String, Arc<Barrier>>>>);
 impl Meetings {
     /// Requests for `order` that have checked go on when `many` of them have.
     pub fn call(&self, order: &str, many: usize) {
-        self.0.with(|all| all.insert(order.to_owned(), Arc::new(Barrier::new(many))));
+        self.0
+            .with(|all| all.insert(order.to_owned(), Arc::new(Barrier::new(many))));
     }
 
     pub(super) async fn attend(&self, order: &str) {

@@ -15,7 +15,10 @@ pub(super) async fn answer(flow: &Flow, intent: &Intent) -> Result<Answer, sqlx:
     if conduct.has(Flaw::NoKey) {
         return pay(flow, intent).await.map(|outcome| told(outcome, intent));
     }
-    let (looks, stored_after) = (conduct.has(Flaw::CheckThenAct), conduct.has(Flaw::StoredAfter));
+    let (looks, stored_after) = (
+        conduct.has(Flaw::CheckThenAct),
+        conduct.has(Flaw::StoredAfter),
+    );
     if !looks && !stored_after {
         return flow.answer(intent).await;
     }
@@ -47,11 +50,21 @@ async fn insert_and_charge(flow: &Flow, intent: &Intent) -> Result<Answer, sqlx:
         return Ok(Answer::in_progress(1));
     };
     let Called::Succeeded(charge) = called else {
-        return Ok(Answer::error(StatusCode::INTERNAL_SERVER_ERROR, "internal", "ETIMEDOUT"));
+        return Ok(Answer::error(
+            StatusCode::INTERNAL_SERVER_ERROR,
+            "internal",
+            "ETIMEDOUT",
+        ));
     };
     let body = json!({"id": charge.id, "amount": charge.amount, "currency": charge.currency});
     let (code, provider_ref) = (StatusCode::OK, Some(charge.id));
-    let outcome = Outcome { status: "succeeded", reason: None, provider_ref, code, body };
+    let outcome = Outcome {
+        status: "succeeded",
+        reason: None,
+        provider_ref,
+        code,
+        body,
+    };
     flow.records.finish(&held, &outcome).await?;
     Ok(told(outcome, intent))
 }
@@ -65,15 +78,23 @@ async fn pay(flow: &Flow, intent: &Intent) -> Result<Outcome, sqlx::Error> {
     let (code, status, reason) = match called {
         Called::Succeeded(_) => (StatusCode::CREATED, "succeeded", None),
         Called::Declined { code, .. } => (StatusCode::PAYMENT_REQUIRED, "failed", Some(code)),
-        Called::Open { .. } | Called::Absent | Called::TimedOut | Called::Broken { .. } => {
-            (StatusCode::INTERNAL_SERVER_ERROR, "unknown", Some("the provider did not say".to_owned()))
-        }
+        Called::Open { .. } | Called::Absent | Called::TimedOut | Called::Broken { .. } => (
+            StatusCode::INTERNAL_SERVER_ERROR,
+            "unknown",
+            Some("the provider did not say".to_owned()),
+        ),
     };
     let body = json!({
         "payment_id": held.payment, "order_id": held.order, "status": status,
         "amount": held.amount, "currency": held.currency, "charge_id": provider_ref,
     });
-    let outcome = Outcome { status, reason, provider_ref, code, body };
+    let outcome = Outcome {
+        status,
+        reason,
+        provider_ref,
+        code,
+        body,
+    };
     flow.records.close_bare(&held, &outcome).await?;
     Ok(outcome)
 }

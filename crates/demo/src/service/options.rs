@@ -93,7 +93,9 @@ impl ServiceOptions {
     /// A conduct that takes nothing over has no recoverer either.
     pub(super) fn without_what_it_lacks(mut self) -> Self {
         if !self.conduct.recovers() {
-            self.recoverer = Recoverer::Down { why: "this service has none" };
+            self.recoverer = Recoverer::Down {
+                why: "this service has none",
+            };
         }
         self
     }
@@ -128,15 +130,28 @@ impl Setup {
     pub(super) async fn worker(&self, who: &str, pool: PgPoolOptions) -> Result<Flow, LabError> {
         let options = &self.options;
         let (timeout, margin) = (options.provider_timeout, options.policy.key_margin.0);
-        let lease = if options.conduct.has(Flaw::ShortLease) { timeout / 2 } else { options.lease };
+        let lease = if options.conduct.has(Flaw::ShortLease) {
+            timeout / 2
+        } else {
+            options.lease
+        };
         let records = Records {
-            pool: pool.connect_with(self.database.clone().application_name(who)).await?,
+            pool: pool
+                .connect_with(self.database.clone().application_name(who))
+                .await?,
             who: who.to_owned(),
             lease_seconds: lease.as_secs_f64(),
             timeout_ms: i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX),
             conduct: options.conduct,
-            key_life: options.terms.key_retention.map(|kept| Seconds(kept.0.saturating_sub(margin))),
+            key_life: options
+                .terms
+                .key_retention
+                .map(|kept| Seconds(kept.0.saturating_sub(margin))),
         };
-        Ok(Flow { records, gateway: Gateway::new(&self.provider, who, timeout)?, options: Arc::clone(options) })
+        Ok(Flow {
+            records,
+            gateway: Gateway::new(&self.provider, who, timeout)?,
+            options: Arc::clone(options),
+        })
     }
 }

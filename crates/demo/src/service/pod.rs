@@ -24,7 +24,12 @@ pub struct Pod {
 impl Pod {
     pub(super) async fn start(name: String, setup: Setup) -> Result<Self, LabError> {
         let anywhere = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-        let mut pod = Self { name, address: anywhere, setup, runtime: None };
+        let mut pod = Self {
+            name,
+            address: anywhere,
+            setup,
+            runtime: None,
+        };
         pod.run().await?;
         Ok(pod)
     }
@@ -43,11 +48,17 @@ impl Pod {
     /// Starts the pod, the second time at the address it had.
     pub(super) async fn run(&mut self) -> Result<(), LabError> {
         self.kill();
-        let runtime = Builder::new_multi_thread().worker_threads(1).thread_name(&self.name).enable_all().build()?;
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(1)
+            .thread_name(&self.name)
+            .enable_all()
+            .build()?;
         let serving = runtime.spawn(serve(self.name.clone(), self.address, self.setup.clone()));
         // Held by the pod from here on, so that an error below still takes the runtime away.
         self.runtime = Some(runtime);
-        self.address = serving.await.unwrap_or_else(|error| Err(LabError::Listen(std::io::Error::other(error))))?;
+        self.address = serving
+            .await
+            .unwrap_or_else(|error| Err(LabError::Listen(std::io::Error::other(error))))?;
         Ok(())
     }
 }

@@ -56,7 +56,10 @@ pub(super) struct Held {
 impl Held {
     /// A statement about the record as it was taken: `$1` is its scope, `$2` its key, `$3` the attempt.
     fn query(&self, sql: &'static str) -> Query<'static, Postgres, PgArguments> {
-        sqlx::query(sql).bind(&self.scope).bind(&self.key).bind(self.attempt)
+        sqlx::query(sql)
+            .bind(&self.scope)
+            .bind(&self.key)
+            .bind(self.attempt)
     }
 }
 
@@ -129,7 +132,11 @@ pub(super) enum Guarded {
 
 impl Guarded {
     fn by(done: &PgQueryResult) -> Self {
-        if done.rows_affected() == 0 { Self::Overtaken } else { Self::Changed }
+        if done.rows_affected() == 0 {
+            Self::Overtaken
+        } else {
+            Self::Changed
+        }
     }
 }
 
@@ -156,7 +163,9 @@ impl Records {
             "UPDATE idempotency_keys SET recovery_point = 'charged', provider_ref = $4, updated_at = clock_timestamp()
              WHERE scope = $1 AND key = $2 AND status = 'processing' AND attempt = $3",
         );
-        Ok(Guarded::by(&charged.bind(provider_ref).execute(&self.pool).await?))
+        Ok(Guarded::by(
+            &charged.bind(provider_ref).execute(&self.pool).await?,
+        ))
     }
 
     /// The third outcome: the payment is UNKNOWN, the record stays `processing`, nothing is concluded.
@@ -166,7 +175,8 @@ impl Records {
             "SELECT 1 FROM idempotency_keys WHERE scope = $1 AND key = $2 AND status = 'processing' AND attempt = $3 FOR UPDATE",
         );
         if ours.fetch_optional(&mut *tx).await?.is_some() {
-            self.move_payment(&mut tx, held, "unknown", Some(why), None).await?;
+            self.move_payment(&mut tx, held, "unknown", Some(why), None)
+                .await?;
         }
         self.end_attempt(&mut tx, held, why).await?;
         tx.commit().await
@@ -181,11 +191,15 @@ impl Records {
                  provider_ref = coalesce($6, provider_ref), updated_at = clock_timestamp()
              WHERE scope = $1 AND key = $2 AND status = 'processing' AND attempt = $3",
         );
-        let done = done.bind(i32::from(outcome.code.as_u16())).bind(&outcome.body).bind(&outcome.provider_ref);
+        let done = done
+            .bind(i32::from(outcome.code.as_u16()))
+            .bind(&outcome.body)
+            .bind(&outcome.provider_ref);
         if Guarded::by(&done.execute(&mut *tx).await?) == Guarded::Overtaken {
             return Ok(Guarded::Overtaken);
         }
-        self.move_payment(&mut tx, held, "pending", None, None).await?;
+        self.move_payment(&mut tx, held, "pending", None, None)
+            .await?;
         self.end_payment(&mut tx, held, outcome).await?;
         self.end_attempt(&mut tx, held, "done").await?;
         tx.commit().await?;

@@ -11,33 +11,62 @@ use super::stall::StallPoint;
 impl Flow {
     /// Goes on with a record whose lease was just taken.
     pub(super) async fn recover(&self, held: &Held) -> Result<Answer, sqlx::Error> {
-        self.options.stalls.pass(&held.order, StallPoint::BeforeLookUp).await;
+        self.options
+            .stalls
+            .pass(&held.order, StallPoint::BeforeLookUp)
+            .await;
         match (held.reached, &held.provider_ref) {
             (Reached::Charged, Some(provider_ref)) => {
-                let called = self.look_up(held, self.gateway.verify(provider_ref)).await?;
+                let called = self
+                    .look_up(held, self.gateway.verify(provider_ref))
+                    .await?;
                 self.conclude(held, called).await
             }
-            (Reached::Charged, None) => self.unknown(held, "charged, but no provider ref was kept").await,
+            (Reached::Charged, None) => {
+                self.unknown(held, "charged, but no provider ref was kept")
+                    .await
+            }
             (Reached::Created | Reached::ProviderCalled, _) => self.look_then_charge(held).await,
         }
     }
 
     async fn look_then_charge(&self, held: &Held) -> Result<Answer, sqlx::Error> {
-        let mut called = self.look_up(held, self.gateway.look_up("idempotency_key", &held.provider_key)).await?;
+        let mut called = self
+            .look_up(
+                held,
+                self.gateway.look_up("idempotency_key", &held.provider_key),
+            )
+            .await?;
         if let Called::Absent = called {
-            called = self.look_up(held, self.gateway.look_up("reference", &held.payment)).await?;
+            called = self
+                .look_up(held, self.gateway.look_up("reference", &held.payment))
+                .await?;
         }
-        let Called::Absent = called else { return self.conclude(held, called).await };
+        let Called::Absent = called else {
+            return self.conclude(held, called).await;
+        };
         // No proof yet that nothing was charged; but the provider knows the key, and repeats itself if there was.
         if self.records.order_is_paid(held).await? {
-            return self.unknown(held, "another payment paid the order: nothing may be charged").await;
+            return self
+                .unknown(
+                    held,
+                    "another payment paid the order: nothing may be charged",
+                )
+                .await;
         }
         self.charge(held).await
     }
 
     /// Notes a question to the provider before it is asked, and its answer.
-    async fn look_up(&self, held: &Held, asking: impl Future<Output = Called>) -> Result<Called, sqlx::Error> {
-        let call = self.records.begin_call(&self.records.pool, held, "lookup").await?;
+    async fn look_up(
+        &self,
+        held: &Held,
+        asking: impl Future<Output = Called>,
+    ) -> Result<Called, sqlx::Error> {
+        let call = self
+            .records
+            .begin_call(&self.records.pool, held, "lookup")
+            .await?;
         let called = asking.await;
         self.records.call_ended(call, &called).await?;
         Ok(called)

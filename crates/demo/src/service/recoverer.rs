@@ -49,7 +49,9 @@ impl Deed {
     fn from_step(step: &Step) -> Option<Self> {
         match step {
             Step::Adopt { charge } => Some(Self::Adopt(charge.clone())),
-            Step::FinishAsFailed { charge, reason } => Some(Self::Fail(charge.clone(), reason.clone())),
+            Step::FinishAsFailed { charge, reason } => {
+                Some(Self::Fail(charge.clone(), reason.clone()))
+            }
             Step::HandBack => Some(Self::Charge),
             // The last two end a payment without a charge, on proof that two people judge.
             Step::Refuse(_)
@@ -78,15 +80,27 @@ const REMEMBERED: usize = 50;
 impl Worker {
     /// Logs in, and says so where somebody switched it off.
     pub(super) async fn start(setup: &Setup) -> Result<Self, LabError> {
-        let database = setup.options.recoverer_as.as_ref().unwrap_or(&setup.database).clone();
-        let flow = Setup { database, ..setup.clone() }.worker(NAME, PgPoolOptions::new().max_connections(4)).await?;
+        let database = setup
+            .options
+            .recoverer_as
+            .as_ref()
+            .unwrap_or(&setup.database)
+            .clone();
+        let flow = Setup {
+            database,
+            ..setup.clone()
+        }
+        .worker(NAME, PgPoolOptions::new().max_connections(4))
+        .await?;
         let off = match setup.options.recoverer {
             Recoverer::On => None,
             Recoverer::Off { why } => Some(format!("switched off: {why}")),
             Recoverer::Down { why } => Some(format!("not running: {why}")),
         };
         if let Some(off) = off {
-            flow.records.event(NAME, &off, "platform-team", None).await?;
+            flow.records
+                .event(NAME, &off, "platform-team", None)
+                .await?;
         }
         Ok(Self { flow })
     }
@@ -98,7 +112,9 @@ impl Worker {
         // The same names every time: whoever comes back goes on with its own turns.
         let sweeping = |nth: usize| Task::spawn(self.clone().sweep(format!("{NAME}-{nth}")));
         match options.recoverer {
-            Recoverer::On => std::iter::once(serving()).chain((1..=options.sweepers).map(sweeping)).collect(),
+            Recoverer::On => std::iter::once(serving())
+                .chain((1..=options.sweepers).map(sweeping))
+                .collect(),
             Recoverer::Off { .. } => vec![serving()],
             Recoverer::Down { .. } => Vec::new(),
         }
@@ -111,11 +127,15 @@ impl Worker {
         let call = records.begin_call(&records.pool, seen, "lookup").await?;
         let outcome = self.flow.gateway.sight(seen).await;
         let (word, provider_ref) = match &outcome {
-            LookupOutcome::Found { observed, .. } => ("ok", observed.first().map(|hit| hit.provider_ref.as_str())),
+            LookupOutcome::Found { observed, .. } => {
+                ("ok", observed.first().map(|hit| hit.provider_ref.as_str()))
+            }
             LookupOutcome::NotFound { .. } => ("ok", None),
             LookupOutcome::Unreachable { .. } => ("error", None),
         };
-        records.close_call(call, word, (word == "ok").then_some(200), provider_ref).await?;
+        records
+            .close_call(call, word, (word == "ok").then_some(200), provider_ref)
+            .await?;
         Ok(Evidence {
             id: None,
             operator: Operator::new(NAME),
@@ -128,7 +148,12 @@ impl Worker {
     }
 
     /// Looks a record up that nobody holds, and asks the product's table what may be done with it.
-    async fn judge(&self, before: &RecordDetail, seen: &Held, memory: &mut Memory) -> Result<Decision, sqlx::Error> {
+    async fn judge(
+        &self,
+        before: &RecordDetail,
+        seen: &Held,
+        memory: &mut Memory,
+    ) -> Result<Decision, sqlx::Error> {
         if memory.looked_up.len() >= REMEMBERED {
             memory.looked_up.remove(0);
         }
@@ -149,18 +174,35 @@ impl Worker {
     }
 
     /// The product's decision, at the database's clock.
-    async fn decide(&self, before: &RecordDetail, evidence: &[Evidence]) -> Result<Decision, sqlx::Error> {
+    async fn decide(
+        &self,
+        before: &RecordDetail,
+        evidence: &[Evidence],
+    ) -> Result<Decision, sqlx::Error> {
         let (options, now) = (&self.flow.options, self.flow.records.now().await?);
-        Ok(next_step(before, evidence, &[], &Holder::new(NAME), &options.policy, &options.terms, now))
+        Ok(next_step(
+            before,
+            evidence,
+            &[],
+            &Holder::new(NAME),
+            &options.policy,
+            &options.terms,
+            now,
+        ))
     }
 
     /// Does it, with the lease in hand. Every write is fenced, and a charge leaves in time or not at all.
-    async fn carry_out(&self, held: &Held, deed: &Deed) -> Result<Result<Answer, NotSent>, sqlx::Error> {
+    async fn carry_out(
+        &self,
+        held: &Held,
+        deed: &Deed,
+    ) -> Result<Result<Answer, NotSent>, sqlx::Error> {
         let called = match deed {
             Deed::Charge => return self.flow.charge_in_time(held).await,
-            Deed::Fail(charge, reason) => {
-                Called::Declined { code: reason.clone(), charge: Some(charge.provider_ref.as_str().to_owned()) }
-            }
+            Deed::Fail(charge, reason) => Called::Declined {
+                code: reason.clone(),
+                charge: Some(charge.provider_ref.as_str().to_owned()),
+            },
             Deed::Adopt(charge) => {
                 let provider_ref = charge.provider_ref.as_str();
                 if let Some(other) = self.flow.records.owner_of(held, provider_ref).await? {
@@ -181,11 +223,18 @@ impl Worker {
     /// How a record ended, whoever ended it; `None` while it has not.
     async fn ending(&self, id: &RecordId) -> Result<Option<String>, sqlx::Error> {
         let detail = self.flow.records.facts(id).await?;
-        let Some(detail) = detail.filter(|detail| detail.record.status == RecordStatus::Done) else {
+        let Some(detail) = detail.filter(|detail| detail.record.status == RecordStatus::Done)
+        else {
             return Ok(None);
         };
-        let status = detail.record.payment_status.map_or_else(|| "NOT KNOWN".to_owned(), |status| status.to_string());
-        let charge = detail.record.provider_ref.map_or_else(String::new, |found| format!(", charge {found}"));
+        let status = detail
+            .record
+            .payment_status
+            .map_or_else(|| "NOT KNOWN".to_owned(), |status| status.to_string());
+        let charge = detail
+            .record
+            .provider_ref
+            .map_or_else(String::new, |found| format!(", charge {found}"));
         Ok(Some(format!("payment {status}{charge}")))
     }
 
@@ -204,8 +253,12 @@ fn left(decision: &Decision) -> String {
         Step::FinishAsReversed { .. } => {
             "The charge was given back and another payment paid the order: two people finish it."
         }
-        Step::FinishAsNotCharged => "Nothing was charged and the provider forgot the key: two people finish it.",
-        Step::Adopt { .. } | Step::FinishAsFailed { .. } | Step::HandBack => "The record changed meanwhile.",
+        Step::FinishAsNotCharged => {
+            "Nothing was charged and the provider forgot the key: two people finish it."
+        }
+        Step::Adopt { .. } | Step::FinishAsFailed { .. } | Step::HandBack => {
+            "The record changed meanwhile."
+        }
     };
     format!("row {}: {why}", decision.row)
 }

@@ -12,12 +12,19 @@ use payments::text;
 
 /// A header that says something.
 pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
-    headers.get(name).and_then(|value| value.to_str().ok()).filter(|value| !value.is_empty())
+    headers
+        .get(name)
+        .and_then(|value| value.to_str().ok())
+        .filter(|value| !value.is_empty())
 }
 
 /// The first `bytes` bytes of a SHA-256, in hex: a short name or a fingerprint. Parts are told apart.
 pub(super) fn digest(parts: &[&str], bytes: usize) -> String {
-    text::hex(Sha256::digest(parts.join("\n")).get(..bytes).unwrap_or_default())
+    text::hex(
+        Sha256::digest(parts.join("\n"))
+            .get(..bytes)
+            .unwrap_or_default(),
+    )
 }
 
 /// What `api_requests` keeps of a request. Only payments have more than the first four.

@@ -11,7 +11,10 @@ const INDEXES: &str = include_str!("../../../../queries/reference/indexes.sql");
 /// What the service has beside: tables no question of the console reads, each beside the code that owns it.
 const SYSTEMS: &[&str] = &[webhook::TABLES, checkout::TABLES, records::SWEEP_TURNS];
 
-pub(super) async fn create(connection: &mut PgConnection, conduct: ServiceBehaviour) -> Result<(), LabError> {
+pub(super) async fn create(
+    connection: &mut PgConnection,
+    conduct: ServiceBehaviour,
+) -> Result<(), LabError> {
     sql::run(connection, TABLES).await?;
     for definition in indexes(conduct) {
         sql::run(connection, &definition).await?;
@@ -28,7 +31,11 @@ pub(super) async fn create(connection: &mut PgConnection, conduct: ServiceBehavi
 fn indexes(conduct: ServiceBehaviour) -> Vec<String> {
     let definitions = INDEXES.lines().filter(|line| line.starts_with("CREATE "));
     let built = definitions.map(|definition| definition.replace("INDEX CONCURRENTLY ", "INDEX "));
-    built.filter(|definition| conduct.serves_correctly() || !definition.starts_with("CREATE UNIQUE ")).collect()
+    built
+        .filter(|definition| {
+            conduct.serves_correctly() || !definition.starts_with("CREATE UNIQUE ")
+        })
+        .collect()
 }
 
 #[cfg(test)]
@@ -37,11 +44,29 @@ mod tests {
 
     #[test]
     fn every_index_is_built_and_a_flawed_service_lacks_the_unique_one() {
-        let unique = |definition: &&String| definition.contains("UNIQUE INDEX uq_payment_order_succeeded");
-        let (correct, naive) = (indexes(ServiceBehaviour::CORRECT), indexes(ServiceBehaviour::NAIVE));
-        assert!(correct.iter().any(|definition| definition.contains("ix_keys_processing")));
-        assert!(correct.iter().all(|definition| !definition.contains("CONCURRENTLY")));
-        assert_eq!((correct.iter().filter(unique).count(), naive.iter().filter(unique).count()), (1, 0));
+        let unique =
+            |definition: &&String| definition.contains("UNIQUE INDEX uq_payment_order_succeeded");
+        let (correct, naive) = (
+            indexes(ServiceBehaviour::CORRECT),
+            indexes(ServiceBehaviour::NAIVE),
+        );
+        assert!(
+            correct
+                .iter()
+                .any(|definition| definition.contains("ix_keys_processing"))
+        );
+        assert!(
+            correct
+                .iter()
+                .all(|definition| !definition.contains("CONCURRENTLY"))
+        );
+        assert_eq!(
+            (
+                correct.iter().filter(unique).count(),
+                naive.iter().filter(unique).count()
+            ),
+            (1, 0)
+        );
         assert_eq!(naive.len() + 1, correct.len());
     }
 }

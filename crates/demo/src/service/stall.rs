@@ -51,7 +51,11 @@ pub struct Stalls(Arc<Locked<HashMap<String, Stall>>>);
 impl Stalls {
     /// The next request for `order` hangs at `point` until its pod is killed.
     pub fn hang(&self, order: &str, point: StallPoint) {
-        let stall = Stall { point, reached: Reached::NotYet, woken: Arc::default() };
+        let stall = Stall {
+            point,
+            reached: Reached::NotYet,
+            woken: Arc::default(),
+        };
         self.0.with(|all| all.insert(order.to_owned(), stall));
     }
 
@@ -70,7 +74,10 @@ impl Stalls {
     /// Waits until a request for `order` hangs; false if none did within `limit`.
     pub async fn wait(&self, order: &str, limit: Duration) -> bool {
         let look = async {
-            while !self.0.with(|all| all.get(order).is_some_and(|stall| stall.reached == Reached::Hanging)) {
+            while !self.0.with(|all| {
+                all.get(order)
+                    .is_some_and(|stall| stall.reached == Reached::Hanging)
+            }) {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };

@@ -55,33 +55,50 @@ struct Data {
 }
 
 pub(super) fn router() -> Router<Arc<Flow>> {
-    Router::new().route("/webhooks/labpay", post(receive)).layer(DefaultBodyLimit::max(LARGEST))
+    Router::new()
+        .route("/webhooks/labpay", post(receive))
+        .layer(DefaultBodyLimit::max(LARGEST))
 }
 
 async fn receive(State(flow): State<Arc<Flow>>, headers: HeaderMap, body: Bytes) -> Answer {
-    let header = headers.get(sign::HEADER).and_then(|value| value.to_str().ok());
+    let header = headers
+        .get(sign::HEADER)
+        .and_then(|value| value.to_str().ok());
     let verdict = sign::verify(sign::SECRET, header, &body, clock::now().timestamp());
     let work = async {
         match (verdict, serde_json::from_slice::<Event>(&body)) {
             (sign::Verdict::Good, Ok(event)) => flow.take_in(&event, &body).await,
-            (sign::Verdict::Good, Err(_)) => {
-                Ok(Answer::error(StatusCode::BAD_REQUEST, "not_an_event", "the body is not an event"))
-            }
+            (sign::Verdict::Good, Err(_)) => Ok(Answer::error(
+                StatusCode::BAD_REQUEST,
+                "not_an_event",
+                "the body is not an event",
+            )),
             (sign::Verdict::Missing | sign::Verdict::Stale | sign::Verdict::Forged, parsed) => {
                 flow.note_noise(parsed.ok().as_ref()).await?;
-                Ok(Answer::error(StatusCode::BAD_REQUEST, "bad_signature", "the signature is missing, old or not ours"))
+                Ok(Answer::error(
+                    StatusCode::BAD_REQUEST,
+                    "bad_signature",
+                    "the signature is missing, old or not ours",
+                ))
             }
         }
     };
     // 500 makes the provider come again.
-    work.await.unwrap_or_else(|error: sqlx::Error| Answer::internal(&error))
+    work.await
+        .unwrap_or_else(|error: sqlx::Error| Answer::internal(&error))
 }
 
 impl Flow {
     /// A delivery nobody vouches for: noted for whoever looks, never acted upon.
     async fn note_noise(&self, event: Option<&Event>) -> Result<(), sqlx::Error> {
-        let clip = |text: &str| text.chars().take(LONGEST_ID).filter(|letter| *letter != '\0').collect::<String>();
-        let field = |of: fn(&Event) -> &str| event.map_or("unreadable".to_owned(), |event| clip(of(event)));
+        let clip = |text: &str| {
+            text.chars()
+                .take(LONGEST_ID)
+                .filter(|letter| *letter != '\0')
+                .collect::<String>()
+        };
+        let field =
+            |of: fn(&Event) -> &str| event.map_or("unreadable".to_owned(), |event| clip(of(event)));
         sqlx::query(
             "INSERT INTO webhook_events (event_id, provider, type, provider_ref, signature_ok, received_at)
              VALUES ($1, $2, $3, $4, false, clock_timestamp())",
@@ -96,7 +113,8 @@ impl Flow {
     }
 
     async fn take_in(&self, event: &Event, body: &[u8]) -> Result<Answer, sqlx::Error> {
-        let body: Value = serde_json::from_slice(body).map_err(|error| sqlx::Error::Decode(error.into()))?;
+        let body: Value =
+            serde_json::from_slice(body).map_err(|error| sqlx::Error::Decode(error.into()))?;
         let mut tx = self.records.pool.begin().await?;
         sqlx::query(
             "INSERT INTO webhook_events (event_id, provider, type, provider_ref, signature_ok, received_at)
@@ -131,7 +149,11 @@ impl Flow {
         }
         let mut connection = self.records.pool.acquire().await?;
         mark(&mut connection, &event.id).await?;
-        Ok(told(if applied == Applied::Changed { "applied" } else { "nothing to change" }))
+        Ok(told(if applied == Applied::Changed {
+            "applied"
+        } else {
+            "nothing to change"
+        }))
     }
 }
 
@@ -154,5 +176,8 @@ pub(super) async fn mark(connection: &mut PgConnection, event: &str) -> Result<(
 }
 
 fn told(outcome: &str) -> Answer {
-    Answer::new(StatusCode::OK, json!({"received": true, "outcome": outcome}))
+    Answer::new(
+        StatusCode::OK,
+        json!({"received": true, "outcome": outcome}),
+    )
 }

@@ -20,7 +20,12 @@ pub(super) static ROW: Row = Row {
     // The correct service has nothing that removes a record: its turn comes and nothing happens.
     correct: Some(Side {
         conduct: ServiceBehaviour::CORRECT,
-        expected: &["record processing", "retry 201", "the same charge", "1 charge"],
+        expected: &[
+            "record processing",
+            "retry 201",
+            "the same charge",
+            "1 charge",
+        ],
     }),
     script: |stand| script(stand).boxed(),
 };

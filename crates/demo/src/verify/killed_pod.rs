@@ -16,7 +16,11 @@ pub(super) static ROW: Row = Row {
     naive: None,
     correct: Some(Side {
         conduct: ServiceBehaviour::CORRECT,
-        expected: &["no answer, then 409, then 201", "the same charge", "1 charge"],
+        expected: &[
+            "no answer, then 409, then 201",
+            "the same charge",
+            "1 charge",
+        ],
     }),
     script: |stand| script(stand).boxed(),
 };
@@ -26,7 +30,11 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     let live = stand.pay(0).await;
     stand.an_hour_passes().await?;
     let after = stand.pay(0).await;
-    let mut seen = vec![in_turn(&[dead.to_string(), live.to_string(), after.to_string()])];
+    let mut seen = vec![in_turn(&[
+        dead.to_string(),
+        live.to_string(),
+        after.to_string(),
+    ])];
     seen.extend(stand.same_charge(&after));
     seen.push(charges(stand.desk().charges_for_order(stand.order())));
     Ok(Seen(seen))

@@ -32,7 +32,10 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     stand.let_go().await?;
     stand.settled(2).await;
     let many = stand.desk().charges_for_order(stand.order());
-    Ok(Seen(vec![in_turn(&[first.to_string(), retry.to_string()]), charges(many)]))
+    Ok(Seen(vec![
+        in_turn(&[first.to_string(), retry.to_string()]),
+        charges(many),
+    ]))
 }
 
 /// Leaves when its time is over and its call is at the provider: earlier it might not have been sent at all.

@@ -14,8 +14,14 @@ pub(super) static ROW: Row = Row {
     name: "same key, other payload",
     what: "The client asks for 100, then with the same key for 250.",
     provider_timeout: Duration::from_mins(1),
-    naive: Some(Side { conduct: ServiceBehaviour::NAIVE, expected: &["200, then 200 with amount 100", "1 charge"] }),
-    correct: Some(Side { conduct: ServiceBehaviour::CORRECT, expected: &["201, then 422", "1 charge"] }),
+    naive: Some(Side {
+        conduct: ServiceBehaviour::NAIVE,
+        expected: &["200, then 200 with amount 100", "1 charge"],
+    }),
+    correct: Some(Side {
+        conduct: ServiceBehaviour::CORRECT,
+        expected: &["201, then 422", "1 charge"],
+    }),
     script: |stand| script(stand).boxed(),
 };
 
@@ -23,5 +29,8 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     let first = stand.ask(0, Keyed::Yes, 100).await;
     let second = stand.ask(1, Keyed::Yes, 250).await;
     let many = stand.desk().charges_for_order(stand.order());
-    Ok(Seen(vec![in_turn(&[first.to_string(), second.with_amount()]), charges(many)]))
+    Ok(Seen(vec![
+        in_turn(&[first.to_string(), second.with_amount()]),
+        charges(many),
+    ]))
 }

@@ -15,11 +15,20 @@ pub(super) static ROW: Row = Row {
     provider_timeout: Duration::from_secs(1),
     naive: Some(Side {
         conduct: ServiceBehaviour::NAIVE,
-        expected: &["500, then 200 with an empty body", "record processing", "1 charge"],
+        expected: &[
+            "500, then 200 with an empty body",
+            "record processing",
+            "1 charge",
+        ],
     }),
     correct: Some(Side {
         conduct: ServiceBehaviour::CORRECT,
-        expected: &["503, then 201", "the same charge", "record done", "1 charge"],
+        expected: &[
+            "503, then 201",
+            "the same charge",
+            "record done",
+            "1 charge",
+        ],
     }),
     script: |stand| script(stand).boxed(),
 };

@@ -56,14 +56,20 @@ impl TestRun {
             pods: 2,
             lease: LEASE,
             provider_timeout: row.provider_timeout,
-            recoverer: Recoverer::Down { why: "a table of what requests do" },
+            recoverer: Recoverer::Down {
+                why: "a table of what requests do",
+            },
             connections: CONNECTIONS,
             conduct,
             meetings: meetings.clone(),
             ..ServiceOptions::default()
         };
         let service = Service::start(database, &provider.url(), &options).await?;
-        let word: String = row.name.chars().filter(char::is_ascii_alphanumeric).collect();
+        let word: String = row
+            .name
+            .chars()
+            .filter(char::is_ascii_alphanumeric)
+            .collect();
         Ok(Self {
             service,
             provider,
@@ -102,16 +108,26 @@ impl TestRun {
             return std::future::ready(Told::Nothing).boxed();
         };
         let body = json!({"order_id": self.order, "amount": amount, "currency": "EUR", "customer_id": "cus_1"});
-        let request = self.client.post(format!("{url}/payments")).header("x-scope", SCOPE).timeout(LIMIT).json(&body);
+        let request = self
+            .client
+            .post(format!("{url}/payments"))
+            .header("x-scope", SCOPE)
+            .timeout(LIMIT)
+            .json(&body);
         let request = match keyed {
             Keyed::Yes => request.header("idempotency-key", &self.key),
             Keyed::No => request,
         };
         async move {
-            let Ok(answer) = request.send().await else { return Told::Nothing };
+            let Ok(answer) = request.send().await else {
+                return Told::Nothing;
+            };
             let code = answer.status().as_u16();
             match answer.bytes().await {
-                Ok(bytes) => Told::Answer { code, body: serde_json::from_slice(&bytes).unwrap_or(Value::Null) },
+                Ok(bytes) => Told::Answer {
+                    code,
+                    body: serde_json::from_slice(&bytes).unwrap_or(Value::Null),
+                },
                 Err(_) => Told::Nothing,
             }
         }
@@ -123,7 +139,9 @@ impl TestRun {
         if self.desk().wait_for_held(&self.order, many, LIMIT).await {
             return Ok(());
         }
-        Err(LabError::Story(format!("{many} calls did not reach the provider")))
+        Err(LabError::Story(format!(
+            "{many} calls did not reach the provider"
+        )))
     }
 
     /// Goes on when `alone` is done. With a fault that never happens: then a second call is at the provider.
@@ -161,7 +179,9 @@ impl TestRun {
         stalls.hang(&self.order, point);
         let asking = tokio::spawn(self.pay(1));
         if !stalls.wait(&self.order, LIMIT).await {
-            return Err(LabError::Story("the pod did not get as far as it has to die".to_owned()));
+            return Err(LabError::Story(
+                "the pod did not get as far as it has to die".to_owned(),
+            ));
         }
         self.service.kill_pod(1);
         stalls.release(&self.order);
@@ -173,7 +193,11 @@ impl TestRun {
         let charges = self.desk().charges(&self.order);
         let charge = told.charge()?;
         let known = charges.iter().any(|known| known.id == charge);
-        Some(if known { "the same charge".to_owned() } else { format!("a charge nobody made: {charge}") })
+        Some(if known {
+            "the same charge".to_owned()
+        } else {
+            format!("a charge nobody made: {charge}")
+        })
     }
 
     /// An hour without any work on the row's record: its lease is over, if it has one, and it is stuck.
@@ -201,6 +225,9 @@ impl TestRun {
                 .fetch_optional(&mut connection)
                 .await?;
         connection.close().await?;
-        Ok(status.map_or_else(|| "record gone".to_owned(), |status| format!("record {status}")))
+        Ok(status.map_or_else(
+            || "record gone".to_owned(),
+            |status| format!("record {status}"),
+        ))
     }
 }

@@ -22,7 +22,9 @@ pub enum Told {
 impl Told {
     /// The provider's id of the charge the answer speaks of.
     pub fn charge(&self) -> Option<&str> {
-        self.field("charge_id").or_else(|| self.field("id")).and_then(Value::as_str)
+        self.field("charge_id")
+            .or_else(|| self.field("id"))
+            .and_then(Value::as_str)
     }
 
     /// The answer, and the amount it speaks of.
@@ -44,7 +46,10 @@ impl Told {
 impl fmt::Display for Told {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Answer { code, body: Value::Null } => write!(formatter, "{code} with an empty body"),
+            Self::Answer {
+                code,
+                body: Value::Null,
+            } => write!(formatter, "{code} with an empty body"),
             Self::Answer { code, .. } => write!(formatter, "{code}"),
             Self::GaveUp => write!(formatter, "time-out"),
             Self::Nothing => write!(formatter, "no answer"),
@@ -59,10 +64,19 @@ pub(super) fn in_turn(told: &[String]) -> String {
 
 /// Which answers there were. How often each depends on who came first.
 pub(super) fn among(told: &[Told]) -> String {
-    told.iter().map(Told::to_string).collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>().join(", ")
+    told.iter()
+        .map(Told::to_string)
+        .collect::<BTreeSet<_>>()
+        .into_iter()
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 /// How many charges the provider counts.
 pub(super) fn charges(many: usize) -> String {
-    if many == 1 { "1 charge".to_owned() } else { format!("{many} charges") }
+    if many == 1 {
+        "1 charge".to_owned()
+    } else {
+        format!("{many} charges")
+    }
 }

@@ -13,8 +13,14 @@ pub(super) static ROW: Row = Row {
     name: "20 concurrent, same key",
     what: "Ten come at once and ten more while the winner's charge is held at the provider.",
     provider_timeout: Duration::from_mins(3),
-    naive: Some(Side { conduct: ServiceBehaviour::NAIVE, expected: &["200, 200 with an empty body, 409", "1 charge"] }),
-    correct: Some(Side { conduct: ServiceBehaviour::CORRECT, expected: &["201, 409", "1 charge"] }),
+    naive: Some(Side {
+        conduct: ServiceBehaviour::NAIVE,
+        expected: &["200, 200 with an empty body, 409", "1 charge"],
+    }),
+    correct: Some(Side {
+        conduct: ServiceBehaviour::CORRECT,
+        expected: &["201, 409", "1 charge"],
+    }),
     script: |stand| script(stand).boxed(),
 };
 
@@ -24,7 +30,9 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     stand.desk().hold(stand.order());
     // A service that checks before it claims has ten that checked before anybody claims. The correct one has no such place.
     stand.meetings().call(stand.order(), HALF);
-    let mut waiting: FuturesUnordered<_> = (0..HALF).map(|nth| tokio::spawn(stand.pay(nth % 2))).collect();
+    let mut waiting: FuturesUnordered<_> = (0..HALF)
+        .map(|nth| tokio::spawn(stand.pay(nth % 2)))
+        .collect();
     stand.held(1).await?;
     waiting.extend((0..HALF).map(|nth| tokio::spawn(stand.pay(nth % 2))));
     let mut told = Vec::new();

@@ -14,7 +14,10 @@ pub(super) static ROW: Row = Row {
     what: "Whoever comes first is held at the provider until the other has its answer.",
     provider_timeout: Duration::from_mins(3),
     naive: None,
-    correct: Some(Side { conduct: ServiceBehaviour::CORRECT, expected: &["201, 409", "1 charge"] }),
+    correct: Some(Side {
+        conduct: ServiceBehaviour::CORRECT,
+        expected: &["201, 409", "1 charge"],
+    }),
     script: |stand| script(stand).boxed(),
 };
 
@@ -33,5 +36,8 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     while let Some(Ok(answer)) = waiting.next().await {
         told.push(answer);
     }
-    Ok(Seen(vec![among(&told), charges(stand.desk().charges_for_order(stand.order()))]))
+    Ok(Seen(vec![
+        among(&told),
+        charges(stand.desk().charges_for_order(stand.order())),
+    ]))
 }

@@ -41,13 +41,19 @@ pub struct JoinInfo {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum JoinError {
     /// There is no file.
-    #[error("there is no demo in {0}: it ends when its first console is left. Start one with: unstuck demo")]
+    #[error(
+        "there is no demo in {0}: it ends when its first console is left. Start one with: unstuck demo"
+    )]
     Gone(String),
     /// Others may read or write the file, or it is not ours.
-    #[error("{0} is not yours alone: what it says is not trusted. Start a demo of your own with: unstuck demo")]
+    #[error(
+        "{0} is not yours alone: what it says is not trusted. Start a demo of your own with: unstuck demo"
+    )]
     NotYours(String),
     /// The file is not a seat, or one of another version.
-    #[error("{0} was not written by this version of unstuck: start both seats with the same binary")]
+    #[error(
+        "{0} was not written by this version of unstuck: start both seats with the same binary"
+    )]
     NotThisVersion(String),
 }
 
@@ -68,8 +74,9 @@ impl SecondOperator {
             None => Some(tempfile::Builder::new().prefix("unstuck-seat-").tempdir()?),
         };
         let directory = server.or(own.as_ref().map(TempDir::path));
-        let file =
-            directory.map(|directory| directory.join(FILE)).ok_or_else(|| std::io::Error::other("no directory"))?;
+        let file = directory
+            .map(|directory| directory.join(FILE))
+            .ok_or_else(|| std::io::Error::other("no directory"))?;
         let written = Written {
             unstuck: env!("CARGO_PKG_VERSION").to_owned(),
             database: seat.database.expose_secret().to_owned(),
@@ -79,7 +86,12 @@ impl SecondOperator {
         };
         let text = serde_json::to_vec(&written).map_err(std::io::Error::other)?;
         // New, so that it cannot be a file or a link that somebody put there.
-        OpenOptions::new().write(true).create_new(true).mode(0o600).open(&file)?.write_all(&text)?;
+        OpenOptions::new()
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(&file)?
+            .write_all(&text)?;
         Ok(Self { file, _own: own })
     }
 
@@ -107,16 +119,32 @@ impl JoinInfo {
         let Ok(about) = fs::symlink_metadata(&file) else {
             return Err(JoinError::Gone(directory.display().to_string()));
         };
-        if !about.is_file() || about.uid() != nix::unistd::geteuid().as_raw() || about.mode() & 0o077 != 0 {
+        if !about.is_file()
+            || about.uid() != nix::unistd::geteuid().as_raw()
+            || about.mode() & 0o077 != 0
+        {
             return Err(JoinError::NotYours(name()));
         }
-        let text = fs::read_to_string(&file).map_err(|_| JoinError::Gone(directory.display().to_string()))?;
-        let written: Written = serde_json::from_str(&text).map_err(|_| JoinError::NotThisVersion(name()))?;
+        let text = fs::read_to_string(&file)
+            .map_err(|_| JoinError::Gone(directory.display().to_string()))?;
+        let written: Written =
+            serde_json::from_str(&text).map_err(|_| JoinError::NotThisVersion(name()))?;
         if written.unstuck != env!("CARGO_PKG_VERSION") {
             return Err(JoinError::NotThisVersion(name()));
         }
-        let Written { database, provider, keys, first, .. } = written;
-        Ok(Self { database: SecretString::from(database), provider, keys, first })
+        let Written {
+            database,
+            provider,
+            keys,
+            first,
+            ..
+        } = written;
+        Ok(Self {
+            database: SecretString::from(database),
+            provider,
+            keys,
+            first,
+        })
     }
 }
 
@@ -128,7 +156,12 @@ mod tests {
 
     fn seat() -> JoinInfo {
         let database = SecretString::from("postgres://lee:hunter2@127.0.0.1:1/d".to_owned());
-        JoinInfo { database, provider: "http://127.0.0.1:2".to_owned(), keys: Keys::Honoured, first: "dana".to_owned() }
+        JoinInfo {
+            database,
+            provider: "http://127.0.0.1:2".to_owned(),
+            keys: Keys::Honoured,
+            first: "dana".to_owned(),
+        }
     }
 
     #[test]
@@ -137,7 +170,10 @@ mod tests {
         for place in [Some(server.path()), None] {
             let open = SecondOperator::open(place, &seat()).unwrap();
             let directory = open.directory().to_owned();
-            let mode = fs::metadata(directory.join(FILE)).unwrap().permissions().mode();
+            let mode = fs::metadata(directory.join(FILE))
+                .unwrap()
+                .permissions()
+                .mode();
             assert_eq!(mode & 0o777, 0o600);
             let found = JoinInfo::find(&directory).unwrap();
             assert_eq!(
@@ -146,7 +182,10 @@ mod tests {
             );
             assert!(!format!("{found:?}{open:?}").contains("hunter2"));
             drop(open);
-            assert!(matches!(JoinInfo::find(&directory), Err(JoinError::Gone(_))));
+            assert!(matches!(
+                JoinInfo::find(&directory),
+                Err(JoinError::Gone(_))
+            ));
         }
     }
 
@@ -154,19 +193,38 @@ mod tests {
     fn a_file_that_others_may_touch_or_another_version_wrote_is_not_trusted() {
         let server = tempfile::tempdir().unwrap();
         let open = SecondOperator::open(Some(server.path()), &seat()).unwrap();
-        assert!(SecondOperator::open(Some(server.path()), &seat()).is_err(), "never over a file that is there");
+        assert!(
+            SecondOperator::open(Some(server.path()), &seat()).is_err(),
+            "never over a file that is there"
+        );
         let file = server.path().join(FILE);
         fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
-        assert!(matches!(JoinInfo::find(server.path()), Err(JoinError::NotYours(_))));
+        assert!(matches!(
+            JoinInfo::find(server.path()),
+            Err(JoinError::NotYours(_))
+        ));
         fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).unwrap();
-        for text in ["", "{}", r#"{"unstuck":"0.0.0","database":"x","provider":"x","first":"x"}"#] {
+        for text in [
+            "",
+            "{}",
+            r#"{"unstuck":"0.0.0","database":"x","provider":"x","first":"x"}"#,
+        ] {
             fs::write(&file, text).unwrap();
-            assert!(matches!(JoinInfo::find(server.path()), Err(JoinError::NotThisVersion(_))), "{text}");
+            assert!(
+                matches!(
+                    JoinInfo::find(server.path()),
+                    Err(JoinError::NotThisVersion(_))
+                ),
+                "{text}"
+            );
         }
         let real = server.path().join("real");
         fs::rename(&file, &real).unwrap();
         std::os::unix::fs::symlink(&real, &file).unwrap();
-        assert!(matches!(JoinInfo::find(server.path()), Err(JoinError::NotYours(_))), "a link");
+        assert!(
+            matches!(JoinInfo::find(server.path()), Err(JoinError::NotYours(_))),
+            "a link"
+        );
         drop(open);
     }
 }

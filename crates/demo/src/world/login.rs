@@ -62,10 +62,20 @@ impl ConsoleLogin {
 }
 
 /// Over loopback on our own server; the way we came on somebody else's.
-fn url(database: &LabDatabase, cluster: &Cluster, login: &Login, options: &PgConnectOptions) -> String {
+fn url(
+    database: &LabDatabase,
+    cluster: &Cluster,
+    login: &Login,
+    options: &PgConnectOptions,
+) -> String {
     match cluster.loopback() {
         Some((port, _)) => {
-            format!("postgres://{}:{}@127.0.0.1:{port}/{}?sslmode=disable", login.name, login.password, database.name())
+            format!(
+                "postgres://{}:{}@127.0.0.1:{port}/{}?sslmode=disable",
+                login.name,
+                login.password,
+                database.name()
+            )
         }
         None => options.to_url_lossy().to_string(),
     }

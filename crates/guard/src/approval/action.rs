@@ -42,7 +42,10 @@ pub fn approve(
 ) -> Result<ApprovalAction, Refused> {
     let (phrase, evidence) = ready(request, facts, context)?;
     if !phrase.is(&words.phrase) {
-        return Err(Refused::new("The phrase is not the same.", "Nothing was sent. Type it as it is shown."));
+        return Err(Refused::new(
+            "The phrase is not the same.",
+            "Nothing was sent. Type it as it is shown.",
+        ));
     }
     let mut order = answer(request, "approve", &words.reason, context);
     order.evidence_id = Some(evidence);
@@ -51,12 +54,20 @@ pub fn approve(
 }
 
 /// What has to be typed to approve; or what stands in the way.
-pub fn approvable(request: &ApprovalRequest, facts: &RecordFacts, context: &Context) -> Result<Phrase, Refused> {
+pub fn approvable(
+    request: &ApprovalRequest,
+    facts: &RecordFacts,
+    context: &Context,
+) -> Result<Phrase, Refused> {
     ready(request, facts, context).map(|(phrase, _)| phrase)
 }
 
 /// Every check of a yes but the phrase.
-fn ready(request: &ApprovalRequest, facts: &RecordFacts, context: &Context) -> Result<(Phrase, EvidenceId), Refused> {
+fn ready(
+    request: &ApprovalRequest,
+    facts: &RecordFacts,
+    context: &Context,
+) -> Result<(Phrase, EvidenceId), Refused> {
     answerable(request, context, facts.at)?;
     here(&context.environment, facts)?;
     let Some(plan) = request.plan.as_ref().filter(|plan| plan.is_intact(request)) else {
@@ -66,18 +77,31 @@ fn ready(request: &ApprovalRequest, facts: &RecordFacts, context: &Context) -> R
         ));
     };
     let record = &facts.detail.record;
-    if record.id != request.id || record.version != request.version || record.attempt != request.attempt {
-        return Err(Refused::new("The record changed since the plan was made.", "Whoever asked must make a new plan."));
+    if record.id != request.id
+        || record.version != request.version
+        || record.attempt != request.attempt
+    {
+        return Err(Refused::new(
+            "The record changed since the plan was made.",
+            "Whoever asked must make a new plan.",
+        ));
     }
     let asker = Holder::of_operator(&request.operator);
     let (own, evidence) = change_for(facts, context, &asker)?;
     if own.word() != plan.change.word() || own.parts() != plan.change.parts() {
         return Err(Refused::new(
-            format!("Your own look-up leads to another step ({}) than the plan ({}).", own.word(), plan.change.word()),
+            format!(
+                "Your own look-up leads to another step ({}) than the plan ({}).",
+                own.word(),
+                plan.change.word()
+            ),
             "Refuse it, or look again (a l).",
         ));
     }
-    Ok((Phrase::of_approval(&context.environment, record, &request.plan_hash), evidence))
+    Ok((
+        Phrase::of_approval(&context.environment, record, &request.plan_hash),
+        evidence,
+    ))
 }
 
 /// A no. It needs no look-up and no reason.
@@ -94,9 +118,16 @@ pub fn refuse(
 }
 
 /// The asker takes a question back that nobody answered.
-pub fn withdraw(request: &ApprovalRequest, reason: &str, context: &Context) -> Result<ApprovalAction, Refused> {
+pub fn withdraw(
+    request: &ApprovalRequest,
+    reason: &str,
+    context: &Context,
+) -> Result<ApprovalAction, Refused> {
     if request.state != ApprovalState::Waiting {
-        return Err(Refused::new(format!("The request is {} already.", request.state.word()), AGAIN));
+        return Err(Refused::new(
+            format!("The request is {} already.", request.state.word()),
+            AGAIN,
+        ));
     }
     if request.operator != context.operator {
         return Err(Refused::new(
@@ -104,13 +135,22 @@ pub fn withdraw(request: &ApprovalRequest, reason: &str, context: &Context) -> R
             "An approver refuses it instead.",
         ));
     }
-    Ok(ApprovalAction::new(answer(request, "withdraw", reason, context)))
+    Ok(ApprovalAction::new(answer(
+        request, "withdraw", reason, context,
+    )))
 }
 
 /// Cancels a hand back that no recoverer has claimed. Any operator may call it: cancelling cannot cause a charge.
-pub fn withdraw_hand_back(resume: &ResumeRequest, reason: &str, context: &Context) -> Result<ApprovalAction, Refused> {
+pub fn withdraw_hand_back(
+    resume: &ResumeRequest,
+    reason: &str,
+    context: &Context,
+) -> Result<ApprovalAction, Refused> {
     if !resume.state.is_untaken() {
-        return Err(Refused::new(format!("The service retry is {} already.", resume.state.word()), AGAIN));
+        return Err(Refused::new(
+            format!("The service retry is {} already.", resume.state.word()),
+            AGAIN,
+        ));
     }
     Ok(ApprovalAction::new(Command {
         version: resume.version.clone(),
@@ -131,17 +171,38 @@ pub fn dispute(
     context: &Context,
 ) -> Result<ApprovalAction, Refused> {
     here(&context.environment, facts)?;
-    let Some(evidence) = facts.evidence.iter().find(|evidence| evidence.id == Some(look_up)) else {
-        return Err(Refused::new(format!("This record has no look-up {look_up}."), "unstuck show lists those it has."));
+    let Some(evidence) = facts
+        .evidence
+        .iter()
+        .find(|evidence| evidence.id == Some(look_up))
+    else {
+        return Err(Refused::new(
+            format!("This record has no look-up {look_up}."),
+            "unstuck show lists those it has.",
+        ));
     };
     if let Some(disputed) = &evidence.disputed {
-        return Err(Refused::new(format!("{look_up} is disputed already, by {disputed}."), "Nothing was sent."));
+        return Err(Refused::new(
+            format!("{look_up} is disputed already, by {disputed}."),
+            "Nothing was sent.",
+        ));
     }
-    if evidence.operator.as_str().trim().eq_ignore_ascii_case(context.operator.as_str().trim()) {
-        return Err(Refused::new("Nobody disputes their own look-up.", "Look the payment up again."));
+    if evidence
+        .operator
+        .as_str()
+        .trim()
+        .eq_ignore_ascii_case(context.operator.as_str().trim())
+    {
+        return Err(Refused::new(
+            "Nobody disputes their own look-up.",
+            "Look the payment up again.",
+        ));
     }
     if reason.trim().is_empty() || ticket.trim().is_empty() {
-        return Err(Refused::new("A dispute has a reason and a ticket.", "Somebody will have to decide on them."));
+        return Err(Refused::new(
+            "A dispute has a reason and a ticket.",
+            "Somebody will have to decide on them.",
+        ));
     }
     let record = &facts.detail.record;
     Ok(ApprovalAction::new(Command {
@@ -157,20 +218,32 @@ pub fn dispute(
 fn answerable(request: &ApprovalRequest, context: &Context, now: Instant) -> Result<(), Refused> {
     let same = |a: &str, b: &str| a.trim().eq_ignore_ascii_case(b.trim());
     if request.state != ApprovalState::Waiting {
-        return Err(Refused::new(format!("The request is {} already.", request.state.word()), AGAIN));
+        return Err(Refused::new(
+            format!("The request is {} already.", request.state.word()),
+            AGAIN,
+        ));
     }
     if now > request.expires_at {
         return Err(Refused::new(
-            format!("The request was open until {}.", time::clock(request.expires_at)),
+            format!(
+                "The request was open until {}.",
+                time::clock(request.expires_at)
+            ),
             "Whoever asked may ask again.",
         ));
     }
     if same(request.operator.as_str(), context.operator.as_str()) {
-        return Err(Refused::new("Nobody decides about their own plan.", "Ask a second person."));
+        return Err(Refused::new(
+            "Nobody decides about their own plan.",
+            "Ask a second person.",
+        ));
     }
     if request.session_user == context.role {
         return Err(Refused::new(
-            format!("The request was made with this very login ({}).", context.role),
+            format!(
+                "The request was made with this very login ({}).",
+                context.role
+            ),
             "A second person decides, with a login of their own.",
         ));
     }
@@ -188,7 +261,12 @@ fn here(environment: &Environment, facts: &RecordFacts) -> Result<(), Refused> {
     ))
 }
 
-fn answer(request: &ApprovalRequest, action: &'static str, reason: &str, context: &Context) -> Command {
+fn answer(
+    request: &ApprovalRequest,
+    action: &'static str,
+    reason: &str,
+    context: &Context,
+) -> Command {
     Command {
         version: request.version.clone(),
         attempt: request.attempt,

@@ -19,17 +19,34 @@ pub struct Line {
 
 /// What was asked with a hand back, each line with what the record, read after its end, says.
 pub fn hand_back_result(resume: &ResumeRequest, after: &RecordFacts) -> Vec<Line> {
-    let key = after.detail.provider_key.as_ref().map_or_else(|| "the same key".to_owned(), |key| format!("key {key}"));
+    let key = after
+        .detail
+        .provider_key
+        .as_ref()
+        .map_or_else(|| "the same key".to_owned(), |key| format!("key {key}"));
     let line = |asked: String, said: ReadBack| Line { asked, said };
     let from = resume.attempt;
     vec![
         line(
-            format!("recoverer takes the lease (attempt {} -> {})", from.0, from.0.saturating_add(1)),
+            format!(
+                "recoverer takes the lease (attempt {} -> {})",
+                from.0,
+                from.0.saturating_add(1)
+            ),
             PlanLine::LeaseTaken { from }.read_back(after),
         ),
-        line(format!("at most ONE charge, with {key}"), charges(resume, after)),
-        line("the payment ends as the provider says".to_owned(), payment(after)),
-        line("record done: retries stop getting 409".to_owned(), done(after)),
+        line(
+            format!("at most ONE charge, with {key}"),
+            charges(resume, after),
+        ),
+        line(
+            "the payment ends as the provider says".to_owned(),
+            payment(after),
+        ),
+        line(
+            "record done: retries stop getting 409".to_owned(),
+            done(after),
+        ),
     ]
 }
 
@@ -37,56 +54,91 @@ pub fn hand_back_result(resume: &ResumeRequest, after: &RecordFacts) -> Vec<Line
 fn charges(resume: &ResumeRequest, after: &RecordFacts) -> ReadBack {
     let record = &after.detail.record;
     let stored = record.provider_ref.as_ref();
-    let latest = after.evidence.iter().max_by_key(|evidence| (evidence.started_at, evidence.id));
+    let latest = after
+        .evidence
+        .iter()
+        .max_by_key(|evidence| (evidence.started_at, evidence.id));
     let Some(latest) = latest.filter(|evidence| evidence.started_at > resume.state_at) else {
-        let stored = stored.map_or_else(|| "no charge is stored".to_owned(), |one| format!("{one} is stored"));
-        return ReadBack::NotKnown(format!("{stored}; how many there are the provider tells (a l)"));
+        let stored = stored.map_or_else(
+            || "no charge is stored".to_owned(),
+            |one| format!("{one} is stored"),
+        );
+        return ReadBack::NotKnown(format!(
+            "{stored}; how many there are the provider tells (a l)"
+        ));
     };
     let at = time::clock(latest.started_at);
     match moved(latest, after).as_deref() {
-        None => ReadBack::NotKnown(format!("the provider's answer at {at} says nothing about it")),
-        Some([]) if record.payment_status == Some(PaymentStatus::Succeeded) => {
-            ReadBack::No(format!("our books have a success, the provider at {at} no charge"))
-        }
+        None => ReadBack::NotKnown(format!(
+            "the provider's answer at {at} says nothing about it"
+        )),
+        Some([]) if record.payment_status == Some(PaymentStatus::Succeeded) => ReadBack::No(
+            format!("our books have a success, the provider at {at} no charge"),
+        ),
         Some([]) => ReadBack::Yes(format!("none moved money, says the provider at {at}")),
-        Some([one]) if stored.is_some_and(|stored| one.is(stored)) => {
-            ReadBack::Yes(format!("one: {}, {}, says the provider at {at}", one.provider_ref, one.money()))
-        }
-        Some([one]) => {
-            ReadBack::No(format!("the provider at {at} has {}, which is not the stored one", one.provider_ref))
-        }
-        Some([first, second, ..]) => {
-            ReadBack::No(format!("more than one: {} and {}", first.provider_ref, second.provider_ref))
-        }
+        Some([one]) if stored.is_some_and(|stored| one.is(stored)) => ReadBack::Yes(format!(
+            "one: {}, {}, says the provider at {at}",
+            one.provider_ref,
+            one.money()
+        )),
+        Some([one]) => ReadBack::No(format!(
+            "the provider at {at} has {}, which is not the stored one",
+            one.provider_ref
+        )),
+        Some([first, second, ..]) => ReadBack::No(format!(
+            "more than one: {} and {}",
+            first.provider_ref, second.provider_ref
+        )),
     }
 }
 
 /// The charges of this record or its order that moved money, by one look-up; `None` when it does not tell.
 fn moved<'e>(evidence: &'e Evidence, after: &RecordFacts) -> Option<Vec<&'e Observed>> {
     match &evidence.outcome {
-        LookupOutcome::Found { observed, unanswered: None, .. } => {
-            let ours = |hit: &&Observed| !matches!(hit.owner(&after.detail), ChargeOwner::Another { .. });
+        LookupOutcome::Found {
+            observed,
+            unanswered: None,
+            ..
+        } => {
+            let ours =
+                |hit: &&Observed| !matches!(hit.owner(&after.detail), ChargeOwner::Another { .. });
             let all: Vec<&Observed> = observed.iter().filter(ours).collect();
             // A charge that is on its way is no answer yet.
-            let open = |hit: &&&Observed| matches!(hit.class, Class::Pending | Class::Open | Class::Unrecognised);
+            let open = |hit: &&&Observed| {
+                matches!(
+                    hit.class,
+                    Class::Pending | Class::Open | Class::Unrecognised
+                )
+            };
             if all.iter().any(|hit| open(&hit)) {
                 return None;
             }
-            Some(all.into_iter().filter(|hit| hit.class.moved_money()).collect())
+            Some(
+                all.into_iter()
+                    .filter(|hit| hit.class.moved_money())
+                    .collect(),
+            )
         }
         // With a question unanswered there may be more.
-        LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => None,
+        LookupOutcome::Found { .. }
+        | LookupOutcome::NotFound { .. }
+        | LookupOutcome::Unreachable { .. } => None,
     }
 }
 
 fn payment(after: &RecordFacts) -> ReadBack {
     let record = &after.detail.record;
-    let money = record.money.as_ref().map_or_else(String::new, |money| format!(", {money}"));
+    let money = record
+        .money
+        .as_ref()
+        .map_or_else(String::new, |money| format!(", {money}"));
     match (&record.payment_status, &record.provider_ref) {
         (Some(PaymentStatus::Succeeded), Some(stored)) => {
             ReadBack::Yes(format!("payment SUCCEEDED{money}, charge {stored}"))
         }
-        (Some(PaymentStatus::Succeeded), None) => ReadBack::No("payment SUCCEEDED, but no charge is stored".to_owned()),
+        (Some(PaymentStatus::Succeeded), None) => {
+            ReadBack::No("payment SUCCEEDED, but no charge is stored".to_owned())
+        }
         (Some(PaymentStatus::Failed), _) => ReadBack::Yes(format!("payment FAILED{money}")),
         (Some(PaymentStatus::Unknown), _) => ReadBack::NotKnown("payment is UNKNOWN".to_owned()),
         (Some(other), _) => ReadBack::No(format!("payment is {other}")),
@@ -97,7 +149,9 @@ fn payment(after: &RecordFacts) -> ReadBack {
 fn done(after: &RecordFacts) -> ReadBack {
     match (&after.detail.record.status, after.detail.response_code) {
         (RecordStatus::Done, Some(code)) => ReadBack::Yes(format!("done, stored answer {code}")),
-        (RecordStatus::Done, None) => ReadBack::NotKnown("done; the stored code is not readable".to_owned()),
+        (RecordStatus::Done, None) => {
+            ReadBack::NotKnown("done; the stored code is not readable".to_owned())
+        }
         (other @ (RecordStatus::Processing | RecordStatus::Unrecognised(_)), _) => {
             ReadBack::No(format!("record is {other}"))
         }

@@ -15,9 +15,16 @@ impl StoredPlan {
     /// words are those of its change.
     pub(super) fn is_intact(&self, request: &ApprovalRequest) -> bool {
         let parts: Vec<&str> = self.hashed.iter().map(String::as_str).collect();
-        let attempt = request.attempt.map_or_else(|| "?".to_owned(), |attempt| attempt.0.to_string());
-        let named =
-            [request.id.scope.as_str(), request.id.key.as_str(), request.version.as_str(), &attempt, &request.action];
+        let attempt = request
+            .attempt
+            .map_or_else(|| "?".to_owned(), |attempt| attempt.0.to_string());
+        let named = [
+            request.id.scope.as_str(),
+            request.id.key.as_str(),
+            request.version.as_str(),
+            &attempt,
+            &request.action,
+        ];
         let record = &self.record;
         hash_of(&parts) == request.plan_hash
             && self.hash == request.plan_hash
@@ -25,7 +32,8 @@ impl StoredPlan {
             && self.change.word() == request.action
             && self.action == request.action
             && self.hashed.ends_with(&self.change.parts())
-            && (&record.id, &record.version, record.attempt) == (&request.id, &request.version, request.attempt)
+            && (&record.id, &record.version, record.attempt)
+                == (&request.id, &request.version, request.attempt)
             && record.money == request.money
             && self.words_fit()
     }
@@ -33,17 +41,23 @@ impl StoredPlan {
     /// Whether the words a person reads are the words of the change.
     fn words_fit(&self) -> bool {
         let wording = &self.wording;
-        let said = [wording.will_not.as_str(), &wording.cannot_undo, &wording.if_it_fails];
+        let said = [
+            wording.will_not.as_str(),
+            &wording.cannot_undo,
+            &wording.if_it_fails,
+        ];
         said == said_of(&self.change) && self.promises_fit()
     }
 
     /// Whether the promises are those that a plan makes for this change. Only what the provider said is free text.
-    #[expect(clippy::wildcard_enum_match_arm, reason = "what is not listed cannot be approved")]
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "what is not listed cannot be approved"
+    )]
     fn promises_fit(&self) -> bool {
         let attempt = self.record.attempt;
         let ends = |status: PaymentStatus, charge: &ProviderRef| {
-            let names =
-                |line: &&PlanLine| matches!(line, PlanLine::NoCharge { provider_ref, .. } if provider_ref == charge);
+            let names = |line: &&PlanLine| matches!(line, PlanLine::NoCharge { provider_ref, .. } if provider_ref == charge);
             let found = self.promises.iter().find(names).cloned();
             found.is_some_and(|found| self.promises == finished(attempt, found, status, charge))
         };
@@ -53,7 +67,9 @@ impl StoredPlan {
                 ends(PaymentStatus::Failed, provider_ref)
             }
             Change::NotCharged { .. } => self.promises == finished_uncharged(attempt),
-            Change::HandBack { .. } => matches!(self.promises.as_slice(), [PlanLine::HandedBack { .. }]),
+            Change::HandBack { .. } => {
+                matches!(self.promises.as_slice(), [PlanLine::HandedBack { .. }])
+            }
             _ => false,
         }
     }

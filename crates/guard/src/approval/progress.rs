@@ -34,11 +34,14 @@ impl Plan {
         };
         let counts = self.approval(facts, context).cloned().map(Box::new);
         match counts {
-            Some(request) if request.state == ApprovalState::Approved => ApprovalProgress::Approved(request),
-            Some(request) => ApprovalProgress::Waits(request),
-            None => {
-                ApprovalProgress::ToAsk { why: why.clone(), last: newest_of(facts, context).cloned().map(Box::new) }
+            Some(request) if request.state == ApprovalState::Approved => {
+                ApprovalProgress::Approved(request)
             }
+            Some(request) => ApprovalProgress::Waits(request),
+            None => ApprovalProgress::ToAsk {
+                why: why.clone(),
+                last: newest_of(facts, context).cloned().map(Box::new),
+            },
         }
     }
 }
@@ -48,8 +51,13 @@ impl Plan {
     pub fn questions(&self, facts: &RecordFacts) -> Vec<PlanLine> {
         let newest = facts.approvals.iter().map(|request| request.number).max();
         vec![
-            PlanLine::Asked { plan: self.hash().clone(), newest },
-            PlanLine::Untouched { version: self.record().version.clone() },
+            PlanLine::Asked {
+                plan: self.hash().clone(),
+                newest,
+            },
+            PlanLine::Untouched {
+                version: self.record().version.clone(),
+            },
         ]
     }
 
@@ -65,7 +73,10 @@ impl Plan {
             Some(from) if at >= from => Ok(()),
             Some(from) => Err(Refused::new(
                 format!("{} may still be answered in time.", waits.number),
-                format!("From {} on you may go on alone, with an incident id.", clock(from)),
+                format!(
+                    "From {} on you may go on alone, with an incident id.",
+                    clock(from)
+                ),
             )),
             None => Err(Refused::new(
                 "This request can only be answered.",
@@ -77,7 +88,11 @@ impl Plan {
 
 /// The newest request this person made for a record, whatever became of it.
 pub fn newest_of<'f>(facts: &'f RecordFacts, context: &Context) -> Option<&'f ApprovalRequest> {
-    facts.approvals.iter().filter(|request| request.is_of(context)).max_by_key(|request| request.number)
+    facts
+        .approvals
+        .iter()
+        .filter(|request| request.is_of(context))
+        .max_by_key(|request| request.number)
 }
 
 impl ApprovalRequest {
@@ -88,22 +103,42 @@ impl ApprovalRequest {
 
     /// What became of it, in words: who, when, until when, and in which words it was refused.
     pub fn outcome_text(&self) -> String {
-        let who = self.decided_by.as_ref().map_or_else(|| "nobody".to_owned(), ToString::to_string);
-        let at = self.decided_at.map_or_else(|| "an unknown time".to_owned(), clock);
+        let who = self
+            .decided_by
+            .as_ref()
+            .map_or_else(|| "nobody".to_owned(), ToString::to_string);
+        let at = self
+            .decided_at
+            .map_or_else(|| "an unknown time".to_owned(), clock);
         let until = |end: Option<Instant>| end.map_or_else(|| "an unknown time".to_owned(), clock);
-        let words = self.decided_reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));
+        let words = self
+            .decided_reason
+            .as_ref()
+            .map_or_else(String::new, |reason| format!(": {reason}"));
         match self.state {
-            ApprovalState::Waiting => format!("waits since {}, until {}", clock(self.at), clock(self.expires_at)),
+            ApprovalState::Waiting => format!(
+                "waits since {}, until {}",
+                clock(self.at),
+                clock(self.expires_at)
+            ),
             ApprovalState::Approved => {
-                format!("approved by {who} at {at}, act until {}{words}", until(self.act_until))
+                format!(
+                    "approved by {who} at {at}, act until {}{words}",
+                    until(self.act_until)
+                )
             }
             ApprovalState::Refused => format!("refused by {who} at {at}{words}"),
             ApprovalState::Withdrawn => format!("taken back by {who} at {at}{words}"),
             ApprovalState::Expired => format!("nobody answered until {}", clock(self.expires_at)),
             ApprovalState::Lapsed => {
-                format!("approved by {who} at {at}, but not acted on until {}", until(self.act_until))
+                format!(
+                    "approved by {who} at {at}, but not acted on until {}",
+                    until(self.act_until)
+                )
             }
-            ApprovalState::Used if self.decided_by.is_some() => format!("approved by {who} at {at}, and carried out"),
+            ApprovalState::Used if self.decided_by.is_some() => {
+                format!("approved by {who} at {at}, and carried out")
+            }
             ApprovalState::Used => "carried out without waiting (break-glass)".to_owned(),
         }
     }
@@ -112,9 +147,13 @@ impl ApprovalRequest {
     pub fn next_step_text(&self) -> &'static str {
         match self.state {
             ApprovalState::Waiting => "Go on with other work; a notice says when it is answered.",
-            ApprovalState::Approved => "Look up again (a l), then resume (a r): the same answer is the same plan.",
+            ApprovalState::Approved => {
+                "Look up again (a l), then resume (a r): the same answer is the same plan."
+            }
             ApprovalState::Refused => "Ask who refused it, or escalate the record (a h).",
-            ApprovalState::Withdrawn | ApprovalState::Expired | ApprovalState::Lapsed => "Ask again (a r).",
+            ApprovalState::Withdrawn | ApprovalState::Expired | ApprovalState::Lapsed => {
+                "Ask again (a r)."
+            }
             ApprovalState::Used => "There is nothing more to do with it.",
         }
     }

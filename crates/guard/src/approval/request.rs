@@ -8,7 +8,9 @@ use crate::plan::expect::{Expect, Wording};
 use crate::record_facts::RecordFacts;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::evidence::Evidence;
-use payments::ids::{ApprovalId, Attempt, EvidenceId, Operator, OrderId, PlanHash, RecordId, ResumeId, Version};
+use payments::ids::{
+    ApprovalId, Attempt, EvidenceId, Operator, OrderId, PlanHash, RecordId, ResumeId, Version,
+};
 use payments::money::Money;
 use payments::policy::Policy;
 use payments::record::Record;
@@ -25,7 +27,12 @@ pub enum Need {
 }
 
 /// Whether `change` of this payment needs a second person in this environment.
-pub fn approval_needed(change: &Change, facts: &RecordFacts, environment: &Environment, policy: &Policy) -> Need {
+pub fn approval_needed(
+    change: &Change,
+    facts: &RecordFacts,
+    environment: &Environment,
+    policy: &Policy,
+) -> Need {
     let always = |why: &str| Need::Yes(format!("{why}: a second person approves, always."));
     match change.second_person() {
         SecondPerson::Never => Need::No,
@@ -33,18 +40,29 @@ pub fn approval_needed(change: &Change, facts: &RecordFacts, environment: &Envir
         SecondPerson::ByRisk if facts.evidence.iter().any(|one| one.disputed.is_some()) => {
             always("A look-up of this payment is disputed")
         }
-        SecondPerson::ByRisk if facts.newest_evidence().is_some_and(Evidence::is_from_reports) => {
+        SecondPerson::ByRisk
+            if facts
+                .newest_evidence()
+                .is_some_and(Evidence::is_from_reports) =>
+        {
             always("The provider was not asked, its reports or events say it")
         }
         SecondPerson::ByRisk if environment.kind != EnvironmentKind::Production => Need::No,
         SecondPerson::ByRisk => {
             let Some(money) = &facts.detail.record.money else {
-                return Need::Yes(format!("The amount is not known, and {environment} is production."));
+                return Need::Yes(format!(
+                    "The amount is not known, and {environment} is production."
+                ));
             };
             match policy.approval_limits.get(&money.currency) {
                 Some(limit) if money.minor < limit.minor => Need::No,
-                Some(limit) => Need::Yes(format!("{environment} is production and {money} is {limit} or more.")),
-                None => Need::Yes(format!("{environment} is production and {} has no approval limit.", money.currency)),
+                Some(limit) => Need::Yes(format!(
+                    "{environment} is production and {money} is {limit} or more."
+                )),
+                None => Need::Yes(format!(
+                    "{environment} is production and {} has no approval limit.",
+                    money.currency
+                )),
             }
         }
     }
@@ -74,7 +92,18 @@ pub struct StoredPlan {
 }
 
 /// Where a request for approval stands.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::EnumString, strum::IntoStaticStr)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Hash,
+    Serialize,
+    Deserialize,
+    strum::EnumString,
+    strum::IntoStaticStr,
+)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ApprovalState {
@@ -135,7 +164,18 @@ pub struct ApprovalRequest {
 }
 
 /// Where a hand back stands.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::EnumString, strum::IntoStaticStr)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Hash,
+    Serialize,
+    Deserialize,
+    strum::EnumString,
+    strum::IntoStaticStr,
+)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ResumeState {

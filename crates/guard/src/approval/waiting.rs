@@ -8,8 +8,10 @@ use payments::time::{Instant, age, words};
 /// The requests that wait for a second person, oldest first; `None` when that is not known.
 pub fn waiting(snapshot: &Snapshot) -> Option<Vec<&ApprovalRequest>> {
     let all = snapshot.approvals.value()?;
-    let mut waiting: Vec<&ApprovalRequest> =
-        all.iter().filter(|request| request.state == ApprovalState::Waiting).collect();
+    let mut waiting: Vec<&ApprovalRequest> = all
+        .iter()
+        .filter(|request| request.state == ApprovalState::Waiting)
+        .collect();
     waiting.sort_by_key(|request| request.number);
     Some(waiting)
 }
@@ -22,7 +24,10 @@ pub fn waiting_sentence(snapshot: &Snapshot, now: Instant) -> Option<String> {
         1 => "1 plan waits".to_owned(),
         several => format!("{several} plans wait"),
     };
-    Some(format!("{many} for a second person (oldest {})", words(age(oldest, now))))
+    Some(format!(
+        "{many} for a second person (oldest {})",
+        words(age(oldest, now))
+    ))
 }
 
 /// What changed about requests between two pictures that this person should hear of: an answer to one of theirs
@@ -34,7 +39,10 @@ pub fn news(before: &Snapshot, after: &Snapshot, context: &Context) -> Option<St
         let waited = known(request).is_none_or(|before| before.state == ApprovalState::Waiting);
         let told = match request.state {
             ApprovalState::Approved | ApprovalState::Refused | ApprovalState::Expired => true,
-            ApprovalState::Waiting | ApprovalState::Withdrawn | ApprovalState::Lapsed | ApprovalState::Used => false,
+            ApprovalState::Waiting
+            | ApprovalState::Withdrawn
+            | ApprovalState::Lapsed
+            | ApprovalState::Used => false,
         };
         request.is_of(context) && waited && told
     });
@@ -48,7 +56,9 @@ pub fn news(before: &Snapshot, after: &Snapshot, context: &Context) -> Option<St
         ));
     }
     let asked = new.iter().find(|request| {
-        request.state == ApprovalState::Waiting && known(request).is_none() && !request.is_of(context)
+        request.state == ApprovalState::Waiting
+            && known(request).is_none()
+            && !request.is_of(context)
     })?;
     Some(format!(
         "{} asks for a second person: {} of {} ({}). 8 lists it.",

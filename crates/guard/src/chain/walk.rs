@@ -36,7 +36,11 @@ pub struct Broken {
 
 impl fmt::Display for Broken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let said: Vec<String> = self.faults.iter().map(|fault| sentence(self.id, fault)).collect();
+        let said: Vec<String> = self
+            .faults
+            .iter()
+            .map(|fault| sentence(self.id, fault))
+            .collect();
         f.write_str(&said.join("; "))
     }
 }
@@ -45,11 +49,21 @@ fn sentence(id: LogId, fault: &Fault) -> String {
     match fault {
         Fault::Missing { up_to } if *up_to == id => format!("{id} is missing: a row was removed"),
         Fault::Missing { up_to } => format!("{id} to {up_to} are missing: rows were removed"),
-        Fault::Emptied => format!("{id} is missing: the log is empty, and naming the environment wrote its first row"),
-        Fault::OutOfOrder => format!("{id} is no number that can stand here: a row was put in or numbered anew"),
-        Fault::Unlinked { before: None } => format!("{id} does not begin the chain: it was rewritten"),
-        Fault::Unlinked { before: Some(before) } => {
-            format!("{id} does not carry the hash of {before}: one of the two was rewritten or moved")
+        Fault::Emptied => format!(
+            "{id} is missing: the log is empty, and naming the environment wrote its first row"
+        ),
+        Fault::OutOfOrder => {
+            format!("{id} is no number that can stand here: a row was put in or numbered anew")
+        }
+        Fault::Unlinked { before: None } => {
+            format!("{id} does not begin the chain: it was rewritten")
+        }
+        Fault::Unlinked {
+            before: Some(before),
+        } => {
+            format!(
+                "{id} does not carry the hash of {before}: one of the two was rewritten or moved"
+            )
         }
         Fault::Altered => format!("{id} was altered: its fields do not give its hash"),
     }
@@ -94,7 +108,10 @@ impl Walked {
     #[must_use]
     pub fn never_empty(mut self) -> Self {
         if self.rows == 0 {
-            self.broken = Some(Broken { id: LogId(1), faults: vec![Fault::Emptied] });
+            self.broken = Some(Broken {
+                id: LogId(1),
+                faults: vec![Fault::Emptied],
+            });
         }
         self
     }
@@ -127,7 +144,15 @@ impl Walk {
             Some(_) => Noted::Missing,
         };
         let head = start.as_str().to_owned();
-        Self { noted, seen, rows: 0, last: None, head, broken: None, open: BTreeMap::new() }
+        Self {
+            noted,
+            seen,
+            rows: 0,
+            last: None,
+            head,
+            broken: None,
+            open: BTreeMap::new(),
+        }
     }
 
     pub fn step(&mut self, row: &ChainRow) {
@@ -138,7 +163,11 @@ impl Walk {
         self.last = Some(row.id);
         // A hash that is absent is told by `judge`; no later row can carry it.
         self.head = row.hash.clone().unwrap_or_default();
-        if self.noted.as_ref().is_some_and(|noted| noted.as_str() == self.head) {
+        if self
+            .noted
+            .as_ref()
+            .is_some_and(|noted| noted.as_str() == self.head)
+        {
             self.seen = Noted::At(Some(row.id));
         }
         if row.is_intent() {
@@ -163,7 +192,10 @@ impl Walk {
         let due = LogId(self.last.map_or(0, |last| last.0).saturating_add(1));
         if row.id > due {
             let up_to = LogId(row.id.0.saturating_sub(1));
-            return Some(Broken { id: due, faults: vec![Fault::Missing { up_to }] });
+            return Some(Broken {
+                id: due,
+                faults: vec![Fault::Missing { up_to }],
+            });
         }
         let mut faults = Vec::new();
         if row.id < due {
@@ -175,7 +207,11 @@ impl Walk {
         if row.hash.is_none() || row.computed() != row.hash {
             faults.push(Fault::Altered);
         }
-        if faults.is_empty() { None } else { Some(Broken { id: row.id, faults }) }
+        if faults.is_empty() {
+            None
+        } else {
+            Some(Broken { id: row.id, faults })
+        }
     }
 }
 

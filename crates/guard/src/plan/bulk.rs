@@ -36,7 +36,9 @@ pub enum BulkRequest {
 impl BulkRequest {
     /// What a request of the menu comes to for several records; `None`: it is done one record at a time.
     pub fn from_request(request: Request) -> Option<Self> {
-        [Self::LookUp, Self::Adopt].into_iter().find(|bulk| bulk.request() == request)
+        [Self::LookUp, Self::Adopt]
+            .into_iter()
+            .find(|bulk| bulk.request() == request)
     }
 
     /// The request each record's own plan is drawn up for.
@@ -120,7 +122,11 @@ impl BulkPlan {
                 Err(why) => left_out.push(LeftOut { id, why }),
             }
         }
-        let shared = if request == BulkRequest::Adopt { shared(&candidates) } else { BTreeMap::new() };
+        let shared = if request == BulkRequest::Adopt {
+            shared(&candidates)
+        } else {
+            BTreeMap::new()
+        };
         let mut plans: Vec<Plan> = Vec::new();
         let mut sums: BTreeMap<_, Money> = BTreeMap::new();
         for plan in candidates {
@@ -134,14 +140,26 @@ impl BulkPlan {
             };
             match why {
                 Ok(()) => plans.push(plan),
-                Err(why) => left_out.push(LeftOut { id: plan.record.id, why }),
+                Err(why) => left_out.push(LeftOut {
+                    id: plan.record.id,
+                    why,
+                }),
             }
         }
         let totals: Totals = sums.into_values().collect();
         let phrase = Phrase::of_bulk(&context.environment, plans.len(), &totals);
         let hash = hash_over(request, &plans, context);
         let expires_at = context.policy.plan_life.after(now.0);
-        Self { request, plans, left_out, totals, hash, phrase, made_at: now.0, expires_at }
+        Self {
+            request,
+            plans,
+            left_out,
+            totals,
+            hash,
+            phrase,
+            made_at: now.0,
+            expires_at,
+        }
     }
 
     pub fn request(&self) -> BulkRequest {
@@ -165,7 +183,10 @@ impl BulkPlan {
 
     /// How many on the list have an amount that is not known.
     pub fn unpriced(&self) -> usize {
-        self.plans.iter().filter(|plan| plan.record.money.is_none()).count()
+        self.plans
+            .iter()
+            .filter(|plan| plan.record.money.is_none())
+            .count()
     }
 
     /// The hash over all plans, environment and role.
@@ -184,16 +205,30 @@ impl BulkPlan {
 
     /// Whether reason and ticket would be accepted.
     pub fn accepts_reason(&self, words: &Words, context: &Context) -> Result<(), Refused> {
-        self.plans.iter().try_for_each(|plan| plan.accepts_reason(words, &context.policy))
+        self.plans
+            .iter()
+            .try_for_each(|plan| plan.accepts_reason(words, &context.policy))
     }
 
     /// Checks what was typed. `rules` is what the canary is judged by. The plan is used up either way.
-    pub fn start(self, words: &Words, context: &Context, rules: Baseline, now: Now) -> Result<BulkArmed, Refused> {
+    pub fn start(
+        self,
+        words: &Words,
+        context: &Context,
+        rules: Baseline,
+        now: Now,
+    ) -> Result<BulkArmed, Refused> {
         if self.plans.is_empty() {
-            return Err(Refused::new("There is nothing on the list.", "Close this page."));
+            return Err(Refused::new(
+                "There is nothing on the list.",
+                "Close this page.",
+            ));
         }
         if now.0 > self.expires_at || now.0 < self.made_at {
-            return Err(Refused::new("The plan is too old.", "Nothing was sent. Make a new plan."));
+            return Err(Refused::new(
+                "The plan is too old.",
+                "Nothing was sent. Make a new plan.",
+            ));
         }
         if hash_over(self.request, &self.plans, context) != self.hash {
             return Err(Refused::new(
@@ -209,7 +244,10 @@ impl BulkPlan {
         }
         self.accepts_reason(words, context)?;
         if self.request == BulkRequest::Adopt && !self.phrase.is(&words.phrase) {
-            return Err(Refused::new("The text is not the same.", "Nothing was sent. Type it as it is shown."));
+            return Err(Refused::new(
+                "The text is not the same.",
+                "Nothing was sent. Type it as it is shown.",
+            ));
         }
         let grace = Seconds(context.policy.rules.grace_s.unwrap_or(0));
         Ok(BulkArmed::new(self, words.clone(), rules, grace, now))
@@ -232,7 +270,11 @@ fn one(
     }
     if seen.version != target.version {
         return Err(Refused::new(
-            format!("It changed since it was marked ({} -> {}).", target.version.short(), seen.version.short()),
+            format!(
+                "It changed since it was marked ({} -> {}).",
+                target.version.short(),
+                seen.version.short()
+            ),
             "Look at it, then mark it again.",
         ));
     }
@@ -241,12 +283,18 @@ fn one(
         (Change::LookUp, BulkRequest::LookUp) | (Change::Adopt { .. }, BulkRequest::Adopt) => {}
         _ => {
             let step = resume_title(&step_of(&facts, context).step);
-            return Err(Refused::new(format!("Its resume is: {step}."), "Do it alone."));
+            return Err(Refused::new(
+                format!("Its resume is: {step}."),
+                "Do it alone.",
+            ));
         }
     }
     match &plan.need {
         Need::No => Ok(plan),
-        Need::Yes(why) => Err(Refused::new(why.clone(), "Do it alone: a second person sees one plan.")),
+        Need::Yes(why) => Err(Refused::new(
+            why.clone(),
+            "Do it alone: a second person sees one plan.",
+        )),
     }
 }
 
@@ -258,34 +306,53 @@ fn shared(plans: &[Plan]) -> BTreeMap<RecordId, Refused> {
     let mut shared = BTreeMap::new();
     for plan in plans {
         let twice = |of: &dyn Fn(&Plan) -> Option<String>| {
-            of(plan).filter(|mine| plans.iter().filter(|other| of(other).as_ref() == Some(mine)).count() > 1)
+            of(plan).filter(|mine| {
+                plans
+                    .iter()
+                    .filter(|other| of(other).as_ref() == Some(mine))
+                    .count()
+                    > 1
+            })
         };
         let what = match (twice(&order), twice(&charge)) {
             (Some(order), _) => format!("Another marked record is for order {order}, too."),
             (None, Some(charge)) => format!("Another marked record would adopt {charge}, too."),
             (None, None) => continue,
         };
-        shared.insert(plan.record.id.clone(), Refused::new(what, "Look at both, one at a time."));
+        shared.insert(
+            plan.record.id.clone(),
+            Refused::new(what, "Look at both, one at a time."),
+        );
     }
     shared
 }
 
 /// Adds an amount to the sum of its currency, if the sum is still money.
-fn add(sums: &mut BTreeMap<payments::money::Currency, Money>, money: Option<&Money>) -> Result<(), Refused> {
+fn add(
+    sums: &mut BTreeMap<payments::money::Currency, Money>,
+    money: Option<&Money>,
+) -> Result<(), Refused> {
     let Some(money) = money else { return Ok(()) };
     let sum = match sums.get(&money.currency) {
         Some(sum) => sum.checked_add(money),
         None => Ok(money.clone()),
     };
-    let sum = sum.map_err(|error| Refused::new(format!("With it {error}."), "Look at its amount."))?;
+    let sum =
+        sum.map_err(|error| Refused::new(format!("With it {error}."), "Look at its amount."))?;
     sums.insert(money.currency.clone(), sum);
     Ok(())
 }
 
 fn hash_over(request: BulkRequest, plans: &[Plan], context: &Context) -> PlanHash {
     let (operator, count) = (context.operator.to_string(), plans.len().to_string());
-    let mut parts =
-        vec![request.word(), &context.environment.name, &operator, &context.role, env!("CARGO_PKG_VERSION"), &count];
+    let mut parts = vec![
+        request.word(),
+        &context.environment.name,
+        &operator,
+        &context.role,
+        env!("CARGO_PKG_VERSION"),
+        &count,
+    ];
     parts.extend(plans.iter().map(|plan| plan.hash.as_str()));
     hash_of(&parts)
 }

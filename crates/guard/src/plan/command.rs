@@ -6,7 +6,9 @@ use super::expect::Expect;
 use super::{Plan, Words};
 use crate::action::{Basis, Change};
 use crate::approval::StoredPlan;
-use payments::ids::{ApprovalId, Attempt, EvidenceId, Key, Operator, PlanHash, RecordId, ResumeId, Scope, Version};
+use payments::ids::{
+    ApprovalId, Attempt, EvidenceId, Key, Operator, PlanHash, RecordId, ResumeId, Scope, Version,
+};
 use payments::policy::Context;
 
 /// What a guarded function of the database is told. It re-checks all of it under lock.
@@ -60,7 +62,12 @@ pub struct Command {
 
 impl Command {
     /// One that says who does what to which record and why, and nothing else yet.
-    pub(crate) fn new(action: &'static str, id: &RecordId, reason: &str, context: &Context) -> Self {
+    pub(crate) fn new(
+        action: &'static str,
+        id: &RecordId,
+        reason: &str,
+        context: &Context,
+    ) -> Self {
         Self {
             action,
             environment: context.environment.name.clone(),
@@ -93,7 +100,10 @@ impl Command {
     }
 
     pub fn id(&self) -> RecordId {
-        RecordId { scope: self.scope.clone(), key: self.key.clone() }
+        RecordId {
+            scope: self.scope.clone(),
+            key: self.key.clone(),
+        }
     }
 }
 
@@ -123,7 +133,10 @@ impl Plan {
         }
         if let Change::Hold { length } = self.change {
             order.hold_seconds = Some(length.0);
-            order.key_retention_s = context.terms_of(&self.record).key_retention.map(|kept| kept.0);
+            order.key_retention_s = context
+                .terms_of(&self.record)
+                .key_retention
+                .map(|kept| kept.0);
             order.key_margin_s = Some(context.policy.key_margin.0);
         }
         order
@@ -131,7 +144,9 @@ impl Plan {
 
     /// What must be true of payment and charge, and the reason a failed payment is given.
     pub(super) fn expected(&self) -> (Expect, Option<String>) {
-        let Some(claim) = self.change.claim() else { return (Expect::default(), None) };
+        let Some(claim) = self.change.claim() else {
+            return (Expect::default(), None);
+        };
         let money = claim.money.or(self.record.money.as_ref());
         let expect = Expect {
             payment_id: Some(claim.payment.clone()),
@@ -139,6 +154,13 @@ impl Plan {
             amount: money.map(|money| money.minor),
             currency: money.map(|money| money.currency.code().to_owned()),
         };
-        (expect, if let Change::Fail { reason, .. } = &self.change { Some(reason.clone()) } else { None })
+        (
+            expect,
+            if let Change::Fail { reason, .. } = &self.change {
+                Some(reason.clone())
+            } else {
+                None
+            },
+        )
     }
 }

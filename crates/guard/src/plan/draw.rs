@@ -22,9 +22,22 @@ pub fn step_of(dossier: &RecordFacts, context: &Context) -> Decision {
 }
 
 /// The same, for `holder` at `now` by the database's clock.
-pub fn step_for(dossier: &RecordFacts, context: &Context, holder: &Holder, now: Instant) -> Decision {
+pub fn step_for(
+    dossier: &RecordFacts,
+    context: &Context,
+    holder: &Holder,
+    now: Instant,
+) -> Decision {
     let (terms, policy) = (context.terms_of(&dossier.detail.record), &context.policy);
-    recovery::next_step(&dossier.detail, &dossier.evidence, &dossier.told(), holder, policy, &terms, now)
+    recovery::next_step(
+        &dossier.detail,
+        &dossier.evidence,
+        &dossier.told(),
+        holder,
+        policy,
+        &terms,
+        now,
+    )
 }
 
 /// What a resume would come to on this person's own look-up, seen as `holder`; with that look-up.
@@ -35,12 +48,18 @@ pub(crate) fn change_for(
 ) -> Result<(Change, EvidenceId), Refused> {
     let (change, _) = resume(dossier, context, holder)?;
     let evidence = dossier.newest_evidence().and_then(|evidence| evidence.id);
-    let evidence = evidence.ok_or_else(|| Refused::new("Your look-up is not stored.", "Look up again (a l)."))?;
+    let evidence = evidence
+        .ok_or_else(|| Refused::new("Your look-up is not stored.", "Look up again (a l)."))?;
     Ok((change, evidence))
 }
 
 /// Draws up a plan for a request, or says why there is none.
-pub fn draw(request: Request, dossier: &RecordFacts, context: &Context, now: Now) -> Result<Plan, Refused> {
+pub fn draw(
+    request: Request,
+    dossier: &RecordFacts,
+    context: &Context,
+    now: Now,
+) -> Result<Plan, Refused> {
     let (change, promises) = match request {
         Request::LookUp => look_up(dossier)?,
         Request::Resume => resume(dossier, context, &context.holder())?,
@@ -48,7 +67,14 @@ pub fn draw(request: Request, dossier: &RecordFacts, context: &Context, now: Now
         Request::Release => release(dossier)?,
         Request::Withdraw => withdraw(dossier)?,
         Request::Note => (Change::Note, vec![written("note", &Change::Note, dossier)]),
-        Request::HandOver => (Change::HandOver, vec![written("new owner and the note", &Change::HandOver, dossier)]),
+        Request::HandOver => (
+            Change::HandOver,
+            vec![written(
+                "new owner and the note",
+                &Change::HandOver,
+                dossier,
+            )],
+        ),
     };
     let record = dossier.detail.record.clone();
     let latest = dossier.newest_evidence();
@@ -58,7 +84,9 @@ pub fn draw(request: Request, dossier: &RecordFacts, context: &Context, now: Now
         record.id.scope.to_string(),
         record.id.key.to_string(),
         record.version.to_string(),
-        record.attempt.map_or_else(|| "?".to_owned(), |attempt| attempt.0.to_string()),
+        record
+            .attempt
+            .map_or_else(|| "?".to_owned(), |attempt| attempt.0.to_string()),
         change.word().to_owned(),
         context.environment.name.clone(),
         context.operator.to_string(),
@@ -89,7 +117,11 @@ pub fn draw(request: Request, dossier: &RecordFacts, context: &Context, now: Now
 }
 
 fn written(what: &str, change: &Change, dossier: &RecordFacts) -> PlanLine {
-    PlanLine::Written { what: what.to_owned(), action: change.word().to_owned(), after: dossier.at }
+    PlanLine::Written {
+        what: what.to_owned(),
+        action: change.word().to_owned(),
+        after: dossier.at,
+    }
 }
 
 type Drawn = Result<(Change, Vec<PlanLine>), Refused>;
@@ -101,17 +133,28 @@ pub(super) fn said(evidence: &Evidence) -> String {
             let mut charges: Vec<String> = observed
                 .iter()
                 .map(|hit| {
-                    let sum = |minor: Option<i64>| minor.map_or_else(|| "?".to_owned(), |minor| minor.to_string());
+                    let sum = |minor: Option<i64>| {
+                        minor.map_or_else(|| "?".to_owned(), |minor| minor.to_string())
+                    };
                     let (captured, refunded) = (sum(hit.money.captured), sum(hit.money.refunded));
                     let (name, class) = (&hit.provider_ref, hit.class.word());
-                    format!("{name} {class} {} {captured} {refunded} {}", hit.money.amount, hit.money.currency)
+                    format!(
+                        "{name} {class} {} {captured} {refunded} {}",
+                        hit.money.amount, hit.money.currency
+                    )
                 })
                 .collect();
             charges.sort();
             format!("found: {}", charges.join("; "))
         }
-        LookupOutcome::NotFound { absence: Absence::Consistent, .. } => "not found, consistently".to_owned(),
-        LookupOutcome::NotFound { absence: Absence::MayHaveMissed, .. } => "not found, perhaps missed".to_owned(),
+        LookupOutcome::NotFound {
+            absence: Absence::Consistent,
+            ..
+        } => "not found, consistently".to_owned(),
+        LookupOutcome::NotFound {
+            absence: Absence::MayHaveMissed,
+            ..
+        } => "not found, perhaps missed".to_owned(),
         LookupOutcome::Unreachable { .. } => "no answer".to_owned(),
     }
 }
@@ -124,15 +167,26 @@ fn look_up(dossier: &RecordFacts) -> Drawn {
         ));
     };
     let promises = vec![
-        PlanLine::AskProvider { provider: provider.to_string() },
-        PlanLine::EvidenceKept { newest: dossier.evidence.iter().filter_map(|evidence| evidence.id).max() },
+        PlanLine::AskProvider {
+            provider: provider.to_string(),
+        },
+        PlanLine::EvidenceKept {
+            newest: dossier
+                .evidence
+                .iter()
+                .filter_map(|evidence| evidence.id)
+                .max(),
+        },
     ];
     Ok((Change::LookUp, promises))
 }
 
 /// A recoverer may take an open hand back up at any moment: whoever else goes on first takes it back.
 fn not_handed_back(dossier: &RecordFacts) -> Result<(), Refused> {
-    let Some(resume) = dossier.handed_back().filter(|resume| resume.state.is_untaken()) else {
+    let Some(resume) = dossier
+        .handed_back()
+        .filter(|resume| resume.state.is_untaken())
+    else {
         return Ok(());
     };
     Err(Refused::new(
@@ -141,7 +195,10 @@ fn not_handed_back(dossier: &RecordFacts) -> Result<(), Refused> {
             time::clock(resume.at),
             resume.number
         ),
-        format!("Wait for it until {}, or withdraw it first (a w).", time::clock(resume.not_after)),
+        format!(
+            "Wait for it until {}, or withdraw it first (a w).",
+            time::clock(resume.not_after)
+        ),
     ))
 }
 
@@ -149,60 +206,131 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
     not_handed_back(dossier)?;
     let record = &dossier.detail.record;
     let unknown = |what: &str| Refused::new(format!("{what} is not known."), "Escalate it (a h).");
-    let money = || record.money.clone().ok_or_else(|| unknown("The payment's amount"));
-    let payment = || record.payment.clone().ok_or_else(|| unknown("The record's payment"));
+    let money = || {
+        record
+            .money
+            .clone()
+            .ok_or_else(|| unknown("The payment's amount"))
+    };
+    let payment = || {
+        record
+            .payment
+            .clone()
+            .ok_or_else(|| unknown("The record's payment"))
+    };
     // Ends the payment with a charge; `what` the look-up found comes before the charge's name.
     let ends = |charge: &Observed, what: &str, status: PaymentStatus| {
         let (evidence, asked_at) = own_look_up(dossier, context)?;
         let said = format!("look-up at {} found {what}", time::clock(asked_at));
-        let found = PlanLine::NoCharge { provider_ref: charge.provider_ref.clone(), said };
-        Ok::<_, Refused>((evidence, payment()?, finished(record.attempt, found, status, &charge.provider_ref)))
+        let found = PlanLine::NoCharge {
+            provider_ref: charge.provider_ref.clone(),
+            said,
+        };
+        Ok::<_, Refused>((
+            evidence,
+            payment()?,
+            finished(record.attempt, found, status, &charge.provider_ref),
+        ))
     };
     // The database refuses the other mode whatever the policy says: better here than after the phrase.
-    let other_mode = if context.environment.kind == EnvironmentKind::Production { Mode::Test } else { Mode::Live };
+    let other_mode = if context.environment.kind == EnvironmentKind::Production {
+        Mode::Test
+    } else {
+        Mode::Live
+    };
     match step_for(dossier, context, holder, dossier.at).step {
-        Step::Adopt { charge } | Step::FinishAsFailed { charge, .. } | Step::FinishAsReversed { charge }
+        Step::Adopt { charge }
+        | Step::FinishAsFailed { charge, .. }
+        | Step::FinishAsReversed { charge }
             if charge.mode == Some(other_mode) =>
         {
-            let why =
-                format!("The provider answered in the wrong mode (test or live) for {}.", context.environment.badge());
-            Err(Refused::new(why, "Check which of the provider's keys is configured."))
+            let why = format!(
+                "The provider answered in the wrong mode (test or live) for {}.",
+                context.environment.badge()
+            );
+            Err(Refused::new(
+                why,
+                "Check which of the provider's keys is configured.",
+            ))
         }
         Step::Adopt { charge } => {
             let money = charge.money();
             let what = format!("{} {money} as", charge.class.word());
             let (evidence, payment, promises) = ends(&charge, &what, PaymentStatus::Succeeded)?;
-            Ok((Change::Adopt { evidence, payment, provider_ref: charge.provider_ref, money }, promises))
+            Ok((
+                Change::Adopt {
+                    evidence,
+                    payment,
+                    provider_ref: charge.provider_ref,
+                    money,
+                },
+                promises,
+            ))
         }
         Step::FinishAsFailed { charge, reason } => {
             let what = format!("a final no ({}) as", charge.raw);
             let (evidence, payment, promises) = ends(&charge, &what, PaymentStatus::Failed)?;
-            Ok((Change::Fail { evidence, payment, provider_ref: charge.provider_ref, reason }, promises))
+            Ok((
+                Change::Fail {
+                    evidence,
+                    payment,
+                    provider_ref: charge.provider_ref,
+                    reason,
+                },
+                promises,
+            ))
         }
         Step::FinishAsReversed { charge } => {
-            let (evidence, payment, promises) = ends(&charge, "all the money given back,", PaymentStatus::Failed)?;
-            Ok((Change::Reverse { evidence, payment, provider_ref: charge.provider_ref, money: money()? }, promises))
+            let (evidence, payment, promises) =
+                ends(&charge, "all the money given back,", PaymentStatus::Failed)?;
+            Ok((
+                Change::Reverse {
+                    evidence,
+                    payment,
+                    provider_ref: charge.provider_ref,
+                    money: money()?,
+                },
+                promises,
+            ))
         }
         Step::HandBack => {
             not_taken_up(dossier)?;
             let (proof, terms) = absence(dossier, context)?;
-            let promises =
-                vec![PlanLine::HandedBack { newest: dossier.resumes.iter().map(|resume| resume.number).max() }];
-            Ok((Change::HandBack { proof, payment: payment()?, money: money()?, terms }, promises))
+            let promises = vec![PlanLine::HandedBack {
+                newest: dossier.resumes.iter().map(|resume| resume.number).max(),
+            }];
+            Ok((
+                Change::HandBack {
+                    proof,
+                    payment: payment()?,
+                    money: money()?,
+                    terms,
+                },
+                promises,
+            ))
         }
         Step::FinishAsNotCharged => {
             let (proof, terms) = absence(dossier, context)?;
-            let change = Change::NotCharged { proof, payment: payment()?, money: money()?, terms };
+            let change = Change::NotCharged {
+                proof,
+                payment: payment()?,
+                money: money()?,
+                terms,
+            };
             Ok((change, finished_uncharged(record.attempt)))
         }
         Step::LookUpFirst { why } => Err(Refused::new(why, "Do l first.")),
-        Step::Wait { why, look_again } if look_again <= dossier.at => Err(Refused::new(why, "Look again now (a l).")),
-        Step::Wait { why, look_again } => {
-            Err(Refused::new(why, format!("Look again (a l) after {}.", time::clock(look_again))))
+        Step::Wait { why, look_again } if look_again <= dossier.at => {
+            Err(Refused::new(why, "Look again now (a l)."))
         }
-        Step::NothingToDo => {
-            Err(Refused::new("The record is done: its answer is stored and replayed.", "There is nothing to do."))
-        }
+        Step::Wait { why, look_again } => Err(Refused::new(
+            why,
+            format!("Look again (a l) after {}.", time::clock(look_again)),
+        )),
+        Step::NothingToDo => Err(Refused::new(
+            "The record is done: its answer is stored and replayed.",
+            "There is nothing to do.",
+        )),
         Step::Refuse(refused) => Err(refused),
     }
 }
@@ -216,9 +344,14 @@ fn own_look_up(dossier: &RecordFacts, context: &Context) -> Result<(EvidenceId, 
             "Look the payment up yourself (a l): you act on what you saw.",
         ));
     }
-    latest.and_then(|evidence| Some((evidence.id?, evidence.started_at))).ok_or_else(|| {
-        Refused::new("The look-up it rests on is not stored.", "Start with --act and look up again (a l).")
-    })
+    latest
+        .and_then(|evidence| Some((evidence.id?, evidence.started_at)))
+        .ok_or_else(|| {
+            Refused::new(
+                "The look-up it rests on is not stored.",
+                "Start with --act and look up again (a l).",
+            )
+        })
 }
 
 /// The recoverer gets a record only once, and only when nobody holds it.
@@ -227,7 +360,10 @@ fn not_taken_up(dossier: &RecordFacts) -> Result<(), Refused> {
         let worker = resume.worker.as_deref().unwrap_or("a recoverer");
         let (state, end) = (resume.state.word(), time::clock(resume.not_after));
         return Err(Refused::new(
-            format!("{} is {state} by {worker}, who has not said how it ended and may have charged.", resume.number),
+            format!(
+                "{} is {state} by {worker}, who has not said how it ended and may have charged.",
+                resume.number
+            ),
             format!("Look again (a l). The service may retry again after {end}."),
         ));
     }
@@ -247,39 +383,88 @@ pub(crate) fn finished(
     status: PaymentStatus,
     provider_ref: &ProviderRef,
 ) -> Vec<PlanLine> {
-    let Some(from) = attempt else { return vec![charge, PlanLine::Decided { status }] };
-    let code = if status == PaymentStatus::Succeeded { 201 } else { 402 };
-    let ends = PlanLine::PaymentEnds { status, provider_ref: provider_ref.clone() };
-    vec![PlanLine::LeaseTaken { from }, charge, ends, PlanLine::RecordDone { code }]
+    let Some(from) = attempt else {
+        return vec![charge, PlanLine::Decided { status }];
+    };
+    let code = if status == PaymentStatus::Succeeded {
+        201
+    } else {
+        402
+    };
+    let ends = PlanLine::PaymentEnds {
+        status,
+        provider_ref: provider_ref.clone(),
+    };
+    vec![
+        PlanLine::LeaseTaken { from },
+        charge,
+        ends,
+        PlanLine::RecordDone { code },
+    ]
 }
 
 /// How a payment ends for which nothing was charged.
 pub(crate) fn finished_uncharged(attempt: Option<Attempt>) -> Vec<PlanLine> {
-    let Some(from) = attempt else { return vec![PlanLine::Decided { status: PaymentStatus::Failed }] };
-    vec![PlanLine::LeaseTaken { from }, PlanLine::EndsUncharged, PlanLine::RecordDone { code: 402 }]
+    let Some(from) = attempt else {
+        return vec![PlanLine::Decided {
+            status: PaymentStatus::Failed,
+        }];
+    };
+    vec![
+        PlanLine::LeaseTaken { from },
+        PlanLine::EndsUncharged,
+        PlanLine::RecordDone { code: 402 },
+    ]
 }
 
 /// The two stored look-ups that prove absence, and what the database function is told about the key.
 fn absence(dossier: &RecordFacts, context: &Context) -> Result<(Proof, KeyTerms), Refused> {
     own_look_up(dossier, context)?;
     let terms = context.terms_of(&dossier.detail.record);
-    let proof = recovery::proof_of_absence(&dossier.detail, &dossier.evidence, &context.policy, &terms, dossier.at)
-        .and_then(|(first, latest)| Some(Proof { first: first.id?, latest: latest.id? }))
-        .ok_or_else(|| {
-            Refused::new("The look-ups it rests on are not both stored.", "Start with --act and look up again (a l).")
-        })?;
-    let retention = terms
-        .key_retention
-        .ok_or_else(|| Refused::new("How long the provider remembers the key is not known.", "Escalate it (a h)."))?;
+    let proof = recovery::proof_of_absence(
+        &dossier.detail,
+        &dossier.evidence,
+        &context.policy,
+        &terms,
+        dossier.at,
+    )
+    .and_then(|(first, latest)| {
+        Some(Proof {
+            first: first.id?,
+            latest: latest.id?,
+        })
+    })
+    .ok_or_else(|| {
+        Refused::new(
+            "The look-ups it rests on are not both stored.",
+            "Start with --act and look up again (a l).",
+        )
+    })?;
+    let retention = terms.key_retention.ok_or_else(|| {
+        Refused::new(
+            "How long the provider remembers the key is not known.",
+            "Escalate it (a h).",
+        )
+    })?;
     let settle = time::Seconds(terms.settle.0.saturating_add(context.policy.skew.0));
-    Ok((proof, KeyTerms { retention, margin: context.policy.key_margin, settle }))
+    Ok((
+        proof,
+        KeyTerms {
+            retention,
+            margin: context.policy.key_margin,
+            settle,
+        },
+    ))
 }
 
 fn hold(dossier: &RecordFacts, context: &Context) -> Drawn {
     not_handed_back(dossier)?;
     let record = &dossier.detail.record;
     if record.attempt.is_none() {
-        return Err(Refused::new("This schema keeps no lease: nobody can hold a payment.", "Write a note (a n)."));
+        return Err(Refused::new(
+            "This schema keeps no lease: nobody can hold a payment.",
+            "Write a note (a n).",
+        ));
     }
     let me = context.holder();
     if record.status != RecordStatus::Processing {
@@ -289,13 +474,21 @@ fn hold(dossier: &RecordFacts, context: &Context) -> Drawn {
         ));
     }
     if record.lease.is_live(dossier.at) && record.lease.holder.as_ref() != Some(&me) {
-        let until = record.lease.until.map_or_else(|| "later".to_owned(), time::clock);
-        return Err(Refused::new(format!("The lease is held until {until}."), format!("Wait until {until}.")));
+        let until = record
+            .lease
+            .until
+            .map_or_else(|| "later".to_owned(), time::clock);
+        return Err(Refused::new(
+            format!("The lease is held until {until}."),
+            format!("Wait until {until}."),
+        ));
     }
     let length = context.policy.hold_max;
     outlives_the_key(dossier, context, length)?;
     let promises = vec![
-        PlanLine::LeaseTaken { from: record.attempt.unwrap_or(Attempt(0)) },
+        PlanLine::LeaseTaken {
+            from: record.attempt.unwrap_or(Attempt(0)),
+        },
         PlanLine::HeldBy { holder: me, length },
     ];
     Ok((Change::Hold { length }, promises))
@@ -303,9 +496,15 @@ fn hold(dossier: &RecordFacts, context: &Context) -> Drawn {
 
 /// A hold must not carry a record over the end of its provider key: whoever charges after it would charge anew.
 /// Once the key is over there is nothing left to lose.
-fn outlives_the_key(dossier: &RecordFacts, context: &Context, length: time::Seconds) -> Result<(), Refused> {
+fn outlives_the_key(
+    dossier: &RecordFacts,
+    context: &Context,
+    length: time::Seconds,
+) -> Result<(), Refused> {
     let record = &dossier.detail.record;
-    let (Some(retention), Some(first_use)) = (context.terms_of(record).key_retention, record.first_key_use) else {
+    let (Some(retention), Some(first_use)) =
+        (context.terms_of(record).key_retention, record.first_key_use)
+    else {
         return Ok(());
     };
     let end = retention.after(first_use);
@@ -325,37 +524,66 @@ fn outlives_the_key(dossier: &RecordFacts, context: &Context, length: time::Seco
 
 fn release(dossier: &RecordFacts) -> Drawn {
     let lease = &dossier.detail.record.lease;
-    let held = lease.is_live(dossier.at) && lease.holder.as_ref().is_some_and(payments::ids::Holder::is_person);
+    let held = lease.is_live(dossier.at)
+        && lease
+            .holder
+            .as_ref()
+            .is_some_and(payments::ids::Holder::is_person);
     if !held {
-        return Err(Refused::new("No person holds this record.", "There is nothing to release."));
+        return Err(Refused::new(
+            "No person holds this record.",
+            "There is nothing to release.",
+        ));
     }
     Ok((Change::Release, vec![PlanLine::LeaseFree]))
 }
 
 fn withdraw(dossier: &RecordFacts) -> Drawn {
     let Some(resume) = dossier.handed_back() else {
-        return Err(Refused::new("It is not left to the service, or that has ended.", "There is nothing to withdraw."));
+        return Err(Refused::new(
+            "It is not left to the service, or that has ended.",
+            "There is nothing to withdraw.",
+        ));
     };
     if !resume.state.is_untaken() {
         let worker = resume.worker.as_deref().unwrap_or("a recoverer");
         return Err(Refused::new(
-            format!("{worker} took {} at {} and may be charging.", resume.number, time::clock(resume.state_at)),
+            format!(
+                "{worker} took {} at {} and may be charging.",
+                resume.number,
+                time::clock(resume.state_at)
+            ),
             "It cannot be withdrawn any more. Wait for what it says.",
         ));
     }
-    Ok((Change::Withdraw { resume: resume.number }, vec![PlanLine::Withdrawn { resume: resume.number }]))
+    Ok((
+        Change::Withdraw {
+            resume: resume.number,
+        },
+        vec![PlanLine::Withdrawn {
+            resume: resume.number,
+        }],
+    ))
 }
 
 fn wording(change: &Change, dossier: &RecordFacts) -> Wording {
     let record = &dossier.detail.record;
     let mut relies_on = vec![format!("record at version {}", record.version.short())];
     if let Some(evidence) = dossier.newest_evidence() {
-        let name = evidence.id.map_or_else(|| "a look-up that is not stored".to_owned(), |id| id.to_string());
+        let name = evidence.id.map_or_else(
+            || "a look-up that is not stored".to_owned(),
+            |id| id.to_string(),
+        );
         let age = time::words(time::age(evidence.started_at, dossier.at));
         relies_on.push(format!("{name} ({}, {age} old)", evidence.outcome.word()));
     }
     let [will_not, cannot_undo, if_it_fails] = said_of(change).map(ToOwned::to_owned);
-    Wording { relies_on, will_not, cannot_undo, if_it_fails }
+    Wording {
+        relies_on,
+        will_not,
+        cannot_undo,
+        if_it_fails,
+    }
 }
 
 /// What will not happen, what cannot be undone, and what is true when a step fails.
@@ -366,7 +594,10 @@ pub(crate) fn said_of(change: &Change) -> [&'static str; 3] {
             "nothing to undo",
             "nothing is concluded; look again",
         ],
-        Change::Adopt { .. } | Change::Fail { .. } | Change::Reverse { .. } | Change::NotCharged { .. } => [
+        Change::Adopt { .. }
+        | Change::Fail { .. }
+        | Change::Reverse { .. }
+        | Change::NotCharged { .. } => [
             "no charge, no refund, no record removed, no amount changed",
             "the final state: a wrong result is corrected by a refund or a new entry, never by erasing",
             "nothing is written: one transaction, all or none; safe to plan again",

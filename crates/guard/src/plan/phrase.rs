@@ -12,9 +12,17 @@ pub struct Phrase(String);
 impl Phrase {
     pub(super) fn new(environment: &Environment, record: &Record, hash: &PlanHash) -> Self {
         let tail = record.id.key.tail().unwrap_or_else(|| hash.short());
-        let mut words = vec![typeable(&environment.name), typeable(record.id.scope.as_str()), tail];
+        let mut words = vec![
+            typeable(&environment.name),
+            typeable(record.id.scope.as_str()),
+            tail,
+        ];
         if let Some(money) = &record.money {
-            words.push(format!("{} {}", typeable(money.currency.code()), money.amount()));
+            words.push(format!(
+                "{} {}",
+                typeable(money.currency.code()),
+                money.amount()
+            ));
         }
         words.retain(|word| !word.is_empty());
         Self(words.join(" "))
@@ -23,7 +31,11 @@ impl Phrase {
     /// For a list: environment, how many, and the sum of each currency.
     pub(super) fn of_bulk(environment: &Environment, count: usize, totals: &Totals) -> Self {
         let mut words = vec![typeable(&environment.name), count.to_string()];
-        words.extend(totals.iter().map(|sum| format!("{} {}", typeable(sum.currency.code()), sum.amount())));
+        words.extend(
+            totals
+                .iter()
+                .map(|sum| format!("{} {}", typeable(sum.currency.code()), sum.amount())),
+        );
         words.retain(|word| !word.is_empty());
         Self(words.join(" "))
     }
@@ -31,7 +43,10 @@ impl Phrase {
     /// What a second person types: the same words behind one of their own, so that the hand that approves is not
     /// the hand that acts.
     pub(crate) fn of_approval(environment: &Environment, record: &Record, hash: &PlanHash) -> Self {
-        Self(format!("approve {}", Self::new(environment, record, hash).0))
+        Self(format!(
+            "approve {}",
+            Self::new(environment, record, hash).0
+        ))
     }
 
     pub fn shown(&self) -> &str {
@@ -52,5 +67,8 @@ impl Phrase {
 /// What of a name can be typed on any keyboard: hostile or foreign characters are left out of the phrase
 /// (the plan shows them, made visible), and a name is cut where typing it would prove nothing more.
 fn typeable(name: &str) -> String {
-    name.chars().filter(char::is_ascii_graphic).take(24).collect()
+    name.chars()
+        .filter(char::is_ascii_graphic)
+        .take(24)
+        .collect()
 }

@@ -15,22 +15,34 @@ impl PlanLine {
     pub fn read_back(&self, after: &RecordFacts) -> ReadBack {
         let record = &after.detail.record;
         match self {
-            Self::AskProvider { .. } | Self::EvidenceKept { newest: _ } if after.evidence.is_empty() => {
+            Self::AskProvider { .. } | Self::EvidenceKept { newest: _ }
+                if after.evidence.is_empty() =>
+            {
                 ReadBack::NotKnown("no stored evidence is readable".to_owned())
             }
             Self::AskProvider { .. } => after.evidence.first().map_or_else(
                 || ReadBack::NotKnown("no evidence".to_owned()),
                 |latest| {
-                    let said = format!("{} at {}", latest.outcome.word(), time::clock(latest.started_at));
+                    let said = format!(
+                        "{} at {}",
+                        latest.outcome.word(),
+                        time::clock(latest.started_at)
+                    );
                     match &latest.outcome {
-                        LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => ReadBack::Yes(said),
+                        LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
+                            ReadBack::Yes(said)
+                        }
                         // It was asked; what happened is as unknown as before.
                         LookupOutcome::Unreachable { .. } => ReadBack::NotKnown(said),
                     }
                 },
             ),
             Self::EvidenceKept { newest } => {
-                let now = after.evidence.iter().filter_map(|evidence| evidence.id).max();
+                let now = after
+                    .evidence
+                    .iter()
+                    .filter_map(|evidence| evidence.id)
+                    .max();
                 match now {
                     Some(id) if Some(id) > *newest => ReadBack::Yes(id.to_string()),
                     Some(_) | None => ReadBack::No("no newer evidence is stored".to_owned()),
@@ -42,7 +54,10 @@ impl PlanLine {
                 None => ReadBack::NotKnown("this schema keeps no attempt".to_owned()),
             },
             Self::NoCharge { provider_ref, .. } => stored_ref(after, provider_ref),
-            Self::PaymentEnds { status, provider_ref } => match &record.payment_status {
+            Self::PaymentEnds {
+                status,
+                provider_ref,
+            } => match &record.payment_status {
                 Some(now) if now == status => match stored_ref(after, provider_ref) {
                     ReadBack::Yes(found) => ReadBack::Yes(format!("{now}, {found}")),
                     ReadBack::No(why) => ReadBack::No(why),
@@ -53,13 +68,21 @@ impl PlanLine {
             },
             Self::Decided { status } => match &record.payment_status {
                 Some(now) if now == status => ReadBack::Yes(format!("payment is {now}")),
-                Some(now) => ReadBack::NotKnown(format!("your service has not done it yet: payment is {now}")),
+                Some(now) => ReadBack::NotKnown(format!(
+                    "your service has not done it yet: payment is {now}"
+                )),
                 None => ReadBack::NotKnown("no payment is readable".to_owned()),
             },
             Self::RecordDone { code } => match (&record.status, after.detail.response_code) {
-                (RecordStatus::Done, Some(stored)) if stored == *code => ReadBack::Yes(format!("done, {stored}")),
-                (RecordStatus::Done, Some(stored)) => ReadBack::No(format!("done, but with {stored}")),
-                (RecordStatus::Done, None) => ReadBack::NotKnown("done; the stored code is not readable".to_owned()),
+                (RecordStatus::Done, Some(stored)) if stored == *code => {
+                    ReadBack::Yes(format!("done, {stored}"))
+                }
+                (RecordStatus::Done, Some(stored)) => {
+                    ReadBack::No(format!("done, but with {stored}"))
+                }
+                (RecordStatus::Done, None) => {
+                    ReadBack::NotKnown("done; the stored code is not readable".to_owned())
+                }
                 (RecordStatus::Processing | RecordStatus::Unrecognised(_), _) => {
                     ReadBack::No(format!("record is {}", record.status))
                 }
@@ -67,9 +90,11 @@ impl PlanLine {
             Self::HeldBy { holder, .. } => {
                 let live = record.lease.is_live(after.at);
                 match &record.lease.holder {
-                    Some(now) if now == holder && live => ReadBack::Yes(
-                        record.lease.until.map_or_else(String::new, |until| format!("until {}", time::clock(until))),
-                    ),
+                    Some(now) if now == holder && live => {
+                        ReadBack::Yes(record.lease.until.map_or_else(String::new, |until| {
+                            format!("until {}", time::clock(until))
+                        }))
+                    }
                     Some(now) => ReadBack::No(format!("the lease is {now}'s")),
                     None => ReadBack::No("nobody holds the lease".to_owned()),
                 }
@@ -81,9 +106,15 @@ impl PlanLine {
                     ReadBack::Yes("lease over".to_owned())
                 }
             }
-            Self::Written { action, after: since, .. } => written(after, action, *since),
+            Self::Written {
+                action,
+                after: since,
+                ..
+            } => written(after, action, *since),
             Self::EndsUncharged => match (&record.payment_status, &record.provider_ref) {
-                (Some(PaymentStatus::Failed), None) => ReadBack::Yes("payment FAILED, no charge is stored".to_owned()),
+                (Some(PaymentStatus::Failed), None) => {
+                    ReadBack::Yes("payment FAILED, no charge is stored".to_owned())
+                }
                 (Some(PaymentStatus::Failed), Some(stored)) => {
                     ReadBack::No(format!("FAILED, but with charge {stored}"))
                 }
@@ -91,7 +122,10 @@ impl PlanLine {
                 (None, _) => ReadBack::NotKnown("no payment is readable".to_owned()),
             },
             Self::HandedBack { newest } => {
-                let made = after.resumes.iter().filter(|resume| Some(resume.number) > *newest);
+                let made = after
+                    .resumes
+                    .iter()
+                    .filter(|resume| Some(resume.number) > *newest);
                 match made.max_by_key(|resume| resume.number) {
                     Some(resume) => ReadBack::Yes(format!(
                         "{}: {} since {}, until {}",
@@ -103,20 +137,24 @@ impl PlanLine {
                     None => ReadBack::No("no new service retry is stored".to_owned()),
                 }
             }
-            Self::Withdrawn { resume } => match after.resumes.iter().find(|seen| seen.number == *resume) {
-                Some(seen) if seen.state == ResumeState::Withdrawn => {
-                    ReadBack::Yes(format!("{resume} withdrawn at {}", time::clock(seen.state_at)))
+            Self::Withdrawn { resume } => {
+                match after.resumes.iter().find(|seen| seen.number == *resume) {
+                    Some(seen) if seen.state == ResumeState::Withdrawn => ReadBack::Yes(format!(
+                        "{resume} withdrawn at {}",
+                        time::clock(seen.state_at)
+                    )),
+                    Some(seen) => ReadBack::No(format!("{resume} is {}", seen.state.word())),
+                    None => ReadBack::NotKnown(format!("{resume} is not listed any more")),
                 }
-                Some(seen) => ReadBack::No(format!("{resume} is {}", seen.state.word())),
-                None => ReadBack::NotKnown(format!("{resume} is not listed any more")),
-            },
+            }
             Self::Asked { plan, newest } => approval::kept(plan, *newest, after),
             Self::Untouched { version } if record.version == *version => {
                 ReadBack::Yes(format!("version {}", version.short()))
             }
-            Self::Untouched { .. } => {
-                ReadBack::No(format!("version {}: somebody else changed it", record.version.short()))
-            }
+            Self::Untouched { .. } => ReadBack::No(format!(
+                "version {}: somebody else changed it",
+                record.version.short()
+            )),
             Self::Answered { request, state } => approval::answered(*request, *state, after),
             Self::MayAct { request, .. } => approval::act_until(*request, after),
         }

@@ -36,7 +36,11 @@ fn words() -> Words {
 
 /// lee at another console, with another login.
 fn lee() -> Context {
-    Context { operator: Operator::new("lee"), role: "ops_lee".to_owned(), ..context() }
+    Context {
+        operator: Operator::new("lee"),
+        role: "ops_lee".to_owned(),
+        ..context()
+    }
 }
 
 /// What lee's console reads after lee's own look-up.
@@ -51,7 +55,11 @@ fn lees(mut evidence: Vec<Evidence>) -> RecordFacts {
 fn yes_words(request: &ApprovalRequest) -> Words {
     let phrase = approvable(request, &lees(absent()), &lee());
     let phrase = phrase.map_or_else(|_| String::new(), |phrase| phrase.shown().to_owned());
-    Words { reason: "agreed".to_owned(), phrase, ..Words::default() }
+    Words {
+        reason: "agreed".to_owned(),
+        phrase,
+        ..Words::default()
+    }
 }
 
 #[test]
@@ -59,18 +67,48 @@ fn a_second_person_is_needed_for_what_may_charge_and_for_large_amounts_in_produc
     let mut facts = record_facts(stuck(), vec![found(5, vec![hit("ch_1", Class::Succeeded)])]);
     let adopt = draw(Request::Resume, &facts, &context(), Now(now())).unwrap();
     let production = context().environment;
-    let staging = Environment { name: "staging".to_owned(), kind: EnvironmentKind::Staging };
-    let limits = |limits: Vec<Money>| Policy { approval_limits: limits.into_iter().collect(), ..Policy::default() };
-    let need =
-        |environment: &Environment, policy: &Policy| approval_needed(adopt.change(), &facts, environment, policy);
-    assert_eq!(need(&production, &limits(vec![Money::new(12_841, "EUR")])), Need::No);
-    assert!(matches!(need(&production, &limits(vec![Money::new(12_840, "EUR")])), Need::Yes(_)));
-    assert!(matches!(need(&production, &limits(vec![Money::new(99_999, "USD")])), Need::Yes(_)), "no limit for EUR");
+    let staging = Environment {
+        name: "staging".to_owned(),
+        kind: EnvironmentKind::Staging,
+    };
+    let limits = |limits: Vec<Money>| Policy {
+        approval_limits: limits.into_iter().collect(),
+        ..Policy::default()
+    };
+    let need = |environment: &Environment, policy: &Policy| {
+        approval_needed(adopt.change(), &facts, environment, policy)
+    };
+    assert_eq!(
+        need(&production, &limits(vec![Money::new(12_841, "EUR")])),
+        Need::No
+    );
+    assert!(matches!(
+        need(&production, &limits(vec![Money::new(12_840, "EUR")])),
+        Need::Yes(_)
+    ));
+    assert!(
+        matches!(
+            need(&production, &limits(vec![Money::new(99_999, "USD")])),
+            Need::Yes(_)
+        ),
+        "no limit for EUR"
+    );
     assert_eq!(need(&staging, &limits(vec![])), Need::No);
-    assert!(matches!(approval_needed(plan().change(), &facts, &staging, &limits(vec![])), Need::Yes(_)));
+    assert!(matches!(
+        approval_needed(plan().change(), &facts, &staging, &limits(vec![])),
+        Need::Yes(_)
+    ));
     facts.detail.record.money = None;
-    let unknown = approval_needed(adopt.change(), &facts, &production, &limits(vec![Money::new(12_841, "EUR")]));
-    assert!(matches!(unknown, Need::Yes(_)), "an unknown amount is not a small one");
+    let unknown = approval_needed(
+        adopt.change(),
+        &facts,
+        &production,
+        &limits(vec![Money::new(12_841, "EUR")]),
+    );
+    assert!(
+        matches!(unknown, Need::Yes(_)),
+        "an unknown amount is not a small one"
+    );
 }
 
 fn from_report() -> LookupStep {
@@ -85,49 +123,84 @@ fn from_report() -> LookupStep {
 
 #[test]
 fn a_second_person_is_needed_where_a_look_up_is_disputed_or_reports_took_its_place() {
-    let staging = Environment { name: "staging".to_owned(), kind: EnvironmentKind::Staging };
+    let staging = Environment {
+        name: "staging".to_owned(),
+        kind: EnvironmentKind::Staging,
+    };
     let need = |change: fn(&mut Evidence)| {
         let mut evidence = found(5, vec![hit("ch_1", Class::Succeeded)]);
         let before = record_facts(stuck(), vec![evidence.clone()]);
         let adopt = draw(Request::Resume, &before, &context(), Now(now())).unwrap();
         change(&mut evidence);
-        approval_needed(adopt.change(), &record_facts(stuck(), vec![evidence]), &staging, &Policy::default())
+        approval_needed(
+            adopt.change(),
+            &record_facts(stuck(), vec![evidence]),
+            &staging,
+            &Policy::default(),
+        )
     };
     assert_eq!(need(|_| ()), Need::No);
-    assert!(matches!(need(|one| one.disputed = Some("kim".to_owned())), Need::Yes(why) if why.contains("disputed")));
-    assert!(matches!(need(|one| one.steps = vec![from_report()]), Need::Yes(why) if why.contains("not asked")));
+    assert!(
+        matches!(need(|one| one.disputed = Some("kim".to_owned())), Need::Yes(why) if why.contains("disputed"))
+    );
+    assert!(
+        matches!(need(|one| one.steps = vec![from_report()]), Need::Yes(why) if why.contains("not asked"))
+    );
 }
 
 #[test]
 fn a_plan_is_asked_for_whole_and_approved_on_a_look_up_of_ones_own() {
-    let asked = plan().ask(&facts(), &words(), &context(), Now(now())).unwrap();
+    let asked = plan()
+        .ask(&facts(), &words(), &context(), Now(now()))
+        .unwrap();
     let order = asked.order();
     assert_eq!((order.action, order.for_action), ("ask", Some("hand_back")));
     assert_eq!(order.plan.as_deref(), Some(&plan().stored()));
-    let kept: StoredPlan = serde_json::from_value(serde_json::to_value(plan().stored()).unwrap()).unwrap();
+    let kept: StoredPlan =
+        serde_json::from_value(serde_json::to_value(plan().stored()).unwrap()).unwrap();
     assert_eq!(kept, plan().stored());
     let request = approval_of(&plan(), ApprovalState::Waiting, 60);
     let yes = approve(&request, &lees(absent()), &yes_words(&request), &lee()).unwrap();
-    assert_eq!((yes.order().verdict, yes.order().request), (Some("approved"), Some(request.number)));
+    assert_eq!(
+        (yes.order().verdict, yes.order().request),
+        (Some("approved"), Some(request.number))
+    );
     assert_eq!(yes.order().evidence_id, absent()[0].id);
     let mut facts = facts();
     facts.approvals = vec![approval_of(&plan(), ApprovalState::Approved, 60)];
-    let armed = plan().arm(&facts, &words(), &context(), Now(now())).unwrap();
+    let armed = plan()
+        .arm(&facts, &words(), &context(), Now(now()))
+        .unwrap();
     assert_eq!(armed.order().approval, Some(request.number));
     assert_eq!(armed.order().key_retention_s, Some(86_400));
     assert!(armed.order().proof_id.is_some() && armed.order().incident.is_none());
-    assert!(plan().ask(&facts, &words(), &context(), Now(now())).is_err(), "it is approved already");
+    assert!(
+        plan()
+            .ask(&facts, &words(), &context(), Now(now()))
+            .is_err(),
+        "it is approved already"
+    );
 }
 
 #[test]
 fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
     type Spoil = fn(&mut ApprovalRequest, &mut RecordFacts, &mut Context);
     let spoils: [(&str, Spoil); 16] = [
-        ("the asker", |_, _, context| context.operator = Operator::new("Dana ")),
-        ("the asker's login", |_, _, context| context.role = "ops_dana".to_owned()),
-        ("too late", |request, _, _| request.expires_at = Seconds(1).before(now())),
-        ("answered already", |request, _, _| request.state = ApprovalState::Refused),
-        ("a plan that cannot be read", |request, _, _| request.plan = None),
+        ("the asker", |_, _, context| {
+            context.operator = Operator::new("Dana ")
+        }),
+        ("the asker's login", |_, _, context| {
+            context.role = "ops_dana".to_owned()
+        }),
+        ("too late", |request, _, _| {
+            request.expires_at = Seconds(1).before(now())
+        }),
+        ("answered already", |request, _, _| {
+            request.state = ApprovalState::Refused
+        }),
+        ("a plan that cannot be read", |request, _, _| {
+            request.plan = None
+        }),
         ("a plan changed under its hash", |request, _, _| {
             if let Some(plan) = &mut request.plan {
                 plan.change = Change::Hold { length: Seconds(1) };
@@ -163,53 +236,94 @@ fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
                 plan.action = "hold".to_owned();
             }
         }),
-        ("another version", |_, facts, _| facts.detail.record.version = Version::new("other")),
-        ("another environment", |_, facts, _| facts.environment = Some("staging".to_owned())),
-        ("the asker's look-up", |_, facts, _| facts.evidence = absent()),
+        ("another version", |_, facts, _| {
+            facts.detail.record.version = Version::new("other")
+        }),
+        ("another environment", |_, facts, _| {
+            facts.environment = Some("staging".to_owned())
+        }),
+        ("the asker's look-up", |_, facts, _| {
+            facts.evidence = absent()
+        }),
         ("a look-up that says otherwise", |_, facts, _| {
             facts.evidence = lees(vec![found(5, vec![hit("ch_1", Class::Succeeded)])]).evidence;
         }),
     ];
     for (what, spoil) in spoils {
-        let (mut request, mut facts, mut context) =
-            (approval_of(&plan(), ApprovalState::Waiting, 60), lees(absent()), lee());
+        let (mut request, mut facts, mut context) = (
+            approval_of(&plan(), ApprovalState::Waiting, 60),
+            lees(absent()),
+            lee(),
+        );
         spoil(&mut request, &mut facts, &mut context);
         let typed = yes_words(&request);
         let refused = approve(&request, &facts, &typed, &context);
         assert!(refused.is_err(), "{what} must refuse the approval");
         let refused = refused.unwrap_err();
-        assert!(!refused.why.is_empty() && !refused.way_out.is_empty(), "{what}: {refused}");
+        assert!(
+            !refused.why.is_empty() && !refused.way_out.is_empty(),
+            "{what}: {refused}"
+        );
     }
 }
 
 #[test]
 fn a_no_needs_neither_reason_nor_look_up_and_taking_back_is_the_askers() {
     let request = approval_of(&plan(), ApprovalState::Waiting, 60);
-    assert_eq!(refuse(&request, "", &lee(), now()).unwrap().order().verdict, Some("refused"));
+    assert_eq!(
+        refuse(&request, "", &lee(), now()).unwrap().order().verdict,
+        Some("refused")
+    );
     assert!(refuse(&request, "", &context(), now()).is_err());
-    assert_eq!(withdraw(&request, "", &context()).unwrap().order().action, "withdraw");
+    assert_eq!(
+        withdraw(&request, "", &context()).unwrap().order().action,
+        "withdraw"
+    );
     assert!(withdraw(&request, "", &lee()).is_err());
-    assert!(withdraw(&approval_of(&plan(), ApprovalState::Approved, 60), "", &context()).is_err());
+    assert!(
+        withdraw(
+            &approval_of(&plan(), ApprovalState::Approved, 60),
+            "",
+            &context()
+        )
+        .is_err()
+    );
 }
 
 #[test]
 fn the_glass_is_broken_only_to_adopt_after_the_wait_and_for_an_incident() {
-    let dear = Context { policy: Policy::default(), ..context() };
+    let dear = Context {
+        policy: Policy::default(),
+        ..context()
+    };
     let found = record_facts(stuck(), vec![found(5, vec![hit("ch_1", Class::Succeeded)])]);
     let adopt = || draw(Request::Resume, &found, &dear, Now(now())).unwrap();
     let arm = |age: u64, incident: &str| {
         let mut facts = found.clone();
         facts.approvals = vec![approval_of(&adopt(), ApprovalState::Waiting, age)];
-        let words = Words { phrase: adopt().phrase().shown().to_owned(), incident: incident.to_owned(), ..words() };
+        let words = Words {
+            phrase: adopt().phrase().shown().to_owned(),
+            incident: incident.to_owned(),
+            ..words()
+        };
         adopt().arm(&facts, &words, &dear, Now(now()))
     };
     assert!(arm(599, "INC-1").is_err());
     assert!(arm(601, " ").is_err());
-    assert_eq!(arm(601, "INC-1").unwrap().order().incident.as_deref(), Some("INC-1"));
+    assert_eq!(
+        arm(601, "INC-1").unwrap().order().incident.as_deref(),
+        Some("INC-1")
+    );
     let mut facts = facts();
     facts.approvals = vec![approval_of(&plan(), ApprovalState::Waiting, 700)];
-    let words = Words { incident: "INC-1".to_owned(), ..words() };
-    assert!(plan().arm(&facts, &words, &context(), Now(now())).is_err(), "never for what may charge");
+    let words = Words {
+        incident: "INC-1".to_owned(),
+        ..words()
+    };
+    assert!(
+        plan().arm(&facts, &words, &context(), Now(now())).is_err(),
+        "never for what may charge"
+    );
 }
 
 #[test]
@@ -229,9 +343,18 @@ fn where_the_second_person_stands_follows_the_newest_request_that_counts() {
         plan().standing(&facts, &context())
     };
     let one = |state| approval_of(&plan(), state, 60);
-    assert!(matches!(standing(vec![]), ApprovalProgress::ToAsk { last: None, .. }));
-    assert!(matches!(standing(vec![one(ApprovalState::Waiting)]), ApprovalProgress::Waits(_)));
-    assert!(matches!(standing(vec![one(ApprovalState::Approved)]), ApprovalProgress::Approved(_)));
+    assert!(matches!(
+        standing(vec![]),
+        ApprovalProgress::ToAsk { last: None, .. }
+    ));
+    assert!(matches!(
+        standing(vec![one(ApprovalState::Waiting)]),
+        ApprovalProgress::Waits(_)
+    ));
+    assert!(matches!(
+        standing(vec![one(ApprovalState::Approved)]),
+        ApprovalProgress::Approved(_)
+    ));
     for over in [
         ApprovalState::Refused,
         ApprovalState::Withdrawn,
@@ -241,9 +364,21 @@ fn where_the_second_person_stands_follows_the_newest_request_that_counts() {
     ] {
         let request = one(over);
         assert!(!request.outcome_text().is_empty() && !request.next_step_text().is_empty());
-        assert!(matches!(standing(vec![request]), ApprovalProgress::ToAsk { last: Some(_), .. }), "{over:?}");
+        assert!(
+            matches!(
+                standing(vec![request]),
+                ApprovalProgress::ToAsk { last: Some(_), .. }
+            ),
+            "{over:?}"
+        );
     }
     let mut theirs = one(ApprovalState::Approved);
     theirs.operator = Operator::new("pat");
-    assert!(matches!(standing(vec![theirs]), ApprovalProgress::ToAsk { last: None, .. }), "somebody else's approval");
+    assert!(
+        matches!(
+            standing(vec![theirs]),
+            ApprovalProgress::ToAsk { last: None, .. }
+        ),
+        "somebody else's approval"
+    );
 }

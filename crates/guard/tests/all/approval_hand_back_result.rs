@@ -23,43 +23,88 @@ fn finished() -> RecordFacts {
 }
 
 fn said(after: &RecordFacts) -> Vec<ReadBack> {
-    hand_back_result(&handed_back(guard::approval::request::ResumeState::Finished, 60), after)
-        .into_iter()
-        .map(|line| line.said)
-        .collect()
+    hand_back_result(
+        &handed_back(guard::approval::request::ResumeState::Finished, 60),
+        after,
+    )
+    .into_iter()
+    .map(|line| line.said)
+    .collect()
 }
 
 #[test]
 fn finished_is_believed_only_as_far_as_it_is_read_back() {
     let lines = said(&finished());
-    let [ReadBack::Yes(attempt), ReadBack::NotKnown(charges), ReadBack::Yes(payment), ReadBack::Yes(done)] =
-        lines.as_slice()
+    let [
+        ReadBack::Yes(attempt),
+        ReadBack::NotKnown(charges),
+        ReadBack::Yes(payment),
+        ReadBack::Yes(done),
+    ] = lines.as_slice()
     else {
         panic!("{lines:?}");
     };
-    assert_eq!((attempt.as_str(), done.as_str()), ("attempt 2", "done, stored answer 201"));
-    assert!(charges.contains("ch_1 is stored") && payment.contains("SUCCEEDED, EUR 128.40, charge ch_1"));
+    assert_eq!(
+        (attempt.as_str(), done.as_str()),
+        ("attempt 2", "done, stored answer 201")
+    );
+    assert!(
+        charges.contains("ch_1 is stored")
+            && payment.contains("SUCCEEDED, EUR 128.40, charge ch_1")
+    );
     let open = said(&record_facts(stuck(), vec![]));
     assert!(
-        matches!(open.as_slice(), [ReadBack::No(_), ReadBack::NotKnown(_), ReadBack::NotKnown(_), ReadBack::No(_)]),
+        matches!(
+            open.as_slice(),
+            [
+                ReadBack::No(_),
+                ReadBack::NotKnown(_),
+                ReadBack::NotKnown(_),
+                ReadBack::No(_)
+            ]
+        ),
         "{open:?}"
     );
 }
 
 #[test]
 fn how_many_charges_there_are_is_the_providers_word_after_the_end() {
-    let with = |evidence| RecordFacts { evidence: vec![evidence], ..finished() };
+    let with = |evidence| RecordFacts {
+        evidence: vec![evidence],
+        ..finished()
+    };
     let charges = |evidence| said(&with(evidence)).remove(1);
-    assert!(matches!(charges(found(5, vec![hit("ch_1", Class::Succeeded)])), ReadBack::Yes(_)));
-    assert!(matches!(charges(found(70, vec![hit("ch_1", Class::Succeeded)])), ReadBack::NotKnown(_)), "asked before");
+    assert!(matches!(
+        charges(found(5, vec![hit("ch_1", Class::Succeeded)])),
+        ReadBack::Yes(_)
+    ));
+    assert!(
+        matches!(
+            charges(found(70, vec![hit("ch_1", Class::Succeeded)])),
+            ReadBack::NotKnown(_)
+        ),
+        "asked before"
+    );
     let two = vec![hit("ch_1", Class::Succeeded), hit("ch_2", Class::Succeeded)];
     assert!(matches!(charges(found(5, two)), ReadBack::No(_)));
-    assert!(matches!(charges(found(5, vec![hit("ch_9", Class::Succeeded)])), ReadBack::No(_)));
-    assert!(matches!(charges(found(5, vec![hit("ch_1", Class::Failed)])), ReadBack::No(_)), "a success without money");
+    assert!(matches!(
+        charges(found(5, vec![hit("ch_9", Class::Succeeded)])),
+        ReadBack::No(_)
+    ));
+    assert!(
+        matches!(
+            charges(found(5, vec![hit("ch_1", Class::Failed)])),
+            ReadBack::No(_)
+        ),
+        "a success without money"
+    );
     let pending = vec![hit("ch_1", Class::Succeeded), hit("ch_2", Class::Pending)];
     assert!(matches!(charges(found(5, pending)), ReadBack::NotKnown(_)));
     assert!(matches!(charges(nothing(5)), ReadBack::NotKnown(_)));
-    let silent = LookupOutcome::Unreachable { why: "timed out".to_owned(), retry_after_s: None };
+    let silent = LookupOutcome::Unreachable {
+        why: "timed out".to_owned(),
+        retry_after_s: None,
+    };
     assert!(matches!(charges(asked(5, silent)), ReadBack::NotKnown(_)));
     assert!(ago(5) > ago(60));
 }

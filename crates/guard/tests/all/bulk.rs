@@ -37,11 +37,16 @@ fn facts(nth: usize, money: &Money) -> RecordFacts {
 }
 
 fn euros(count: usize) -> Vec<RecordFacts> {
-    (0..count).map(|nth| facts(nth, &Money::new(100 + i64::try_from(nth).unwrap(), "EUR"))).collect()
+    (0..count)
+        .map(|nth| facts(nth, &Money::new(100 + i64::try_from(nth).unwrap(), "EUR")))
+        .collect()
 }
 
 fn marked(facts: &[RecordFacts]) -> Vec<Marked> {
-    let mark = |facts: &RecordFacts| Marked { target: facts.detail.record.target(), read: Ok(Box::new(facts.clone())) };
+    let mark = |facts: &RecordFacts| Marked {
+        target: facts.detail.record.target(),
+        read: Ok(Box::new(facts.clone())),
+    };
     facts.iter().map(mark).collect()
 }
 
@@ -71,7 +76,10 @@ fn rule(id: &str, cadence: u64, state: RuleState) -> RuleReport {
 }
 
 fn holds(seconds_ago: u64) -> RuleState {
-    RuleState::Holds { checked_at: ago(seconds_ago), reach: Reach::All(now()) }
+    RuleState::Holds {
+        checked_at: ago(seconds_ago),
+        reach: Reach::All(now()),
+    }
 }
 
 fn broken(keys: &[&str], at: Instant) -> RuleState {
@@ -85,16 +93,35 @@ fn broken(keys: &[&str], at: Instant) -> RuleState {
         at: None,
         detail: format!("for {at}"),
     };
-    RuleState::Violated { checked_at: at, breaches: keys.iter().map(breach).collect(), since: at }
+    RuleState::Violated {
+        checked_at: at,
+        breaches: keys.iter().map(breach).collect(),
+        since: at,
+    }
 }
 
 fn rules(state: RuleState) -> Vec<RuleReport> {
-    vec![rule("I1", 10, state), rule("I7", 10, RuleState::NotKnown { why: "not set".to_owned() })]
+    vec![
+        rule("I1", 10, state),
+        rule(
+            "I7",
+            10,
+            RuleState::NotKnown {
+                why: "not set".to_owned(),
+            },
+        ),
+    ]
 }
 
 fn started(plan: BulkPlan) -> BulkArmed {
     let words = words(&plan);
-    plan.start(&words, &context(), Baseline::from_rules(&rules(holds(5))), Now(now())).unwrap()
+    plan.start(
+        &words,
+        &context(),
+        Baseline::from_rules(&rules(holds(5))),
+        Now(now()),
+    )
+    .unwrap()
 }
 
 /// The record as it is after its adopt.
@@ -105,7 +132,9 @@ fn adopted(before: &RecordFacts, seconds_later: u64) -> RecordFacts {
     record.status = RecordStatus::Done;
     record.recovery_point = Some(RecoveryPoint::Done);
     record.payment_status = Some(PaymentStatus::Succeeded);
-    let LookupOutcome::Found { observed, .. } = &after.evidence[0].outcome else { panic!("found") };
+    let LookupOutcome::Found { observed, .. } = &after.evidence[0].outcome else {
+        panic!("found")
+    };
     record.provider_ref = Some(observed[0].provider_ref.clone());
     after.detail.response_code = Some(201);
     after.at = Seconds(seconds_later).after(now());
@@ -113,7 +142,10 @@ fn adopted(before: &RecordFacts, seconds_later: u64) -> RecordFacts {
 }
 
 fn done() -> Outcome {
-    Outcome::Done { log: Some(LogId(1)), detail: None }
+    Outcome::Done {
+        log: Some(LogId(1)),
+        detail: None,
+    }
 }
 
 #[test]
@@ -137,21 +169,36 @@ fn what_is_no_plain_adopt_is_left_out_by_name() {
     all[1].evidence.clear();
     all[2].evidence = vec![found(400, vec![])];
     all[3].detail.record.money = Some(Money::new(2_000_000, "EUR"));
-    let LookupOutcome::Found { observed, .. } = &mut all[3].evidence[0].outcome else { panic!("found") };
+    let LookupOutcome::Found { observed, .. } = &mut all[3].evidence[0].outcome else {
+        panic!("found")
+    };
     observed[0].money.amount = 2_000_000;
     observed[0].money.captured = Some(2_000_000);
-    let LookupOutcome::Found { observed, .. } = &mut all[4].evidence[0].outcome else { panic!("found") };
+    let LookupOutcome::Found { observed, .. } = &mut all[4].evidence[0].outcome else {
+        panic!("found")
+    };
     observed[0].class = Class::Failed;
     observed[0].money.captured = Some(0);
     all[5].evidence = vec![nothing(5), nothing(400)];
     all[6].evidence[0].operator = payments::ids::Operator::new("lee");
     let mut marks = marked(&all);
     marks[7].target.version = Version::new("as it was");
-    marks[8].read = Err(Refused::new("There is no such record any more.", "Look for it."));
+    marks[8].read = Err(Refused::new(
+        "There is no such record any more.",
+        "Look for it.",
+    ));
     let plan = BulkPlan::draw(BulkRequest::Adopt, marks, &context(), Now(now()));
-    let listed: Vec<String> = plan.plans().iter().map(|plan| plan.record().id.key.to_string()).collect();
+    let listed: Vec<String> = plan
+        .plans()
+        .iter()
+        .map(|plan| plan.record().id.key.to_string())
+        .collect();
     assert_eq!(listed, ["key-000", "key-009"]);
-    let why: Vec<String> = plan.left_out().iter().map(|left| format!("{} {}", left.id.key, left.why)).collect();
+    let why: Vec<String> = plan
+        .left_out()
+        .iter()
+        .map(|left| format!("{} {}", left.id.key, left.why))
+        .collect();
     for (key, words) in [
         ("key-001", "No look-up has been made"),
         ("key-002", "look-up"),
@@ -162,7 +209,11 @@ fn what_is_no_plain_adopt_is_left_out_by_name() {
         ("key-007", "It changed since it was marked"),
         ("key-008", "no such record"),
     ] {
-        assert!(why.iter().any(|line| line.starts_with(key) && line.contains(words)), "{key} {words}: {why:#?}");
+        assert!(
+            why.iter()
+                .any(|line| line.starts_with(key) && line.contains(words)),
+            "{key} {words}: {why:#?}"
+        );
     }
     assert_eq!(why.len(), 8);
 }
@@ -172,9 +223,16 @@ fn ten_adopts_and_four_hundred_look_ups_are_the_most() {
     let facts = euros(405);
     let adopts = plan(BulkRequest::Adopt, &facts);
     assert_eq!((adopts.plans().len(), adopts.left_out().len()), (10, 395));
-    assert!(adopts.left_out()[0].why.why.contains("At most 10"), "{:?}", adopts.left_out()[0]);
+    assert!(
+        adopts.left_out()[0].why.why.contains("At most 10"),
+        "{:?}",
+        adopts.left_out()[0]
+    );
     let look_ups = plan(BulkRequest::LookUp, &facts);
-    assert_eq!((look_ups.plans().len(), look_ups.left_out().len()), (400, 5));
+    assert_eq!(
+        (look_ups.plans().len(), look_ups.left_out().len()),
+        (400, 5)
+    );
 }
 
 #[test]
@@ -182,12 +240,20 @@ fn two_records_of_one_order_or_one_charge_are_both_left_to_a_person() {
     let mut facts = euros(5);
     let order = facts[0].detail.record.order.clone();
     facts[2].detail.record.order.clone_from(&order);
-    let LookupOutcome::Found { observed, .. } = &mut facts[2].evidence[0].outcome else { panic!("found") };
+    let LookupOutcome::Found { observed, .. } = &mut facts[2].evidence[0].outcome else {
+        panic!("found")
+    };
     observed[0].order = order;
-    let LookupOutcome::Found { observed, .. } = &mut facts[3].evidence[0].outcome else { panic!("found") };
+    let LookupOutcome::Found { observed, .. } = &mut facts[3].evidence[0].outcome else {
+        panic!("found")
+    };
     observed[0].provider_ref = payments::ids::ProviderRef::new("ch_4");
     let plan = plan(BulkRequest::Adopt, &facts);
-    let listed: Vec<String> = plan.plans().iter().map(|plan| plan.record().id.key.to_string()).collect();
+    let listed: Vec<String> = plan
+        .plans()
+        .iter()
+        .map(|plan| plan.record().id.key.to_string())
+        .collect();
     assert_eq!(listed, ["key-001"], "{:?}", plan.left_out());
     assert_eq!(plan.left_out().len(), 4);
 }
@@ -204,35 +270,62 @@ fn one_mark_twice_is_one_record() {
 fn a_sum_that_is_no_money_is_not_on_the_list() {
     let mut context = context();
     context.policy.approval_limits = [Money::new(i64::MAX, "EUR")].into_iter().collect();
-    let facts = [facts(0, &Money::new(i64::MAX - 1, "EUR")), facts(1, &Money::new(2, "EUR"))];
+    let facts = [
+        facts(0, &Money::new(i64::MAX - 1, "EUR")),
+        facts(1, &Money::new(2, "EUR")),
+    ];
     let plan = BulkPlan::draw(BulkRequest::Adopt, marked(&facts), &context, Now(now()));
     assert_eq!(plan.plans().len(), 1);
-    assert!(plan.left_out()[0].why.why.contains("larger than any real amount"));
+    assert!(
+        plan.left_out()[0]
+            .why
+            .why
+            .contains("larger than any real amount")
+    );
 }
 
 #[test]
 fn only_the_whole_text_in_time_by_the_same_person_starts_it() {
     type Spoil = fn(&mut Words, &mut Context, &mut Now, &mut Baseline);
     let spoils: [(&str, Spoil); 8] = [
-        ("another count", |words, _, _, _| words.phrase = words.phrase.replace(" 2 ", " 3 ")),
+        ("another count", |words, _, _, _| {
+            words.phrase = words.phrase.replace(" 2 ", " 3 ")
+        }),
         ("another sum", |words, _, _, _| words.phrase.push('0')),
         ("no ticket", |words, _, _, _| words.ticket.clear()),
         ("no reason", |words, _, _, _| words.reason = "ok".to_owned()),
         ("too late", |_, _, now, _| now.0 = Seconds(121).after(now.0)),
-        ("another person", |_, context, _, _| context.operator = payments::ids::Operator::new("lee")),
-        ("another role", |_, context, _, _| context.role = "postgres".to_owned()),
-        ("no rule known", |_, _, _, rules| *rules = Baseline::default()),
+        ("another person", |_, context, _, _| {
+            context.operator = payments::ids::Operator::new("lee")
+        }),
+        ("another role", |_, context, _, _| {
+            context.role = "postgres".to_owned()
+        }),
+        ("no rule known", |_, _, _, rules| {
+            *rules = Baseline::default()
+        }),
     ];
     for (what, spoil) in spoils {
         let plan = plan(BulkRequest::Adopt, &euros(2));
         let (mut words, mut context, mut when) = (words(&plan), context(), Now(now()));
         let mut baseline = Baseline::from_rules(&rules(holds(5)));
         spoil(&mut words, &mut context, &mut when, &mut baseline);
-        assert!(plan.start(&words, &context, baseline, when).is_err(), "{what}");
+        assert!(
+            plan.start(&words, &context, baseline, when).is_err(),
+            "{what}"
+        );
     }
     let none = plan(BulkRequest::Adopt, &[]);
     let words = words(&none);
-    assert!(none.start(&words, &context(), Baseline::from_rules(&rules(holds(5))), Now(now())).is_err());
+    assert!(
+        none.start(
+            &words,
+            &context(),
+            Baseline::from_rules(&rules(holds(5))),
+            Now(now())
+        )
+        .is_err()
+    );
 }
 
 #[test]
@@ -240,24 +333,55 @@ fn the_canary_is_read_back_and_the_rules_are_read_again_before_the_second() {
     let facts = euros(3);
     let mut run = started(plan(BulkRequest::Adopt, &facts));
     let armed = run.arm_next(&facts[0], &context(), Now(now())).unwrap();
-    assert_eq!(armed.order().reason.split(" [bulk ").next(), Some("look-ups show them captured"));
-    assert!(armed.order().reason.ends_with(", 1 of 3]"), "{}", armed.order().reason);
+    assert_eq!(
+        armed.order().reason.split(" [bulk ").next(),
+        Some("look-ups show them captured")
+    );
+    assert!(
+        armed.order().reason.ends_with(", 1 of 3]"),
+        "{}",
+        armed.order().reason
+    );
     assert_eq!(armed.id(), facts[0].detail.record.id);
     assert_eq!(run.progress(), Progress::Sent);
-    assert!(run.arm_next(&facts[1], &context(), Now(now())).is_err(), "one at a time");
+    assert!(
+        run.arm_next(&facts[1], &context(), Now(now())).is_err(),
+        "one at a time"
+    );
     let read_back = run.ended(&done(), Some(&adopted(&facts[0], 1)), None);
-    assert!(read_back.iter().all(|(_, said)| matches!(said, ReadBack::Yes(_))), "{read_back:?}");
+    assert!(
+        read_back
+            .iter()
+            .all(|(_, said)| matches!(said, ReadBack::Yes(_))),
+        "{read_back:?}"
+    );
     assert_eq!(run.progress(), Progress::Canary);
-    assert!(run.arm_next(&facts[1], &context(), Now(now())).is_err(), "the rules come first");
+    assert!(
+        run.arm_next(&facts[1], &context(), Now(now())).is_err(),
+        "the rules come first"
+    );
     let later = |seconds: u64| Seconds(seconds).after(now());
     // A poll from before, and one that has not read the rules since, do not count.
     run.see_rules(&rules(holds(0)), later(0));
     run.see_rules(&rules(holds(0)), later(2));
-    assert_eq!((run.progress(), run.unread(&rules(holds(0)))), (Progress::Canary, 1));
-    run.see_rules(&rules(RuleState::Holds { checked_at: later(3), reach: Reach::All(now()) }), later(3));
-    assert_eq!(run.progress(), Progress::Next(facts[1].detail.record.id.clone()));
+    assert_eq!(
+        (run.progress(), run.unread(&rules(holds(0)))),
+        (Progress::Canary, 1)
+    );
+    run.see_rules(
+        &rules(RuleState::Holds {
+            checked_at: later(3),
+            reach: Reach::All(now()),
+        }),
+        later(3),
+    );
+    assert_eq!(
+        run.progress(),
+        Progress::Next(facts[1].detail.record.id.clone())
+    );
     for nth in [1, 2] {
-        run.arm_next(&facts[nth], &context(), Now(later(4))).unwrap();
+        run.arm_next(&facts[nth], &context(), Now(later(4)))
+            .unwrap();
         run.ended(&done(), Some(&adopted(&facts[nth], 4)), None);
     }
     assert_eq!(run.progress(), Progress::Finished);
@@ -269,13 +393,32 @@ fn any_surprise_stops_the_run() {
     type Surprise = fn(&mut BulkArmed, &RecordFacts);
     let surprises: [(&str, Surprise); 10] = [
         ("refused", |run, facts| {
-            run.ended(&Outcome::Refused { why: "no".to_owned() }, Some(facts), None);
+            run.ended(
+                &Outcome::Refused {
+                    why: "no".to_owned(),
+                },
+                Some(facts),
+                None,
+            );
         }),
         ("conflict", |run, facts| {
-            run.ended(&Outcome::Conflict { why: "attempt".to_owned() }, Some(facts), None);
+            run.ended(
+                &Outcome::Conflict {
+                    why: "attempt".to_owned(),
+                },
+                Some(facts),
+                None,
+            );
         }),
         ("unknown", |run, facts| {
-            run.ended(&Outcome::Unknown { why: "lost".to_owned(), intent: None }, Some(&adopted(facts, 1)), None);
+            run.ended(
+                &Outcome::Unknown {
+                    why: "lost".to_owned(),
+                    intent: None,
+                },
+                Some(&adopted(facts, 1)),
+                None,
+            );
         }),
         ("done, not read back", |run, _| {
             run.ended(&done(), None, None);
@@ -290,11 +433,19 @@ fn any_surprise_stops_the_run() {
         }),
         ("a new breach", |run, facts| {
             run.ended(&done(), Some(&adopted(facts, 1)), None);
-            run.see_rules(&rules(broken(&["key-000"], Seconds(3).after(now()))), Seconds(3).after(now()));
+            run.see_rules(
+                &rules(broken(&["key-000"], Seconds(3).after(now()))),
+                Seconds(3).after(now()),
+            );
         }),
         ("a rule that can no longer be judged", |run, facts| {
             run.ended(&done(), Some(&adopted(facts, 1)), None);
-            run.see_rules(&rules(RuleState::NotKnown { why: "x".to_owned() }), Seconds(3).after(now()));
+            run.see_rules(
+                &rules(RuleState::NotKnown {
+                    why: "x".to_owned(),
+                }),
+                Seconds(3).after(now()),
+            );
         }),
         ("rules that are not read again", |run, facts| {
             run.ended(&done(), Some(&adopted(facts, 1)), None);
@@ -310,11 +461,24 @@ fn any_surprise_stops_the_run() {
         let mut run = started(plan(BulkRequest::Adopt, &facts));
         run.arm_next(&facts[0], &context(), Now(now())).unwrap();
         surprise(&mut run, &facts[0]);
-        assert!(matches!(run.progress(), Progress::Stopped(_)), "{what}: {:?}", run.progress());
+        assert!(
+            matches!(run.progress(), Progress::Stopped(_)),
+            "{what}: {:?}",
+            run.progress()
+        );
         // Whatever good comes later: it stays stopped.
         let later = Seconds(9).after(now());
-        run.see_rules(&rules(RuleState::Holds { checked_at: later, reach: Reach::All(now()) }), later);
-        assert!(run.arm_next(&facts[1], &context(), Now(now())).is_err(), "{what}");
+        run.see_rules(
+            &rules(RuleState::Holds {
+                checked_at: later,
+                reach: Reach::All(now()),
+            }),
+            later,
+        );
+        assert!(
+            run.arm_next(&facts[1], &context(), Now(now())).is_err(),
+            "{what}"
+        );
         assert!(matches!(run.progress(), Progress::Stopped(_)), "{what}");
     }
 }
@@ -325,15 +489,31 @@ fn a_breach_that_was_there_before_does_not_stop_it() {
     let facts = euros(2);
     let plan = plan(BulkRequest::Adopt, &facts);
     let words = words(&plan);
-    let mut run = plan.start(&words, &context(), Baseline::from_rules(&before), Now(now())).unwrap();
+    let mut run = plan
+        .start(
+            &words,
+            &context(),
+            Baseline::from_rules(&before),
+            Now(now()),
+        )
+        .unwrap();
     run.arm_next(&facts[0], &context(), Now(now())).unwrap();
     run.ended(&done(), Some(&adopted(&facts[0], 1)), None);
     let later = Seconds(5).after(now());
     run.see_rules(&rules(broken(&["old"], later)), later);
-    assert!(matches!(run.progress(), Progress::Next(_)), "{:?}", run.progress());
+    assert!(
+        matches!(run.progress(), Progress::Next(_)),
+        "{:?}",
+        run.progress()
+    );
     run.see_rules(&rules(broken(&["old", "new"], later)), later);
-    let Progress::Stopped(why) = run.progress() else { panic!("{:?}", run.progress()) };
-    assert!(why.why.contains("A new breach of I1") && why.why.contains("shop-eu/new"), "{why}");
+    let Progress::Stopped(why) = run.progress() else {
+        panic!("{:?}", run.progress())
+    };
+    assert!(
+        why.why.contains("A new breach of I1") && why.why.contains("shop-eu/new"),
+        "{why}"
+    );
 }
 
 #[test]
@@ -343,13 +523,30 @@ fn rules_that_do_not_judge_young_rows_are_waited_for_until_they_judge_the_canary
     let facts = euros(2);
     let plan = BulkPlan::draw(BulkRequest::Adopt, marked(&facts), &context, Now(now()));
     let words = words(&plan);
-    let mut run = plan.start(&words, &context, Baseline::from_rules(&rules(holds(5))), Now(now())).unwrap();
+    let mut run = plan
+        .start(
+            &words,
+            &context,
+            Baseline::from_rules(&rules(holds(5))),
+            Now(now()),
+        )
+        .unwrap();
     run.arm_next(&facts[0], &context, Now(now())).unwrap();
     run.ended(&done(), Some(&adopted(&facts[0], 1)), None);
     for (seconds, expected) in [(20, false), (31, false), (32, true)] {
         let at = Seconds(seconds).after(now());
-        run.see_rules(&rules(RuleState::Holds { checked_at: at, reach: Reach::All(now()) }), at);
-        assert_eq!(matches!(run.progress(), Progress::Next(_)), expected, "{seconds}");
+        run.see_rules(
+            &rules(RuleState::Holds {
+                checked_at: at,
+                reach: Reach::All(now()),
+            }),
+            at,
+        );
+        assert_eq!(
+            matches!(run.progress(), Progress::Next(_)),
+            expected,
+            "{seconds}"
+        );
     }
 }
 
@@ -376,34 +573,64 @@ fn the_third_look_up_without_an_answer_is_the_last() {
     let mut run = started(plan(BulkRequest::LookUp, &facts));
     let silent = || Evidence {
         id: Some(payments::ids::EvidenceId(2_000_000)),
-        ..asked(0, LookupOutcome::Unreachable { why: "timed out".to_owned(), retry_after_s: None })
+        ..asked(
+            0,
+            LookupOutcome::Unreachable {
+                why: "timed out".to_owned(),
+                retry_after_s: None,
+            },
+        )
     };
     let after = |facts: &RecordFacts, evidence: &Evidence| {
         let mut after = facts.clone();
         after.evidence.insert(0, evidence.clone());
         after
     };
-    for (nth, evidence) in [(0, silent()), (1, found(0, vec![])), (2, silent()), (3, silent())] {
-        let evidence = Evidence { id: Some(payments::ids::EvidenceId(2_000_000)), ..evidence };
+    for (nth, evidence) in [
+        (0, silent()),
+        (1, found(0, vec![])),
+        (2, silent()),
+        (3, silent()),
+    ] {
+        let evidence = Evidence {
+            id: Some(payments::ids::EvidenceId(2_000_000)),
+            ..evidence
+        };
         assert!(matches!(run.progress(), Progress::Next(_)), "{nth}");
         run.arm_next(&facts[nth], &context(), Now(now())).unwrap();
-        run.ended(&done(), Some(&after(&facts[nth], &evidence)), Some(&evidence));
+        run.ended(
+            &done(),
+            Some(&after(&facts[nth], &evidence)),
+            Some(&evidence),
+        );
     }
-    let Progress::Stopped(why) = run.progress() else { panic!("{:?}", run.progress()) };
+    let Progress::Stopped(why) = run.progress() else {
+        panic!("{:?}", run.progress())
+    };
     assert!(why.why.contains("3 look-ups got no answer"), "{why}");
 }
 
 #[test]
 fn an_answer_that_was_not_kept_is_a_surprise_unless_nothing_was_to_be_kept() {
     let facts = euros(2);
-    let evidence = Evidence { id: None, ..found(0, vec![]) };
+    let evidence = Evidence {
+        id: None,
+        ..found(0, vec![])
+    };
     let mut run = started(plan(BulkRequest::LookUp, &facts));
     run.arm_next(&facts[0], &context(), Now(now())).unwrap();
     run.ended(&done(), Some(&facts[0]), Some(&evidence));
     assert!(matches!(run.progress(), Progress::Stopped(_)));
     let mut run = started(plan(BulkRequest::LookUp, &facts));
     run.arm_next(&facts[0], &context(), Now(now())).unwrap();
-    run.ended(&Outcome::Done { log: None, detail: None }, Some(&facts[0]), Some(&evidence));
+    run.ended(
+        &Outcome::Done {
+            log: None,
+            detail: None,
+        },
+        Some(&facts[0]),
+        Some(&evidence),
+    );
     assert!(matches!(run.progress(), Progress::Next(_)));
 }
 
@@ -496,8 +723,16 @@ fn an_approval_does_not_put_a_record_on_a_list() {
     // What a second person saw was one plan.
     let mut facts = facts(0, &Money::new(2_000_000, "EUR"));
     let one = draw(Request::Resume, &facts, &context(), Now(now())).unwrap();
-    facts.approvals = vec![approval_of(&one, guard::approval::ApprovalState::Approved, 60)];
+    facts.approvals = vec![approval_of(
+        &one,
+        guard::approval::ApprovalState::Approved,
+        60,
+    )];
     let plan = plan(BulkRequest::Adopt, &[facts]);
     assert_eq!((plan.plans().len(), plan.left_out().len()), (0, 1));
-    assert!(plan.left_out()[0].why.way_out.contains("Do it alone"), "{:?}", plan.left_out());
+    assert!(
+        plan.left_out()[0].why.way_out.contains("Do it alone"),
+        "{:?}",
+        plan.left_out()
+    );
 }

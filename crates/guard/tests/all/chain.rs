@@ -26,7 +26,11 @@ fn after(before: Option<&ChainRow>, entry: &str, intent: Option<i64>) -> ChainRo
         intent: intent.map(LogId),
         evidence: None,
         data: Some("{\"a\": 1}".to_owned()),
-        prev_hash: Some(before.and_then(|row| row.hash.clone()).unwrap_or_else(|| Head::start().as_str().to_owned())),
+        prev_hash: Some(
+            before
+                .and_then(|row| row.hash.clone())
+                .unwrap_or_else(|| Head::start().as_str().to_owned()),
+        ),
         hash: None,
         whole: None,
     };
@@ -70,10 +74,19 @@ fn an_intact_log_is_intact_and_its_heads_are_found() {
     let rows = log(5);
     let walked = walk(&rows, rows[2].hash.as_deref());
     assert!(walked.is_intact());
-    assert_eq!((walked.rows, walked.last, walked.noted), (5, Some(LogId(5)), Noted::At(Some(LogId(3)))));
+    assert_eq!(
+        (walked.rows, walked.last, walked.noted),
+        (5, Some(LogId(5)), Noted::At(Some(LogId(3))))
+    );
     assert_eq!(Some(walked.head), rows[4].hash);
-    assert_eq!(walk(&[], Some(Head::start().as_str())).noted, Noted::At(None));
-    assert_eq!(Head::start().as_str(), "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
+    assert_eq!(
+        walk(&[], Some(Head::start().as_str())).noted,
+        Noted::At(None)
+    );
+    assert_eq!(
+        Head::start().as_str(),
+        "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+    );
 }
 
 #[test]
@@ -85,16 +98,44 @@ fn each_kind_of_tampering_names_its_first_row() {
 
     let mut rehashed = altered.clone();
     rehashed[2].hash = rehashed[2].computed();
-    assert_eq!(first(&rehashed), (4, vec![Fault::Unlinked { before: Some(LogId(3)) }]));
+    assert_eq!(
+        first(&rehashed),
+        (
+            4,
+            vec![Fault::Unlinked {
+                before: Some(LogId(3))
+            }]
+        )
+    );
 
     let mut removed = rows.clone();
     removed.drain(1..3);
-    assert_eq!(first(&removed), (2, vec![Fault::Missing { up_to: LogId(3) }]));
-    assert!(walk(&removed, None).broken.unwrap().to_string().starts_with("au_2 to au_3 are missing"));
+    assert_eq!(
+        first(&removed),
+        (2, vec![Fault::Missing { up_to: LogId(3) }])
+    );
+    assert!(
+        walk(&removed, None)
+            .broken
+            .unwrap()
+            .to_string()
+            .starts_with("au_2 to au_3 are missing")
+    );
 
     let mut renumbered = removed.clone();
     renumbered[1].id = LogId(2);
-    assert_eq!(first(&renumbered), (2, vec![Fault::Unlinked { before: Some(LogId(1)) }, Fault::Altered]));
+    assert_eq!(
+        first(&renumbered),
+        (
+            2,
+            vec![
+                Fault::Unlinked {
+                    before: Some(LogId(1))
+                },
+                Fault::Altered
+            ]
+        )
+    );
 
     let mut swapped = rows.clone();
     (swapped[1].id, swapped[2].id) = (LogId(3), LogId(2));
@@ -106,7 +147,13 @@ fn each_kind_of_tampering_names_its_first_row() {
     assert!(first(&twice).1.contains(&Fault::OutOfOrder));
 
     let mut zero = rows.clone();
-    zero.insert(0, ChainRow { id: LogId(0), ..rows[0].clone() });
+    zero.insert(
+        0,
+        ChainRow {
+            id: LogId(0),
+            ..rows[0].clone()
+        },
+    );
     assert_eq!(first(&zero).0, 0);
 
     let mut unhashed = rows.clone();
@@ -114,8 +161,14 @@ fn each_kind_of_tampering_names_its_first_row() {
     assert_eq!(first(&unhashed), (4, vec![Fault::Altered]));
 
     let cut = walk(&rows[..4], rows[4].hash.as_deref());
-    assert_eq!((cut.broken.clone(), cut.noted, cut.is_intact()), (None, Noted::Missing, false));
-    assert!(walk(&rows[..4], None).is_intact(), "which is why heads are noted");
+    assert_eq!(
+        (cut.broken.clone(), cut.noted, cut.is_intact()),
+        (None, Noted::Missing, false)
+    );
+    assert!(
+        walk(&rows[..4], None).is_intact(),
+        "which is why heads are noted"
+    );
 }
 
 #[test]
@@ -125,14 +178,20 @@ fn an_intent_is_open_until_its_outcome() {
     let outcome = after(Some(&other), "outcome", Some(1));
     let walked = walk(&[intent.clone(), other.clone(), outcome], None);
     assert!(walked.is_intact());
-    assert_eq!(walked.open.iter().map(|open| open.id.0).collect::<Vec<_>>(), [2]);
+    assert_eq!(
+        walked.open.iter().map(|open| open.id.0).collect::<Vec<_>>(),
+        [2]
+    );
     assert!(walked.open[0].at.is_some());
 }
 
 #[test]
 fn a_head_is_read_as_it_was_noted_or_not_at_all() {
     let start = Head::start();
-    assert_eq!(Head::parse(&format!(" {} ", start.as_str().to_uppercase())), Ok(start));
+    assert_eq!(
+        Head::parse(&format!(" {} ", start.as_str().to_uppercase())),
+        Ok(start)
+    );
     for wrong in ["", "e3b0", &"g".repeat(64), &"a".repeat(65)] {
         assert_eq!(Head::parse(wrong), Err(NoHead), "{wrong}");
     }

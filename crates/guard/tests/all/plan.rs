@@ -38,27 +38,56 @@ fn words() -> Words {
 fn a_resume_by_the_book_is_armed() {
     let plan = plan();
     assert_eq!(plan.phrase().shown(), "prod shop-eu 4K91ab EUR 128.40");
-    let armed = plan.arm(&facts(), &words(), &context(), Now(now())).unwrap();
+    let armed = plan
+        .arm(&facts(), &words(), &context(), Now(now()))
+        .unwrap();
     assert_eq!(armed.order().action, "adopt");
     assert_eq!(armed.order().expect.amount, Some(12_840));
-    assert_eq!(armed.order().expect.provider_ref.as_ref().map(payments::ids::ProviderRef::as_str), Some("ch_77ab"));
+    assert_eq!(
+        armed
+            .order()
+            .expect
+            .provider_ref
+            .as_ref()
+            .map(payments::ids::ProviderRef::as_str),
+        Some("ch_77ab")
+    );
 }
 
 #[test]
 fn only_the_same_whole_answer_confirms_a_resume() {
-    let armed = plan().arm(&facts(), &words(), &context(), Now(now())).unwrap();
+    let armed = plan()
+        .arm(&facts(), &words(), &context(), Now(now()))
+        .unwrap();
     let confirms = |charge: &Observed, unanswered: Option<&str>, others| {
-        let outcome =
-            LookupOutcome::Found { observed: vec![charge.clone()], unanswered: unanswered.map(Into::into), others };
-        armed.is_confirmed_by(&Evidence { outcome, ..found(0, vec![]) })
+        let outcome = LookupOutcome::Found {
+            observed: vec![charge.clone()],
+            unanswered: unanswered.map(Into::into),
+            others,
+        };
+        armed.is_confirmed_by(&Evidence {
+            outcome,
+            ..found(0, vec![])
+        })
     };
     let charge = hit("ch_77ab", Class::Succeeded);
-    let foreign = Observed { reference: Some(PaymentId::new("pay_other")), ..charge.clone() };
+    let foreign = Observed {
+        reference: Some(PaymentId::new("pay_other")),
+        ..charge.clone()
+    };
     assert!(confirms(&charge, None, Absence::Consistent));
-    assert!(!confirms(&charge, Some("by order: 503"), Absence::Consistent));
+    assert!(!confirms(
+        &charge,
+        Some("by order: 503"),
+        Absence::Consistent
+    ));
     assert!(!confirms(&charge, None, Absence::MayHaveMissed));
     assert!(!confirms(&foreign, None, Absence::Consistent));
-    assert!(!confirms(&hit("ch_77ab", Class::Refunding), None, Absence::Consistent));
+    assert!(!confirms(
+        &hit("ch_77ab", Class::Refunding),
+        None,
+        Absence::Consistent
+    ));
 }
 
 #[test]
@@ -78,7 +107,9 @@ fn whatever_changed_refuses_the_plan() {
             facts.at = Seconds(400).after(now());
         }),
         ("newer evidence", |facts, _, _, _| {
-            facts.evidence.insert(0, found(1, vec![hit("ch_9", Class::Succeeded)]));
+            facts
+                .evidence
+                .insert(0, found(1, vec![hit("ch_9", Class::Succeeded)]));
         }),
         ("another environment", |facts, _, _, _| {
             facts.environment = Some("staging".to_owned());
@@ -100,23 +131,33 @@ fn whatever_changed_refuses_the_plan() {
         }),
     ];
     for (what, spoil) in spoils {
-        let (mut facts, mut words, mut context, mut when) = (facts(), words(), context(), Now(now()));
+        let (mut facts, mut words, mut context, mut when) =
+            (facts(), words(), context(), Now(now()));
         spoil(&mut facts, &mut words, &mut context, &mut when);
         let refused = plan().arm(&facts, &words, &context, when);
         assert!(refused.is_err(), "{what} must refuse the plan");
         let refused = refused.unwrap_err();
-        assert!(!refused.why.is_empty() && !refused.way_out.is_empty(), "{what}: {refused}");
+        assert!(
+            !refused.why.is_empty() && !refused.way_out.is_empty(),
+            "{what}: {refused}"
+        );
     }
 }
 
 #[test]
 fn a_reason_is_more_than_dots() {
-    let dots = Words { reason: "...............".to_owned(), ..words() };
+    let dots = Words {
+        reason: "...............".to_owned(),
+        ..words()
+    };
     assert!(plan().arm(&facts(), &dots, &context(), Now(now())).is_err());
 }
 
 fn proof() -> Vec<Evidence> {
-    vec![payments::samples::nothing(5), payments::samples::nothing(400)]
+    vec![
+        payments::samples::nothing(5),
+        payments::samples::nothing(400),
+    ]
 }
 
 #[test]
@@ -124,18 +165,42 @@ fn hand_back_shows_its_plan_and_is_refused_without_a_second_person() {
     let facts = record_facts(stuck(), proof());
     let plan = draw(Request::Resume, &facts, &context(), Now(now())).unwrap();
     assert!(matches!(plan.change(), Change::HandBack { .. }));
-    assert!(matches!(plan.standing(&facts, &context()), ApprovalProgress::ToAsk { last: None, .. }));
-    assert!(plan.promises().iter().any(|promise| promise.asked().contains("CHARGE")));
-    let refused = plan.arm(&facts, &words(), &context(), Now(now())).unwrap_err();
-    assert!(refused.why.contains("a second person approves, always"), "{refused}");
+    assert!(matches!(
+        plan.standing(&facts, &context()),
+        ApprovalProgress::ToAsk { last: None, .. }
+    ));
+    assert!(
+        plan.promises()
+            .iter()
+            .any(|promise| promise.asked().contains("CHARGE"))
+    );
+    let refused = plan
+        .arm(&facts, &words(), &context(), Now(now()))
+        .unwrap_err();
+    assert!(
+        refused.why.contains("a second person approves, always"),
+        "{refused}"
+    );
 }
 
 #[test]
 fn a_look_up_made_again_that_says_the_same_leads_to_the_same_plan() {
-    let first = draw(Request::Resume, &record_facts(stuck(), proof()), &context(), Now(now())).unwrap();
+    let first = draw(
+        Request::Resume,
+        &record_facts(stuck(), proof()),
+        &context(),
+        Now(now()),
+    )
+    .unwrap();
     let mut evidence = proof();
     evidence.insert(0, payments::samples::nothing(1));
-    let again = draw(Request::Resume, &record_facts(stuck(), evidence), &context(), Now(now())).unwrap();
+    let again = draw(
+        Request::Resume,
+        &record_facts(stuck(), evidence),
+        &context(),
+        Now(now()),
+    )
+    .unwrap();
     assert_eq!(first.hash(), again.hash());
     assert_ne!(first.change(), again.change(), "it rests on other rows");
     let charged = draw(Request::Resume, &facts(), &context(), Now(now())).unwrap();
@@ -150,7 +215,10 @@ fn a_look_up_of_somebody_else_is_nothing_to_act_on() {
     let mut facts = facts();
     facts.evidence[0].operator = Operator::new("lee");
     let refused = draw(Request::Resume, &facts, &context(), Now(now())).unwrap_err();
-    assert!(refused.why.contains("lee's") && refused.way_out.contains("yourself"), "{refused}");
+    assert!(
+        refused.why.contains("lee's") && refused.way_out.contains("yourself"),
+        "{refused}"
+    );
 }
 
 #[test]
@@ -163,20 +231,43 @@ fn a_hold_does_not_carry_a_record_over_the_end_of_its_key() {
     // A day's key, an hour's margin, a quarter of an hour's hold.
     let latest = 86_400 - 3_600 - 900;
     let plan = drawn(latest).unwrap();
-    assert!(matches!(plan.change(), Change::Hold { length: Seconds(900) }), "{:?}", plan.change());
+    assert!(
+        matches!(
+            plan.change(),
+            Change::Hold {
+                length: Seconds(900)
+            }
+        ),
+        "{:?}",
+        plan.change()
+    );
     for used in [latest + 1, 86_400 - 3_600, 86_399] {
         let refused = drawn(used).unwrap_err();
-        assert!(refused.why.contains("may forget the key"), "{used}: {refused}");
+        assert!(
+            refused.why.contains("may forget the key"),
+            "{used}: {refused}"
+        );
     }
-    assert!(drawn(86_400).is_ok(), "once the key is over there is nothing left to lose");
+    assert!(
+        drawn(86_400).is_ok(),
+        "once the key is over there is nothing left to lose"
+    );
 }
 
 #[test]
 fn a_record_one_holds_is_not_handed_back() {
     let mut detail = stuck();
-    detail.record.lease =
-        payments::record::Lease { until: Some(Seconds(60).after(now())), holder: Some(context().holder()) };
-    let refused = draw(Request::Resume, &record_facts(detail, proof()), &context(), Now(now())).unwrap_err();
+    detail.record.lease = payments::record::Lease {
+        until: Some(Seconds(60).after(now())),
+        holder: Some(context().holder()),
+    };
+    let refused = draw(
+        Request::Resume,
+        &record_facts(detail, proof()),
+        &context(),
+        Now(now()),
+    )
+    .unwrap_err();
     assert!(!refused.way_out.is_empty(), "{refused}");
 }
 
@@ -279,7 +370,11 @@ fn a_hostile_scope_does_not_reach_the_phrase() {
     detail.record.id = payments::ids::RecordId::new("sh\u{202e}op\u{1b}[2J", "—");
     let facts = record_facts(detail, evidence());
     let plan = draw(Request::Resume, &facts, &context(), Now(now())).unwrap();
-    assert!(plan.phrase().shown().is_ascii(), "{}", plan.phrase().shown());
+    assert!(
+        plan.phrase().shown().is_ascii(),
+        "{}",
+        plan.phrase().shown()
+    );
     assert!(
         plan.phrase().shown().contains(&plan.hash().short()),
         "a key without letters is replaced by the plan's hash"
@@ -299,17 +394,31 @@ fn an_open_hand_back_keeps_everybody_else_off_until_it_is_withdrawn() {
         for request in [Request::Resume, Request::Hold] {
             let refused = drawn(request, state).unwrap_err();
             assert!(
-                refused.why.contains("Left to the service at") && refused.way_out.contains("withdraw it first"),
+                refused.why.contains("Left to the service at")
+                    && refused.way_out.contains("withdraw it first"),
                 "{refused}"
             );
         }
         let plan = drawn(Request::Withdraw, state).unwrap();
-        assert_eq!(plan.promises(), [PlanLine::Withdrawn { resume: ResumeId(7) }]);
+        assert_eq!(
+            plan.promises(),
+            [PlanLine::Withdrawn {
+                resume: ResumeId(7)
+            }]
+        );
         assert!(drawn(Request::LookUp, state).is_ok() && drawn(Request::HandOver, state).is_ok());
     }
     // Taken, and its lease over: what the table says holds, but nothing is taken back any more.
-    assert!(drawn(Request::Resume, ResumeState::Taken).is_ok() && drawn(Request::Hold, ResumeState::Taken).is_ok());
-    for ended in [ResumeState::Taken, ResumeState::Finished, ResumeState::Refused, ResumeState::Withdrawn] {
+    assert!(
+        drawn(Request::Resume, ResumeState::Taken).is_ok()
+            && drawn(Request::Hold, ResumeState::Taken).is_ok()
+    );
+    for ended in [
+        ResumeState::Taken,
+        ResumeState::Finished,
+        ResumeState::Refused,
+        ResumeState::Withdrawn,
+    ] {
         assert!(drawn(Request::Withdraw, ended).is_err(), "{ended:?}");
     }
     assert!(drawn(Request::Resume, ResumeState::Expired).is_ok());
@@ -317,17 +426,56 @@ fn an_open_hand_back_keeps_everybody_else_off_until_it_is_withdrawn() {
 
 #[test]
 fn taking_back_is_a_consent_about_this_hand_back_and_only_with_a_reason() {
-    let facts = |state| RecordFacts { resumes: vec![handed_back(state, 30)], ..record_facts(stuck(), vec![]) };
-    let plan = || draw(Request::Withdraw, &facts(ResumeState::Unanswered), &context(), Now(now())).unwrap();
-    let words = Words { reason: "the recoverer is switched off".to_owned(), ..Words::default() };
+    let facts = |state| RecordFacts {
+        resumes: vec![handed_back(state, 30)],
+        ..record_facts(stuck(), vec![])
+    };
+    let plan = || {
+        draw(
+            Request::Withdraw,
+            &facts(ResumeState::Unanswered),
+            &context(),
+            Now(now()),
+        )
+        .unwrap()
+    };
+    let words = Words {
+        reason: "the recoverer is switched off".to_owned(),
+        ..Words::default()
+    };
     let again = facts(ResumeState::Unanswered);
-    let consent = plan().take_back(&again, &words, &context(), Now(now())).unwrap();
-    assert_eq!((consent.order().action, consent.order().resume), ("withdraw", Some(ResumeId(7))));
-    assert!(plan().take_back(&again, &Words::default(), &context(), Now(now())).is_err(), "no reason");
-    assert!(plan().take_back(&facts(ResumeState::Taken), &words, &context(), Now(now())).is_err(), "taken meanwhile");
+    let consent = plan()
+        .take_back(&again, &words, &context(), Now(now()))
+        .unwrap();
+    assert_eq!(
+        (consent.order().action, consent.order().resume),
+        ("withdraw", Some(ResumeId(7)))
+    );
+    assert!(
+        plan()
+            .take_back(&again, &Words::default(), &context(), Now(now()))
+            .is_err(),
+        "no reason"
+    );
+    assert!(
+        plan()
+            .take_back(&facts(ResumeState::Taken), &words, &context(), Now(now()))
+            .is_err(),
+        "taken meanwhile"
+    );
     let mut moved = facts(ResumeState::Waiting);
     moved.detail.record.version = Version::new("other");
-    assert!(plan().take_back(&moved, &words, &context(), Now(now())).is_err(), "changed meanwhile");
+    assert!(
+        plan()
+            .take_back(&moved, &words, &context(), Now(now()))
+            .is_err(),
+        "changed meanwhile"
+    );
     let looks = draw(Request::LookUp, &again, &context(), Now(now())).unwrap();
-    assert!(looks.take_back(&again, &words, &context(), Now(now())).is_err(), "another plan");
+    assert!(
+        looks
+            .take_back(&again, &words, &context(), Now(now()))
+            .is_err(),
+        "another plan"
+    );
 }

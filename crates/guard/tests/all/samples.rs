@@ -42,7 +42,9 @@ pub fn handed_back(state: ResumeState, age: u64) -> ResumeRequest {
     let record = stuck().record;
     let worker = match state {
         ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Expired => None,
-        ResumeState::Taken | ResumeState::Finished | ResumeState::Refused => Some("recoverer-1".to_owned()),
+        ResumeState::Taken | ResumeState::Finished | ResumeState::Refused => {
+            Some("recoverer-1".to_owned())
+        }
         ResumeState::Withdrawn => Some("operator:lee".to_owned()),
     };
     ResumeRequest {

@@ -35,14 +35,16 @@ impl Observed {
         let by_order = self.named_order(detail);
         match (self.ours(detail), self.named_payment(detail), &by_order) {
             (Some(ours), Some((_, theirs)), _) => ChargeOwner::Contested { ours, theirs },
-            (Some(ours), None, Some((Spelling::Other, theirs))) => {
-                ChargeOwner::Contested { ours, theirs: theirs.clone() }
-            }
+            (Some(ours), None, Some((Spelling::Other, theirs))) => ChargeOwner::Contested {
+                ours,
+                theirs: theirs.clone(),
+            },
             (Some(_), None, _) => ChargeOwner::ThisPayment,
-            (None, Some((Known::Sibling, _)), _) | (None, _, Some((Spelling::Same | Spelling::Similar, _))) => {
-                ChargeOwner::ThisOrder
-            }
-            (None, _, Some((Spelling::Other, theirs))) => ChargeOwner::Another { theirs: theirs.clone() },
+            (None, Some((Known::Sibling, _)), _)
+            | (None, _, Some((Spelling::Same | Spelling::Similar, _))) => ChargeOwner::ThisOrder,
+            (None, _, Some((Spelling::Other, theirs))) => ChargeOwner::Another {
+                theirs: theirs.clone(),
+            },
             (None, Some((Known::Not, theirs)), None) => ChargeOwner::Another { theirs },
             (None, None, None) => ChargeOwner::Unnamed,
         }
@@ -50,9 +52,19 @@ impl Observed {
 
     /// What of this payment is on the charge.
     fn ours(&self, detail: &RecordDetail) -> Option<String> {
-        let key = detail.provider_key.as_ref().filter(|key| self.provider_key.as_ref() == Some(key));
-        let payment = self.reference.as_ref().filter(|reference| is_ours(reference, detail));
-        let stored = detail.record.provider_ref.as_ref().filter(|stored| self.is(stored));
+        let key = detail
+            .provider_key
+            .as_ref()
+            .filter(|key| self.provider_key.as_ref() == Some(key));
+        let payment = self
+            .reference
+            .as_ref()
+            .filter(|reference| is_ours(reference, detail));
+        let stored = detail
+            .record
+            .provider_ref
+            .as_ref()
+            .filter(|stored| self.is(stored));
         key.map(|key| format!("key {key}"))
             .or_else(|| payment.map(|payment| format!("payment {payment}")))
             .or_else(|| stored.map(|stored| format!("stored ref {stored}")))
@@ -61,32 +73,61 @@ impl Observed {
     /// Another payment that the charge names, and whether it is a known one of the same order.
     fn named_payment(&self, detail: &RecordDetail) -> Option<(Known, String)> {
         let named = |payment: &PaymentId| format!("payment {payment}");
-        let by_ref = |one: &&Sibling| one.provider_ref.as_ref().is_some_and(|theirs| self.is(theirs));
-        let reference = self.reference.as_ref().filter(|reference| !reference.as_str().trim().is_empty());
+        let by_ref = |one: &&Sibling| {
+            one.provider_ref
+                .as_ref()
+                .is_some_and(|theirs| self.is(theirs))
+        };
+        let reference = self
+            .reference
+            .as_ref()
+            .filter(|reference| !reference.as_str().trim().is_empty());
         let by_id = |one: &&Sibling| reference == Some(&one.payment);
         if let Some(sibling) = others(detail).find(|one| by_id(one) || by_ref(one)) {
             return Some((Known::Sibling, named(&sibling.payment)));
         }
-        let stored = detail.record.provider_ref.as_ref().is_some_and(|stored| self.is(stored));
-        if let Some(owner) = detail.ref_owner.as_ref().filter(|owner| stored && !is_ours(owner, detail)) {
+        let stored = detail
+            .record
+            .provider_ref
+            .as_ref()
+            .is_some_and(|stored| self.is(stored));
+        if let Some(owner) = detail
+            .ref_owner
+            .as_ref()
+            .filter(|owner| stored && !is_ours(owner, detail))
+        {
             return Some((Known::Not, named(owner)));
         }
         // Some services send the order as the reference: then it names no payment.
         let ours = detail.record.payment.as_ref()?;
         let names_order = |reference: &&PaymentId| {
-            detail.record.order.as_ref().is_some_and(|order| is_spelled(reference.as_str(), order.as_str()))
+            detail
+                .record
+                .order
+                .as_ref()
+                .is_some_and(|order| is_spelled(reference.as_str(), order.as_str()))
         };
         reference
             .filter(|reference| !is_ours(reference, detail))
-            .filter(|reference| !is_spelled(reference.as_str(), ours.as_str()) && !names_order(reference))
+            .filter(|reference| {
+                !is_spelled(reference.as_str(), ours.as_str()) && !names_order(reference)
+            })
             .map(|reference| (Known::Not, named(reference)))
     }
 
     /// How the order on the charge compares with ours, and its name.
     fn named_order(&self, detail: &RecordDetail) -> Option<(Spelling, String)> {
         let ours = detail.record.order.as_ref()?.as_str();
-        let stored = self.order.as_ref().map(OrderId::as_str).filter(|order| !order.trim().is_empty());
-        let sent = self.reference.as_ref().map(PaymentId::as_str).filter(|reference| is_spelled(reference, ours));
+        let stored = self
+            .order
+            .as_ref()
+            .map(OrderId::as_str)
+            .filter(|order| !order.trim().is_empty());
+        let sent = self
+            .reference
+            .as_ref()
+            .map(PaymentId::as_str)
+            .filter(|reference| is_spelled(reference, ours));
         let order = stored.or(sent)?;
         Some((same_order(order, ours), format!("order {order}")))
     }
@@ -106,10 +147,16 @@ fn is_spelled(one: &str, other: &str) -> bool {
 /// Some services write a new payment row for each attempt: the same scope and key is the same intent.
 fn is_ours(payment: &PaymentId, detail: &RecordDetail) -> bool {
     detail.record.payment.as_ref() == Some(payment)
-        || detail.siblings.iter().any(|one| one.is_same_intent(&detail.record.id) && one.payment == *payment)
+        || detail
+            .siblings
+            .iter()
+            .any(|one| one.is_same_intent(&detail.record.id) && one.payment == *payment)
 }
 
 /// The payments of the order that are another intent.
 fn others(detail: &RecordDetail) -> impl Iterator<Item = &Sibling> {
-    detail.siblings.iter().filter(|one| !one.is_same_intent(&detail.record.id))
+    detail
+        .siblings
+        .iter()
+        .filter(|one| !one.is_same_intent(&detail.record.id))
 }

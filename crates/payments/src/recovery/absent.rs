@@ -29,18 +29,27 @@ impl Case<'_> {
                 "Escalate it (a h), or set last_send_after in [policy] and look up again.",
             );
         };
-        if let NotFound::NotYet { why, look_again } =
-            not_found(self.evidence, last_attempt, self.policy, self.terms, self.now)
-        {
+        if let NotFound::NotYet { why, look_again } = not_found(
+            self.evidence,
+            last_attempt,
+            self.policy,
+            self.terms,
+            self.now,
+        ) {
             return Decision::wait(15, why, look_again);
         }
-        let (Some(retention), Some(first_use)) = (self.terms.key_retention, self.detail.record.first_key_use) else {
-            let why = "There is no charge, but how long the provider remembers the key is not known.";
+        let (Some(retention), Some(first_use)) =
+            (self.terms.key_retention, self.detail.record.first_key_use)
+        else {
+            let why =
+                "There is no charge, but how long the provider remembers the key is not known.";
             return Decision::refuse(17, why, HAND_OVER);
         };
         let window_end = retention.after(first_use);
         let in_the_way = match self.may_pay_the_order() {
-            None if self.policy.key_margin.after(self.now) < window_end => return Decision::new(16, Step::HandBack),
+            None if self.policy.key_margin.after(self.now) < window_end => {
+                return Decision::new(16, Step::HandBack);
+            }
             None => "the provider may forget the key at any moment".to_owned(),
             Some(why) => why,
         };
@@ -60,15 +69,21 @@ impl Case<'_> {
     /// Every order counts as paid once. What a schema says about orders that are paid several times belongs here.
     fn may_pay_the_order(&self) -> Option<String> {
         let siblings = &self.detail.siblings;
-        if let Some(paid) = siblings.iter().find(|sibling| sibling.status == PaymentStatus::Succeeded) {
+        if let Some(paid) = siblings
+            .iter()
+            .find(|sibling| sibling.status == PaymentStatus::Succeeded)
+        {
             return Some(format!("payment {} already paid this order", paid.payment));
         }
         // Its own look-ups are not on this table: not known counts as open. The same key cannot charge twice.
-        let open = siblings
-            .iter()
-            .find(|sibling| !sibling.status.is_final() && !sibling.is_same_intent(&self.detail.record.id));
+        let open = siblings.iter().find(|sibling| {
+            !sibling.status.is_final() && !sibling.is_same_intent(&self.detail.record.id)
+        });
         if let Some(open) = open {
-            return Some(format!("payment {} of this order is {} and may be charged", open.payment, open.status));
+            return Some(format!(
+                "payment {} of this order is {} and may be charged",
+                open.payment, open.status
+            ));
         }
         // Marked failed without a charge that the provider declined: a time-out may have been taken for a failure.
         let marked = siblings.iter().find(|sibling| {
@@ -82,6 +97,7 @@ impl Case<'_> {
                 marked.payment
             ));
         }
-        (siblings.len() >= MOST_SIBLINGS).then(|| "this order has more payments than were read".to_owned())
+        (siblings.len() >= MOST_SIBLINGS)
+            .then(|| "this order has more payments than were read".to_owned())
     }
 }

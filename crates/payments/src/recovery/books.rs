@@ -25,12 +25,18 @@ impl Case<'_> {
     fn denied(&self, hit: &Observed, at: Instant) -> Option<String> {
         let record = &self.detail.record;
         let paid = record.payment_status == Some(PaymentStatus::Succeeded);
-        let booked = paid && record.provider_ref.as_ref().is_some_and(|stored| hit.is(stored));
+        let booked = paid
+            && record
+                .provider_ref
+                .as_ref()
+                .is_some_and(|stored| hit.is(stored));
         let (name, money) = (&hit.provider_ref, hit.money());
         match hit.owner(self.detail) {
             ChargeOwner::ThisPayment => {}
             ChargeOwner::Contested { theirs, .. } if booked => {
-                return Some(format!("The record is done with charge {name}, which belongs to {theirs}."));
+                return Some(format!(
+                    "The record is done with charge {name}, which belongs to {theirs}."
+                ));
             }
             ChargeOwner::Contested { .. }
             | ChargeOwner::ThisOrder
@@ -59,9 +65,14 @@ impl Case<'_> {
             | Class::Open
             | Class::Unrecognised => return None,
         };
-        let status = record.payment_status.as_ref().map_or_else(|| "not known".to_owned(), ToString::to_string);
+        let status = record
+            .payment_status
+            .as_ref()
+            .map_or_else(|| "not known".to_owned(), ToString::to_string);
         let at = time::clock(at);
-        Some(format!("Our books say {status}, but at {at} the provider said that {name} ({money}) is {said}."))
+        Some(format!(
+            "Our books say {status}, but at {at} the provider said that {name} ({money}) is {said}."
+        ))
     }
 
     /// A payment that succeeded by our books, and a provider that proves to know nothing of it.
@@ -70,11 +81,22 @@ impl Case<'_> {
         if record.payment_status != Some(PaymentStatus::Succeeded) {
             return None;
         }
-        let last_attempt = self.detail.last_possible_attempt(self.policy)?.max(record.changed_at);
-        match not_found(self.evidence, last_attempt, self.policy, self.terms, self.now) {
+        let last_attempt = self
+            .detail
+            .last_possible_attempt(self.policy)?
+            .max(record.changed_at);
+        match not_found(
+            self.evidence,
+            last_attempt,
+            self.policy,
+            self.terms,
+            self.now,
+        ) {
             NotFound::Proven { latest, .. } => {
                 let at = time::clock(latest.started_at);
-                Some(format!("Our books say SUCCEEDED, but two look-ups, the last at {at}, found no charge."))
+                Some(format!(
+                    "Our books say SUCCEEDED, but two look-ups, the last at {at}, found no charge."
+                ))
             }
             NotFound::NotYet { .. } => None,
         }

@@ -11,9 +11,10 @@ impl Case<'_> {
         let name = &hit.provider_ref;
         match hit.owner(self.detail) {
             ChargeOwner::ThisPayment => self.wrong_mode(hit).or_else(|| self.wrong_money(hit)),
-            ChargeOwner::Contested { ours, theirs } => {
-                Some(Refused::new(format!("{name} carries our {ours}, but belongs to {theirs}."), TRIAGE))
-            }
+            ChargeOwner::Contested { ours, theirs } => Some(Refused::new(
+                format!("{name} carries our {ours}, but belongs to {theirs}."),
+                TRIAGE,
+            )),
             ChargeOwner::Unnamed => Some(Refused::new(
                 format!(
                     "{name} ({}, {}) carries no id of ours or of anybody else: it may be this payment's.",
@@ -45,23 +46,41 @@ impl Case<'_> {
         match hit.class {
             // A refund on its way is waited for, once nothing else stands against the charge.
             Class::Failed | Class::Refunding => return None,
-            Class::Disputed => return refuse(format!("The customer disputes {name} with the bank.")),
-            Class::ChargedBack => return refuse(format!("The bank gave the money of {name} back to the customer.")),
+            Class::Disputed => {
+                return refuse(format!("The customer disputes {name} with the bank."));
+            }
+            Class::ChargedBack => {
+                return refuse(format!(
+                    "The bank gave the money of {name} back to the customer."
+                ));
+            }
             Class::Reversed => return refuse(format!("{name} was reversed or refunded.")),
-            Class::Succeeded | Class::Authorised | Class::Pending | Class::Open | Class::Unrecognised => {}
+            Class::Succeeded
+            | Class::Authorised
+            | Class::Pending
+            | Class::Open
+            | Class::Unrecognised => {}
         }
         let Some(ours) = &self.detail.record.money else {
-            return refuse(format!("Our own amount is not known, so {name} cannot be compared."));
+            return refuse(format!(
+                "Our own amount is not known, so {name} cannot be compared."
+            ));
         };
         if &hit.money() != ours {
-            return refuse(format!("{name} is over {}, our payment over {ours}.", hit.money()));
+            return refuse(format!(
+                "{name} is over {}, our payment over {ours}.",
+                hit.money()
+            ));
         }
         if hit.money.refunded.is_some_and(|back| back != 0) {
             return refuse(format!("{name} was refunded in part."));
         }
         match hit.money.captured {
             Some(captured) if hit.class == Class::Succeeded && captured != ours.minor => {
-                let captured = Money { minor: captured, currency: ours.currency.clone() };
+                let captured = Money {
+                    minor: captured,
+                    currency: ours.currency.clone(),
+                };
                 refuse(format!("{name} captured only {captured} of {ours}."))
             }
             Some(_) | None => None,
@@ -72,5 +91,8 @@ impl Case<'_> {
 /// Whether all the money of a charge went back.
 pub(super) fn given_back_whole(hit: &Observed) -> bool {
     hit.class == Class::Reversed
-        && hit.money.refunded.is_none_or(|back| back >= hit.money.captured.unwrap_or(hit.money.amount))
+        && hit
+            .money
+            .refunded
+            .is_none_or(|back| back >= hit.money.captured.unwrap_or(hit.money.amount))
 }

@@ -26,12 +26,24 @@ impl Found<'_> {
         if let Some(refusal) = self.hits.iter().find_map(|hit| self.case.unfit(hit)) {
             return Decision::new(7, Step::Refuse(refusal));
         }
-        if let Some(hit) =
-            self.owned_by(|owner| *owner == ChargeOwner::ThisPayment).iter().find(|hit| hit.class == Class::Refunding)
+        if let Some(hit) = self
+            .owned_by(|owner| *owner == ChargeOwner::ThisPayment)
+            .iter()
+            .find(|hit| hit.class == Class::Refunding)
         {
-            let why =
-                format!("A refund of {} ({}) is on its way: do not refund it again.", hit.provider_ref, hit.money());
-            return Decision::wait(7, why, self.case.policy.not_found_gap_max.after(self.latest.started_at));
+            let why = format!(
+                "A refund of {} ({}) is on its way: do not refund it again.",
+                hit.provider_ref,
+                hit.money()
+            );
+            return Decision::wait(
+                7,
+                why,
+                self.case
+                    .policy
+                    .not_found_gap_max
+                    .after(self.latest.started_at),
+            );
         }
         let own = self.owned_by(|owner| *owner == ChargeOwner::ThisPayment);
         if let Some(refusal) = self.charged_twice(&own) {
@@ -43,13 +55,18 @@ impl Found<'_> {
         let open = find(&[Class::Open]);
         let hold = find(&[Class::Authorised]);
         let not_final = |row, hit: &Observed| {
-            let why = format!("{} is {} ({}): not final.", hit.provider_ref, hit.class, hit.raw);
+            let why = format!(
+                "{} is {} ({}): not final.",
+                hit.provider_ref, hit.class, hit.raw
+            );
             Decision::wait(row, why, self.soon())
         };
         match (yes, moving.or(open), hold) {
             (Some(yes), Some(other), _) => {
-                let why =
-                    format!("{} took the money while {} is still {}.", yes.provider_ref, other.provider_ref, other.raw);
+                let why = format!(
+                    "{} took the money while {} is still {}.",
+                    yes.provider_ref, other.provider_ref, other.raw
+                );
                 Decision::wait(9, why, self.soon())
             }
             (Some(yes), None, _) => self.conclude(yes).unwrap_or_else(|| self.adopt(yes)),
@@ -57,8 +74,13 @@ impl Found<'_> {
                 let name = &open.provider_ref;
                 Decision::refuse(
                     11,
-                    format!("Only the customer can finish {name} ({}), and may still pay it.", open.raw),
-                    format!("Have the payment service cancel {name} at the provider, then look up again (a l)."),
+                    format!(
+                        "Only the customer can finish {name} ({}), and may still pay it.",
+                        open.raw
+                    ),
+                    format!(
+                        "Have the payment service cancel {name} at the provider, then look up again (a l)."
+                    ),
                 )
             }
             (None, Some(other), _) | (None, None, Some(other)) => not_final(12, other),
@@ -67,11 +89,18 @@ impl Found<'_> {
     }
 
     fn owned_by(&self, wanted: impl Fn(&ChargeOwner) -> bool) -> Vec<&Observed> {
-        self.hits.iter().filter(|hit| wanted(&hit.owner(self.case.detail))).collect()
+        self.hits
+            .iter()
+            .filter(|hit| wanted(&hit.owner(self.case.detail)))
+            .collect()
     }
 
     fn soon(&self) -> Instant {
-        self.case.policy.not_found_gap.min(Seconds(60)).after(self.latest.started_at)
+        self.case
+            .policy
+            .not_found_gap
+            .min(Seconds(60))
+            .after(self.latest.started_at)
     }
 
     /// From when on a look-up shows what the last possible attempt came to; `None` while nobody can say.
@@ -82,11 +111,17 @@ impl Found<'_> {
             // A person sends nothing, and the lease before theirs was over when they took the record.
             last_attempt = last_attempt.min(record.changed_at);
         }
-        Some(self.case.policy.skew.after(self.case.terms.settle.after(last_attempt)))
+        Some(
+            self.case
+                .policy
+                .skew
+                .after(self.case.terms.settle.after(last_attempt)),
+        )
     }
 
     fn is_settled(&self) -> bool {
-        self.settles_at().is_some_and(|settled| self.latest.started_at > settled)
+        self.settles_at()
+            .is_some_and(|settled| self.latest.started_at > settled)
     }
 
     /// Row 4: another payment paid the order, and this one's charge took money as well. A charge of the other mode, or
@@ -94,8 +129,12 @@ impl Found<'_> {
     fn order_already_paid(&self) -> Option<Decision> {
         let case = self.case;
         let siblings = &case.detail.siblings;
-        let paid = siblings.iter().find(|sibling| sibling.status == PaymentStatus::Succeeded)?;
-        let ours = self.owned_by(|owner| !matches!(owner, ChargeOwner::ThisOrder | ChargeOwner::Another { .. }));
+        let paid = siblings
+            .iter()
+            .find(|sibling| sibling.status == PaymentStatus::Succeeded)?;
+        let ours = self.owned_by(|owner| {
+            !matches!(owner, ChargeOwner::ThisOrder | ChargeOwner::Another { .. })
+        });
         let held = ours.iter().any(|hit| hit.class == Class::Authorised);
         let settled = |hit: &&Observed| {
             matches!(hit.class, Class::Failed | Class::Authorised)
@@ -106,9 +145,16 @@ impl Found<'_> {
         if !ours.iter().all(settled) {
             return None;
         }
-        let moved: Vec<&Observed> = ours.into_iter().filter(|hit| hit.class.moved_money()).collect();
+        let moved: Vec<&Observed> = ours
+            .into_iter()
+            .filter(|hit| hit.class.moved_money())
+            .collect();
         let first = moved.first()?;
-        if paid.provider_ref.as_ref().is_some_and(|stored| first.is(stored)) {
+        if paid
+            .provider_ref
+            .as_ref()
+            .is_some_and(|stored| first.is(stored))
+        {
             return Some(recorded_on(first, paid.payment.as_str(), 4));
         }
         let is_back = |hit: &&Observed| hit.class == Class::Refunding || given_back_whole(hit);
@@ -119,16 +165,32 @@ impl Found<'_> {
             && moved.iter().all(is_back)
         {
             let (payment, name) = (&paid.payment, &on_its_way.provider_ref);
-            let why = format!("Payment {payment} paid this order, and the refund of {name} is on its way.");
-            return Some(Decision::wait(4, why, case.policy.not_found_gap_max.after(self.latest.started_at)));
+            let why = format!(
+                "Payment {payment} paid this order, and the refund of {name} is on its way."
+            );
+            return Some(Decision::wait(
+                4,
+                why,
+                case.policy.not_found_gap_max.after(self.latest.started_at),
+            ));
         }
         if let [only] = moved.as_slice()
             && given_back_whole(only)
         {
-            let finish = || Decision::new(4, Step::FinishAsReversed { charge: (*only).clone() });
+            let finish = || {
+                Decision::new(
+                    4,
+                    Step::FinishAsReversed {
+                        charge: (*only).clone(),
+                    },
+                )
+            };
             return Some(self.conclude(only).unwrap_or_else(finish));
         }
-        let theirs = paid.provider_ref.as_ref().map_or("no ref", |stored| stored.as_str());
+        let theirs = paid
+            .provider_ref
+            .as_ref()
+            .map_or("no ref", |stored| stored.as_str());
         let why = format!(
             "Payment {} ({theirs}) already paid this order, and {} took {} as well: probably a double charge.",
             paid.payment,
@@ -142,16 +204,28 @@ impl Found<'_> {
     fn charged_twice(&self, own: &[&Observed]) -> Option<Refused> {
         let mut orders = self.owned_by(|owner| *owner == ChargeOwner::ThisOrder);
         orders.retain(|hit| hit.class != Class::Failed);
-        let moved: Vec<&Observed> =
-            own.iter().copied().filter(|hit| hit.class.moved_money()).chain(orders.iter().copied()).collect();
-        let said = |hit: &Observed| format!("{} ({}, {})", hit.provider_ref, hit.class, hit.money());
+        let moved: Vec<&Observed> = own
+            .iter()
+            .copied()
+            .filter(|hit| hit.class.moved_money())
+            .chain(orders.iter().copied())
+            .collect();
+        let said =
+            |hit: &Observed| format!("{} ({}, {})", hit.provider_ref, hit.class, hit.money());
         match (moved.as_slice(), orders.first()) {
             ([first, second, ..], _) => Some(Refused::new(
-                format!("Two charges for one order: {} and {}. Probably a double charge.", said(first), said(second)),
+                format!(
+                    "Two charges for one order: {} and {}. Probably a double charge.",
+                    said(first),
+                    said(second)
+                ),
                 TRIAGE,
             )),
             ([_], Some(other)) => Some(Refused::new(
-                format!("{} is for the same order, but was not made with this record's key.", said(other)),
+                format!(
+                    "{} is for the same order, but was not made with this record's key.",
+                    said(other)
+                ),
                 TRIAGE,
             )),
             ([_], None) | ([], _) => None,
@@ -162,8 +236,14 @@ impl Found<'_> {
     fn conclude(&self, hit: &Observed) -> Option<Decision> {
         let (name, class) = (&hit.provider_ref, hit.class);
         if let Some(why) = self.unanswered {
-            let why = format!("{name} is {class}, but there may be other charges: a question had no answer ({why}).");
-            return Some(Decision::wait(6, why, Seconds(PAUSE).after(self.latest.started_at)));
+            let why = format!(
+                "{name} is {class}, but there may be other charges: a question had no answer ({why})."
+            );
+            return Some(Decision::wait(
+                6,
+                why,
+                Seconds(PAUSE).after(self.latest.started_at),
+            ));
         }
         if let Some(gone) = self.case.vanished(self.hits, hit.class == Class::Succeeded) {
             return Some(Decision::refuse(8, gone, TRIAGE));
@@ -172,24 +252,45 @@ impl Found<'_> {
         if self.hits.iter().any(|hit| hit.is(stored)) {
             return None;
         }
-        Some(Decision::refuse(14, format!("We stored charge {stored}, but the provider shows only {name}."), HAND_OVER))
+        Some(Decision::refuse(
+            14,
+            format!("We stored charge {stored}, but the provider shows only {name}."),
+            HAND_OVER,
+        ))
     }
 
     /// Row 10: the one final yes, unless another row of the same key carries it already.
     fn adopt(&self, yes: &Observed) -> Decision {
         let holds = |stored: &Option<_>| stored.as_ref().is_some_and(|stored| yes.is(stored));
-        match self.case.detail.siblings.iter().find(|sibling| holds(&sibling.provider_ref)) {
+        match self
+            .case
+            .detail
+            .siblings
+            .iter()
+            .find(|sibling| holds(&sibling.provider_ref))
+        {
             Some(other) => recorded_on(yes, other.payment.as_str(), 7),
-            None => Decision::new(10, Step::Adopt { charge: yes.clone() }),
+            None => Decision::new(
+                10,
+                Step::Adopt {
+                    charge: yes.clone(),
+                },
+            ),
         }
     }
 
     /// Row 13: every charge of this payment is a final no.
     fn all_declined(&self, own: &[&Observed]) -> Decision {
         let Some(declined) = own.first() else {
-            let names: Vec<&str> = self.hits.iter().map(|hit| hit.provider_ref.as_str()).collect();
-            let why =
-                format!("The provider shows charges of others only ({}), none of this payment.", names.join(", "));
+            let names: Vec<&str> = self
+                .hits
+                .iter()
+                .map(|hit| hit.provider_ref.as_str())
+                .collect();
+            let why = format!(
+                "The provider shows charges of others only ({}), none of this payment.",
+                names.join(", ")
+            );
             return Decision::refuse(8, why, HAND_OVER);
         };
         if let Some(decision) = self.conclude(declined) {
@@ -197,24 +298,45 @@ impl Found<'_> {
         }
         let name = &declined.provider_ref;
         let Some(settled) = self.settles_at() else {
-            let why = format!("{name} was declined, but our books do not tell until when it may have been sent again.");
+            let why = format!(
+                "{name} was declined, but our books do not tell until when it may have been sent again."
+            );
             return Decision::refuse(13, why, HAND_OVER);
         };
         if self.latest.started_at <= settled {
-            let why =
-                format!("{name} was declined, but a later charge may not be visible before {}.", time::clock(settled));
+            let why = format!(
+                "{name} was declined, but a later charge may not be visible before {}.",
+                time::clock(settled)
+            );
             return Decision::wait(13, why, settled.max(self.soon()));
         }
         if self.others == Absence::MayHaveMissed {
             let why = format!("{name} was declined, but this look-up can miss another charge.");
-            return Decision::wait(13, why, self.case.policy.not_found_gap.after(self.latest.started_at));
+            return Decision::wait(
+                13,
+                why,
+                self.case.policy.not_found_gap.after(self.latest.started_at),
+            );
         }
         let reason = declined.raw.clone();
-        Decision::new(13, Step::FinishAsFailed { charge: (*declined).clone(), reason })
+        Decision::new(
+            13,
+            Step::FinishAsFailed {
+                charge: (*declined).clone(),
+                reason,
+            },
+        )
     }
 }
 
 /// Another payment carries the charge already.
 fn recorded_on(hit: &Observed, payment: &str, row: u8) -> Decision {
-    Decision::refuse(row, format!("Charge {} is stored on payment {payment} already.", hit.provider_ref), TRIAGE)
+    Decision::refuse(
+        row,
+        format!(
+            "Charge {} is stored on payment {payment} already.",
+            hit.provider_ref
+        ),
+        TRIAGE,
+    )
 }

@@ -37,24 +37,39 @@ pub fn not_found<'e>(
     terms: &ProviderTerms,
     now: Instant,
 ) -> NotFound<'e> {
-    let not_yet = |why: String, look_again: Instant| NotFound::NotYet { why, look_again: look_again.max(now) };
+    let not_yet = |why: String, look_again: Instant| NotFound::NotYet {
+        why,
+        look_again: look_again.max(now),
+    };
     let gap = policy.not_found_gap;
     let settled = policy.skew.after(terms.settle.after(last_attempt));
-    let answered = look_ups.iter().filter(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. }));
+    let answered = look_ups
+        .iter()
+        .filter(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. }));
     let known = answered.filter(|one| one.started_at <= policy.skew.after(now));
     let Some(latest) = known.clone().max_by_key(|one| (one.started_at, one.id)) else {
         return not_yet("No look-up had an answer.".to_owned(), now);
     };
     let next = gap.after(latest.started_at);
-    if let Some((seen, charge)) = known.clone().find_map(|one| Some((one, one.charges().first()?))) {
-        let (at, name, class) = (time::clock(seen.started_at), &charge.provider_ref, charge.class);
+    if let Some((seen, charge)) = known
+        .clone()
+        .find_map(|one| Some((one, one.charges().first()?)))
+    {
+        let (at, name, class) = (
+            time::clock(seen.started_at),
+            &charge.provider_ref,
+            charge.class,
+        );
         return not_yet(format!("The look-up at {at} found {name} ({class})."), next);
     }
     if let Some(why) = look_ups.iter().find_map(Evidence::dispute) {
         return not_yet(format!("{why} A person has to decide."), next);
     }
     if !could_not_miss(latest) {
-        return not_yet("NOT FOUND by a look-up that can miss a charge: not proof of absence.".to_owned(), next);
+        return not_yet(
+            "NOT FOUND by a look-up that can miss a charge: not proof of absence.".to_owned(),
+            next,
+        );
     }
     if latest.started_at <= settled {
         let why = "NOT FOUND, but the last attempt is too recent for it to be proof.";
@@ -62,14 +77,31 @@ pub fn not_found<'e>(
     }
     let agrees = |earlier: &&Evidence| {
         let apart = time::age(earlier.started_at, latest.started_at);
-        earlier.started_at > settled && (gap..=policy.not_found_gap_max).contains(&apart) && could_not_miss(earlier)
+        earlier.started_at > settled
+            && (gap..=policy.not_found_gap_max).contains(&apart)
+            && could_not_miss(earlier)
     };
-    let Some(first) = known.filter(agrees).min_by_key(|earlier| earlier.started_at) else {
-        return not_yet(format!("NOT FOUND once. A second look-up {} later has to agree.", time::words(gap)), next);
+    let Some(first) = known
+        .filter(agrees)
+        .min_by_key(|earlier| earlier.started_at)
+    else {
+        return not_yet(
+            format!(
+                "NOT FOUND once. A second look-up {} later has to agree.",
+                time::words(gap)
+            ),
+            next,
+        );
     };
     NotFound::Proven { first, latest }
 }
 
 fn could_not_miss(evidence: &Evidence) -> bool {
-    matches!(evidence.outcome, LookupOutcome::NotFound { absence: Absence::Consistent, .. })
+    matches!(
+        evidence.outcome,
+        LookupOutcome::NotFound {
+            absence: Absence::Consistent,
+            ..
+        }
+    )
 }

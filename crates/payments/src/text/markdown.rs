@@ -9,7 +9,8 @@ pub fn plain(raw: &str) -> String {
     let mut rest = safe.chars().peekable();
     while let Some(c) = rest.next() {
         // An address is only turned into a link when its colon or its dot is bare.
-        let links = (c == ':' && rest.peek() == Some(&'/')) || (c == '.' && text.to_ascii_lowercase().ends_with("www"));
+        let links = (c == ':' && rest.peek() == Some(&'/'))
+            || (c == '.' && text.to_ascii_lowercase().ends_with("www"));
         // Inside a word an underscore is only an underscore, and names are full of them.
         let word = |c: Option<char>| c.is_some_and(char::is_alphanumeric);
         let emphasis = c == '_' && !(word(text.chars().next_back()) && word(rest.peek().copied()));

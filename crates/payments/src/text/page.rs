@@ -78,7 +78,10 @@ impl Page {
 
     /// Writes it without colours.
     pub fn plain(&self) -> String {
-        self.lines().into_iter().map(|(_, line)| line + "\n").collect()
+        self.lines()
+            .into_iter()
+            .map(|(_, line)| line + "\n")
+            .collect()
     }
 
     /// Returns its lines for a terminal, and what each of them is.
@@ -96,9 +99,15 @@ impl Page {
                     lines.push((Kind::Body, format!("  {name:<NAMES$}{}", safe_value(value))));
                 }
                 Part::Drawing(_) => {}
-                Part::Item(text) | Part::Quote(text) => lines.push((Kind::Body, format!("  {}", safe_value(text)))),
+                Part::Item(text) | Part::Quote(text) => {
+                    lines.push((Kind::Body, format!("  {}", safe_value(text))))
+                }
                 Part::Table(heads, rows) => {
-                    lines.extend(columns(heads.len(), rows).into_iter().map(|line| (Kind::Body, line)));
+                    lines.extend(
+                        columns(heads.len(), rows)
+                            .into_iter()
+                            .map(|line| (Kind::Body, line)),
+                    );
                 }
             }
         }
@@ -123,12 +132,19 @@ impl Page {
                 // Indented, not fenced: nothing inside can end the block, or open a tag where indents get lost.
                 Part::Drawing(rows) => rows
                     .iter()
-                    .try_for_each(|row| writeln!(out, "    {}", safe_value(row.trim_end()).replace('<', "‹")))
+                    .try_for_each(|row| {
+                        writeln!(out, "    {}", safe_value(row.trim_end()).replace('<', "‹"))
+                    })
                     .and_then(|()| writeln!(out)),
                 Part::Quote(text) => writeln!(out, "> {}", plain(text)),
                 Part::Text(text) => writeln!(out, "{}", plain(text)),
                 Part::Table(heads, rows) => {
-                    let _ = writeln!(out, "| {} |\n|{}", heads.join(" | "), "---|".repeat(heads.len()));
+                    let _ = writeln!(
+                        out,
+                        "| {} |\n|{}",
+                        heads.join(" | "),
+                        "---|".repeat(heads.len())
+                    );
                     rows.iter().try_for_each(|row| {
                         let cells: Vec<String> = row.iter().map(|cell| plain(cell)).collect();
                         writeln!(out, "| {} |", cells.join(" | "))
@@ -142,13 +158,27 @@ impl Page {
 
 /// Rows in columns as wide as their widest cell.
 fn columns(count: usize, rows: &[Vec<String>]) -> Vec<String> {
-    let safe: Vec<Vec<String>> =
-        rows.iter().map(|row| row.iter().map(|cell| safe_value(cell).into_owned()).collect()).collect();
-    let wide = |nth| safe.iter().filter_map(|row| row.get(nth)).map(|cell: &String| cell.width()).max().unwrap_or(0);
+    let safe: Vec<Vec<String>> = rows
+        .iter()
+        .map(|row| {
+            row.iter()
+                .map(|cell| safe_value(cell).into_owned())
+                .collect()
+        })
+        .collect();
+    let wide = |nth| {
+        safe.iter()
+            .filter_map(|row| row.get(nth))
+            .map(|cell: &String| cell.width())
+            .max()
+            .unwrap_or(0)
+    };
     let widths: Vec<usize> = (0..count).map(wide).collect();
     let line = |row: &Vec<String>| {
-        let cells =
-            row.iter().zip(&widths).map(|(cell, wide)| cell.clone() + &" ".repeat(wide.saturating_sub(cell.width())));
+        let cells = row
+            .iter()
+            .zip(&widths)
+            .map(|(cell, wide)| cell.clone() + &" ".repeat(wide.saturating_sub(cell.width())));
         format!("  {}", cells.collect::<Vec<_>>().join("  ").trim_end())
     };
     safe.iter().map(line).collect()

@@ -54,8 +54,14 @@ fn near(text: &str, keep: Keep) -> &str {
         return text;
     }
     match keep {
-        Keep::Start => text.char_indices().nth(LONGEST_VALUE).map_or(text, |(at, _)| text.split_at(at).0),
-        Keep::End => text.char_indices().nth_back(LONGEST_VALUE).map_or(text, |(at, _)| text.split_at(at).1),
+        Keep::Start => text
+            .char_indices()
+            .nth(LONGEST_VALUE)
+            .map_or(text, |(at, _)| text.split_at(at).0),
+        Keep::End => text
+            .char_indices()
+            .nth_back(LONGEST_VALUE)
+            .map_or(text, |(at, _)| text.split_at(at).1),
     }
 }
 
@@ -106,7 +112,10 @@ pub fn wrap(text: &str, width: usize, charset: Charset) -> Vec<String> {
             lines.push(std::mem::take(&mut line));
         }
         // A letter and its signs stay together, unless they alone are wider than a line.
-        for part in word.graphemes(true).flat_map(|grapheme| parts(grapheme, width)) {
+        for part in word
+            .graphemes(true)
+            .flat_map(|grapheme| parts(grapheme, width))
+        {
             if line.width() + part.width() > width && !line.is_empty() {
                 lines.push(std::mem::take(&mut line));
             }

@@ -18,7 +18,12 @@ fn charge(reference: &str, order: &str, key: &str, provider_ref: &str) -> Observ
         provider_key: said(key).map(ProviderKey::new),
         class: Class::Succeeded,
         raw: "succeeded".to_owned(),
-        money: ObservedMoney { amount: 1, captured: None, refunded: None, currency: "EUR".to_owned() },
+        money: ObservedMoney {
+            amount: 1,
+            captured: None,
+            refunded: None,
+            currency: "EUR".to_owned(),
+        },
         created_at: None,
         mode: None,
     }
@@ -40,7 +45,10 @@ fn ours() -> RecordDetail {
         key: key.clone(),
     };
     let same = detail.record.id.key.clone();
-    detail.siblings = vec![sibling("pay_2", "ch_2", &Key::new("k-2")), sibling("pay_0", "ch_0", &same)];
+    detail.siblings = vec![
+        sibling("pay_2", "ch_2", &Key::new("k-2")),
+        sibling("pay_0", "ch_0", &same),
+    ];
     detail
 }
 
@@ -83,9 +91,18 @@ fn every_id_on_a_charge_has_a_say() {
         (["pay_77", "B-9", "k-9", "ch_9"], "of order B-9"),
         // Both are.
         (["pay_1", "B-9", "k-1", "ch_9"], "key k-1 against order B-9"),
-        (["pay_1", "B-9", "-", "ch_9"], "payment pay_1 against order B-9"),
-        (["pay_77", "A-1", "k-1", "ch_9"], "key k-1 against payment pay_77"),
-        (["pay_2", "A-1", "-", "ch_1"], "stored ref ch_1 against payment pay_2"),
+        (
+            ["pay_1", "B-9", "-", "ch_9"],
+            "payment pay_1 against order B-9",
+        ),
+        (
+            ["pay_77", "A-1", "k-1", "ch_9"],
+            "key k-1 against payment pay_77",
+        ),
+        (
+            ["pay_2", "A-1", "-", "ch_1"],
+            "stored ref ch_1 against payment pay_2",
+        ),
         (["-", "-", "k-1", "ch_2"], "key k-1 against payment pay_2"),
         // Nobody is.
         (["-", "-", "-", "ch_9"], "unnamed"),
@@ -94,7 +111,11 @@ fn every_id_on_a_charge_has_a_say() {
     ];
     for ([reference, order, key, provider_ref], expected) in table {
         let owner = charge(reference, order, key, provider_ref).owner(&ours());
-        assert_eq!(word(&owner), expected, "{reference} {order} {key} {provider_ref}");
+        assert_eq!(
+            word(&owner),
+            expected,
+            "{reference} {order} {key} {provider_ref}"
+        );
     }
 }
 
@@ -102,11 +123,24 @@ fn every_id_on_a_charge_has_a_say() {
 fn an_alias_is_the_charge() {
     let mut detail = ours();
     detail.record.provider_ref = Some(ProviderRef::new("ch_9_alias"));
-    assert_eq!(charge("-", "-", "-", "ch_9").owner(&detail), ChargeOwner::ThisPayment);
-    assert!(matches!(charge("-", "B-9", "-", "ch_9").owner(&detail), ChargeOwner::Contested { .. }));
+    assert_eq!(
+        charge("-", "-", "-", "ch_9").owner(&detail),
+        ChargeOwner::ThisPayment
+    );
+    assert!(matches!(
+        charge("-", "B-9", "-", "ch_9").owner(&detail),
+        ChargeOwner::Contested { .. }
+    ));
     detail.ref_owner = Some(PaymentId::new("pay_50"));
-    assert_eq!(word(&charge("-", "-", "-", "ch_9").owner(&detail)), "stored ref ch_9_alias against payment pay_50");
-    assert_eq!(word(&charge("-", "-", "k-1", "ch_8").owner(&detail)), "own", "another charge than the stored one");
+    assert_eq!(
+        word(&charge("-", "-", "-", "ch_9").owner(&detail)),
+        "stored ref ch_9_alias against payment pay_50"
+    );
+    assert_eq!(
+        word(&charge("-", "-", "k-1", "ch_8").owner(&detail)),
+        "own",
+        "another charge than the stored one"
+    );
 }
 
 #[test]
@@ -114,8 +148,17 @@ fn what_we_do_not_know_of_ourselves_makes_nothing_foreign() {
     let mut detail = ours();
     detail.record.order = None;
     detail.siblings.clear();
-    assert_eq!(charge("-", "B-9", "-", "ch_9").owner(&detail), ChargeOwner::Unnamed);
+    assert_eq!(
+        charge("-", "B-9", "-", "ch_9").owner(&detail),
+        ChargeOwner::Unnamed
+    );
     detail.record.payment = None;
-    assert_eq!(charge("pay_77", "B-9", "-", "ch_9").owner(&detail), ChargeOwner::Unnamed);
-    assert_eq!(charge("pay_77", "B-9", "k-1", "ch_9").owner(&detail), ChargeOwner::ThisPayment);
+    assert_eq!(
+        charge("pay_77", "B-9", "-", "ch_9").owner(&detail),
+        ChargeOwner::Unnamed
+    );
+    assert_eq!(
+        charge("pay_77", "B-9", "k-1", "ch_9").owner(&detail),
+        ChargeOwner::ThisPayment
+    );
 }

@@ -5,7 +5,9 @@ use payments::policy::{Policy, ProviderTerms};
 use payments::record::{Lease, MOST_SIBLINGS, RecordDetail, RecordStatus, RecoveryPoint, Sibling};
 use payments::recovery::*;
 use payments::samples::any::{any_detail, any_evidence};
-use payments::samples::{ago, asked, foreign, found, hit, nothing, now, order_only, paid, stuck, terms};
+use payments::samples::{
+    ago, asked, foreign, found, hit, nothing, now, order_only, paid, stuck, terms,
+};
 use payments::time::{self, Seconds};
 use proptest::prelude::*;
 
@@ -14,20 +16,33 @@ fn me() -> Holder {
 }
 
 fn decide(detail: &RecordDetail, evidence: &[Evidence]) -> Decision {
-    next_step(detail, evidence, &[], &me(), &Policy::default(), &terms(), now())
+    next_step(
+        detail,
+        evidence,
+        &[],
+        &me(),
+        &Policy::default(),
+        &terms(),
+        now(),
+    )
 }
 
 fn row(detail: &RecordDetail, evidence: &[Evidence]) -> u8 {
     let decision = decide(detail, evidence);
     if let Step::Refuse(refusal) = &decision.step {
-        assert!(refusal.why.ends_with('.') && refusal.way_out.ends_with('.'), "{refusal:?}");
+        assert!(
+            refusal.why.ends_with('.') && refusal.way_out.ends_with('.'),
+            "{refusal:?}"
+        );
     }
     decision.row
 }
 
 fn refused(detail: &RecordDetail, evidence: &[Evidence]) -> String {
     let decision = decide(detail, evidence);
-    let Step::Refuse(refusal) = decision.step else { panic!("must refuse: {decision:?}") };
+    let Step::Refuse(refusal) = decision.step else {
+        panic!("must refuse: {decision:?}")
+    };
     refusal.why
 }
 
@@ -54,7 +69,10 @@ fn rows_2_and_3_done_is_done_unless_the_provider_says_otherwise() {
         detail.record.provider_ref = stored.map(ProviderRef::new);
         detail
     };
-    let (paid, failed) = (done(PaymentStatus::Succeeded, Some("ch_1")), done(PaymentStatus::Failed, None));
+    let (paid, failed) = (
+        done(PaymentStatus::Succeeded, Some("ch_1")),
+        done(PaymentStatus::Failed, None),
+    );
     assert_eq!(decide(&failed, &[]).step, Step::NothingToDo);
     let table = [
         (Class::Succeeded, 3, 2),
@@ -68,14 +86,31 @@ fn rows_2_and_3_done_is_done_unless_the_provider_says_otherwise() {
     ];
     for (class, when_paid, when_failed) in table {
         let said = hits(vec![hit("ch_1", class)]);
-        assert_eq!((row(&paid, &said), row(&failed, &said)), (when_paid, when_failed), "{class}");
+        assert_eq!(
+            (row(&paid, &said), row(&failed, &said)),
+            (when_paid, when_failed),
+            "{class}"
+        );
     }
-    let second = hits(vec![hit("ch_1", Class::Succeeded), hit("ch_2", Class::Succeeded)]);
-    assert_eq!(row(&paid, &second), 2, "a charge that our books do not know");
-    let newest_counts = [found(60, vec![hit("ch_1", Class::Disputed)]), found(5, vec![hit("ch_1", Class::Succeeded)])];
+    let second = hits(vec![
+        hit("ch_1", Class::Succeeded),
+        hit("ch_2", Class::Succeeded),
+    ]);
+    assert_eq!(
+        row(&paid, &second),
+        2,
+        "a charge that our books do not know"
+    );
+    let newest_counts = [
+        found(60, vec![hit("ch_1", Class::Disputed)]),
+        found(5, vec![hit("ch_1", Class::Succeeded)]),
+    ];
     assert_eq!(row(&paid, &newest_counts), 3);
     let of_another_order = hits(vec![foreign(hit("ch_1", Class::Succeeded))]);
-    assert!(refused(&paid, &of_another_order).contains("ord_1"), "finished with somebody else's charge");
+    assert!(
+        refused(&paid, &of_another_order).contains("ord_1"),
+        "finished with somebody else's charge"
+    );
     assert_eq!(
         row(&paid, &[nothing(400), nothing(5)]),
         2,
@@ -91,41 +126,87 @@ fn row_4_an_order_that_is_paid_is_not_paid_again() {
     let why = refused(&detail, &hits(vec![hit("ch_1", Class::Succeeded)]));
     assert!(why.contains("pay_2") && why.contains("ch_1"), "{why}");
     assert_eq!(row(&detail, &hits(vec![hit("ch_1", Class::Succeeded)])), 4);
-    let beside_a_hold = hits(vec![hit("ch_1", Class::Succeeded), hit("ah_3", Class::Authorised)]);
+    let beside_a_hold = hits(vec![
+        hit("ch_1", Class::Succeeded),
+        hit("ah_3", Class::Authorised),
+    ]);
     assert_eq!(row(&detail, &beside_a_hold), 4);
     let on_its_way = decide(&detail, &hits(vec![hit("ch_1", Class::Refunding)]));
-    assert!(on_its_way.row == 4 && matches!(on_its_way.step, Step::Wait { .. }), "{on_its_way:?}");
+    assert!(
+        on_its_way.row == 4 && matches!(on_its_way.step, Step::Wait { .. }),
+        "{on_its_way:?}"
+    );
     let back = hit("ch_1", Class::Reversed);
-    for beside in [vec![], vec![hit("ch_3", Class::Failed)], vec![order_only("ch_2", Class::Succeeded)]] {
+    for beside in [
+        vec![],
+        vec![hit("ch_3", Class::Failed)],
+        vec![order_only("ch_2", Class::Succeeded)],
+    ] {
         let decision = decide(&detail, &hits([vec![back.clone()], beside].concat()));
-        assert!(decision.row == 4 && matches!(decision.step, Step::FinishAsReversed { .. }), "{decision:?}");
+        assert!(
+            decision.row == 4 && matches!(decision.step, Step::FinishAsReversed { .. }),
+            "{decision:?}"
+        );
     }
     // What can still take money beside it, or a charge of the other mode, ends nothing.
-    for class in [Class::Pending, Class::Open, Class::Unrecognised, Class::Authorised] {
-        assert_eq!(row(&detail, &hits(vec![back.clone(), hit("ch_3", class)])), 7, "{class}");
+    for class in [
+        Class::Pending,
+        Class::Open,
+        Class::Unrecognised,
+        Class::Authorised,
+    ] {
+        assert_eq!(
+            row(&detail, &hits(vec![back.clone(), hit("ch_3", class)])),
+            7,
+            "{class}"
+        );
     }
-    let live = Policy { mode: Some(Mode::Live), ..Policy::default() };
-    let test = hits(vec![Observed { mode: Some(Mode::Test), ..back }]);
-    assert_eq!(next_step(&detail, &test, &[], &me(), &live, &terms(), now()).row, 7);
+    let live = Policy {
+        mode: Some(Mode::Live),
+        ..Policy::default()
+    };
+    let test = hits(vec![Observed {
+        mode: Some(Mode::Test),
+        ..back
+    }]);
+    assert_eq!(
+        next_step(&detail, &test, &[], &me(), &live, &terms(), now()).row,
+        7
+    );
 }
 
 #[test]
 fn row_5_without_fresh_evidence_look_up_first() {
     assert_eq!(row(&stuck(), &[]), 5);
-    assert_eq!(row(&stuck(), &[found(301, vec![hit("ch_1", Class::Succeeded)])]), 5);
+    assert_eq!(
+        row(&stuck(), &[found(301, vec![hit("ch_1", Class::Succeeded)])]),
+        5
+    );
     let mut called_again = stuck();
     called_again.last_attempt_at = Some(ago(3));
-    assert_eq!(row(&called_again, &hits(vec![hit("ch_1", Class::Succeeded)])), 5);
+    assert_eq!(
+        row(&called_again, &hits(vec![hit("ch_1", Class::Succeeded)])),
+        5
+    );
     let mut charged = stuck();
     charged.record.recovery_point = Some(RecoveryPoint::Charged);
     charged.record.provider_ref = Some(ProviderRef::new("ch_1"));
-    assert_eq!(row(&charged, &[]), 5, "a stored ref is verified before it is adopted");
+    assert_eq!(
+        row(&charged, &[]),
+        5,
+        "a stored ref is verified before it is adopted"
+    );
 }
 
 #[test]
 fn row_6_no_answer_concludes_nothing() {
-    let silent = LookupOutcome::Unreachable { why: "time-out".to_owned(), retry_after_s: Some(7) };
-    let Step::Wait { look_again, .. } = decide(&stuck(), &[asked(5, silent)]).step else { panic!("must wait") };
+    let silent = LookupOutcome::Unreachable {
+        why: "time-out".to_owned(),
+        retry_after_s: Some(7),
+    };
+    let Step::Wait { look_again, .. } = decide(&stuck(), &[asked(5, silent)]).step else {
+        panic!("must wait")
+    };
     assert_eq!(look_again, Seconds(7).after(ago(5)));
 }
 
@@ -133,15 +214,40 @@ fn row_6_no_answer_concludes_nothing() {
 fn row_6_a_question_without_an_answer_keeps_what_was_found_and_concludes_nothing() {
     let half = |observed| {
         let unanswered = Some("by order: time-out".to_owned());
-        [asked(5, LookupOutcome::Found { observed, unanswered, others: Absence::MayHaveMissed })]
+        [asked(
+            5,
+            LookupOutcome::Found {
+                observed,
+                unanswered,
+                others: Absence::MayHaveMissed,
+            },
+        )]
     };
     for class in [Class::Succeeded, Class::Failed] {
         let decision = decide(&stuck(), &half(vec![hit("ch_1", class)]));
-        let Step::Wait { why, .. } = &decision.step else { panic!("{class}: {decision:?}") };
-        assert!(decision.row == 6 && why.contains("ch_1") && why.contains("other charges"), "{why}");
+        let Step::Wait { why, .. } = &decision.step else {
+            panic!("{class}: {decision:?}")
+        };
+        assert!(
+            decision.row == 6 && why.contains("ch_1") && why.contains("other charges"),
+            "{why}"
+        );
     }
-    assert_eq!(row(&stuck(), &half(vec![hit("ch_1", Class::Disputed)])), 7, "a refusal stands on what was found");
-    assert_eq!(row(&stuck(), &half(vec![hit("ch_1", Class::Succeeded), hit("ch_2", Class::Succeeded)])), 8);
+    assert_eq!(
+        row(&stuck(), &half(vec![hit("ch_1", Class::Disputed)])),
+        7,
+        "a refusal stands on what was found"
+    );
+    assert_eq!(
+        row(
+            &stuck(),
+            &half(vec![
+                hit("ch_1", Class::Succeeded),
+                hit("ch_2", Class::Succeeded)
+            ])
+        ),
+        8
+    );
 }
 
 #[test]
@@ -164,49 +270,119 @@ fn row_7_what_does_not_fit_is_refused() {
     for charge in charges {
         assert_eq!(row(&stuck(), &hits(vec![charge.clone()])), 7, "{charge:?}");
     }
-    let live = Policy { mode: Some(Mode::Live), ..Policy::default() };
-    let test = hits(vec![Observed { mode: Some(Mode::Test), ..hit("ch_1", Class::Succeeded) }]);
-    assert_eq!(next_step(&stuck(), &test, &[], &me(), &live, &terms(), now()).row, 7);
+    let live = Policy {
+        mode: Some(Mode::Live),
+        ..Policy::default()
+    };
+    let test = hits(vec![Observed {
+        mode: Some(Mode::Test),
+        ..hit("ch_1", Class::Succeeded)
+    }]);
+    assert_eq!(
+        next_step(&stuck(), &test, &[], &me(), &live, &terms(), now()).row,
+        7
+    );
 }
 
 #[test]
 fn row_7_a_charge_that_names_somebody_else_is_never_adopted() {
-    let why = refused(&stuck(), &hits(vec![foreign(hit("ch_1", Class::Succeeded))]));
-    assert!(why.contains("pay:shop-eu:7Q4K-91ab") && why.contains("order ord_1"), "both owners are named: {why}");
+    let why = refused(
+        &stuck(),
+        &hits(vec![foreign(hit("ch_1", Class::Succeeded))]),
+    );
+    assert!(
+        why.contains("pay:shop-eu:7Q4K-91ab") && why.contains("order ord_1"),
+        "both owners are named: {why}"
+    );
     let mut detail = stuck();
-    detail.siblings = vec![Sibling { status: PaymentStatus::Unknown, ..paid("pay_2", "ch_1") }];
+    detail.siblings = vec![Sibling {
+        status: PaymentStatus::Unknown,
+        ..paid("pay_2", "ch_1")
+    }];
     assert!(refused(&detail, &hits(vec![hit("ch_1", Class::Succeeded)])).contains("pay_2"));
     let mut owned = stuck();
     owned.record.provider_ref = Some(ProviderRef::new("ch_1"));
     owned.ref_owner = Some(PaymentId::new("pay_9"));
     assert!(refused(&owned, &hits(vec![hit("ch_1", Class::Succeeded)])).contains("pay_9"));
-    let unnamed = Observed { reference: None, order: None, provider_key: None, ..hit("ch_1", Class::Succeeded) };
+    let unnamed = Observed {
+        reference: None,
+        order: None,
+        provider_key: None,
+        ..hit("ch_1", Class::Succeeded)
+    };
     assert!(refused(&stuck(), &hits(vec![unnamed])).contains("may be this payment's"));
 }
 
 #[test]
 fn another_row_of_the_same_key_is_the_same_intent() {
     let mut detail = stuck();
-    let row_before = Sibling { key: detail.record.id.key.clone(), ..paid("pay_0", "ch_0") };
-    detail.siblings = vec![Sibling { status: PaymentStatus::Unknown, provider_ref: None, ..row_before.clone() }];
-    let of_the_first_row = Observed { reference: Some(PaymentId::new("pay_0")), ..hit("ch_1", Class::Succeeded) };
+    let row_before = Sibling {
+        key: detail.record.id.key.clone(),
+        ..paid("pay_0", "ch_0")
+    };
+    detail.siblings = vec![Sibling {
+        status: PaymentStatus::Unknown,
+        provider_ref: None,
+        ..row_before.clone()
+    }];
+    let of_the_first_row = Observed {
+        reference: Some(PaymentId::new("pay_0")),
+        ..hit("ch_1", Class::Succeeded)
+    };
     assert_eq!(row(&detail, &hits(vec![of_the_first_row])), 10);
-    assert_eq!(decide(&detail, &[nothing(400), nothing(5)]).step, Step::HandBack, "one key charges once");
+    assert_eq!(
+        decide(&detail, &[nothing(400), nothing(5)]).step,
+        Step::HandBack,
+        "one key charges once"
+    );
     detail.siblings = vec![row_before];
-    assert!(refused(&detail, &hits(vec![hit("ch_0", Class::Succeeded)])).contains("stored on payment pay_0"));
+    assert!(
+        refused(&detail, &hits(vec![hit("ch_0", Class::Succeeded)]))
+            .contains("stored on payment pay_0")
+    );
 }
 
 #[test]
 fn row_8_two_charges_are_never_take_the_newest() {
     let own = hit("ch_1", Class::Succeeded);
-    assert_eq!(row(&stuck(), &hits(vec![own.clone(), hit("ch_2", Class::Succeeded)])), 8);
-    for class in [Class::Succeeded, Class::Reversed, Class::Disputed, Class::Pending, Class::Open, Class::Authorised] {
+    assert_eq!(
+        row(
+            &stuck(),
+            &hits(vec![own.clone(), hit("ch_2", Class::Succeeded)])
+        ),
+        8
+    );
+    for class in [
+        Class::Succeeded,
+        Class::Reversed,
+        Class::Disputed,
+        Class::Pending,
+        Class::Open,
+        Class::Authorised,
+    ] {
         let other = order_only("ch_2", class);
-        assert_eq!(row(&stuck(), &hits(vec![own.clone(), other.clone()])), 8, "{class}");
-        assert_eq!(row(&stuck(), &hits(vec![other])), 8, "{class}: it is never \"not found\"");
+        assert_eq!(
+            row(&stuck(), &hits(vec![own.clone(), other.clone()])),
+            8,
+            "{class}"
+        );
+        assert_eq!(
+            row(&stuck(), &hits(vec![other])),
+            8,
+            "{class}: it is never \"not found\""
+        );
     }
-    assert_eq!(row(&stuck(), &hits(vec![own, order_only("ch_2", Class::Failed)])), 10);
-    assert!(matches!(decide(&stuck(), &hits(vec![order_only("ch_2", Class::Failed)])).step, Step::Refuse(_)));
+    assert_eq!(
+        row(
+            &stuck(),
+            &hits(vec![own, order_only("ch_2", Class::Failed)])
+        ),
+        10
+    );
+    assert!(matches!(
+        decide(&stuck(), &hits(vec![order_only("ch_2", Class::Failed)])).step,
+        Step::Refuse(_)
+    ));
 }
 
 #[test]
@@ -217,22 +393,52 @@ fn a_charge_that_took_money_and_vanished_decides_nothing() {
         assert!(row(&stuck(), &evidence) == 8 && refused(&stuck(), &evidence).contains("ch_9"));
     }
     // The same charge under another word, or another of its names, is what the provider says now.
-    assert_eq!(row(&stuck(), &[found(5, vec![hit("ch_9", Class::Failed)]), earlier.clone()]), 13);
-    let renamed = Observed { aliases: vec![ProviderRef::new("ch_9")], ..hit("pi_9", Class::Succeeded) };
-    assert_eq!(row(&stuck(), &[found(5, vec![renamed]), earlier.clone()]), 10);
-    assert!(refused(&stuck(), &[earlier, nothing(400), nothing(5)]).contains("ch_9"), "nor is it \"not found\"");
+    assert_eq!(
+        row(
+            &stuck(),
+            &[found(5, vec![hit("ch_9", Class::Failed)]), earlier.clone()]
+        ),
+        13
+    );
+    let renamed = Observed {
+        aliases: vec![ProviderRef::new("ch_9")],
+        ..hit("pi_9", Class::Succeeded)
+    };
+    assert_eq!(
+        row(&stuck(), &[found(5, vec![renamed]), earlier.clone()]),
+        10
+    );
+    assert!(
+        refused(&stuck(), &[earlier, nothing(400), nothing(5)]).contains("ch_9"),
+        "nor is it \"not found\""
+    );
 }
 
 #[test]
 fn rows_9_to_12_only_a_final_word_is_final() {
     let of = |charges| row(&stuck(), &hits(charges));
     for class in [Class::Pending, Class::Open, Class::Unrecognised] {
-        assert_eq!(of(vec![hit("ch_1", Class::Succeeded), hit("ch_2", class)]), 9, "{class}");
+        assert_eq!(
+            of(vec![hit("ch_1", Class::Succeeded), hit("ch_2", class)]),
+            9,
+            "{class}"
+        );
     }
     assert_eq!(of(vec![hit("ch_1", Class::Succeeded)]), 10);
-    assert_eq!(of(vec![hit("ch_1", Class::Succeeded), hit("ah_2", Class::Authorised), hit("ch_3", Class::Failed)]), 10);
+    assert_eq!(
+        of(vec![
+            hit("ch_1", Class::Succeeded),
+            hit("ah_2", Class::Authorised),
+            hit("ch_3", Class::Failed)
+        ]),
+        10
+    );
     for class in [Class::Authorised, Class::Pending, Class::Unrecognised] {
-        assert_eq!(of(vec![hit("ch_1", class), hit("ch_2", Class::Failed)]), 12, "{class}");
+        assert_eq!(
+            of(vec![hit("ch_1", class), hit("ch_2", Class::Failed)]),
+            12,
+            "{class}"
+        );
     }
 }
 
@@ -241,34 +447,54 @@ fn row_10_a_ref_we_stored_has_to_be_among_the_charges() {
     let mut detail = stuck();
     detail.record.provider_ref = Some(ProviderRef::new("ch_9"));
     assert_eq!(row(&detail, &hits(vec![hit("ch_1", Class::Succeeded)])), 14);
-    let named = Observed { aliases: vec![ProviderRef::new("ch_9")], ..hit("ch_1", Class::Succeeded) };
+    let named = Observed {
+        aliases: vec![ProviderRef::new("ch_9")],
+        ..hit("ch_1", Class::Succeeded)
+    };
     assert_eq!(row(&detail, &hits(vec![named])), 10);
 }
 
 #[test]
 fn row_11_what_only_the_customer_can_finish_is_cancelled_first() {
     let open = hits(vec![hit("ch_1", Class::Open), hit("ch_2", Class::Failed)]);
-    let Step::Refuse(refusal) = decide(&stuck(), &open).step else { panic!("must refuse") };
+    let Step::Refuse(refusal) = decide(&stuck(), &open).step else {
+        panic!("must refuse")
+    };
     assert!(refusal.way_out.contains("cancel ch_1"), "{refusal:?}");
     assert_eq!(row(&stuck(), &open), 11);
     let mut recent = stuck();
     recent.last_attempt_at = Some(ago(100));
     assert_eq!(row(&recent, &open), 12, "the customer may be at it");
-    assert_eq!(row(&stuck(), &hits(vec![hit("ch_1", Class::Open), hit("ch_2", Class::Pending)])), 12);
+    assert_eq!(
+        row(
+            &stuck(),
+            &hits(vec![hit("ch_1", Class::Open), hit("ch_2", Class::Pending)])
+        ),
+        12
+    );
 }
 
 #[test]
 fn row_13_a_final_no_is_final_once_nothing_else_can_show_up() {
     let declined = vec![hit("ch_1", Class::Failed), hit("ch_2", Class::Failed)];
     let decision = decide(&stuck(), &hits(declined.clone()));
-    assert!(decision.row == 13 && matches!(decision.step, Step::FinishAsFailed { .. }), "{decision:?}");
+    assert!(
+        decision.row == 13 && matches!(decision.step, Step::FinishAsFailed { .. }),
+        "{decision:?}"
+    );
     let mut recent = stuck();
     recent.last_attempt_at = Some(ago(100));
-    let may_miss =
-        LookupOutcome::Found { observed: declined.clone(), unanswered: None, others: Absence::MayHaveMissed };
+    let may_miss = LookupOutcome::Found {
+        observed: declined.clone(),
+        unanswered: None,
+        others: Absence::MayHaveMissed,
+    };
     for (detail, evidence) in [(recent, hits(declined)), (stuck(), [asked(5, may_miss)])] {
         let decision = decide(&detail, &evidence);
-        assert!(decision.row == 13 && matches!(decision.step, Step::Wait { .. }), "{decision:?}");
+        assert!(
+            decision.row == 13 && matches!(decision.step, Step::Wait { .. }),
+            "{decision:?}"
+        );
     }
 }
 
@@ -284,36 +510,68 @@ fn row_15_one_not_found_is_no_proof() {
     assert_eq!(row(&stuck(), &[nothing(5)]), 15);
     let mut recent = stuck();
     recent.record.lease.until = Some(ago(450));
-    assert_eq!(row(&recent, &[nothing(400), nothing(5)]), 15, "the lease ended too late for the first");
+    assert_eq!(
+        row(&recent, &[nothing(400), nothing(5)]),
+        15,
+        "the lease ended too late for the first"
+    );
 }
 
 #[test]
 fn row_16_nothing_is_handed_back_while_money_may_move_for_the_order() {
     let proof = [nothing(400), nothing(5)];
-    assert_eq!(decide(&stuck(), &proof), Decision { row: 16, step: Step::HandBack });
+    assert_eq!(
+        decide(&stuck(), &proof),
+        Decision {
+            row: 16,
+            step: Step::HandBack
+        }
+    );
     let with = |status| {
         let mut detail = stuck();
-        detail.siblings = vec![Sibling { status, ..paid("pay_2", "ch_2") }];
+        detail.siblings = vec![Sibling {
+            status,
+            ..paid("pay_2", "ch_2")
+        }];
         decide(&detail, &proof)
     };
     assert_eq!(with(PaymentStatus::Failed).step, Step::HandBack);
     let mut timed_out = stuck();
-    timed_out.siblings = vec![Sibling { status: PaymentStatus::Failed, provider_ref: None, ..paid("pay_2", "ch_2") }];
+    timed_out.siblings = vec![Sibling {
+        status: PaymentStatus::Failed,
+        provider_ref: None,
+        ..paid("pay_2", "ch_2")
+    }];
     assert_eq!(
         decide(&timed_out, &[nothing(400), nothing(5)]).row,
         18,
         "a time-out taken for a failure may be a charge"
     );
     let unknown = PaymentStatus::Unrecognised("maybe".to_owned());
-    for status in
-        [PaymentStatus::Succeeded, PaymentStatus::Created, PaymentStatus::Pending, PaymentStatus::Unknown, unknown]
-    {
+    for status in [
+        PaymentStatus::Succeeded,
+        PaymentStatus::Created,
+        PaymentStatus::Pending,
+        PaymentStatus::Unknown,
+        unknown,
+    ] {
         let decision = with(status.clone());
-        let Step::Wait { why, .. } = &decision.step else { panic!("{status}: {decision:?}") };
-        assert!(decision.row == 18 && why.contains("pay_2"), "{status}: {why}");
+        let Step::Wait { why, .. } = &decision.step else {
+            panic!("{status}: {decision:?}")
+        };
+        assert!(
+            decision.row == 18 && why.contains("pay_2"),
+            "{status}: {why}"
+        );
     }
     let mut many = stuck();
-    many.siblings = vec![Sibling { status: PaymentStatus::Failed, ..paid("pay_2", "ch_2") }; MOST_SIBLINGS];
+    many.siblings = vec![
+        Sibling {
+            status: PaymentStatus::Failed,
+            ..paid("pay_2", "ch_2")
+        };
+        MOST_SIBLINGS
+    ];
     assert_eq!(row(&many, &proof), 18, "there may be more that nobody read");
 }
 
@@ -323,41 +581,99 @@ fn row_16_without_lease_and_attempt_the_team_says_until_when_it_may_be_sent() {
     (bare.record.lease, bare.record.attempt, bare.last_attempt_at) = (Lease::default(), None, None);
     let proof = [nothing(400), nothing(5)];
     let by = |detail: &RecordDetail, last_send_after| {
-        let policy = Policy { last_send_after, ..Policy::default() };
+        let policy = Policy {
+            last_send_after,
+            ..Policy::default()
+        };
         next_step(detail, &proof, &[], &me(), &policy, &terms(), now())
     };
-    assert!(matches!(by(&bare, None), Decision { row: 16, step: Step::Refuse(_) }));
+    assert!(matches!(
+        by(&bare, None),
+        Decision {
+            row: 16,
+            step: Step::Refuse(_)
+        }
+    ));
     assert_eq!(by(&bare, Some(Seconds(600))).step, Step::HandBack);
-    assert_eq!(by(&bare, Some(Seconds(900))).row, 15, "it may have been sent after the first look-up");
+    assert_eq!(
+        by(&bare, Some(Seconds(900))).row,
+        15,
+        "it may have been sent after the first look-up"
+    );
     bare.provider_key = None;
-    assert!(matches!(by(&bare, Some(Seconds(600))).step, Step::Refuse(_)));
+    assert!(matches!(
+        by(&bare, Some(Seconds(600))).step,
+        Step::Refuse(_)
+    ));
 }
 
 #[test]
 fn a_disputed_look_up_proves_nothing_and_keeps_no_charge_from_being_adopted() {
-    let disputed =
-        |evidence: Evidence| Evidence { disputed: Some("lee (INC-1): wrong account".to_owned()), ..evidence };
+    let disputed = |evidence: Evidence| Evidence {
+        disputed: Some("lee (INC-1): wrong account".to_owned()),
+        ..evidence
+    };
     let took = found(5, vec![hit("ch_1", Class::Succeeded)]);
     assert_eq!(row(&stuck(), &[disputed(took.clone())]), 5, "look up again");
-    assert_eq!(row(&stuck(), &[disputed(found(60, vec![hit("ch_9", Class::Succeeded)])), took]), 10);
-    let why = refused(&stuck(), &[disputed(nothing(2_000)), nothing(400), nothing(5)]);
+    assert_eq!(
+        row(
+            &stuck(),
+            &[
+                disputed(found(60, vec![hit("ch_9", Class::Succeeded)])),
+                took
+            ]
+        ),
+        10
+    );
+    let why = refused(
+        &stuck(),
+        &[disputed(nothing(2_000)), nothing(400), nothing(5)],
+    );
     assert!(why.contains("disputed by lee (INC-1)"), "{why}");
 }
 
 #[test]
 fn rows_17_and_18_the_key_decides() {
     let proof = [nothing(400), nothing(5)];
-    let no_keys = ProviderTerms { key_retention: None, settle: Seconds(60) };
-    assert_eq!(next_step(&stuck(), &proof, &[], &me(), &Policy::default(), &no_keys, now()).row, 17);
+    let no_keys = ProviderTerms {
+        key_retention: None,
+        settle: Seconds(60),
+    };
+    assert_eq!(
+        next_step(
+            &stuck(),
+            &proof,
+            &[],
+            &me(),
+            &Policy::default(),
+            &no_keys,
+            now()
+        )
+        .row,
+        17
+    );
     let mut old = stuck();
     old.record.first_key_use = Some(ago(86_400 + 3_600));
-    assert_eq!(decide(&old, &proof), Decision { row: 18, step: Step::FinishAsNotCharged });
+    assert_eq!(
+        decide(&old, &proof),
+        Decision {
+            row: 18,
+            step: Step::FinishAsNotCharged
+        }
+    );
     old.siblings = vec![paid("pay_2", "ch_2")];
-    assert_eq!(decide(&old, &proof).step, Step::FinishAsNotCharged, "paid by another payment, and never charged");
+    assert_eq!(
+        decide(&old, &proof).step,
+        Step::FinishAsNotCharged,
+        "paid by another payment, and never charged"
+    );
     let mut nearly = stuck();
     nearly.record.first_key_use = Some(ago(86_400 - 1_800));
     let decision = decide(&nearly, &proof);
-    assert!(decision.row == 18 && matches!(decision.step, Step::Wait { .. }), "the key may be forgotten at any moment");
+    assert!(
+        decision.row == 18 && matches!(decision.step, Step::Wait { .. }),
+        "the key may be forgotten at any moment"
+    );
 }
 
 proptest! {

@@ -9,6 +9,9 @@ fn nothing_a_person_wrote_is_read_as_markdown() {
         plain("![p](https://x.test/a) <img> @all www.x.test"),
         "\\!\\[p\\](https\\://x.test/a) \\<img\\> \\@all www\\.x.test"
     );
-    assert_eq!(plain("EUR 75.95, 12:03, half-done, au_1"), "EUR 75.95, 12:03, half-done, au_1");
+    assert_eq!(
+        plain("EUR 75.95, 12:03, half-done, au_1"),
+        "EUR 75.95, 12:03, half-done, au_1"
+    );
     assert_eq!(plain("_loud_ __x"), "\\_loud\\_ \\_\\_x");
 }

@@ -11,15 +11,33 @@ fn a_page_is_written_both_ways_and_nothing_in_it_ends_its_place() {
     page.list("Not known", &[]);
     page.table(
         &["UTC", "what"],
-        vec![vec!["09:00".to_owned(), hostile.to_owned()], vec!["9".to_owned(), "b".to_owned()]],
+        vec![
+            vec!["09:00".to_owned(), hostile.to_owned()],
+            vec!["9".to_owned(), "b".to_owned()],
+        ],
     );
     let plain = page.plain();
-    assert!(plain.starts_with("Paid twice\n  order        x | y"), "{plain}");
-    assert!(plain.contains("\nBecause\n  two charges\n") && plain.ends_with("\n  9      b\n"), "{plain}");
+    assert!(
+        plain.starts_with("Paid twice\n  order        x | y"),
+        "{plain}"
+    );
+    assert!(
+        plain.contains("\nBecause\n  two charges\n") && plain.ends_with("\n  9      b\n"),
+        "{plain}"
+    );
     let markdown = page.markdown();
-    assert!(markdown.contains("\n## Because\n\n- two charges\n"), "{markdown}");
+    assert!(
+        markdown.contains("\n## Because\n\n- two charges\n"),
+        "{markdown}"
+    );
     for text in [&plain, &markdown] {
-        assert!(!text.contains("\n# z") && !text.contains('\u{202e}') && !text.contains("Not known"), "{text}");
+        assert!(
+            !text.contains("\n# z") && !text.contains('\u{202e}') && !text.contains("Not known"),
+            "{text}"
+        );
     }
-    assert!(!markdown.contains("<img>") && markdown.contains("| 09:00 | x \\| y"), "{markdown}");
+    assert!(
+        !markdown.contains("<img>") && markdown.contains("| 09:00 | x \\| y"),
+        "{markdown}"
+    );
 }

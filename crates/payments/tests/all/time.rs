@@ -7,7 +7,10 @@ use payments::time::*;
 fn lengths_read_like_speech() {
     let said: Vec<String> = [8, 1330, 85_080, 273_600].map(|s| words(Seconds(s))).into();
     assert_eq!(said, ["8s", "22m10s", "23h38m", "3d04h"]);
-    assert_eq!((words(Seconds(u64::MAX)), clock(Instant::MAX_UTC)), (">9999d".to_owned(), "for ever".to_owned()));
+    assert_eq!(
+        (words(Seconds(u64::MAX)), clock(Instant::MAX_UTC)),
+        (">9999d".to_owned(), "for ever".to_owned())
+    );
 }
 
 #[test]

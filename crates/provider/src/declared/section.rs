@@ -21,7 +21,12 @@ pub struct Section<'r> {
 }
 
 impl<'r> Section<'r> {
-    pub(super) fn new(reading: &'r Reading<'r>, path: String, place: Range<usize>, table: DeTable<'r>) -> Self {
+    pub(super) fn new(
+        reading: &'r Reading<'r>,
+        path: String,
+        place: Range<usize>,
+        table: DeTable<'r>,
+    ) -> Self {
         let entries = table
             .into_iter()
             .map(|(key, value)| {
@@ -29,7 +34,13 @@ impl<'r> Section<'r> {
                 (key.into_inner().into_owned(), (at, value))
             })
             .collect();
-        Self { reading, path, place, entries, asked: Vec::new() }
+        Self {
+            reading,
+            path,
+            place,
+            entries,
+            asked: Vec::new(),
+        }
     }
 
     pub fn place(&self) -> Range<usize> {
@@ -42,7 +53,11 @@ impl<'r> Section<'r> {
     }
 
     fn full(&self, key: &str) -> String {
-        if self.path.is_empty() { key.to_owned() } else { format!("{}.{key}", self.path) }
+        if self.path.is_empty() {
+            key.to_owned()
+        } else {
+            format!("{}.{key}", self.path)
+        }
     }
 
     fn take(&mut self, key: &'static str) -> Option<Spanned<DeValue<'r>>> {
@@ -65,14 +80,20 @@ impl<'r> Section<'r> {
         let value = self.take(key)?;
         let read = read(value.get_ref());
         if read.is_none() {
-            let what = format!("`{}` must be {kind}, not {}", self.full(key), value.get_ref().type_str());
+            let what = format!(
+                "`{}` must be {kind}, not {}",
+                self.full(key),
+                value.get_ref().type_str()
+            );
             self.wrong(&value.span(), what);
         }
         read.map(|read| Spanned::new(value.span(), read))
     }
 
     pub fn text(&mut self, key: &'static str) -> Option<Placed<String>> {
-        self.typed(key, "a text in quotes", |value| value.as_str().map(str::to_owned))
+        self.typed(key, "a text in quotes", |value| {
+            value.as_str().map(str::to_owned)
+        })
     }
 
     /// Notes a mistake when a key is not there.
@@ -89,7 +110,11 @@ impl<'r> Section<'r> {
     }
 
     /// A text that `parse` understands; its error says what would be right.
-    pub fn parsed<T>(&mut self, key: &'static str, parse: impl FnOnce(&str) -> Result<T, String>) -> Option<Placed<T>> {
+    pub fn parsed<T>(
+        &mut self,
+        key: &'static str,
+        parse: impl FnOnce(&str) -> Result<T, String>,
+    ) -> Option<Placed<T>> {
         let text = self.text(key)?;
         match parse(text.get_ref()) {
             Ok(value) => Some(Spanned::new(text.span(), value)),
@@ -112,17 +137,30 @@ impl<'r> Section<'r> {
 
     pub fn texts(&mut self, key: &'static str) -> Option<Placed<Vec<String>>> {
         self.typed(key, "a list of texts", |value| {
-            value.as_array()?.iter().map(|item| item.get_ref().as_str().map(str::to_owned)).collect()
+            value
+                .as_array()?
+                .iter()
+                .map(|item| item.get_ref().as_str().map(str::to_owned))
+                .collect()
         })
     }
 
     /// Several texts that `parse` understands; none when the key is not there.
-    pub fn parsed_texts<T>(&mut self, key: &'static str, parse: impl Fn(&str) -> Result<T, String>) -> Vec<T> {
+    pub fn parsed_texts<T>(
+        &mut self,
+        key: &'static str,
+        parse: impl Fn(&str) -> Result<T, String>,
+    ) -> Vec<T> {
         let Some(texts) = self.texts(key) else {
             return Vec::new();
         };
-        let wrong = |why: &String| self.wrong(&texts.span(), format!("`{}`: {why}", self.full(key)));
-        texts.get_ref().iter().filter_map(|text| parse(text).inspect_err(wrong).ok()).collect()
+        let wrong =
+            |why: &String| self.wrong(&texts.span(), format!("`{}`: {why}", self.full(key)));
+        texts
+            .get_ref()
+            .iter()
+            .filter_map(|text| parse(text).inspect_err(wrong).ok())
+            .collect()
     }
 
     pub fn section(&mut self, key: &'static str) -> Option<Section<'r>> {
@@ -149,9 +187,15 @@ impl<'r> Section<'r> {
         let place = value.span();
         let path = self.full(key);
         if let DeValue::Array(items) = value.into_inner() {
-            items.into_iter().filter_map(|item| self.below(key, item)).collect()
+            items
+                .into_iter()
+                .filter_map(|item| self.below(key, item))
+                .collect()
         } else {
-            self.wrong(&place, format!("`{path}` must be a list of tables: [[{path}]]"));
+            self.wrong(
+                &place,
+                format!("`{path}` must be a list of tables: [[{path}]]"),
+            );
             Vec::new()
         }
     }
@@ -174,14 +218,21 @@ impl<'r> Section<'r> {
     }
 
     /// The same for values of any kind; `read` returns `None` for one of the wrong kind.
-    pub fn rest<T>(&mut self, kind: &str, read: impl Fn(&DeValue<'r>) -> Option<T>) -> Vec<(Placed<String>, T)> {
+    pub fn rest<T>(
+        &mut self,
+        kind: &str,
+        read: impl Fn(&DeValue<'r>) -> Option<T>,
+    ) -> Vec<(Placed<String>, T)> {
         let entries = std::mem::take(&mut self.entries);
         let mut values = Vec::new();
         for (key, (at, value)) in entries {
             if let Some(read) = read(value.get_ref()) {
                 values.push((Spanned::new(at, key), read));
             } else {
-                self.wrong(&value.span(), format!("`{}` must be {kind}", self.full(&key)));
+                self.wrong(
+                    &value.span(),
+                    format!("`{}` must be {kind}", self.full(&key)),
+                );
             }
         }
         values
@@ -190,12 +241,19 @@ impl<'r> Section<'r> {
     /// Reports the keys nobody asked for.
     pub fn close(self) {
         for (key, (at, _)) in &self.entries {
-            let near = self.asked.iter().find(|asked| is_near(asked, key)).map_or_else(
-                || format!("known here: {}", self.asked.join(", ")),
-                |asked| format!("did you mean `{asked}`?"),
-            );
-            let place =
-                if self.path.is_empty() { "at the top of the file".to_owned() } else { format!("in [{}]", self.path) };
+            let near = self
+                .asked
+                .iter()
+                .find(|asked| is_near(asked, key))
+                .map_or_else(
+                    || format!("known here: {}", self.asked.join(", ")),
+                    |asked| format!("did you mean `{asked}`?"),
+                );
+            let place = if self.path.is_empty() {
+                "at the top of the file".to_owned()
+            } else {
+                format!("in [{}]", self.path)
+            };
             self.wrong(at, format!("unknown key `{key}` {place}; {near}"));
         }
     }

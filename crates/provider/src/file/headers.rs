@@ -11,20 +11,31 @@ const TAKEN: &str = "accept authorization connection content-length cookie host 
 /// `[headers]`; `secret` is the header that carries the secret.
 pub fn read(mut section: Section<'_>, secret: Option<&str>) -> HeaderMap {
     let mut headers = HeaderMap::new();
-    for (name, value) in section.rest("a text in quotes", |value| value.as_str().map(str::to_owned)) {
+    for (name, value) in section.rest("a text in quotes", |value| {
+        value.as_str().map(str::to_owned)
+    }) {
         let place = name.span();
         let name = name.get_ref().to_ascii_lowercase();
         // Some servers read another verb out of headers such as X-HTTP-Method-Override.
         let refused = TAKEN.split(' ').any(|taken| taken == name)
             || name.contains("method")
             || secret.is_some_and(|secret| secret.eq_ignore_ascii_case(&name));
-        match (HeaderName::from_bytes(name.as_bytes()), HeaderValue::from_str(&value)) {
-            _ if refused => section.wrong(&place, "this header is not free to set; a secret goes into [auth]"),
+        match (
+            HeaderName::from_bytes(name.as_bytes()),
+            HeaderValue::from_str(&value),
+        ) {
+            _ if refused => section.wrong(
+                &place,
+                "this header is not free to set; a secret goes into [auth]",
+            ),
             (Ok(name), Ok(value)) => {
                 headers.insert(name, value);
             }
             (Err(_), _) => section.wrong(&place, "this is not the name of an HTTP header"),
-            (Ok(_), Err(_)) => section.wrong(&place, "its value has characters that cannot be sent (a line end?)"),
+            (Ok(_), Err(_)) => section.wrong(
+                &place,
+                "its value has characters that cannot be sent (a line end?)",
+            ),
         }
     }
     headers

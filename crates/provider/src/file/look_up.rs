@@ -8,14 +8,24 @@ use super::{one_of, pointer, required, text, value};
 
 /// A `not_found` table.
 pub fn no_such_object(mut section: Section<'_>) -> NoSuchObject {
-    let status = section.number("status").and_then(|found| u16::try_from(found.into_inner()).ok()).unwrap_or_default();
+    let status = section
+        .number("status")
+        .and_then(|found| u16::try_from(found.into_inner()).ok())
+        .unwrap_or_default();
     if !(400..500).contains(&status) && status != 200 {
-        section.wrong(&section.place(), "`status` must be an HTTP status such as 404");
+        section.wrong(
+            &section.place(),
+            "`status` must be an HTTP status such as 404",
+        );
     }
     let pointer = required(&mut section, "pointer", Pointer::parse);
     let value = required(&mut section, "value", text);
     section.close();
-    NoSuchObject { status, pointer, value }
+    NoSuchObject {
+        status,
+        pointer,
+        value,
+    }
 }
 
 /// One `[[lookup]]`; `absent` is the file's own "no such object".
@@ -35,7 +45,10 @@ pub fn read(mut section: Section<'_>, absent: Option<&NoSuchObject>) -> LookUp {
     if let (Some(path), Some(matched)) = (&path, &matched)
         && matched.get_ref().is_none() != path.get_ref().ids().next().is_none()
     {
-        section.wrong(&matched.span(), "\"any\" is for a list by time, which asks by no id: {from} and {to}");
+        section.wrong(
+            &matched.span(),
+            "\"any\" is for a list by time, which asks by no id: {from} and {to}",
+        );
     }
     let own_absent = section.section("not_found").map(no_such_object);
     let shape = shape(&mut section);
@@ -44,11 +57,19 @@ pub fn read(mut section: Section<'_>, absent: Option<&NoSuchObject>) -> LookUp {
     let look_up = LookUp {
         name,
         path: path.map(toml::Spanned::into_inner).unwrap_or_default(),
-        values: value(&mut section, "values", |word| one_of(word, &[("any", Values::Any), ("plain", Values::Plain)])),
+        values: value(&mut section, "values", |word| {
+            one_of(word, &[("any", Values::Any), ("plain", Values::Plain)])
+        }),
         shape,
         matched: matched.map_or(Some(Id::ProviderRef), toml::Spanned::into_inner),
         consistency: required(&mut section, "consistency", |word| {
-            one_of(word, &[("strong", Consistency::Strong), ("search", Consistency::Search)])
+            one_of(
+                word,
+                &[
+                    ("strong", Consistency::Strong),
+                    ("search", Consistency::Search),
+                ],
+            )
         }),
         absent,
     };
@@ -57,7 +78,9 @@ pub fn read(mut section: Section<'_>, absent: Option<&NoSuchObject>) -> LookUp {
 }
 
 fn shape(section: &mut Section<'_>) -> Shape {
-    let is_list = required(section, "answer", |word| one_of(word, &[("one", false), ("list", true)]));
+    let is_list = required(section, "answer", |word| {
+        one_of(word, &[("one", false), ("list", true)])
+    });
     let items = pointer(section, "items");
     let paging = section.section("paging").map(paging);
     if !is_list {
@@ -66,7 +89,10 @@ fn shape(section: &mut Section<'_>) -> Shape {
     if items.is_none() {
         section.wrong(&section.place(), "a list needs `items`, such as \"/data\"");
     }
-    Shape::List { items: items.unwrap_or_default(), paging }
+    Shape::List {
+        items: items.unwrap_or_default(),
+        paging,
+    }
 }
 
 fn paging(mut section: Section<'_>) -> Paging {
@@ -75,13 +101,23 @@ fn paging(mut section: Section<'_>) -> Paging {
     section.require("cursor");
     let cursor = section.parsed("cursor", |word| match word {
         "last_ref" => Ok(Cursor::LastRef),
-        pointer => {
-            Pointer::parse(pointer).map(Cursor::At).map_err(|_| "must be \"last_ref\" or a JSON pointer".to_owned())
-        }
+        pointer => Pointer::parse(pointer)
+            .map(Cursor::At)
+            .map_err(|_| "must be \"last_ref\" or a JSON pointer".to_owned()),
     });
-    if let Some(found) = cursor.as_ref().filter(|found| more.is_none() && found.get_ref() == &Cursor::LastRef) {
-        section.wrong(&found.span(), "\"last_ref\" needs `more`: nothing else says where the list ends");
+    if let Some(found) = cursor
+        .as_ref()
+        .filter(|found| more.is_none() && found.get_ref() == &Cursor::LastRef)
+    {
+        section.wrong(
+            &found.span(),
+            "\"last_ref\" needs `more`: nothing else says where the list ends",
+        );
     }
     section.close();
-    Paging { more, cursor: cursor.map_or(Cursor::LastRef, toml::Spanned::into_inner), parameter }
+    Paging {
+        more,
+        cursor: cursor.map_or(Cursor::LastRef, toml::Spanned::into_inner),
+        parameter,
+    }
 }

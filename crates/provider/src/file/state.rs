@@ -33,7 +33,10 @@ pub fn words(mut section: Section<'_>) -> BTreeMap<String, Class> {
         let place = listed.span();
         for word in listed.into_inner() {
             if words.insert(word.clone(), class).is_some() {
-                section.wrong(&place, format!("the status word \"{word}\" is listed twice"));
+                section.wrong(
+                    &place,
+                    format!("the status word \"{word}\" is listed twice"),
+                );
             }
         }
     }
@@ -48,17 +51,26 @@ pub fn read(mut section: Section<'_>) -> Option<State> {
     section.require("when");
     let mut conditions = section.section("when")?;
     let mut when = Vec::new();
-    for (at, listed) in conditions.rest("a text, a whole number, true, false, or a list of them", wanted) {
+    for (at, listed) in conditions.rest(
+        "a text, a whole number, true, false, or a list of them",
+        wanted,
+    ) {
         match Pointer::parse(at.get_ref()) {
             Ok(pointer) => when.push((pointer, listed)),
             Err(why) => conditions.wrong(&at.span(), why),
         }
     }
     if when.is_empty() {
-        conditions.wrong(&conditions.place(), "`when` needs a field, such as { \"/disputed\" = true }");
+        conditions.wrong(
+            &conditions.place(),
+            "`when` needs a field, such as { \"/disputed\" = true }",
+        );
     }
     section.close();
-    Some(State { class: class?.into_inner(), when })
+    Some(State {
+        class: class?.into_inner(),
+        when,
+    })
 }
 
 /// One value, or a list of which one is enough. `"*"` is anything but null.
@@ -66,10 +78,13 @@ fn wanted(value: &DeValue<'_>) -> Option<Vec<Wanted>> {
     match value {
         DeValue::String(text) if text == "*" => Some(vec![Wanted::Any]),
         DeValue::String(text) => Some(vec![Wanted::Value(Json::Text(text.to_string()))]),
-        DeValue::Integer(number) => Some(vec![Wanted::Value(Json::Number(number.as_str().to_owned()))]),
+        DeValue::Integer(number) => Some(vec![Wanted::Value(Json::Number(
+            number.as_str().to_owned(),
+        ))]),
         DeValue::Boolean(truth) => Some(vec![Wanted::Value(Json::Truth(*truth))]),
         DeValue::Array(items) if !items.is_empty() => {
-            let read: Option<Vec<Vec<Wanted>>> = items.iter().map(|item| wanted(item.get_ref())).collect();
+            let read: Option<Vec<Vec<Wanted>>> =
+                items.iter().map(|item| wanted(item.get_ref())).collect();
             Some(read?.concat())
         }
         DeValue::Array(_) | DeValue::Float(_) | DeValue::Datetime(_) | DeValue::Table(_) => None,

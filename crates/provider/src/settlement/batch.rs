@@ -18,8 +18,14 @@ struct Batch {
 
 impl Batches {
     pub fn add(&mut self, share: Share) -> Result<(), String> {
-        let batch = self.0.entry((share.batch, share.money.currency)).or_default();
-        batch.sum = batch.sum.checked_add(share.money.minor).ok_or("its batch is larger than any real one")?;
+        let batch = self
+            .0
+            .entry((share.batch, share.money.currency))
+            .or_default();
+        batch.sum = batch
+            .sum
+            .checked_add(share.money.minor)
+            .ok_or("its batch is larger than any real one")?;
         if !batch.sides.contains(&share.side) {
             batch.sides.push(share.side);
         }
@@ -31,7 +37,13 @@ impl Batches {
         for ((name, currency), batch) in self.0 {
             let has = |side| batch.sides.contains(&side);
             if batch.sum != 0 && (has(Side::Whole) || (has(Side::Payout) && has(Side::Line))) {
-                return Err(BadReport::Batch { name, sum: Money { minor: batch.sum, currency } });
+                return Err(BadReport::Batch {
+                    name,
+                    sum: Money {
+                        minor: batch.sum,
+                        currency,
+                    },
+                });
             }
         }
         Ok(())

@@ -32,12 +32,20 @@ pub enum Head {
     NotYet,
 }
 
-pub const FORMATS: &[Format] = &[stripe::FORMAT, adyen::FORMAT, paypal::FORMAT, generic::FORMAT];
+pub const FORMATS: &[Format] = &[
+    stripe::FORMAT,
+    adyen::FORMAT,
+    paypal::FORMAT,
+    generic::FORMAT,
+];
 
 impl Format {
     /// The first column that a report of this form has and these names do not.
     pub fn lacks(&self, names: &[String]) -> Option<&'static str> {
-        let missing = self.columns.iter().find(|column| place(names, column).is_none())?;
+        let missing = self
+            .columns
+            .iter()
+            .find(|column| place(names, column).is_none())?;
         missing.first().copied()
     }
 }
@@ -57,25 +65,38 @@ impl<'r> Row<'r> {
 
     /// The first field that is filled, of columns that mean the same.
     pub fn any(&self, names: &[&str]) -> &'r str {
-        let fields = names.iter().filter_map(|name| self.record.get(place(self.names, &[name])?));
-        fields.map(str::trim).find(|field| !field.is_empty()).unwrap_or("")
+        let fields = names
+            .iter()
+            .filter_map(|name| self.record.get(place(self.names, &[name])?));
+        fields
+            .map(str::trim)
+            .find(|field| !field.is_empty())
+            .unwrap_or("")
     }
 
     /// The same, for what may be empty.
     pub fn maybe(&self, names: &[&str]) -> Option<String> {
-        Some(self.any(names)).filter(|text| !text.is_empty()).map(str::to_owned)
+        Some(self.any(names))
+            .filter(|text| !text.is_empty())
+            .map(str::to_owned)
     }
 
     /// Every filled field with the name of its column.
     pub fn filled(&self) -> impl Iterator<Item = (&'r str, &'r str)> {
-        let fields = self.names.iter().map(String::as_str).zip(self.record.iter().map(str::trim));
+        let fields = self
+            .names
+            .iter()
+            .map(String::as_str)
+            .zip(self.record.iter().map(str::trim));
         fields.filter(|(_, field)| !field.is_empty())
     }
 }
 
 /// Where the first of these columns stands.
 fn place(names: &[String], wanted: &[&str]) -> Option<usize> {
-    wanted.iter().find_map(|wanted| names.iter().position(|name| same_heading(name, wanted)))
+    wanted
+        .iter()
+        .find_map(|wanted| names.iter().position(|name| same_heading(name, wanted)))
 }
 
 /// Whether two headings are one: `created (UTC)`, `Created UTC` and `created_utc` are.
@@ -84,10 +105,16 @@ pub fn same_heading(a: &str, b: &str) -> bool {
 }
 
 fn letters(text: &str) -> impl Iterator<Item = char> + '_ {
-    text.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase)
+    text.chars()
+        .filter(|c| c.is_alphanumeric())
+        .flat_map(char::to_lowercase)
 }
 
 /// Most reports name their columns in their first record that is not empty.
 fn first_record(record: &StringRecord) -> Head {
-    if record.iter().any(|field| !field.trim().is_empty()) { Head::Yes } else { Head::NotYet }
+    if record.iter().any(|field| !field.trim().is_empty()) {
+        Head::Yes
+    } else {
+        Head::NotYet
+    }
 }

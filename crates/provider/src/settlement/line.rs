@@ -85,7 +85,11 @@ pub struct Line {
 impl Line {
     /// A line of which nothing else is known. Money sent is no charge.
     pub fn new(kind: LineKind, money: Money) -> Self {
-        let kind = if kind == LineKind::Charge && money.minor < 0 { LineKind::Other } else { kind };
+        let kind = if kind == LineKind::Charge && money.minor < 0 {
+            LineKind::Other
+        } else {
+            kind
+        };
         Self {
             kind,
             reference: None,
@@ -116,11 +120,19 @@ pub enum Item {
 /// float. What could mean two things is refused.
 pub fn decimal(text: &str, currency: &str) -> Result<Money, String> {
     let code = Currency::new(currency);
-    let exponent = code.exponent().ok_or_else(|| format!("currency {currency:?} is not in ISO 4217"))?;
+    let exponent = code
+        .exponent()
+        .ok_or_else(|| format!("currency {currency:?} is not in ISO 4217"))?;
     let places = usize::try_from(exponent).unwrap_or(0);
     let wrong = || format!("{text:?} is not an amount of {code}");
-    let plain: String = text.chars().filter(|c| !c.is_whitespace() && *c != '\u{a0}' && *c != '\'').collect();
-    let (plain, below) = match plain.strip_prefix('(').and_then(|inner| inner.strip_suffix(')')) {
+    let plain: String = text
+        .chars()
+        .filter(|c| !c.is_whitespace() && *c != '\u{a0}' && *c != '\'')
+        .collect();
+    let (plain, below) = match plain
+        .strip_prefix('(')
+        .and_then(|inner| inner.strip_suffix(')'))
+    {
         Some(inner) => (inner.to_owned(), true),
         None => match plain.strip_prefix('-') {
             Some(rest) => (rest.to_owned(), true),
@@ -137,9 +149,17 @@ pub fn decimal(text: &str, currency: &str) -> Result<Money, String> {
         return Err(wrong());
     }
     let money = Money::from_whole_text(&[&whole, ".", fraction].concat(), currency);
-    let money =
-        money.ok_or_else(|| format!("{text:?} has more decimals than {code}, or is larger than any real amount"))?;
-    Ok(Money { minor: if below { money.minor.saturating_neg() } else { money.minor }, ..money })
+    let money = money.ok_or_else(|| {
+        format!("{text:?} has more decimals than {code}, or is larger than any real amount")
+    })?;
+    Ok(Money {
+        minor: if below {
+            money.minor.saturating_neg()
+        } else {
+            money.minor
+        },
+        ..money
+    })
 }
 
 /// What stands before the decimals of an amount.
@@ -174,7 +194,10 @@ fn single(text: &str, mark: char, at: usize, places: usize) -> Point {
 
 /// Reads an amount in minor units.
 pub fn minor(text: &str, currency: &str) -> Result<Money, String> {
-    let minor: i64 = text.trim().parse().map_err(|_| format!("{text:?} is not a whole number of minor units"))?;
+    let minor: i64 = text
+        .trim()
+        .parse()
+        .map_err(|_| format!("{text:?} is not a whole number of minor units"))?;
     if Currency::new(currency).exponent().is_none() {
         return Err(format!("currency {currency:?} is not in ISO 4217"));
     }
@@ -195,13 +218,20 @@ pub fn instant(text: &str) -> Result<Option<Instant>, String> {
             return Ok(Some(at.to_utc()));
         }
     }
-    for form in ["%Y-%m-%d %H:%M:%S%.f", "%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%d %H:%M"] {
+    for form in [
+        "%Y-%m-%d %H:%M:%S%.f",
+        "%Y-%m-%dT%H:%M:%S%.f",
+        "%Y-%m-%d %H:%M",
+    ] {
         if let Ok(at) = NaiveDateTime::parse_from_str(text, form) {
             return Ok(Some(at.and_utc()));
         }
     }
-    let day = NaiveDate::parse_from_str(text, "%Y-%m-%d").ok().and_then(|day| day.and_hms_opt(0, 0, 0));
-    day.map(|at| Some(at.and_utc())).ok_or_else(|| format!("{text:?} is not a time"))
+    let day = NaiveDate::parse_from_str(text, "%Y-%m-%d")
+        .ok()
+        .and_then(|day| day.and_hms_opt(0, 0, 0));
+    day.map(|at| Some(at.and_utc()))
+        .ok_or_else(|| format!("{text:?} is not a time"))
 }
 
 /// A time in a zone that is named beside it; a zone nobody taught us leaves it unknown.
@@ -227,7 +257,14 @@ pub fn zoned(text: &str, zone: &str) -> Result<Option<Instant>, String> {
         ("EET", 2),
         ("EEST", 3),
     ];
-    let Some(at) = instant(text)? else { return Ok(None) };
-    let hours = ZONES.iter().find(|(name, _)| name.eq_ignore_ascii_case(zone.trim())).map(|(_, hours)| *hours);
-    Ok(hours.and_then(|hours| at.checked_sub_signed(TimeDelta::hours(hours))).map(|at: DateTime<Utc>| at))
+    let Some(at) = instant(text)? else {
+        return Ok(None);
+    };
+    let hours = ZONES
+        .iter()
+        .find(|(name, _)| name.eq_ignore_ascii_case(zone.trim()))
+        .map(|(_, hours)| *hours);
+    Ok(hours
+        .and_then(|hours| at.checked_sub_signed(TimeDelta::hours(hours)))
+        .map(|at: DateTime<Utc>| at))
 }

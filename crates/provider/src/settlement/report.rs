@@ -28,7 +28,10 @@ pub enum BadReport {
     #[error("it is not a file")]
     NoFile,
     #[error("it is not a report of {format}: the column {missing:?} is missing")]
-    OtherReport { format: &'static str, missing: &'static str },
+    OtherReport {
+        format: &'static str,
+        missing: &'static str,
+    },
     /// The file is another kind of report, which is known by name.
     #[error("{0}")]
     Stranger(String),
@@ -42,7 +45,9 @@ pub enum BadReport {
     },
     #[error("line {line}: the file ends in the middle of it; get the whole file and load it again")]
     CutOff { line: u64 },
-    #[error("its lines of {currency} add up to {ours}, and it states {stated}: the difference is {difference}")]
+    #[error(
+        "its lines of {currency} add up to {ours}, and it states {stated}: the difference is {difference}"
+    )]
     Totals {
         currency: String,
         /// What its lines add up to.
@@ -104,7 +109,11 @@ pub fn read(
     let ends_well = ends_with_a_line_end(file)?;
     skip_mark(&mut from)?;
     let delimiter = delimiter(&mut from)?;
-    let mut reader = ReaderBuilder::new().has_headers(false).flexible(true).delimiter(delimiter).from_reader(from);
+    let mut reader = ReaderBuilder::new()
+        .has_headers(false)
+        .flexible(true)
+        .delimiter(delimiter)
+        .from_reader(from);
     let mut names: Vec<String> = Vec::new();
     let mut above = 0;
     let mut record = StringRecord::new();
@@ -133,15 +142,20 @@ pub fn read(
             });
         }
         if names.is_empty() {
-            let here: Vec<String> =
-                record.iter().map(|name| name.trim().trim_start_matches('\u{feff}').to_owned()).collect();
+            let here: Vec<String> = record
+                .iter()
+                .map(|name| name.trim().trim_start_matches('\u{feff}').to_owned())
+                .collect();
             if let Some(what) = stranger::named(&here, format) {
                 return Err(BadReport::Stranger(what));
             }
             if (format.is_head)(&record) == Head::Yes {
                 names = here;
                 if let Some(missing) = format.lacks(&names) {
-                    return Err(BadReport::OtherReport { format: format.name, missing });
+                    return Err(BadReport::OtherReport {
+                        format: format.name,
+                        missing,
+                    });
                 }
             } else {
                 above += 1;
@@ -155,13 +169,24 @@ pub fn read(
             continue;
         }
         last = Some((line, record.len()));
-        match (format.read)(&Row { names: &names, record: &record }) {
+        match (format.read)(&Row {
+            names: &names,
+            record: &record,
+        }) {
             Ok(Item::Line(mut one)) => {
                 if record.len() < names.len() {
-                    return Err(short(&mut reader, line, record.len(), names.len(), ends_well));
+                    return Err(short(
+                        &mut reader,
+                        line,
+                        record.len(),
+                        names.len(),
+                        ends_well,
+                    ));
                 }
                 if let Some(share) = one.share.take() {
-                    batches.add(share).map_err(|why| BadReport::Line { line, why })?;
+                    batches
+                        .add(share)
+                        .map_err(|why| BadReport::Line { line, why })?;
                 }
                 summary.lines = summary.lines.saturating_add(1);
                 summary.all.add(&one.money);
@@ -171,7 +196,13 @@ pub fn read(
             Ok(Item::Count(count)) => counts = Some(count),
             Ok(Item::Nothing) => {}
             Err(_) if record.len() < names.len() && !ends_well => {
-                return Err(short(&mut reader, line, record.len(), names.len(), ends_well));
+                return Err(short(
+                    &mut reader,
+                    line,
+                    record.len(),
+                    names.len(),
+                    ends_well,
+                ));
             }
             Err(why) => return Err(BadReport::Line { line, why }),
         }
@@ -201,21 +232,40 @@ fn short(
     if !ends_well && matches!(reader.read_record(&mut next), Ok(false)) {
         return BadReport::CutOff { line };
     }
-    BadReport::Line { line, why: format!("it has {found} fields, and the report has {wanted} columns") }
+    BadReport::Line {
+        line,
+        why: format!("it has {found} fields, and the report has {wanted} columns"),
+    }
 }
 
 /// What the report states of itself must be so.
 fn agrees(summary: &Summary, counts: Option<u64>) -> Result<(), BadReport> {
     if let Some(stated) = counts.filter(|stated| *stated != summary.lines) {
-        return Err(BadReport::Count { found: summary.lines, stated });
+        return Err(BadReport::Count {
+            found: summary.lines,
+            stated,
+        });
     }
     for stated in summary.stated.iter().flat_map(Totals::iter) {
-        let ours = summary.all.iter().find(|sum| sum.currency == stated.currency);
-        let ours = ours.unwrap_or_else(|| Money { minor: 0, currency: stated.currency.clone() });
+        let ours = summary
+            .all
+            .iter()
+            .find(|sum| sum.currency == stated.currency);
+        let ours = ours.unwrap_or_else(|| Money {
+            minor: 0,
+            currency: stated.currency.clone(),
+        });
         if ours != stated {
-            let difference =
-                Money { minor: ours.minor.saturating_sub(stated.minor), currency: stated.currency.clone() };
-            return Err(BadReport::Totals { currency: stated.currency.to_string(), ours, stated, difference });
+            let difference = Money {
+                minor: ours.minor.saturating_sub(stated.minor),
+                currency: stated.currency.clone(),
+            };
+            return Err(BadReport::Totals {
+                currency: stated.currency.to_string(),
+                ours,
+                stated,
+                difference,
+            });
         }
     }
     Ok(())
@@ -243,7 +293,9 @@ fn skip_mark(from: &mut BufReader<File>) -> Result<(), BadReport> {
 /// What stands between the fields: whichever of comma, semicolon and tab the first line with letters has most of.
 fn delimiter(from: &mut BufReader<File>) -> Result<u8, BadReport> {
     let start = from.fill_buf()?;
-    let line = start.split(|byte| *byte == b'\n').find(|line| line.iter().any(u8::is_ascii_alphabetic));
+    let line = start
+        .split(|byte| *byte == b'\n')
+        .find(|line| line.iter().any(u8::is_ascii_alphabetic));
     let line = line.unwrap_or_default();
     let count = |mark: u8| line.split(|byte| *byte == mark).count();
     // Of two that stand equally often the first: a comma is what the name of the form says.

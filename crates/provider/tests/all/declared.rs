@@ -36,7 +36,10 @@ fn a_file_that_does_not_parse_still_reports_the_rest() {
     assert!(top.text("b").is_none());
     top.close();
     let lines: Vec<usize> = reading.mistakes().iter().map(|m| m.line).collect();
-    assert!(lines.contains(&1) && lines.contains(&2) && lines.contains(&3), "{lines:?}");
+    assert!(
+        lines.contains(&1) && lines.contains(&2) && lines.contains(&3),
+        "{lines:?}"
+    );
 }
 
 #[test]

@@ -26,7 +26,11 @@ cursor = "last_ref"
 parameter = "after"
 "#;
     let mistakes = read_adapter(text).unwrap_err();
-    let said = mistakes.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
+    let said = mistakes
+        .iter()
+        .map(ToString::to_string)
+        .collect::<Vec<_>>()
+        .join("\n");
     for part in [
         "line 3: `base_url`",
         "https",
@@ -88,7 +92,12 @@ items = "/data"
 match = "any"
 consistency = "strong"
 "#;
-    let said = read_adapter(text).unwrap_err().iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
+    let said = read_adapter(text)
+        .unwrap_err()
+        .iter()
+        .map(ToString::to_string)
+        .collect::<Vec<_>>()
+        .join("\n");
     for part in [
         "line 4: `uncaptured`: must be one of: falls_off, counts_as_refunded",
         "line 10: this header is not free to set",
@@ -105,5 +114,8 @@ consistency = "strong"
     ] {
         assert!(said.contains(part), "{part} in\n{said}");
     }
-    assert!(!said.contains("s3cr3t") && !said.contains("line 9:"), "{said}");
+    assert!(
+        !said.contains("s3cr3t") && !said.contains("line 9:"),
+        "{said}"
+    );
 }

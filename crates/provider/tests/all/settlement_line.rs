@@ -19,7 +19,11 @@ fn amounts_are_read_exactly_or_not_at_all() {
         ("0.07", "usd", 7),
         ("1'000.00", "CHF", 100_000),
     ] {
-        assert_eq!(decimal(text, currency).map(|money| money.minor), Ok(minor), "{text} {currency}");
+        assert_eq!(
+            decimal(text, currency).map(|money| money.minor),
+            Ok(minor),
+            "{text} {currency}"
+        );
     }
     for (text, currency) in [
         ("1,250", "KWD"),
@@ -36,14 +40,22 @@ fn amounts_are_read_exactly_or_not_at_all() {
         ("99999999999999999999", "EUR"),
         ("١٢", "EUR"),
     ] {
-        assert!(decimal(text, currency).is_err(), "{text} {currency}: {:?}", decimal(text, currency));
+        assert!(
+            decimal(text, currency).is_err(),
+            "{text} {currency}: {:?}",
+            decimal(text, currency)
+        );
     }
 }
 
 #[test]
 fn times_are_utc_unless_they_say_otherwise() {
     let noon = Some("2026-03-01T12:00:00Z".parse().expect("a time"));
-    for text in ["2026-03-01T12:00:00Z", "2026-03-01 12:00:00", "2026/03/01 13:00:00 +0100"] {
+    for text in [
+        "2026-03-01T12:00:00Z",
+        "2026-03-01 12:00:00",
+        "2026/03/01 13:00:00 +0100",
+    ] {
         assert_eq!(instant(text), Ok(noon), "{text}");
     }
     assert_eq!(zoned("2026-03-01 13:00:00", "CET"), Ok(noon));

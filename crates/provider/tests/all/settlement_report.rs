@@ -5,7 +5,10 @@ use provider::settlement::line::{Line, Part};
 use provider::settlement::report::*;
 
 fn form(name: &str) -> &'static Format {
-    FORMATS.iter().find(|format| format.name == name).expect("a form")
+    FORMATS
+        .iter()
+        .find(|format| format.name == name)
+        .expect("a form")
 }
 
 fn loaded(name: &str, text: impl AsRef<[u8]>) -> Result<(Vec<Line>, Summary), BadReport> {
@@ -21,9 +24,14 @@ fn loaded(name: &str, text: impl AsRef<[u8]>) -> Result<(Vec<Line>, Summary), Ba
 }
 
 fn told(lines: &[Line]) -> Vec<String> {
-    let each = lines
-        .iter()
-        .map(|line| format!("{} {} {}", line.kind.word(), line.reference.as_deref().unwrap_or("-"), line.money));
+    let each = lines.iter().map(|line| {
+        format!(
+            "{} {} {}",
+            line.kind.word(),
+            line.reference.as_deref().unwrap_or("-"),
+            line.money
+        )
+    });
     each.collect()
 }
 
@@ -37,11 +45,22 @@ fn stripe_is_read_by_the_names_of_its_columns() {
     let (lines, summary) = loaded("stripe", text).expect("a report");
     assert_eq!(
         told(&lines),
-        ["charge ch_1 EUR 1,128.40", "charge ch_2 JPY 500", "refund ch_1 EUR -28.40", "other po_1 EUR -1,097.00"]
+        [
+            "charge ch_1 EUR 1,128.40",
+            "charge ch_2 JPY 500",
+            "refund ch_1 EUR -28.40",
+            "other po_1 EUR -1,097.00"
+        ]
     );
-    assert_eq!((lines[1].order.as_deref(), summary.lines, summary.stated), (Some("A\n2"), 4, None));
+    assert_eq!(
+        (lines[1].order.as_deref(), summary.lines, summary.stated),
+        (Some("A\n2"), 4, None)
+    );
     let turned = "gross;currency;reporting_category;created_utc;balance_transaction_id;source_id\n5,00;eur;charge;2026-03-01 10:00:00;txn_1;ch_1\n";
-    assert_eq!(told(&loaded("stripe", turned).expect("a report").0), ["charge ch_1 EUR 5.00"]);
+    assert_eq!(
+        told(&loaded("stripe", turned).expect("a report").0),
+        ["charge ch_1 EUR 5.00"]
+    );
 }
 
 #[test]
@@ -51,37 +70,65 @@ fn stripe_is_read_as_it_is_downloaded_whatever_the_zone_and_the_year() {
         txn_2,2026-12-16 12:00:00,2026-12-18 00:00:00,eur,-20.00,0.00,-20.00,refund,Refund for order #1041.\n\
         txn_3,2026-12-17 00:00:00,2026-12-17 00:00:00,eur,-43.52,0.00,-43.52,payout,STRIPE PAYOUT\n";
     let (lines, _) = loaded("stripe", default).expect("a report");
-    assert_eq!(told(&lines), ["charge - EUR 20.00", "refund - EUR -20.00", "other - EUR -43.52"]);
-    assert_eq!((lines[0].order.as_deref(), lines[1].order.as_deref()), (Some("1041"), Some("#1041")));
+    assert_eq!(
+        told(&lines),
+        [
+            "charge - EUR 20.00",
+            "refund - EUR -20.00",
+            "other - EUR -43.52"
+        ]
+    );
+    assert_eq!(
+        (lines[0].order.as_deref(), lines[1].order.as_deref()),
+        (Some("1041"), Some("#1041"))
+    );
     assert_eq!(lines[0].movement.as_deref(), Some("txn_1"));
-    assert_eq!(lines[0].at.expect("a time").to_rfc3339(), "2026-12-16T10:02:11+00:00");
+    assert_eq!(
+        lines[0].at.expect("a time").to_rfc3339(),
+        "2026-12-16T10:02:11+00:00"
+    );
     let older = "id,Type,Source,Amount,Fee,Net,Currency,Created (UTC),Description\r\n\
         txn_1,charge,ch_1,\"1.119,00\",\"1,92\",\"1.117,08\",eur,2026-10-01 10:00,Order A7\r\n\
         txn_2,payment_failure_refund,py_2,\"-5,00\",\"0,00\",\"-5,00\",eur,2026-10-01 10:00,\r\n";
     let (lines, _) = loaded("stripe", older).expect("a report");
-    assert_eq!(told(&lines), ["charge ch_1 EUR 1,119.00", "refund py_2 EUR -5.00"]);
+    assert_eq!(
+        told(&lines),
+        ["charge ch_1 EUR 1,119.00", "refund py_2 EUR -5.00"]
+    );
     assert_eq!(lines[1].part, Some(Part::Undone));
     // The payout is in euros, and the customer paid in pounds.
     let facing = "balance_transaction_id,created_utc,currency,gross,fee,net,reporting_category,payment_intent_id,charge_id,customer_facing_amount,customer_facing_currency,payment_metadata[orderNumber]\n\
         txn_1,2026-03-01 10:00:00,eur,23.10,1.00,22.10,charge,pi_1,ch_1,20.00,gbp,77\n";
     let (lines, _) = loaded("stripe", facing).expect("a report");
     assert_eq!(told(&lines), ["charge ch_1 GBP 20.00"]);
-    assert_eq!((lines[0].aliases.as_slice(), lines[0].order.as_deref()), (["pi_1".to_owned()].as_slice(), Some("77")));
-    let wrong = loaded("stripe", facing.replace("22.10", "22.00")).expect_err("the figures differ").to_string();
-    assert_eq!(wrong, "line 2: gross less fee is EUR 22.10, and net says 22.00");
+    assert_eq!(
+        (lines[0].aliases.as_slice(), lines[0].order.as_deref()),
+        (["pi_1".to_owned()].as_slice(), Some("77"))
+    );
+    let wrong = loaded("stripe", facing.replace("22.10", "22.00"))
+        .expect_err("the figures differ")
+        .to_string();
+    assert_eq!(
+        wrong,
+        "line 2: gross less fee is EUR 22.10, and net says 22.00"
+    );
 }
 
 #[test]
 fn a_payout_of_stripe_is_what_its_lines_add_up_to() {
-    let head =
-        "automatic_payout_id,balance_transaction_id,created,currency,gross,fee,net,reporting_category,source_id\n";
+    let head = "automatic_payout_id,balance_transaction_id,created,currency,gross,fee,net,reporting_category,source_id\n";
     let charges = "po_1,txn_1,2026-03-01,eur,20.00,0.50,19.50,charge,ch_1\npo_1,txn_2,2026-03-01,eur,10.00,0.50,9.50,charge,ch_2\n";
     for payout in ["po_1", ""] {
         let payout = format!("{payout},txn_3,2026-03-02,eur,-29.00,0,-29.00,payout,po_1\n");
         assert!(loaded("stripe", format!("{head}{charges}{payout}")).is_ok());
         let one = charges.lines().next().expect("a line");
-        let why = loaded("stripe", format!("{head}{one}\n{payout}")).expect_err("a line is missing").to_string();
-        assert!(why.starts_with("payout po_1 adds up to EUR -9.50 with its payout, and not to 0"), "{why}");
+        let why = loaded("stripe", format!("{head}{one}\n{payout}"))
+            .expect_err("a line is missing")
+            .to_string();
+        assert!(
+            why.starts_with("payout po_1 adds up to EUR -9.50 with its payout, and not to 0"),
+            "{why}"
+        );
     }
     // One that failed comes back, and is in the next one if in any.
     let failed = "po_1,txn_3,2026-03-02,eur,-29.00,0,-29.00,payout,po_1\npo_1,txn_4,2026-03-03,eur,29.00,0,29.00,payout_reversal,po_1\n\
@@ -104,16 +151,31 @@ fn adyen_has_debit_and_credit_and_blank_lines_above() {
         S,NL,,,,2026-03-02 11:00:00,CET,MerchantPayout,TX1,,,,,EUR,99.60,,7\n"
     );
     let (lines, _) = loaded("adyen", &text).expect("a report");
-    assert_eq!(told(&lines), ["charge 8815 EUR 128.40", "refund 8815 EUR -28.40", "other - EUR -99.60"]);
-    assert_eq!(lines[0].at.expect("a time").to_rfc3339(), "2026-03-01T10:00:00+00:00");
-    assert_eq!((lines[0].aliases.as_slice(), lines[1].aliases.len()), (["8816".to_owned()].as_slice(), 0));
+    assert_eq!(
+        told(&lines),
+        [
+            "charge 8815 EUR 128.40",
+            "refund 8815 EUR -28.40",
+            "other - EUR -99.60"
+        ]
+    );
+    assert_eq!(
+        lines[0].at.expect("a time").to_rfc3339(),
+        "2026-03-01T10:00:00+00:00"
+    );
+    assert_eq!(
+        (lines[0].aliases.as_slice(), lines[1].aliases.len()),
+        (["8816".to_owned()].as_slice(), 0)
+    );
     assert_eq!(lines[1].movement.as_deref(), Some("8817 Refunded 7"));
 }
 
 #[test]
 fn a_batch_of_adyen_adds_up_to_nothing_with_its_payout() {
     let line = |account: &str, net: &str, batch: u32| {
-        format!("S,{account},88,A1,mc,2026-03-01 11:00:00,CET,Settled,89,KWD,,{net},1,KWD,,{net},{batch}\n")
+        format!(
+            "S,{account},88,A1,mc,2026-03-01 11:00:00,CET,Settled,89,KWD,,{net},1,KWD,,{net},{batch}\n"
+        )
     };
     let payout = |account: &str, net: &str, batch: u32| {
         format!("S,{account},,,,2026-03-02,CET,MerchantPayout,TX,,,,,KWD,{net},,{batch}\n")
@@ -125,9 +187,19 @@ fn a_batch_of_adyen_adds_up_to_nothing_with_its_payout() {
         payout("NL", "1.250", 7),
         payout("DE", "2.000", 7)
     );
-    assert_eq!(told(&loaded("adyen", &good).expect("a report").0)[0], "charge 88 KWD 1.250");
-    let lacks = format!("{ADYEN}{}{}{}", line("NL", "1.250", 7), payout("NL", "1.250", 7), payout("DE", "2.000", 7));
-    let why = loaded("adyen", lacks).expect_err("a line is missing").to_string();
+    assert_eq!(
+        told(&loaded("adyen", &good).expect("a report").0)[0],
+        "charge 88 KWD 1.250"
+    );
+    let lacks = format!(
+        "{ADYEN}{}{}{}",
+        line("NL", "1.250", 7),
+        payout("NL", "1.250", 7),
+        payout("DE", "2.000", 7)
+    );
+    let why = loaded("adyen", lacks)
+        .expect_err("a line is missing")
+        .to_string();
     assert!(why.starts_with("batch 7 DE adds up to KWD -2.000"), "{why}");
 }
 
@@ -135,25 +207,59 @@ fn a_batch_of_adyen_adds_up_to_nothing_with_its_payout() {
 fn a_report_of_the_wrong_kind_is_named_with_the_one_that_is_needed() {
     let said = |form: &str, text: &str| loaded(form, text).expect_err("refused").to_string();
     let activity = "\u{feff}\"Date\",\"Time\",\"TimeZone\",\"Name\",\"Type\",\"Status\",\"Currency\",\"Gross\",\"Fee\",\"Net\",\"Transaction ID\"\r\n";
-    let german =
-        "\"Datum\",\"Uhrzeit\",\"Zeitzone\",\"Name\",\"Typ\",\"Status\",\"Währung\",\"Brutto\",\"Gebühr\",\"Netto\"\n";
+    let german = "\"Datum\",\"Uhrzeit\",\"Zeitzone\",\"Name\",\"Typ\",\"Status\",\"Währung\",\"Brutto\",\"Gebühr\",\"Netto\"\n";
     let detail = "RH,X\nCH,Transaction ID,Transaction Event Code,Transaction  Debit or Credit,Gross Transaction Amount,Gross Transaction Currency,Transactional Status\n";
     let accounting = "Company Account,Merchant Account,Psp Reference,Merchant Reference,Payment Method,Booking Date,TimeZone,Main Currency,Main Amount,Record Type,Payment Currency,Received (PC)\n";
     for (form, text, what, needed) in [
-        ("paypal", activity, "PayPal's activity download", "settlement report (STL)"),
-        ("paypal", german, "PayPal's activity download", "settlement report (STL)"),
-        ("generic", activity, "PayPal's activity download", "settlement report (STL)"),
-        ("paypal", detail, "transaction detail report (TRR)", "settlement report (STL)"),
-        ("adyen", accounting, "Adyen's payment accounting report", "settlement details report"),
+        (
+            "paypal",
+            activity,
+            "PayPal's activity download",
+            "settlement report (STL)",
+        ),
+        (
+            "paypal",
+            german,
+            "PayPal's activity download",
+            "settlement report (STL)",
+        ),
+        (
+            "generic",
+            activity,
+            "PayPal's activity download",
+            "settlement report (STL)",
+        ),
+        (
+            "paypal",
+            detail,
+            "transaction detail report (TRR)",
+            "settlement report (STL)",
+        ),
+        (
+            "adyen",
+            accounting,
+            "Adyen's payment accounting report",
+            "settlement details report",
+        ),
         (
             "stripe",
             "id,Created date (UTC),Amount,Amount Refunded,Currency,Captured,Status\n",
             "Stripe's export of payments",
             "itemised",
         ),
-        ("stripe", "reporting_category,currency,count,gross,fee,net\n", "a summary of Stripe", "itemised"),
+        (
+            "stripe",
+            "reporting_category,currency,count,gross,fee,net\n",
+            "a summary of Stripe",
+            "itemised",
+        ),
         ("stripe", ADYEN, "a report of adyen", "--provider adyen"),
-        ("adyen", "RH,2026/03/02 00:00:00 +0000,X,Y,010\n", "a report of paypal", "--provider paypal"),
+        (
+            "adyen",
+            "RH,2026/03/02 00:00:00 +0000,X,Y,010\n",
+            "a report of paypal",
+            "--provider paypal",
+        ),
     ] {
         let why = said(form, text);
         assert!(why.contains(what) && why.contains(needed), "{form}: {why}");
@@ -168,9 +274,17 @@ fn money_sent_is_no_charge_and_a_refund_belongs_to_its_charge() {
     let (lines, _) = loaded("paypal", text).expect("a report");
     assert_eq!(
         told(&lines),
-        ["charge 1A EUR 128.40", "other 2A EUR -50.00", "refund 1A EUR -28.40", "other 4A EUR -1.00"]
+        [
+            "charge 1A EUR 128.40",
+            "other 2A EUR -50.00",
+            "refund 1A EUR -28.40",
+            "other 4A EUR -1.00"
+        ]
     );
-    assert_eq!((lines[0].aliases.as_slice(), lines[2].movement.as_deref()), (["O1".to_owned()].as_slice(), Some("3A")));
+    assert_eq!(
+        (lines[0].aliases.as_slice(), lines[2].movement.as_deref()),
+        (["O1".to_owned()].as_slice(), Some("3A"))
+    );
 }
 
 #[test]
@@ -183,8 +297,13 @@ fn paypal_has_records_of_several_types_and_counts_them() {
         )
     };
     let (lines, _) = loaded("paypal", text(2)).expect("a report");
-    assert_eq!(told(&lines), ["charge 5TY EUR 128.40", "refund 6TY EUR -28.40"]);
-    let why = loaded("paypal", text(3)).expect_err("a line is missing").to_string();
+    assert_eq!(
+        told(&lines),
+        ["charge 5TY EUR 128.40", "refund 6TY EUR -28.40"]
+    );
+    let why = loaded("paypal", text(3))
+        .expect_err("a line is missing")
+        .to_string();
     assert_eq!(why, "it has 2 lines, and says that it has 3");
 }
 
@@ -194,13 +313,23 @@ fn the_foot_of_a_paypal_section_states_totals_that_must_agree() {
         CH,Transaction ID,Invoice ID,Transaction Event Code,Transaction Initiation Date,Transaction Debit or Credit,Gross Transaction Amount,Gross Transaction Currency\n\
         SB,5TY,A1,T0006,2026/03/01 10:00:00 +0000,CR,12840,EUR\nSB,6TY,A1,T1107,2026/03/01 11:00:00 +0000,DR,2840,EUR\n\
         SB,7TY,A2,T0006,2026/03/01 12:00:00 +0000,CR,500,JPY\n";
-    let foot =
-        |euro: &str| format!("{head}SF,EUR,{euro},0,0,CR,0,CR,0\nSF,JPY,500,0,0,0,CR,0,CR,0\nSC,3\nRC,3\nFF,1\n");
+    let foot = |euro: &str| {
+        format!("{head}SF,EUR,{euro},0,0,CR,0,CR,0\nSF,JPY,500,0,0,0,CR,0,CR,0\nSC,3\nRC,3\nFF,1\n")
+    };
     let (_, summary) = loaded("paypal", foot("12840,2840")).expect("a report");
-    assert_eq!(summary.stated.map(|stated| stated.to_string()).as_deref(), Some("EUR 100.00 + JPY 500"));
-    let why = loaded("paypal", foot("12840,2740")).expect_err("they differ").to_string();
-    assert_eq!(why, "its lines of EUR add up to EUR 100.00, and it states EUR 101.00: the difference is EUR -1.00");
-    let none = loaded("paypal", format!("{head}SF,USD,0,0,0,0\nSC,3\n")).expect("a section without lines");
+    assert_eq!(
+        summary.stated.map(|stated| stated.to_string()).as_deref(),
+        Some("EUR 100.00 + JPY 500")
+    );
+    let why = loaded("paypal", foot("12840,2740"))
+        .expect_err("they differ")
+        .to_string();
+    assert_eq!(
+        why,
+        "its lines of EUR add up to EUR 100.00, and it states EUR 101.00: the difference is EUR -1.00"
+    );
+    let none =
+        loaded("paypal", format!("{head}SF,USD,0,0,0,0\nSC,3\n")).expect("a section without lines");
     assert!(none.1.stated.is_some());
     for wrong in ["-12840,2840", "12840,x"] {
         assert!(loaded("paypal", foot(wrong)).is_err(), "{wrong}");
@@ -212,11 +341,25 @@ fn a_generic_report_states_totals_that_must_agree() {
     let head = "ref,type,amount,currency,at\n";
     let ok = format!("{head}a,charge,5.00,EUR,2026-03-01\nb,fee,-0.50,EUR,\n,total,4.50,EUR,\n");
     let (_, summary) = loaded("generic", &ok).expect("a report");
-    assert_eq!(summary.stated.map(|stated| stated.to_string()).as_deref(), Some("EUR 4.50"));
-    let wrong = loaded("generic", ok.replace("4.50", "5.00")).expect_err("it differs").to_string();
-    assert_eq!(wrong, "its lines of EUR add up to EUR 4.50, and it states EUR 5.00: the difference is EUR -0.50");
-    let minor = format!("{}KW,charge,1250,KWD,2026-03-01\n", head.replace("amount", "amount_minor"));
-    assert_eq!(told(&loaded("generic", &minor).expect("a report").0), ["charge KW KWD 1.250"]);
+    assert_eq!(
+        summary.stated.map(|stated| stated.to_string()).as_deref(),
+        Some("EUR 4.50")
+    );
+    let wrong = loaded("generic", ok.replace("4.50", "5.00"))
+        .expect_err("it differs")
+        .to_string();
+    assert_eq!(
+        wrong,
+        "its lines of EUR add up to EUR 4.50, and it states EUR 5.00: the difference is EUR -0.50"
+    );
+    let minor = format!(
+        "{}KW,charge,1250,KWD,2026-03-01\n",
+        head.replace("amount", "amount_minor")
+    );
+    assert_eq!(
+        told(&loaded("generic", &minor).expect("a report").0),
+        ["charge KW KWD 1.250"]
+    );
 }
 
 #[test]
@@ -230,18 +373,39 @@ fn a_damaged_report_is_refused_with_its_line() {
             .contains("line 3: the file ends in the middle")
     );
     assert!(
-        said(&format!("{head}a,charge,5.00,EUR,2026-03-01\nb,cha")).contains("line 3: the file ends in the middle")
+        said(&format!("{head}a,charge,5.00,EUR,2026-03-01\nb,cha"))
+            .contains("line 3: the file ends in the middle")
     );
     assert!(said(&format!("{head}a,charge\nb,charge,4.00,EUR,\n")).contains("line 2"));
-    assert!(said(&format!("{head}a,charge,five,EUR,\n")).contains("line 2: \"five\" is not an amount of EUR"));
-    assert!(said(&format!("{head}a,charge,5.00,EUR,soon\n")).contains("line 2: \"soon\" is not a time"));
-    assert!(said(&format!("{head}a,charge,\"5.00,EUR,{}\n", "x".repeat(80_000))).contains("quote"));
     assert!(
-        loaded("generic", b"ref,type,amount,currency,at\n\xff\xfe,charge,5,EUR,\n")
-            .expect_err("refused")
-            .to_string()
-            .contains("UTF-8")
+        said(&format!("{head}a,charge,five,EUR,\n"))
+            .contains("line 2: \"five\" is not an amount of EUR")
+    );
+    assert!(
+        said(&format!("{head}a,charge,5.00,EUR,soon\n")).contains("line 2: \"soon\" is not a time")
+    );
+    assert!(
+        said(&format!(
+            "{head}a,charge,\"5.00,EUR,{}\n",
+            "x".repeat(80_000)
+        ))
+        .contains("quote")
+    );
+    assert!(
+        loaded(
+            "generic",
+            b"ref,type,amount,currency,at\n\xff\xfe,charge,5,EUR,\n"
+        )
+        .expect_err("refused")
+        .to_string()
+        .contains("UTF-8")
     );
     let whole = format!("{head}a,charge,5.00,EUR,2026-03-01");
-    assert_eq!(loaded("generic", &whole).expect("a last line needs no line end").1.lines, 1);
+    assert_eq!(
+        loaded("generic", &whole)
+            .expect("a last line needs no line end")
+            .1
+            .lines,
+        1
+    );
 }

@@ -54,14 +54,25 @@ pub(crate) async fn call(
     function: &str,
     order: Value,
 ) -> Result<Answered, Failed> {
-    let bound = store.bound().await.map_err(|why| Failed::Nothing(format!("{why}.")))?;
-    let checked = bound.facts.read_only.clone().map_or_else(|| calls::call(function, bound.profile.calls_off), Err);
+    let bound = store
+        .bound()
+        .await
+        .map_err(|why| Failed::Nothing(format!("{why}.")))?;
+    let checked = bound
+        .facts
+        .read_only
+        .clone()
+        .map_or_else(|| calls::call(function, bound.profile.calls_off), Err);
     let checked = checked.map_err(Failed::Nothing)?;
     let sending = send(&mut line.connection, &checked, order, line.pooling);
     let late = |_| Failed::Lost(format!("The database did not answer {function} in time."));
-    let rows = tokio::time::timeout(store.options.act_within, sending).await.map_err(late)??;
+    let rows = tokio::time::timeout(store.options.act_within, sending)
+        .await
+        .map_err(late)??;
     // An answer that cannot be read was still an answer of a call that ran.
-    let row = rows.first().ok_or_else(|| Failed::Lost(format!("{function} gave no row.")))?;
+    let row = rows
+        .first()
+        .ok_or_else(|| Failed::Lost(format!("{function} gave no row.")))?;
     answered(checked.file(), row).map_err(|why| Failed::Lost(format!("{why}.")))
 }
 
@@ -77,14 +88,22 @@ async fn send(
         // Prepared first: a failure up to here is certain to have changed nothing. Then one message, one
         // implicit transaction; reading to the end of it means its commit was confirmed.
         Pooling::Session => {
-            let preparing = step("prepare", checked.file(), connection.prepare(vouched(checked)));
+            let preparing = step(
+                "prepare",
+                checked.file(),
+                connection.prepare(vouched(checked)),
+            );
             preparing.await.map_err(not_sent)?;
             let query = sqlx::query(vouched(checked)).bind(order);
-            step("call", checked.file(), query.fetch_all(connection)).await.map_err(sent)
+            step("call", checked.file(), query.fetch_all(connection))
+                .await
+                .map_err(sent)
         }
         // A pooler may change the server between two messages, unless a transaction holds it.
         Pooling::Transaction => {
-            step("begin", checked.file(), connection.execute("BEGIN")).await.map_err(not_sent)?;
+            step("begin", checked.file(), connection.execute("BEGIN"))
+                .await
+                .map_err(not_sent)?;
             let query = sqlx::query(vouched(checked)).persistent(false).bind(order);
             let rows = step("call", checked.file(), query.fetch_all(&mut *connection)).await;
             let end = if rows.is_ok() { "COMMIT" } else { "ROLLBACK" };
@@ -119,7 +138,12 @@ fn answered(file: &str, row: &PgRow) -> Result<Answered, StoreError> {
         "conflict" => Word::Conflict,
         other => return Err(reader.wrong("outcome", "done, refused or conflict", other)),
     };
-    Ok(Answered { word, why: reader.get("why")?, log: reader.get("log_id")?, read_back: reader.get("read_back")? })
+    Ok(Answered {
+        word,
+        why: reader.get("why")?,
+        log: reader.get("log_id")?,
+        read_back: reader.get("read_back")?,
+    })
 }
 
 #[cfg(test)]

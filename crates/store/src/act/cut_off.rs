@@ -25,17 +25,31 @@ pub(crate) struct CutOff {
 impl PgStore {
     pub(super) fn note_cut_off(&self, order: &Command) {
         let due = clock() + self.options.act_within * 4;
-        locked(&self.cut_off).push_back(CutOff { plan: order.plan_hash.clone(), due });
+        locked(&self.cut_off).push_back(CutOff {
+            plan: order.plan_hash.clone(),
+            due,
+        });
     }
 
     /// Reads the oldest one back, when it has had its time to arrive.
     pub(crate) async fn close_cut_off(&self, login: &str) -> Result<(), StoreError> {
-        let Some(cut) = locked(&self.cut_off).front().filter(|cut| cut.due <= clock()).cloned() else { return Ok(()) };
+        let Some(cut) = locked(&self.cut_off)
+            .front()
+            .filter(|cut| cut.due <= clock())
+            .cloned()
+        else {
+            return Ok(());
+        };
         let (log, now): (Vec<LogEntry>, _) = self.ask(Question::Log, &[Given::Int(NEWEST)]).await?;
         // A younger intent of the same plan is another try, which may be running.
         let old = Seconds(self.options.act_within.as_secs() * 2).before(now);
-        for row in log.iter().filter(|row| row.entry == "intent" && row.session_user == login && row.at < old) {
-            if row.plan_hash.as_deref() == Some(cut.plan.as_str()) && self.read_back(row.id).await?.is_none() {
+        for row in log
+            .iter()
+            .filter(|row| row.entry == "intent" && row.session_user == login && row.at < old)
+        {
+            if row.plan_hash.as_deref() == Some(cut.plan.as_str())
+                && self.read_back(row.id).await?.is_none()
+            {
                 return Ok(());
             }
         }

@@ -8,10 +8,14 @@ use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
-use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
+use rustls::crypto::{
+    CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key,
+};
 use rustls::pki_types::{CertificateDer, ServerName, SubjectPublicKeyInfoDer, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, DigitallySignedStruct, Error, PeerMisbehaved, RootCertStore, SignatureScheme};
+use rustls::{
+    CertificateError, DigitallySignedStruct, Error, PeerMisbehaved, RootCertStore, SignatureScheme,
+};
 use tokio_rustls::rustls;
 use x509_cert::Certificate;
 use x509_cert::certificate::Version;
@@ -49,7 +53,14 @@ impl Verifier {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(authorities.iter().cloned());
         let algorithms = provider.signature_verification_algorithms;
-        Self { check, authorities, roots, source, host: host.to_owned(), algorithms }
+        Self {
+            check,
+            authorities,
+            roots,
+            source,
+            host: host.to_owned(),
+            algorithms,
+        }
     }
 
     /// Whether an authority of ours vouches for it.
@@ -61,13 +72,22 @@ impl Verifier {
         now: UnixTime,
     ) -> Result<(), Error> {
         let judged = ParsedCertificate::try_from(der).and_then(|parsed| {
-            verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, others, now, self.algorithms.all)
+            verify_server_cert_signed_by_trust_anchor(
+                &parsed,
+                &self.roots,
+                others,
+                now,
+                self.algorithms.all,
+            )
         });
         let is_listed = || self.authorities.iter().any(|authority| authority == der);
         let is_old = certificate.tbs_certificate().version() != Version::V3;
         match judged {
             Ok(()) => Ok(()),
-            Err(_) if is_in_date(certificate, now) && (is_listed() || is_old && self.signed_old(certificate, now)) => {
+            Err(_)
+                if is_in_date(certificate, now)
+                    && (is_listed() || is_old && self.signed_old(certificate, now)) =>
+            {
                 Ok(())
             }
             Err(why) => Err(self.refused(&why, certificate, now)),
@@ -76,24 +96,43 @@ impl Verifier {
 
     /// Whether one of the authorities signed a certificate of the old form.
     fn signed_old(&self, certificate: &Certificate, now: UnixTime) -> bool {
-        let Ok(signed) = certificate.tbs_certificate().to_der() else { return false };
+        let Ok(signed) = certificate.tbs_certificate().to_der() else {
+            return false;
+        };
         let algorithm = contents(certificate.signature_algorithm());
-        let algorithms = self.algorithms.all.iter().filter(|known| known.signature_alg_id().as_ref() == algorithm);
+        let algorithms = self
+            .algorithms
+            .all
+            .iter()
+            .filter(|known| known.signature_alg_id().as_ref() == algorithm);
         let algorithms: Vec<_> = algorithms.copied().collect();
-        self.authorities.iter().filter_map(|der| Certificate::from_der(der).ok()).any(|authority| {
-            let known = authority.tbs_certificate();
-            known.subject() == certificate.tbs_certificate().issuer()
-                && may_sign(&authority)
-                && is_in_date(&authority, now)
-                && fits(&algorithms, known.subject_public_key_info(), &signed, certificate.signature().raw_bytes())
-        })
+        self.authorities
+            .iter()
+            .filter_map(|der| Certificate::from_der(der).ok())
+            .any(|authority| {
+                let known = authority.tbs_certificate();
+                known.subject() == certificate.tbs_certificate().issuer()
+                    && may_sign(&authority)
+                    && is_in_date(&authority, now)
+                    && fits(
+                        &algorithms,
+                        known.subject_public_key_info(),
+                        &signed,
+                        certificate.signature().raw_bytes(),
+                    )
+            })
     }
 
     fn refused(&self, why: &Error, certificate: &Certificate, now: UnixTime) -> Error {
         let tbs = certificate.tbs_certificate();
         let source = &self.source;
-        let stranger = [CertificateError::UnknownIssuer, CertificateError::BadSignature].map(Error::InvalidCertificate);
-        let unknown = stranger.contains(why) || !is_v3(certificate) || tbs.issuer() == tbs.subject();
+        let stranger = [
+            CertificateError::UnknownIssuer,
+            CertificateError::BadSignature,
+        ]
+        .map(Error::InvalidCertificate);
+        let unknown =
+            stranger.contains(why) || !is_v3(certificate) || tbs.issuer() == tbs.subject();
         Error::General(if !is_in_date(certificate, now) {
             let validity = tbs.validity();
             format!(
@@ -119,7 +158,11 @@ impl Verifier {
         Err(Error::General(format!(
             "the server's certificate is for {}, not for {}: connect by that name, or use sslmode=verify-ca, which \
              does not compare names",
-            if names.is_empty() { "no name".to_owned() } else { names.join(", ") },
+            if names.is_empty() {
+                "no name".to_owned()
+            } else {
+                names.join(", ")
+            },
             self.host
         )))
     }
@@ -156,7 +199,11 @@ impl ServerCertVerifier for Verifier {
         }
         let certificate = read(der)?;
         let key = certificate.tbs_certificate().subject_public_key_info();
-        let algorithms = self.algorithms.mapping.iter().find(|(scheme, _)| *scheme == signed.scheme);
+        let algorithms = self
+            .algorithms
+            .mapping
+            .iter()
+            .find(|(scheme, _)| *scheme == signed.scheme);
         match algorithms {
             Some((_, algorithms)) if fits(algorithms, key, message, signed.signature()) => {
                 Ok(HandshakeSignatureValid::assertion())
@@ -175,7 +222,10 @@ impl ServerCertVerifier for Verifier {
         if self.check == Check::Nothing {
             return Ok(HandshakeSignatureValid::assertion());
         }
-        let key = read(der)?.tbs_certificate().subject_public_key_info().to_der();
+        let key = read(der)?
+            .tbs_certificate()
+            .subject_public_key_info()
+            .to_der();
         let key = key.map_err(|_| Error::from(CertificateError::BadEncoding))?;
         let key = SubjectPublicKeyInfoDer::from(key);
         verify_tls13_signature_with_raw_key(message, &key, signed, &self.algorithms)
@@ -189,22 +239,38 @@ impl ServerCertVerifier for Verifier {
 type Algorithm = &'static dyn rustls::pki_types::SignatureVerificationAlgorithm;
 
 /// Whether the key made the signature, by one of the algorithms that are for such keys.
-fn fits(algorithms: &[Algorithm], key: &SubjectPublicKeyInfoOwned, message: &[u8], signature: &[u8]) -> bool {
+fn fits(
+    algorithms: &[Algorithm],
+    key: &SubjectPublicKeyInfoOwned,
+    message: &[u8],
+    signature: &[u8],
+) -> bool {
     let kind = contents(&key.algorithm);
     algorithms
         .iter()
         .filter(|algorithm| algorithm.public_key_alg_id().as_ref() == kind)
-        .any(|algorithm| algorithm.verify_signature(key.subject_public_key.raw_bytes(), message, signature).is_ok())
+        .any(|algorithm| {
+            algorithm
+                .verify_signature(key.subject_public_key.raw_bytes(), message, signature)
+                .is_ok()
+        })
 }
 
 /// An algorithm as rustls writes it: without the two bytes that begin the sequence.
 fn contents(algorithm: &AlgorithmIdentifierOwned) -> Vec<u8> {
-    algorithm.to_der().ok().and_then(|der| der.get(2..).map(<[u8]>::to_vec)).unwrap_or_default()
+    algorithm
+        .to_der()
+        .ok()
+        .and_then(|der| der.get(2..).map(<[u8]>::to_vec))
+        .unwrap_or_default()
 }
 
 fn read(der: &CertificateDer<'_>) -> Result<Certificate, Error> {
-    Certificate::from_der(der)
-        .map_err(|why| Error::General(format!("the server's certificate cannot be read ({why}): make a new one there")))
+    Certificate::from_der(der).map_err(|why| {
+        Error::General(format!(
+            "the server's certificate cannot be read ({why}): make a new one there"
+        ))
+    })
 }
 
 fn is_v3(certificate: &Certificate) -> bool {
@@ -213,35 +279,57 @@ fn is_v3(certificate: &Certificate) -> bool {
 
 /// Whether a certificate may sign others; the old form does not say.
 fn may_sign(certificate: &Certificate) -> bool {
-    let constraints = certificate.tbs_certificate().get_extension::<BasicConstraints>();
+    let constraints = certificate
+        .tbs_certificate()
+        .get_extension::<BasicConstraints>();
     !is_v3(certificate) || matches!(constraints, Ok(Some((_, constraints))) if constraints.ca)
 }
 
 fn is_in_date(certificate: &Certificate, now: UnixTime) -> bool {
     let validity = certificate.tbs_certificate().validity();
-    let (from, to) = (validity.not_before.to_unix_duration(), validity.not_after.to_unix_duration());
+    let (from, to) = (
+        validity.not_before.to_unix_duration(),
+        validity.not_after.to_unix_duration(),
+    );
     (from.as_secs()..=to.as_secs()).contains(&now.as_secs())
 }
 
 /// The names and numbers it is for; the common name only where there are none, as libpq has it.
 fn names(certificate: &Certificate) -> Vec<String> {
     let tbs = certificate.tbs_certificate();
-    let listed = tbs.get_extension::<SubjectAltName>().ok().flatten().map(|(_, names)| names.0).unwrap_or_default();
+    let listed = tbs
+        .get_extension::<SubjectAltName>()
+        .ok()
+        .flatten()
+        .map(|(_, names)| names.0)
+        .unwrap_or_default();
     let listed: Vec<String> = listed.iter().filter_map(listed_name).collect();
     if listed.is_empty() {
-        return tbs.subject().common_name().ok().flatten().map(|name| name.value().into_owned()).into_iter().collect();
+        return tbs
+            .subject()
+            .common_name()
+            .ok()
+            .flatten()
+            .map(|name| name.value().into_owned())
+            .into_iter()
+            .collect();
     }
     listed
 }
 
-#[expect(clippy::wildcard_enum_match_arm, reason = "a server has no other kinds of names")]
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "a server has no other kinds of names"
+)]
 fn listed_name(name: &GeneralName) -> Option<String> {
     match name {
         GeneralName::DnsName(name) => Some(name.to_string()),
         GeneralName::IpAddress(bytes) => {
             let bytes = bytes.as_bytes();
             let four = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
-            four.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok().map(|address| address.to_string())
+            four.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from))
+                .ok()
+                .map(|address| address.to_string())
         }
         _ => None,
     }

@@ -10,7 +10,9 @@ use tokio::process::Command;
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The characters that only a shell understands.
-const SHELL: &[char] = &['|', '&', ';', '<', '>', '(', ')', '$', '`', '*', '?', '~', '{', '#', '\n'];
+const SHELL: &[char] = &[
+    '|', '&', ';', '<', '>', '(', ')', '$', '`', '*', '?', '~', '{', '#', '\n',
+];
 
 /// A command that was read; it has not run.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,18 +30,32 @@ impl PasswordCommand {
         let words = shlex::split(line).ok_or("a quote is never closed")?;
         let (program, arguments) = words.split_first().ok_or("names no program")?;
         if line.contains(SHELL) || program.contains('=') {
-            return Ok(Self { program: "sh".to_owned(), arguments: vec!["-c".to_owned(), line.to_owned()] });
+            return Ok(Self {
+                program: "sh".to_owned(),
+                arguments: vec!["-c".to_owned(), line.to_owned()],
+            });
         }
-        Ok(Self { program: program.clone(), arguments: arguments.to_vec() })
+        Ok(Self {
+            program: program.clone(),
+            arguments: arguments.to_vec(),
+        })
     }
 
     /// Runs it. The error is a sentence with what the command complained about, never with what it printed.
     pub(super) async fn run(&self) -> Result<SecretString, String> {
         let mut command = Command::new(&self.program);
-        command.args(&self.arguments).stdin(Stdio::null()).kill_on_drop(true);
+        command
+            .args(&self.arguments)
+            .stdin(Stdio::null())
+            .kill_on_drop(true);
         let ran = match tokio::time::timeout(PATIENCE, command.output()).await {
             Ok(Ok(ran)) => ran,
-            Ok(Err(why)) => return Err(format!("password_command: {} cannot be run: {why}", self.program)),
+            Ok(Err(why)) => {
+                return Err(format!(
+                    "password_command: {} cannot be run: {why}",
+                    self.program
+                ));
+            }
             Err(_) => {
                 return Err(format!(
                     "password_command: it was stopped, because it took more than {} s",
@@ -50,7 +66,10 @@ impl PasswordCommand {
         let printed = String::from_utf8_lossy(&ran.stdout).trim().to_owned();
         let complaint = complaint(&String::from_utf8_lossy(&ran.stderr), &printed);
         if !ran.status.success() {
-            return Err(format!("password_command failed ({}): {complaint}", ran.status));
+            return Err(format!(
+                "password_command failed ({}): {complaint}",
+                ran.status
+            ));
         }
         if printed.is_empty() {
             return Err(format!("password_command printed no password: {complaint}"));
@@ -61,9 +80,23 @@ impl PasswordCommand {
 
 /// One line of what stands on stderr, without what stands on stdout: `set -x` repeats it.
 fn complaint(text: &str, printed: &str) -> String {
-    let text = if printed.is_empty() { text.to_owned() } else { text.replace(printed, "…") };
-    let line: String = text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(300).collect();
-    if line.is_empty() { "it says nothing on stderr".to_owned() } else { line }
+    let text = if printed.is_empty() {
+        text.to_owned()
+    } else {
+        text.replace(printed, "…")
+    };
+    let line: String = text
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
+        .chars()
+        .take(300)
+        .collect();
+    if line.is_empty() {
+        "it says nothing on stderr".to_owned()
+    } else {
+        line
+    }
 }
 
 #[cfg(test)]
@@ -86,12 +119,24 @@ mod tests {
 
     #[tokio::test]
     async fn a_failure_tells_what_the_command_complained_about_and_no_secret() {
-        let failed = PasswordCommand::new("echo hunter2; echo 'token hunter2 expired' >&2; exit 3").unwrap();
+        let failed =
+            PasswordCommand::new("echo hunter2; echo 'token hunter2 expired' >&2; exit 3").unwrap();
         let why = failed.run().await.unwrap_err();
-        assert!(why.contains("token … expired") && !why.contains("hunter2"), "{why}");
-        let silent = PasswordCommand::new("true").unwrap().run().await.unwrap_err();
+        assert!(
+            why.contains("token … expired") && !why.contains("hunter2"),
+            "{why}"
+        );
+        let silent = PasswordCommand::new("true")
+            .unwrap()
+            .run()
+            .await
+            .unwrap_err();
         assert!(silent.contains("printed no password"), "{silent}");
-        let gone = PasswordCommand::new("no-such-program-here").unwrap().run().await.unwrap_err();
+        let gone = PasswordCommand::new("no-such-program-here")
+            .unwrap()
+            .run()
+            .await
+            .unwrap_err();
         assert!(gone.contains("no-such-program-here"), "{gone}");
     }
 }

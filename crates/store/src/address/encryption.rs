@@ -51,30 +51,64 @@ pub(super) struct Encryption {
 }
 
 impl Encryption {
-    pub(super) fn new(parameters: &Parameters, variable: Variable<'_>) -> Result<Self, AddressError> {
-        let own = |name: &str| home(variable).unwrap_or_default().join(".postgresql").join(name);
-        let file = |key: &str, default: &str| parameters.text(key).map_or_else(|| own(default), PathBuf::from);
+    pub(super) fn new(
+        parameters: &Parameters,
+        variable: Variable<'_>,
+    ) -> Result<Self, AddressError> {
+        let own = |name: &str| {
+            home(variable)
+                .unwrap_or_default()
+                .join(".postgresql")
+                .join(name)
+        };
+        let file = |key: &str, default: &str| {
+            parameters
+                .text(key)
+                .map_or_else(|| own(default), PathBuf::from)
+        };
         let system = parameters.text("sslrootcert") == Some("system");
-        let default = if system { SslMode::VerifyFull } else { SslMode::Prefer };
+        let default = if system {
+            SslMode::VerifyFull
+        } else {
+            SslMode::Prefer
+        };
         let mode = parameters.word("sslmode")?.unwrap_or(default);
         if system && mode != SslMode::VerifyFull {
             return Err(AddressError::new(
                 "sslrootcert=system needs sslmode=verify-full: anybody can get a certificate",
             ));
         }
-        let authorities = if system { Authorities::System } else { Authorities::File(file("sslrootcert", "root.crt")) };
+        let authorities = if system {
+            Authorities::System
+        } else {
+            Authorities::File(file("sslrootcert", "root.crt"))
+        };
         let has_file = matches!(&authorities, Authorities::File(file) if file.exists());
         let check = match mode {
             SslMode::VerifyFull => Check::AuthorityAndName,
             SslMode::VerifyCa => Check::Authority,
             // As libpq does it: with the file of an authority at hand it is asked.
             SslMode::Require if has_file => Check::Authority,
-            SslMode::Require | SslMode::Prefer | SslMode::Allow | SslMode::Disable => Check::Nothing,
+            SslMode::Require | SslMode::Prefer | SslMode::Allow | SslMode::Disable => {
+                Check::Nothing
+            }
         };
-        let (certificate, key) = (file("sslcert", "postgresql.crt"), file("sslkey", "postgresql.key"));
-        let identity = (parameters.text("sslcert").is_some() || certificate.exists()).then_some((certificate, key));
-        let negotiation = parameters.word("sslnegotiation")?.unwrap_or(Negotiation::Postgres);
-        Ok(Self { mode, negotiation, authorities, check, identity })
+        let (certificate, key) = (
+            file("sslcert", "postgresql.crt"),
+            file("sslkey", "postgresql.key"),
+        );
+        let identity = (parameters.text("sslcert").is_some() || certificate.exists())
+            .then_some((certificate, key));
+        let negotiation = parameters
+            .word("sslnegotiation")?
+            .unwrap_or(Negotiation::Postgres);
+        Ok(Self {
+            mode,
+            negotiation,
+            authorities,
+            check,
+            identity,
+        })
     }
 
     /// The configuration for one connection; files are read anew, because certificates are replaced while we run.
@@ -99,11 +133,19 @@ impl Encryption {
             Some((certificate, key)) => {
                 let chain = certificates(certificate)?;
                 let secret = PrivateKeyDer::from_pem_file(key).map_err(|why| {
-                    format!("sslkey {} cannot be used ({why}); a key with a passphrase cannot be", key.display())
+                    format!(
+                        "sslkey {} cannot be used ({why}); a key with a passphrase cannot be",
+                        key.display()
+                    )
                 })?;
                 builder
                     .with_client_auth_cert(chain, secret)
-                    .map_err(|why| format!("sslcert {} and its key do not fit ({why})", certificate.display()))?
+                    .map_err(|why| {
+                        format!(
+                            "sslcert {} and its key do not fit ({why})",
+                            certificate.display()
+                        )
+                    })?
             }
         };
         if self.negotiation == Negotiation::Direct {
@@ -130,6 +172,9 @@ fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     match read {
         Ok(all) if !all.is_empty() => Ok(all),
         Ok(_) => Err(format!("{} holds no certificate", file.display())),
-        Err(why) => Err(format!("{} cannot be read as certificates ({why})", file.display())),
+        Err(why) => Err(format!(
+            "{} cannot be read as certificates ({why})",
+            file.display()
+        )),
     }
 }

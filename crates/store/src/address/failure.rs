@@ -46,7 +46,10 @@ impl Target {
             place,
             database: options.get_database().unwrap_or(&user).to_owned(),
             user,
-            password: Password { text: None, source: "the address".to_owned() },
+            password: Password {
+                text: None,
+                source: "the address".to_owned(),
+            },
             within,
         }
     }
@@ -54,26 +57,35 @@ impl Target {
 
 impl From<sqlx::Error> for Failure {
     fn from(error: sqlx::Error) -> Self {
-        if let sqlx::Error::Io(why) = error { Self::Unreachable(why) } else { Self::Login(error) }
+        if let sqlx::Error::Io(why) = error {
+            Self::Unreachable(why)
+        } else {
+            Self::Login(error)
+        }
     }
 }
 
 impl Failure {
     fn said(&self) -> Option<(String, &str)> {
-        let Self::Login(error) = self else { return None };
+        let Self::Login(error) = self else {
+            return None;
+        };
         let said = error.as_database_error()?;
         Some((said.code().unwrap_or_default().into_owned(), said.message()))
     }
 
     /// Whether the same server may take us with, or without, encryption.
     pub(super) fn is_about_encryption(&self) -> bool {
-        matches!(self, Self::NotEncrypted | Self::Handshake(_)) || self.said().is_some_and(|(code, _)| code == "28000")
+        matches!(self, Self::NotEncrypted | Self::Handshake(_))
+            || self.said().is_some_and(|(code, _)| code == "28000")
     }
 
     /// Whether the next server would say the same.
     pub(super) fn is_final(&self) -> bool {
         matches!(self, Self::Settings(_))
-            || self.said().is_some_and(|(code, _)| ["28", "3D", "42"].contains(&code.get(..2).unwrap_or_default()))
+            || self.said().is_some_and(|(code, _)| {
+                ["28", "3D", "42"].contains(&code.get(..2).unwrap_or_default())
+            })
     }
 
     pub(super) fn for_people(&self, target: &Target) -> StoreError {
@@ -92,7 +104,10 @@ impl Failure {
             ),
             Self::Handshake(why) => format!("{place}: {}", handshake(why)),
             Self::Settings(why) => why.clone(),
-            Self::NotWanted(wanted) => format!("{place} is {}, as target_session_attrs asks", wanted.missed()),
+            Self::NotWanted(wanted) => format!(
+                "{place} is {}, as target_session_attrs asks",
+                wanted.missed()
+            ),
             Self::Login(error) => return login(error, target),
         };
         StoreError::Unreachable { why }
@@ -103,11 +118,15 @@ fn unreachable(why: &io::Error, place: &str) -> String {
     let text = why.to_string();
     let words = text.split(" (os error").next().unwrap_or_default();
     if let Some(words) = words.strip_prefix("failed to lookup address information: ") {
-        return format!("there is no host for {place} ({words}): look at the spelling, the DNS and the VPN");
+        return format!(
+            "there is no host for {place} ({words}): look at the spelling, the DNS and the VPN"
+        );
     }
     let kind = why.kind();
     if kind == ErrorKind::ConnectionRefused {
-        format!("nothing listens at {place} ({words}): look whether the server runs, and at its port")
+        format!(
+            "nothing listens at {place} ({words}): look whether the server runs, and at its port"
+        )
     } else if kind == ErrorKind::NotFound {
         format!(
             "there is no socket {place}: no server of that port runs on this machine. Name the host of another one in \
@@ -125,7 +144,10 @@ fn unreachable(why: &io::Error, place: &str) -> String {
 /// Our own check speaks for itself; the rest is what SSL said.
 fn handshake(why: &io::Error) -> String {
     use tokio_rustls::rustls::Error;
-    match why.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
+    match why
+        .get_ref()
+        .and_then(|inner| inner.downcast_ref::<Error>())
+    {
         Some(Error::General(sentence)) => sentence.clone(),
         Some(error) => format!("no encrypted connection ({error})"),
         None => format!("no encrypted connection ({why})"),
@@ -136,21 +158,34 @@ fn login(error: &sqlx::Error, target: &Target) -> StoreError {
     let place = &target.place;
     let Some(said) = error.as_database_error() else {
         return StoreError::Unreachable {
-            why: format!("{place} answers, but not as expected ({error}): look whether PostgreSQL listens there"),
+            why: format!(
+                "{place} answers, but not as expected ({error}): look whether PostgreSQL listens there"
+            ),
         };
     };
     let (code, words) = (said.code().unwrap_or_default().into_owned(), said.message());
-    let busy = code.starts_with("53") || code.starts_with("57") || words.contains("no more connections");
+    let busy =
+        code.starts_with("53") || code.starts_with("57") || words.contains("no more connections");
     let meaning = format!("{words}{}", way_out(&code, words, target));
     if busy {
-        return StoreError::Unreachable { why: format!("{place}: {meaning}") };
+        return StoreError::Unreachable {
+            why: format!("{place}: {meaning}"),
+        };
     }
-    StoreError::Database { sqlstate: code, meaning }
+    StoreError::Database {
+        sqlstate: code,
+        meaning,
+    }
 }
 
 /// What to do about a refusal. Poolers say the same things with codes of their own, so the words count too.
 fn way_out(code: &str, words: &str, target: &Target) -> String {
-    let Target { user, database, password, .. } = target;
+    let Target {
+        user,
+        database,
+        password,
+        ..
+    } = target;
     let says = |part: &str| words.contains(part);
     if says("pg_hba.conf") {
         format!(
@@ -167,7 +202,9 @@ fn way_out(code: &str, words: &str, target: &Target) -> String {
     } else if code == "28P01" || says("password authentication failed") {
         let source = &password.source;
         match password.text {
-            Some(_) => format!(". The password is from {source}: correct it there, and look at the role's name"),
+            Some(_) => format!(
+                ". The password is from {source}: correct it there, and look at the role's name"
+            ),
             None => format!(". No password was given: put it into {source}"),
         }
     } else if code == "28000" || says("no such user") {
@@ -191,8 +228,14 @@ pub(super) fn all(mut failures: Vec<StoreError>) -> StoreError {
     {
         return only;
     }
-    let each = failures
-        .iter()
-        .map(|failure| if let StoreError::Unreachable { why } = failure { why.clone() } else { failure.to_string() });
-    StoreError::Unreachable { why: each.collect::<Vec<_>>().join("; ") }
+    let each = failures.iter().map(|failure| {
+        if let StoreError::Unreachable { why } = failure {
+            why.clone()
+        } else {
+            failure.to_string()
+        }
+    });
+    StoreError::Unreachable {
+        why: each.collect::<Vec<_>>().join("; "),
+    }
 }

@@ -42,7 +42,13 @@ impl Session {
             self.connection.close().await.ok();
             self.carrying?.await.ok()
         };
-        step("close", "", tokio::time::timeout(Duration::from_secs(1), closing)).await.ok();
+        step(
+            "close",
+            "",
+            tokio::time::timeout(Duration::from_secs(1), closing),
+        )
+        .await
+        .ok();
     }
 
     fn is(&self, wanted: Wanted) -> bool {
@@ -66,16 +72,30 @@ enum Wire {
 
 impl Address {
     /// Opens a session; `within` is the time for one server, unless the address says otherwise.
-    pub(crate) async fn open(&self, application: &str, within: Duration) -> Result<Session, StoreError> {
+    pub(crate) async fn open(
+        &self,
+        application: &str,
+        within: Duration,
+    ) -> Result<Session, StoreError> {
         let command = match &self.passwords {
             Passwords::Command(command) => {
-                let text = command.run().await.map_err(|why| StoreError::Unreachable { why })?;
-                Some(Password { text: Some(text), source: "password_command".to_owned() })
+                let text = command
+                    .run()
+                    .await
+                    .map_err(|why| StoreError::Unreachable { why })?;
+                Some(Password {
+                    text: Some(text),
+                    source: "password_command".to_owned(),
+                })
             }
             Passwords::Given(..) | Passwords::File(_) => None,
         };
         // Two servers are tried in the time of one.
-        let share = if self.places.len() > 1 { within.div_f32(2.0) } else { within };
+        let share = if self.places.len() > 1 {
+            within.div_f32(2.0)
+        } else {
+            within
+        };
         let within = self.connect_timeout.unwrap_or(share);
         let otherwise = (self.wanted == Wanted::PreferStandby).then_some(Wanted::Any);
         let mut failures = Vec::new();
@@ -103,20 +123,41 @@ impl Address {
         let database = options.get_database().unwrap_or(&user).to_owned();
         let password = match (&self.passwords, command) {
             (_, Some(password)) => password.clone(),
-            (Passwords::Given(text, source), None) => Password { text: Some(text.clone()), source: source.to_string() },
-            (Passwords::File(file), None) => password::from_file(file.as_deref(), place, &user, &database),
-            (Passwords::Command(_), None) => Password { text: None, source: "password_command".to_owned() },
+            (Passwords::Given(text, source), None) => Password {
+                text: Some(text.clone()),
+                source: source.to_string(),
+            },
+            (Passwords::File(file), None) => {
+                password::from_file(file.as_deref(), place, &user, &database)
+            }
+            (Passwords::Command(_), None) => Password {
+                text: None,
+                source: "password_command".to_owned(),
+            },
         };
-        Target { place: place.to_string(), user, database, password, within }
+        Target {
+            place: place.to_string(),
+            user,
+            database,
+            password,
+            within,
+        }
     }
 
     /// Tries one server, in the order that `sslmode` asks for.
-    async fn enter(&self, place: &Place, application: &str, target: &Target) -> Result<Session, Failure> {
+    async fn enter(
+        &self,
+        place: &Place,
+        application: &str,
+        target: &Target,
+    ) -> Result<Session, Failure> {
         let wires: &[Wire] = match (&place.way, self.encryption.mode) {
             (Way::Socket(_), _) | (Way::Tcp(_), SslMode::Disable) => &[Wire::Plain],
             (Way::Tcp(_), SslMode::Allow) => &[Wire::Plain, Wire::Encrypted],
             (Way::Tcp(_), SslMode::Prefer) => &[Wire::Encrypted, Wire::Plain],
-            (Way::Tcp(_), SslMode::Require | SslMode::VerifyCa | SslMode::VerifyFull) => &[Wire::Encrypted],
+            (Way::Tcp(_), SslMode::Require | SslMode::VerifyCa | SslMode::VerifyFull) => {
+                &[Wire::Encrypted]
+            }
         };
         let trying = async {
             let mut last = Failure::TimedOut;
@@ -128,13 +169,28 @@ impl Address {
             }
             Err(last)
         };
-        tokio::time::timeout(target.within, trying).await.unwrap_or(Err(Failure::TimedOut))
+        tokio::time::timeout(target.within, trying)
+            .await
+            .unwrap_or(Err(Failure::TimedOut))
     }
 
-    async fn attempt(&self, place: &Place, wire: Wire, application: &str, target: &Target) -> Result<Session, Failure> {
+    async fn attempt(
+        &self,
+        place: &Place,
+        wire: Wire,
+        application: &str,
+        target: &Target,
+    ) -> Result<Session, Failure> {
         // Without this the driver takes the process's own PGPASSWORD.
-        let password = target.password.text.as_ref().map_or("", |text| text.expose_secret());
-        let options = self.options(application).password(password).port(place.port);
+        let password = target
+            .password
+            .text
+            .as_ref()
+            .map_or("", |text| text.expose_secret());
+        let options = self
+            .options(application)
+            .password(password)
+            .port(place.port);
         let (options, carrying) = match (&place.way, wire) {
             (Way::Socket(folder), _) => {
                 let hidden = folder.strip_prefix('@').map(|name| format!("\0{name}"));
@@ -142,7 +198,8 @@ impl Address {
             }
             (Way::Tcp(address), Wire::Plain) => (options.host(address), None),
             (Way::Tcp(address), Wire::Encrypted) => {
-                let tunnel = tunnel::open(address, &place.host, place.port, &self.encryption).await?;
+                let tunnel =
+                    tunnel::open(address, &place.host, place.port, &self.encryption).await?;
                 (options.socket(tunnel.folder), Some(tunnel.carrying))
             }
         };
@@ -151,20 +208,28 @@ impl Address {
 
     /// What is the same for every server.
     fn options(&self, application: &str) -> PgConnectOptions {
-        let mut options = usual(PgConnectOptions::new_without_pgpass(), application).ssl_mode(PgSslMode::Disable);
+        let mut options =
+            usual(PgConnectOptions::new_without_pgpass(), application).ssl_mode(PgSslMode::Disable);
         if let Some(user) = &self.user {
             options = options.username(user);
         }
         if let Some(database) = &self.database {
             options = options.database(database);
         }
-        if self.settings.is_empty() { options } else { options.options(self.settings.iter().cloned()) }
+        if self.settings.is_empty() {
+            options
+        } else {
+            options.options(self.settings.iter().cloned())
+        }
     }
 }
 
 /// Values come in binary, so float digits need no start-up option: some poolers refuse it.
 fn usual(options: PgConnectOptions, application: &str) -> PgConnectOptions {
-    options.application_name(application).statement_cache_capacity(200).extra_float_digits(None)
+    options
+        .application_name(application)
+        .statement_cache_capacity(200)
+        .extra_float_digits(None)
 }
 
 /// Opens a session with options that somebody else made.
@@ -175,15 +240,24 @@ pub(crate) async fn open(
 ) -> Result<Session, StoreError> {
     let options = usual(options.clone(), application);
     let opening = tokio::time::timeout(within, greet(&options, None)).await;
-    opening.unwrap_or(Err(Failure::TimedOut)).map_err(|failure| failure.for_people(&Target::given(&options, within)))
+    opening
+        .unwrap_or(Err(Failure::TimedOut))
+        .map_err(|failure| failure.for_people(&Target::given(&options, within)))
 }
 
-async fn greet(options: &PgConnectOptions, carrying: Option<JoinHandle<()>>) -> Result<Session, Failure> {
+async fn greet(
+    options: &PgConnectOptions,
+    carrying: Option<JoinHandle<()>>,
+) -> Result<Session, Failure> {
     let mut connection = PgConnection::connect_with(options).await?;
     let row = connection.fetch_one(GREETING).await?;
     let flag = |name| row.try_get::<bool, _>(name);
     Ok(Session {
-        pooling: if flag("direct")? { Pooling::Session } else { Pooling::Transaction },
+        pooling: if flag("direct")? {
+            Pooling::Session
+        } else {
+            Pooling::Transaction
+        },
         role: options.get_username().to_owned(),
         standby: flag("standby")?,
         read_only: flag("read_only")?,

@@ -33,7 +33,11 @@ const KNOWN: &[(&str, &str, Use)] = &[
     ("sslrootcert", "PGSSLROOTCERT", Read),
     ("sslcert", "PGSSLCERT", Read),
     ("sslkey", "PGSSLKEY", Read),
-    ("channel_binding", "PGCHANNELBINDING", Only(&["prefer", "disable"])),
+    (
+        "channel_binding",
+        "PGCHANNELBINDING",
+        Only(&["prefer", "disable"]),
+    ),
     ("gssencmode", "PGGSSENCMODE", Only(&["prefer", "disable"])),
     ("replication", "", Only(&["false", "off", "no", "0"])),
     ("require_auth", "PGREQUIREAUTH", Only(&[])),
@@ -51,7 +55,14 @@ const IGNORED: &str = "application_name fallback_application_name client_encodin
     pool_timeout pgbouncer statement-cache-capacity";
 
 /// The variables that say where a database is: with one of them psql needs no address.
-pub(super) const PLACES: [&str; 6] = ["PGSERVICE", "PGHOST", "PGHOSTADDR", "PGPORT", "PGDATABASE", "PGUSER"];
+pub(super) const PLACES: [&str; 6] = [
+    "PGSERVICE",
+    "PGHOST",
+    "PGHOSTADDR",
+    "PGPORT",
+    "PGDATABASE",
+    "PGUSER",
+];
 
 /// Where a value stands, for messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -79,7 +90,10 @@ impl Parameters {
     pub(super) fn gather(address: Pairs, variable: Variable<'_>) -> Result<Self, AddressError> {
         let mut found = Self(BTreeMap::new());
         found.add(address, Source::Address)?;
-        let service = found.text("service").map(str::to_owned).or_else(|| variable("PGSERVICE"));
+        let service = found
+            .text("service")
+            .map(str::to_owned)
+            .or_else(|| variable("PGSERVICE"));
         if let Some(service) = service.filter(|name| !name.is_empty()) {
             let mut pairs = service::read(&service, variable)?;
             pairs.retain(|(key, _)| !found.0.contains_key(key.as_str()));
@@ -87,7 +101,10 @@ impl Parameters {
         }
         for (key, name, _) in KNOWN.iter().filter(|(_, name, _)| !name.is_empty()) {
             if let Some(value) = variable(name).filter(|value| !value.is_empty()) {
-                found.0.entry(key).or_insert((Source::Variable(name), value));
+                found
+                    .0
+                    .entry(key)
+                    .or_insert((Source::Variable(name), value));
             }
         }
         found.possible()?;
@@ -100,7 +117,10 @@ impl Parameters {
             if IGNORED.split(' ').any(|known| known == key) {
                 continue;
             }
-            let (key, _, _) = KNOWN.iter().find(|(known, _, _)| *known == key).ok_or_else(|| unknown(&key, source))?;
+            let (key, _, _) = KNOWN
+                .iter()
+                .find(|(known, _, _)| *known == key)
+                .ok_or_else(|| unknown(&key, source))?;
             if value.is_empty() {
                 self.0.remove(key);
             } else {
@@ -136,9 +156,16 @@ impl Parameters {
         &self,
         key: &'static str,
     ) -> Result<Option<T>, AddressError> {
-        let Some((source, value)) = self.0.get(key) else { return Ok(None) };
+        let Some((source, value)) = self.0.get(key) else {
+            return Ok(None);
+        };
         let read = value.parse().map(Some);
-        read.map_err(|_| AddressError(format!("{source}: {key} must be one of {}", T::VARIANTS.join(", "))))
+        read.map_err(|_| {
+            AddressError(format!(
+                "{source}: {key} must be one of {}",
+                T::VARIANTS.join(", ")
+            ))
+        })
     }
 }
 
@@ -152,8 +179,8 @@ fn unknown(key: &str, source: Source) -> AddressError {
             "the address has a parameter that psql does not know: take it out; a ? or & in a password is written %3F \
              or %26",
         ),
-        (Source::Service | Source::Variable(_), key) => {
-            AddressError(format!("{source} has a parameter that psql does not know: {key}"))
-        }
+        (Source::Service | Source::Variable(_), key) => AddressError(format!(
+            "{source} has a parameter that psql does not know: {key}"
+        )),
     }
 }

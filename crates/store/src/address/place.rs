@@ -32,7 +32,9 @@ impl std::fmt::Display for Place {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match &self.way {
             Way::Socket(folder) => write!(f, "{folder}/.s.PGSQL.{}", self.port),
-            Way::Tcp(address) if *address == self.host => write!(f, "{} port {}", self.host, self.port),
+            Way::Tcp(address) if *address == self.host => {
+                write!(f, "{} port {}", self.host, self.port)
+            }
             Way::Tcp(address) => write!(f, "{} ({address}) port {}", self.host, self.port),
         }
     }
@@ -41,23 +43,47 @@ impl std::fmt::Display for Place {
 impl Place {
     /// Every server of the address, in its order.
     pub(super) fn all(parameters: &Parameters) -> Result<Vec<Self>, AddressError> {
-        let list = |key| parameters.text(key).map(|text| text.split(',').map(str::trim).collect::<Vec<_>>());
+        let list = |key| {
+            parameters
+                .text(key)
+                .map(|text| text.split(',').map(str::trim).collect::<Vec<_>>())
+        };
         let (hosts, addresses) = (list("host"), list("hostaddr"));
         let count = hosts.as_ref().or(addresses.as_ref()).map_or(1, Vec::len);
         let ports = list("port").unwrap_or_else(|| vec![""]);
-        if addresses.as_ref().is_some_and(|addresses| addresses.len() != count) {
-            return Err(AddressError::new("host and hostaddr must name the same number of servers"));
+        if addresses
+            .as_ref()
+            .is_some_and(|addresses| addresses.len() != count)
+        {
+            return Err(AddressError::new(
+                "host and hostaddr must name the same number of servers",
+            ));
         }
         if ports.len() != 1 && ports.len() != count {
-            return Err(AddressError::new("there must be one port, or one for each host"));
+            return Err(AddressError::new(
+                "there must be one port, or one for each host",
+            ));
         }
         let nth = |list: &Option<Vec<&str>>, nth: usize| {
-            list.as_ref().and_then(|list| list.get(nth)).filter(|text| !text.is_empty()).map(|text| (*text).to_owned())
+            list.as_ref()
+                .and_then(|list| list.get(nth))
+                .filter(|text| !text.is_empty())
+                .map(|text| (*text).to_owned())
         };
         (0..count)
             .map(|number| {
-                let port = port(ports.get(number).or(ports.first()).copied().unwrap_or_default())?;
-                Ok(Self::new(nth(&hosts, number), nth(&addresses, number), port))
+                let port = port(
+                    ports
+                        .get(number)
+                        .or(ports.first())
+                        .copied()
+                        .unwrap_or_default(),
+                )?;
+                Ok(Self::new(
+                    nth(&hosts, number),
+                    nth(&addresses, number),
+                    port,
+                ))
             })
             .collect()
     }
@@ -75,14 +101,22 @@ impl Place {
 
     /// The name in the password file: every default socket is `localhost` there.
     pub(super) fn in_password_file(&self) -> &str {
-        if SOCKETS.contains(&self.host.as_str()) { "localhost" } else { &self.host }
+        if SOCKETS.contains(&self.host.as_str()) {
+            "localhost"
+        } else {
+            &self.host
+        }
     }
 }
 
 /// The folder where a server of that port listens, else the first.
 fn default_socket(port: u16) -> String {
     let listens = |folder: &&&str| Path::new(folder).join(format!(".s.PGSQL.{port}")).exists();
-    SOCKETS.iter().find(listens).unwrap_or(&SOCKETS[0]).to_string()
+    SOCKETS
+        .iter()
+        .find(listens)
+        .unwrap_or(&SOCKETS[0])
+        .to_string()
 }
 
 fn port(text: &str) -> Result<u16, AddressError> {

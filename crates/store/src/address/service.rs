@@ -18,20 +18,37 @@ pub(super) fn read(name: &str, variable: Variable<'_>) -> Result<Pairs, AddressE
         Some(folder) => vec![PathBuf::from(folder)],
         None => SYSTEM.map(PathBuf::from).to_vec(),
     };
-    let files: Vec<PathBuf> =
-        own.into_iter().chain(system.into_iter().map(|folder| folder.join("pg_service.conf"))).collect();
+    let files: Vec<PathBuf> = own
+        .into_iter()
+        .chain(
+            system
+                .into_iter()
+                .map(|folder| folder.join("pg_service.conf")),
+        )
+        .collect();
     for file in &files {
-        let Ok(text) = std::fs::read_to_string(file) else { continue };
+        let Ok(text) = std::fs::read_to_string(file) else {
+            continue;
+        };
         if let Some(pairs) = section(&text, name).map_err(|line| wrong(file, line))? {
             return Ok(pairs);
         }
     }
-    let looked: Vec<String> = files.iter().map(|file| file.display().to_string()).collect();
-    Err(AddressError(format!("there is no service {name} in {}", looked.join(", "))))
+    let looked: Vec<String> = files
+        .iter()
+        .map(|file| file.display().to_string())
+        .collect();
+    Err(AddressError(format!(
+        "there is no service {name} in {}",
+        looked.join(", ")
+    )))
 }
 
 fn wrong(file: &Path, line: usize) -> AddressError {
-    AddressError(format!("{}:{line}: expected key=value, without spaces around the =", file.display()))
+    AddressError(format!(
+        "{}:{line}: expected key=value, without spaces around the =",
+        file.display()
+    ))
 }
 
 /// The pairs of `[name]`, or the number of a line that cannot be read.
@@ -42,7 +59,10 @@ fn section(text: &str, name: &str) -> Result<Option<Pairs>, usize> {
         if line.is_empty() || line.starts_with('#') {
             continue;
         }
-        if let Some(heading) = line.strip_prefix('[').and_then(|line| line.strip_suffix(']')) {
+        if let Some(heading) = line
+            .strip_prefix('[')
+            .and_then(|line| line.strip_suffix(']'))
+        {
             match found {
                 Some(_) => return Ok(found),
                 None => found = (heading == name).then(Vec::new),
@@ -61,10 +81,12 @@ mod tests {
 
     #[test]
     fn a_service_ends_where_the_next_begins() {
-        let text =
-            "# comment\n[other]\nhost=no\nodd\n\n[mydb]\nhost=somehost\nport=5433\nuser=admin\n[last]\nhost=no\n";
+        let text = "# comment\n[other]\nhost=no\nodd\n\n[mydb]\nhost=somehost\nport=5433\nuser=admin\n[last]\nhost=no\n";
         let pairs = section(text, "mydb").unwrap().unwrap();
-        let pairs: Vec<String> = pairs.iter().map(|(key, value)| format!("{key}={value}")).collect();
+        let pairs: Vec<String> = pairs
+            .iter()
+            .map(|(key, value)| format!("{key}={value}"))
+            .collect();
         assert_eq!(pairs, ["host=somehost", "port=5433", "user=admin"]);
         assert_eq!(section(text, "gone"), Ok(None));
         assert_eq!(section(text, "other"), Err(4));

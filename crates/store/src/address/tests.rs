@@ -7,7 +7,9 @@ use super::*;
 fn read_in(text: &str, variables: &[(&str, &str)]) -> Result<Address, AddressError> {
     let variables: BTreeMap<&str, &str> = variables.iter().copied().collect();
     let text = (!text.is_empty()).then(|| SecretString::from(text));
-    Address::read(text.as_ref(), &|name| variables.get(name).map(|value| (*value).to_owned()))
+    Address::read(text.as_ref(), &|name| {
+        variables.get(name).map(|value| (*value).to_owned())
+    })
 }
 
 fn places(address: &Address) -> Vec<String> {
@@ -20,14 +22,20 @@ fn every_host_has_its_own_port_or_all_have_one() {
     assert_eq!(of("postgres://a:1,b:2/x"), ["a port 1", "b port 2"]);
     assert_eq!(of("host=a,b port=7"), ["a port 7", "b port 7"]);
     assert_eq!(of("host=a,b port=,7"), ["a port 5432", "b port 7"]);
-    assert_eq!(of("host=db.example hostaddr=10.0.0.7"), ["db.example (10.0.0.7) port 5432"]);
+    assert_eq!(
+        of("host=db.example hostaddr=10.0.0.7"),
+        ["db.example (10.0.0.7) port 5432"]
+    );
     assert_eq!(of("hostaddr=::1"), ["::1 port 5432"]);
     assert_eq!(of("postgres://%2Frun%2Fpg:6/x"), ["/run/pg/.s.PGSQL.6"]);
     assert_eq!(of("host=@hidden"), ["@hidden/.s.PGSQL.5432"]);
     assert!(read_in("host=a,b,c port=1,2", &[]).is_err());
     assert!(read_in("host=a hostaddr=1.1.1.1,2.2.2.2", &[]).is_err());
     for folder in of("port=1") {
-        assert!(folder.ends_with("/.s.PGSQL.1"), "without a host it is a socket: {folder}");
+        assert!(
+            folder.ends_with("/.s.PGSQL.1"),
+            "without a host it is a socket: {folder}"
+        );
     }
 }
 
@@ -46,10 +54,18 @@ fn the_address_wins_over_the_service_and_the_service_over_variables() {
     ];
     let address = read_in("postgres:///?user=ops", &variables).unwrap();
     assert_eq!(places(&address), ["db.shop port 6000"]);
-    assert_eq!((address.user.as_deref(), address.database.as_deref()), (Some("ops"), Some("books")));
+    assert_eq!(
+        (address.user.as_deref(), address.database.as_deref()),
+        (Some("ops"), Some("books"))
+    );
     assert!(!format!("{address:?}").contains("hunter2"));
-    let named = read_in("service=gone", &variables[..1]).unwrap_err().to_string();
-    assert!(named.contains("no service gone in") && named.contains("services"), "{named}");
+    let named = read_in("service=gone", &variables[..1])
+        .unwrap_err()
+        .to_string();
+    assert!(
+        named.contains("no service gone in") && named.contains("services"),
+        "{named}"
+    );
 }
 
 #[test]
@@ -63,8 +79,21 @@ fn what_is_asked_of_the_connection_is_read() {
     assert_eq!(address.wanted, Wanted::PreferStandby);
     assert_eq!(address.connect_timeout, Some(Duration::from_secs(3)));
     assert_eq!(address.encryption.mode, SslMode::VerifyCa);
-    let settings: Vec<String> = address.settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
-    assert_eq!(settings, ["search_path=shop,public", "work_mem=64MB", "geqo=off"]);
-    assert_eq!(read_in("sslrootcert=system", &[]).unwrap().encryption.mode, SslMode::VerifyFull);
-    assert_eq!(read_in("connect_timeout=0", &[]).unwrap().connect_timeout, None);
+    let settings: Vec<String> = address
+        .settings
+        .iter()
+        .map(|(name, value)| format!("{name}={value}"))
+        .collect();
+    assert_eq!(
+        settings,
+        ["search_path=shop,public", "work_mem=64MB", "geqo=off"]
+    );
+    assert_eq!(
+        read_in("sslrootcert=system", &[]).unwrap().encryption.mode,
+        SslMode::VerifyFull
+    );
+    assert_eq!(
+        read_in("connect_timeout=0", &[]).unwrap().connect_timeout,
+        None
+    );
 }

@@ -12,11 +12,16 @@ pub(super) type Pairs = Vec<(String, String)>;
 /// Reads either way; a plain word is the name of a database, as `psql payments` reads it.
 pub(super) fn read(text: &str) -> Result<Pairs, AddressError> {
     let text = text.trim();
-    if let Some(rest) = ["postgres://", "postgresql://"].iter().find_map(|scheme| text.strip_prefix(scheme)) {
+    if let Some(rest) = ["postgres://", "postgresql://"]
+        .iter()
+        .find_map(|scheme| text.strip_prefix(scheme))
+    {
         return url(rest);
     }
     match (text.contains("://"), text.contains('=')) {
-        (true, _) => Err(AddressError::new("the address does not begin with postgres:// or postgresql://")),
+        (true, _) => Err(AddressError::new(
+            "the address does not begin with postgres:// or postgresql://",
+        )),
         (false, true) => key_value(text),
         (false, false) if text.is_empty() => Ok(Vec::new()),
         (false, false) => Ok(vec![("dbname".to_owned(), text.to_owned())]),
@@ -39,7 +44,8 @@ fn url(text: &str) -> Result<Pairs, AddressError> {
     add("user", user)?;
     add("password", password)?;
     let places: Vec<(&str, &str)> = places.split(',').map(place).collect::<Result<_, _>>()?;
-    let joined = |part: fn(&(&str, &str)) -> String| places.iter().map(part).collect::<Vec<_>>().join(",");
+    let joined =
+        |part: fn(&(&str, &str)) -> String| places.iter().map(part).collect::<Vec<_>>().join(",");
     if places.iter().any(|(host, _)| !host.is_empty()) {
         add("host", &joined(|(host, _)| (*host).to_owned()))?;
     }
@@ -49,7 +55,9 @@ fn url(text: &str) -> Result<Pairs, AddressError> {
     add("dbname", database)?;
     for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {
         let (key, value) = parameter.split_once('=').ok_or_else(|| {
-            AddressError::new("a parameter after the ? of the address has no =; a ? in a password is written %3F")
+            AddressError::new(
+                "a parameter after the ? of the address has no =; a ? in a password is written %3F",
+            )
         })?;
         pairs.push(match (key, value) {
             // As JDBC writes it.
@@ -65,22 +73,35 @@ fn place(text: &str) -> Result<(&str, &str), AddressError> {
     let Some(bracketed) = text.strip_prefix('[') else {
         return Ok(text.split_once(':').unwrap_or((text, "")));
     };
-    let (host, rest) =
-        bracketed.split_once(']').ok_or_else(|| AddressError::new("an IPv6 address has a [ and no ]"))?;
+    let (host, rest) = bracketed
+        .split_once(']')
+        .ok_or_else(|| AddressError::new("an IPv6 address has a [ and no ]"))?;
     match rest.strip_prefix(':') {
         Some(port) => Ok((host, port)),
         None if rest.is_empty() => Ok((host, "")),
-        None => Err(AddressError::new("only a port may stand after the ] of an IPv6 address")),
+        None => Err(AddressError::new(
+            "only a port may stand after the ] of an IPv6 address",
+        )),
     }
 }
 
 fn decoded(text: &str) -> Result<String, AddressError> {
-    let wrong = || AddressError::new("a % of the address begins no character; a % in a password is written %25");
+    let wrong = || {
+        AddressError::new(
+            "a % of the address begins no character; a % in a password is written %25",
+        )
+    };
     let mut codes = text.split('%').skip(1);
-    if codes.any(|code| code.get(..2).is_none_or(|code| !code.chars().all(|c| c.is_ascii_hexdigit()) || code == "00")) {
+    if codes.any(|code| {
+        code.get(..2)
+            .is_none_or(|code| !code.chars().all(|c| c.is_ascii_hexdigit()) || code == "00")
+    }) {
         return Err(wrong());
     }
-    percent_decode_str(text).decode_utf8().map(String::from).map_err(|_| wrong())
+    percent_decode_str(text)
+        .decode_utf8()
+        .map(String::from)
+        .map_err(|_| wrong())
 }
 
 /// `host = db.example password='it''s'`: spaces around `=` are allowed, `\` takes the next character as it is.
@@ -101,7 +122,9 @@ fn key_value(text: &str) -> Result<Pairs, AddressError> {
 }
 
 fn no_equals() -> AddressError {
-    AddressError::new("a word of the address has no =; a value with spaces is written in quotes: password='two words'")
+    AddressError::new(
+        "a word of the address has no =; a value with spaces is written in quotes: password='two words'",
+    )
 }
 
 /// The words of a text; `\` takes the next character as it is.
@@ -118,9 +141,13 @@ pub(super) fn words(text: &str) -> Vec<String> {
 
 /// The first value of the text and what follows it.
 fn value(text: &str) -> Result<(String, &str), AddressError> {
-    let Some(inside) = text.strip_prefix('\'') else { return Ok(unquoted(text)) };
+    let Some(inside) = text.strip_prefix('\'') else {
+        return Ok(unquoted(text));
+    };
     let (value, rest) = until(inside, |c| c == '\'');
-    let rest = rest.strip_prefix('\'').ok_or_else(|| AddressError::new("a ' of the address is never closed"))?;
+    let rest = rest
+        .strip_prefix('\'')
+        .ok_or_else(|| AddressError::new("a ' of the address is never closed"))?;
     Ok((value, rest))
 }
 
@@ -149,7 +176,10 @@ mod tests {
     #[track_caller]
     fn reads(text: &str, expected: &[(&str, &str)]) {
         let pairs = read(text).unwrap_or_else(|why| panic!("{text}: {why}"));
-        let pairs: Vec<(&str, &str)> = pairs.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();
+        let pairs: Vec<(&str, &str)> = pairs
+            .iter()
+            .map(|(key, value)| (key.as_str(), value.as_str()))
+            .collect();
         assert_eq!(pairs, expected, "{text}");
     }
 
@@ -158,10 +188,26 @@ mod tests {
     fn urls_are_read_as_libpq_reads_them() {
         reads("postgresql://", &[]);
         reads("postgresql://localhost", &[("host", "localhost")]);
-        reads("postgresql://localhost:5433", &[("host", "localhost"), ("port", "5433")]);
-        reads("postgresql://localhost/mydb", &[("host", "localhost"), ("dbname", "mydb")]);
-        reads("postgresql://user@localhost", &[("user", "user"), ("host", "localhost")]);
-        reads("postgresql://user:secret@localhost", &[("user", "user"), ("password", "secret"), ("host", "localhost")]);
+        reads(
+            "postgresql://localhost:5433",
+            &[("host", "localhost"), ("port", "5433")],
+        );
+        reads(
+            "postgresql://localhost/mydb",
+            &[("host", "localhost"), ("dbname", "mydb")],
+        );
+        reads(
+            "postgresql://user@localhost",
+            &[("user", "user"), ("host", "localhost")],
+        );
+        reads(
+            "postgresql://user:secret@localhost",
+            &[
+                ("user", "user"),
+                ("password", "secret"),
+                ("host", "localhost"),
+            ],
+        );
         reads(
             "postgresql://other@localhost/otherdb?connect_timeout=10&application_name=myapp",
             &[
@@ -174,13 +220,21 @@ mod tests {
         );
         reads(
             "postgresql://host1:123,host2:456/somedb?target_session_attrs=any",
-            &[("host", "host1,host2"), ("port", "123,456"), ("dbname", "somedb"), ("target_session_attrs", "any")],
+            &[
+                ("host", "host1,host2"),
+                ("port", "123,456"),
+                ("dbname", "somedb"),
+                ("target_session_attrs", "any"),
+            ],
         );
         reads(
             "postgresql:///mydb?host=localhost&port=5433",
             &[("dbname", "mydb"), ("host", "localhost"), ("port", "5433")],
         );
-        reads("postgresql://[2001:db8::1234]/database", &[("host", "2001:db8::1234"), ("dbname", "database")]);
+        reads(
+            "postgresql://[2001:db8::1234]/database",
+            &[("host", "2001:db8::1234"), ("dbname", "database")],
+        );
         reads(
             "postgresql:///dbname?host=/var/lib/postgresql",
             &[("dbname", "dbname"), ("host", "/var/lib/postgresql")],
@@ -199,17 +253,31 @@ mod tests {
                 ("options", "-c synchronous_commit=off"),
             ],
         );
-        reads("postgres://h/db?ssl=true", &[("host", "h"), ("dbname", "db"), ("sslmode", "require")]);
+        reads(
+            "postgres://h/db?ssl=true",
+            &[("host", "h"), ("dbname", "db"), ("sslmode", "require")],
+        );
     }
 
     #[test]
     fn keys_and_values_may_be_spaced_quoted_and_escaped() {
         reads(
             "host=localhost port=5432 dbname=mydb connect_timeout=10",
-            &[("host", "localhost"), ("port", "5432"), ("dbname", "mydb"), ("connect_timeout", "10")],
+            &[
+                ("host", "localhost"),
+                ("port", "5432"),
+                ("dbname", "mydb"),
+                ("connect_timeout", "10"),
+            ],
         );
-        reads(r"user = ops password = 'it\'s a \\ secret'  ", &[("user", "ops"), ("password", r"it's a \ secret")]);
-        reads(r"password=two\ words host=", &[("password", "two words"), ("host", "")]);
+        reads(
+            r"user = ops password = 'it\'s a \\ secret'  ",
+            &[("user", "ops"), ("password", r"it's a \ secret")],
+        );
+        reads(
+            r"password=two\ words host=",
+            &[("password", "two words"), ("host", "")],
+        );
         reads("payments", &[("dbname", "payments")]);
     }
 }

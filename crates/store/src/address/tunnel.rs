@@ -35,12 +35,22 @@ pub(super) struct Tunnel {
 }
 
 /// Connects to `address`, whose certificate must be for `host` where names are compared.
-pub(super) async fn open(address: &str, host: &str, port: u16, how: &Encryption) -> Result<Tunnel, Failure> {
+pub(super) async fn open(
+    address: &str,
+    host: &str,
+    port: u16,
+    how: &Encryption,
+) -> Result<Tunnel, Failure> {
     let config = how.config(host).map_err(Failure::Settings)?;
-    let mut server = TcpStream::connect((address, port)).await.map_err(Failure::Unreachable)?;
+    let mut server = TcpStream::connect((address, port))
+        .await
+        .map_err(Failure::Unreachable)?;
     server.set_nodelay(true).map_err(Failure::Unreachable)?;
     if how.negotiation == Negotiation::Postgres {
-        server.write_all(&SSL_REQUEST).await.map_err(Failure::Unreachable)?;
+        server
+            .write_all(&SSL_REQUEST)
+            .await
+            .map_err(Failure::Unreachable)?;
         // One byte and no more: what came with it would not be encrypted.
         if server.read_u8().await.map_err(Failure::Unreachable)? != b'S' {
             return Err(Failure::NotEncrypted);
@@ -66,7 +76,11 @@ pub(super) async fn open(address: &str, host: &str, port: u16, how: &Encryption)
 
 /// A socket named as a server's. On Linux it needs no file system; elsewhere it stands in a folder of our own.
 fn entrance(port: u16) -> io::Result<(String, UnixListener)> {
-    let name = format!("unstuck-{}-{}", std::process::id(), NUMBER.fetch_add(1, Ordering::Relaxed));
+    let name = format!(
+        "unstuck-{}-{}",
+        std::process::id(),
+        NUMBER.fetch_add(1, Ordering::Relaxed)
+    );
     let folder = if cfg!(target_os = "linux") {
         format!("\0{name}")
     } else {
@@ -82,7 +96,12 @@ fn entrance(port: u16) -> io::Result<(String, UnixListener)> {
 async fn our_own(listener: &UnixListener) -> io::Result<UnixStream> {
     loop {
         let (client, _) = listener.accept().await?;
-        if client.peer_cred()?.pid().and_then(|pid| u32::try_from(pid).ok()) == Some(std::process::id()) {
+        if client
+            .peer_cred()?
+            .pid()
+            .and_then(|pid| u32::try_from(pid).ok())
+            == Some(std::process::id())
+        {
             return Ok(client);
         }
     }

@@ -11,7 +11,12 @@ const NAMED: usize = 3;
 /// The rights the catalogue lists; NOT KNOWN when it does not answer.
 pub(super) async fn read(asking: &mut Asking<'_>) -> Answer<Vec<String>> {
     let rights = asking.ask::<(String, String)>(Question::Rights, &[]).await;
-    asking.answer(rights.map(|rights| rights.iter().map(|(right, on)| format!("{right} on {on}")).collect()))
+    asking.answer(rights.map(|rights| {
+        rights
+            .iter()
+            .map(|(right, on)| format!("{right} on {on}"))
+            .collect()
+    }))
 }
 
 /// Why nothing may be changed with these rights; `None` = they are few enough for this place. With more rights
@@ -19,12 +24,19 @@ pub(super) async fn read(asking: &mut Asking<'_>) -> Answer<Vec<String>> {
 pub(super) fn too_many(place: &Environment, excess: &Answer<Vec<String>>) -> Option<String> {
     match place.kind {
         EnvironmentKind::Production => {}
-        EnvironmentKind::Staging | EnvironmentKind::Development | EnvironmentKind::Demo => return None,
+        EnvironmentKind::Staging | EnvironmentKind::Development | EnvironmentKind::Demo => {
+            return None;
+        }
     }
     match excess {
         Answer::Known { value, .. } if value.is_empty() => None,
         Answer::Known { value, .. } => {
-            let named = value.iter().take(NAMED).map(String::as_str).collect::<Vec<_>>().join(", ");
+            let named = value
+                .iter()
+                .take(NAMED)
+                .map(String::as_str)
+                .collect::<Vec<_>>()
+                .join(", ");
             let more = match value.len().saturating_sub(NAMED) {
                 0 => String::new(),
                 more => format!(" and {more} more"),
@@ -48,26 +60,53 @@ mod tests {
     use super::*;
 
     fn place(kind: EnvironmentKind) -> Environment {
-        Environment { name: "eu-1".to_owned(), kind }
+        Environment {
+            name: "eu-1".to_owned(),
+            kind,
+        }
     }
 
     fn known(rights: &[&str]) -> Answer<Vec<String>> {
-        Answer::known(rights.iter().map(|right| (*right).to_owned()).collect(), DateTime::UNIX_EPOCH)
+        Answer::known(
+            rights.iter().map(|right| (*right).to_owned()).collect(),
+            DateTime::UNIX_EPOCH,
+        )
     }
 
     #[test]
     fn production_wants_to_know_and_to_find_none() {
-        let of = |excess: &Answer<Vec<String>>| too_many(&place(EnvironmentKind::Production), excess);
+        let of =
+            |excess: &Answer<Vec<String>>| too_many(&place(EnvironmentKind::Production), excess);
         assert_eq!(of(&known(&[])), None);
-        let many = of(&known(&["DELETE on a", "UPDATE on b", "UPDATE on c", "OWNER on d"])).unwrap();
-        assert!(many.contains("DELETE on a, UPDATE on b, UPDATE on c and 1 more"), "{many}");
-        assert!(of(&Answer::not_known("no answer")).unwrap().contains("not known (no answer)"));
+        let many = of(&known(&[
+            "DELETE on a",
+            "UPDATE on b",
+            "UPDATE on c",
+            "OWNER on d",
+        ]))
+        .unwrap();
+        assert!(
+            many.contains("DELETE on a, UPDATE on b, UPDATE on c and 1 more"),
+            "{many}"
+        );
+        assert!(
+            of(&Answer::not_known("no answer"))
+                .unwrap()
+                .contains("not known (no answer)")
+        );
     }
 
     #[test]
     fn elsewhere_the_doctor_says_so_and_work_goes_on() {
-        for kind in [EnvironmentKind::Staging, EnvironmentKind::Development, EnvironmentKind::Demo] {
-            assert_eq!(too_many(&place(kind), &known(&["SUPERUSER on role root"])), None);
+        for kind in [
+            EnvironmentKind::Staging,
+            EnvironmentKind::Development,
+            EnvironmentKind::Demo,
+        ] {
+            assert_eq!(
+                too_many(&place(kind), &known(&["SUPERUSER on role root"])),
+                None
+            );
             assert_eq!(too_many(&place(kind), &Answer::not_known("x")), None);
         }
     }

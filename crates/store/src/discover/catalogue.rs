@@ -91,11 +91,14 @@ impl Table {
     /// The type of the primary key's first column.
     pub fn own_ids(&self) -> Option<Kind> {
         let primary = self.indexes.iter().find(|index| index.primary)?;
-        self.column(primary.columns.first()?.as_deref()?).map(Column::kind)
+        self.column(primary.columns.first()?.as_deref()?)
+            .map(Column::kind)
     }
 
     pub fn is_link(&self, column: &Column) -> bool {
-        self.links.iter().any(|link| link.columns.contains(&column.name))
+        self.links
+            .iter()
+            .any(|link| link.columns.contains(&column.name))
     }
 }
 
@@ -129,13 +132,22 @@ impl Column {
     /// The words it may hold, by its type or a check, else those that were seen in it.
     pub fn words(&self) -> Vec<String> {
         let declared = self.labels.clone().unwrap_or_else(|| self.checked_words());
-        if declared.is_empty() { self.seen.iter().map(|seen| seen.word.clone()).collect() } else { declared }
+        if declared.is_empty() {
+            self.seen.iter().map(|seen| seen.word.clone()).collect()
+        } else {
+            declared
+        }
     }
 
     /// The words of `CHECK (status IN ('a', 'b'))`, whatever the server made of it.
     fn checked_words(&self) -> Vec<String> {
-        let lists = |rule: &&String| (rule.contains("ANY") || rule.contains(" = '")) && !rule.contains('~');
-        self.checks.iter().filter(lists).flat_map(|rule| literals(rule)).collect()
+        let lists =
+            |rule: &&String| (rule.contains("ANY") || rule.contains(" = '")) && !rule.contains('~');
+        self.checks
+            .iter()
+            .filter(lists)
+            .flat_map(|rule| literals(rule))
+            .collect()
     }
 
     /// The words a comment explains, each with its meaning: `N = new, P = pending at the bank`.

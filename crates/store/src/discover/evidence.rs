@@ -70,7 +70,10 @@ pub struct Bar {
 }
 
 /// The heaviest guess, when it is good enough. Of two alike the first.
-pub fn heaviest<T: Copy>(guesses: impl Iterator<Item = (i32, T)>, bar: Bar) -> Option<(T, Certainty)> {
+pub fn heaviest<T: Copy>(
+    guesses: impl Iterator<Item = (i32, T)>,
+    bar: Bar,
+) -> Option<(T, Certainty)> {
     let mut guesses: Vec<(i32, T)> = guesses.collect();
     guesses.sort_by_key(|(weight, _)| std::cmp::Reverse(*weight));
     let (weight, best) = guesses.first().copied()?;
@@ -82,32 +85,70 @@ pub fn heaviest<T: Copy>(guesses: impl Iterator<Item = (i32, T)>, bar: Bar) -> O
 }
 
 /// The best column for a role that is not taken yet, when one is good enough.
-pub fn choose<'t>(role: &Role, table: &'t Table, taken: &[&str]) -> Option<(&'t Column, Certainty)> {
-    let free = table.columns.iter().filter(|column| !taken.contains(&column.name.as_str()));
+pub fn choose<'t>(
+    role: &Role,
+    table: &'t Table,
+    taken: &[&str],
+) -> Option<(&'t Column, Certainty)> {
+    let free = table
+        .columns
+        .iter()
+        .filter(|column| !taken.contains(&column.name.as_str()));
     let weighed = free.filter_map(|column| Some((weigh(role, table, column)?, column)));
-    heaviest(weighed, Bar { sure: role.sure, lead: 2, ask: role.ask })
+    heaviest(
+        weighed,
+        Bar {
+            sure: role.sure,
+            lead: 2,
+            ask: role.ask,
+        },
+    )
 }
 
 /// How much speaks for a column; `None`: its type cannot hold it.
 pub fn weigh(role: &Role, table: &Table, column: &Column) -> Option<i32> {
-    let kind = role.kinds.iter().find(|(kind, _)| *kind == column.kind())?.1;
+    let kind = role
+        .kinds
+        .iter()
+        .find(|(kind, _)| *kind == column.kind())?
+        .1;
     let own = senses(&table.name);
     let name = words_weigh(role, &own, &senses(&column.name));
     // A comment speaks where the name says less.
-    let comment = column.comment.as_deref().map(comment_senses).filter(|senses| !senses.is_empty());
-    let comment = comment.map_or(i32::MIN, |senses| words_weigh(role, &own, &senses).saturating_sub(1));
+    let comment = column
+        .comment
+        .as_deref()
+        .map(comment_senses)
+        .filter(|senses| !senses.is_empty());
+    let comment = comment.map_or(i32::MIN, |senses| {
+        words_weigh(role, &own, &senses).saturating_sub(1)
+    });
     let facts = facts(table, column);
-    let proven: i32 = role.facts.iter().filter(|(fact, _)| facts.contains(fact)).map(|(_, weight)| *weight).sum();
-    Some(kind.saturating_add(name.max(comment)).saturating_add(proven))
+    let proven: i32 = role
+        .facts
+        .iter()
+        .filter(|(fact, _)| facts.contains(fact))
+        .map(|(_, weight)| *weight)
+        .sum();
+    Some(
+        kind.saturating_add(name.max(comment))
+            .saturating_add(proven),
+    )
 }
 
 fn words_weigh(role: &Role, own: &[Option<Sense>], name: &[Option<Sense>]) -> i32 {
     let weight = |sense: &Option<Sense>| {
-        let listed = sense.and_then(|sense| role.words.iter().find(|(_, senses)| senses.contains(&sense)));
+        let listed = sense.and_then(|sense| {
+            role.words
+                .iter()
+                .find(|(_, senses)| senses.contains(&sense))
+        });
         let listed = listed.map(|(weight, _)| *weight);
         // `payment_status` of `payments` says no more than `status`.
         let repeats = sense.is_some() && own.contains(sense);
-        listed.or((!repeats).then_some(role.other)).map_or(0, |weight| if repeats { weight.max(0) } else { weight })
+        listed
+            .or((!repeats).then_some(role.other))
+            .map_or(0, |weight| if repeats { weight.max(0) } else { weight })
     };
     name.iter().map(weight).sum()
 }
@@ -115,7 +156,11 @@ fn words_weigh(role: &Role, own: &[Option<Sense>], name: &[Option<Sense>]) -> i3
 /// What the catalogue proves about a column.
 pub fn facts(table: &Table, column: &Column) -> Vec<Fact> {
     let mut facts = Vec::new();
-    for index in table.indexes.iter().filter(|index| index.unique && index.has(&column.name)) {
+    for index in table
+        .indexes
+        .iter()
+        .filter(|index| index.unique && index.has(&column.name))
+    {
         let alone = index.columns.len() == 1;
         facts.push(match (index.primary, alone) {
             (true, true) => Fact::Primary,
@@ -129,17 +174,54 @@ pub fn facts(table: &Table, column: &Column) -> Vec<Fact> {
     let proven = [
         (Fact::Required, column.required),
         (Fact::Optional, !column.required),
-        (Fact::NotOurs, column.kind() == Kind::Text && table.own_ids() != Some(Kind::Text) && !table.is_link(column)),
-        (Fact::Only, table.columns.iter().filter(|other| other.kind() == column.kind()).count() == 1),
-        (Fact::DefaultsToNow, ["now()", "current_timestamp", "current_date"].iter().any(|now| default.contains(now))),
-        (Fact::Positive, checked("> 0") || checked("> (0)") || checked(">= 0") || checked(">= (0)")),
+        (
+            Fact::NotOurs,
+            column.kind() == Kind::Text
+                && table.own_ids() != Some(Kind::Text)
+                && !table.is_link(column),
+        ),
+        (
+            Fact::Only,
+            table
+                .columns
+                .iter()
+                .filter(|other| other.kind() == column.kind())
+                .count()
+                == 1,
+        ),
+        (
+            Fact::DefaultsToNow,
+            ["now()", "current_timestamp", "current_date"]
+                .iter()
+                .any(|now| default.contains(now)),
+        ),
+        (
+            Fact::Positive,
+            checked("> 0") || checked("> (0)") || checked(">= 0") || checked(">= (0)"),
+        ),
         (Fact::LikeCurrency, like_currency(column)),
         (Fact::StateWords, has_state_words(column)),
     ];
-    facts.extend(proven.into_iter().filter(|(_, true_here)| *true_here).map(|(fact, _)| fact));
-    if let Some(link) = table.links.iter().find(|link| link.columns == [column.name.as_str()]) {
+    facts.extend(
+        proven
+            .into_iter()
+            .filter(|(_, true_here)| *true_here)
+            .map(|(fact, _)| fact),
+    );
+    if let Some(link) = table
+        .links
+        .iter()
+        .find(|link| link.columns == [column.name.as_str()])
+    {
         let other = senses(&link.table);
-        let persons = [Sense::Customer, Sense::Tenant, Sense::Account, Sense::Method, Sense::Card, Sense::Provider];
+        let persons = [
+            Sense::Customer,
+            Sense::Tenant,
+            Sense::Account,
+            Sense::Method,
+            Sense::Card,
+            Sense::Provider,
+        ];
         if !persons.iter().any(|person| other.contains(&Some(*person))) {
             facts.push(Fact::RefersElsewhere);
         }
@@ -157,7 +239,11 @@ fn like_currency(column: &Column) -> bool {
 }
 
 fn has_state_words(column: &Column) -> bool {
-    let words: Vec<String> = column.words().into_iter().chain(column.default_word()).collect();
+    let words: Vec<String> = column
+        .words()
+        .into_iter()
+        .chain(column.default_word())
+        .collect();
     let known = states(&words).iter().flatten().count();
     known > 0 && known.saturating_mul(3) >= words.len().saturating_mul(2)
 }
@@ -173,7 +259,11 @@ mod tests {
             type_name: (*type_name).to_owned(),
             ..Column::default()
         };
-        Table { name: "payments".to_owned(), columns: columns.iter().map(column).collect(), ..Table::default() }
+        Table {
+            name: "payments".to_owned(),
+            columns: columns.iter().map(column).collect(),
+            ..Table::default()
+        }
     }
 
     fn chosen(role: &Role, columns: &[(&str, &str)]) -> Option<(String, Certainty)> {
@@ -184,9 +274,15 @@ mod tests {
     #[test]
     fn a_guess_is_sure_only_when_nothing_comes_near() {
         let one = [("gateway_reference", "text"), ("customer_id", "text")];
-        assert_eq!(chosen(&roles::PROVIDER_REF, &one), Some(("gateway_reference".to_owned(), Certainty::Sure)));
+        assert_eq!(
+            chosen(&roles::PROVIDER_REF, &one),
+            Some(("gateway_reference".to_owned(), Certainty::Sure))
+        );
         let two = [("gateway_reference", "text"), ("psp_reference", "text")];
-        assert_eq!(chosen(&roles::PROVIDER_REF, &two).unwrap().1, Certainty::Unsure);
+        assert_eq!(
+            chosen(&roles::PROVIDER_REF, &two).unwrap().1,
+            Certainty::Unsure
+        );
     }
 
     #[test]
@@ -197,7 +293,16 @@ mod tests {
 
     #[test]
     fn what_belongs_to_a_person_or_a_fee_is_no_payment() {
-        assert_eq!(chosen(&roles::AMOUNT, &[("fee_amount", "numeric"), ("amount_refunded", "numeric")]), None);
-        assert_eq!(chosen(&roles::PROVIDER_REF, &[("provider_customer_id", "text")]), None);
+        assert_eq!(
+            chosen(
+                &roles::AMOUNT,
+                &[("fee_amount", "numeric"), ("amount_refunded", "numeric")]
+            ),
+            None
+        );
+        assert_eq!(
+            chosen(&roles::PROVIDER_REF, &[("provider_customer_id", "text")]),
+            None
+        );
     }
 }

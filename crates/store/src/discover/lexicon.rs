@@ -97,7 +97,10 @@ struct Lexicon {
 }
 
 static LEXICON: LazyLock<Lexicon> = LazyLock::new(|| {
-    let mut lexicon = Lexicon { whole: HashMap::new(), stems: Vec::new() };
+    let mut lexicon = Lexicon {
+        whole: HashMap::new(),
+        stems: Vec::new(),
+    };
     for (sense, words) in senses() {
         for word in words.split(' ') {
             match word.strip_suffix('*') {
@@ -114,30 +117,42 @@ static LEXICON: LazyLock<Lexicon> = LazyLock::new(|| {
 /// The meaning of one word in lower case, without accents; of one written together from several, of each.
 /// `None`: a word that is not known.
 pub fn meaning(word: &str) -> Vec<Option<Sense>> {
-    one(word).map(|sense| vec![Some(sense)]).or_else(|| together(word)).unwrap_or_else(|| vec![None])
+    one(word)
+        .map(|sense| vec![Some(sense)])
+        .or_else(|| together(word))
+        .unwrap_or_else(|| vec![None])
 }
 
 fn one(word: &str) -> Option<Sense> {
     let whole = |word: &str| LEXICON.whole.get(word).copied();
-    let stem = || LEXICON.stems.iter().find(|(stem, _)| word.starts_with(stem)).map(|(_, sense)| *sense);
-    whole(word).or_else(|| whole(word.strip_suffix('s').filter(|one| one.len() > 3)?)).or_else(stem)
+    let stem = || {
+        LEXICON
+            .stems
+            .iter()
+            .find(|(stem, _)| word.starts_with(stem))
+            .map(|(_, sense)| *sense)
+    };
+    whole(word)
+        .or_else(|| whole(word.strip_suffix('s').filter(|one| one.len() > 3)?))
+        .or_else(stem)
 }
 
 /// `orderid`, `paymentstatus`, `zahlungsanbieter`: known words from end to end, the first at least three letters long.
 fn together(word: &str) -> Option<Vec<Option<Sense>>> {
     let cuts = (3..word.len().saturating_sub(1)).rev();
-    cuts.filter_map(|cut| word.split_at_checked(cut)).find_map(|(head, rest)| {
-        let first = LEXICON.whole.get(head).copied().or_else(|| {
-            let linked = head.strip_suffix('s').filter(|head| head.len() > 4)?;
-            LEXICON.whole.get(linked).copied()
-        })?;
-        let mut senses = vec![Some(first)];
-        match LEXICON.whole.get(rest).copied() {
-            Some(sense) => senses.push(Some(sense)),
-            None => senses.extend(together(rest)?),
-        }
-        Some(senses)
-    })
+    cuts.filter_map(|cut| word.split_at_checked(cut))
+        .find_map(|(head, rest)| {
+            let first = LEXICON.whole.get(head).copied().or_else(|| {
+                let linked = head.strip_suffix('s').filter(|head| head.len() > 4)?;
+                LEXICON.whole.get(linked).copied()
+            })?;
+            let mut senses = vec![Some(first)];
+            match LEXICON.whole.get(rest).copied() {
+                Some(sense) => senses.push(Some(sense)),
+                None => senses.extend(together(rest)?),
+            }
+            Some(senses)
+        })
 }
 
 #[cfg(test)]

@@ -49,7 +49,11 @@ const COLUMNS: &[(&str, i32)] = &[
     ("order_id", 1),
 ];
 
-const BAR: Bar = Bar { sure: 9, lead: 3, ask: Some(7) };
+const BAR: Bar = Bar {
+    sure: 9,
+    lead: 3,
+    ask: Some(7),
+};
 
 /// The words of a mapping for the states, in the order they are written.
 pub const STATES: &[(State, &str)] = &[
@@ -63,7 +67,10 @@ pub const STATES: &[(State, &str)] = &[
 
 pub fn find(tables: &[Table], chosen: Option<&str>) -> Option<Relation> {
     if let Some(chosen) = chosen {
-        return tables.iter().find(|table| table.written == chosen).map(|table| relation(table, Sure));
+        return tables
+            .iter()
+            .find(|table| table.written == chosen)
+            .map(|table| relation(table, Sure));
     }
     let (best, certainty) = heaviest(tables.iter().map(|table| (weigh_table(table), table)), BAR)?;
     Some(relation(best, certainty))
@@ -72,12 +79,21 @@ pub fn find(tables: &[Table], chosen: Option<&str>) -> Option<Relation> {
 /// What speaks for a table: its name, or what its comment begins with, and the columns it has.
 fn weigh_table(table: &Table) -> i32 {
     let name = weigh(NAMES, &senses(&table.name));
-    let comment = table.comment.as_deref().map_or(0, |comment| weigh(NAMES, &comment_senses(comment)));
+    let comment = table
+        .comment
+        .as_deref()
+        .map_or(0, |comment| weigh(NAMES, &comment_senses(comment)));
     let found = columns(table, Sure);
-    let columns: i32 = COLUMNS.iter().filter(|(name, _)| found.get(name).is_some()).map(|(_, weight)| *weight).sum();
+    let columns: i32 = COLUMNS
+        .iter()
+        .filter(|(name, _)| found.get(name).is_some())
+        .map(|(_, weight)| *weight)
+        .sum();
     // A status alone can be anything's.
     let nothing_to_pay = if found.get("amount").is_none() { -1 } else { 0 };
-    name.saturating_add(if name == 0 { comment } else { 0 }).saturating_add(columns).saturating_add(nothing_to_pay)
+    name.saturating_add(if name == 0 { comment } else { 0 })
+        .saturating_add(columns)
+        .saturating_add(nothing_to_pay)
 }
 
 fn columns(table: &Table, certainty: Certainty) -> Relation {
@@ -135,7 +151,10 @@ pub(super) fn with_orders(mut payments: Relation, orders: &Orders) -> Relation {
 /// What the amount counts. A whole number is minor units where its name or comment says so.
 fn unit(amount: &Column) -> (&'static str, Certainty) {
     let says_minor = senses(&amount.name).contains(&Some(S::Minor))
-        || amount.comment.as_deref().is_some_and(|comment| senses(comment).contains(&Some(S::Minor)));
+        || amount
+            .comment
+            .as_deref()
+            .is_some_and(|comment| senses(comment).contains(&Some(S::Minor)));
     match (amount.kind(), says_minor) {
         (Kind::Whole, certain) => ("minor", if certain { Sure } else { Unsure }),
         (_, false) => ("major", Sure),
@@ -164,12 +183,23 @@ fn put_words(relation: &mut Relation, status: &Column) {
 
 /// Without a status column the states are times that are set: `captured_at`, `canceled_at`.
 fn put_conditions(relation: &mut Relation, table: &Table) {
-    let time = |column: &&Column| matches!(column.kind(), Kind::Instant | Kind::LocalTime) && !column.required;
+    let time = |column: &&Column| {
+        matches!(column.kind(), Kind::Instant | Kind::LocalTime) && !column.required
+    };
     let ends = [State::Succeeded, State::Refunded, State::Failed];
     let mut open = Vec::new();
     for (state, name) in STATES.iter().filter(|(state, _)| ends.contains(state)) {
-        if let Some(column) = table.columns.iter().filter(time).find(|column| marked(&column.name) == Some(*state)) {
-            relation.set(name, Source::Where([&column.written, " IS NOT NULL"].concat()), Unsure);
+        if let Some(column) = table
+            .columns
+            .iter()
+            .filter(time)
+            .find(|column| marked(&column.name) == Some(*state))
+        {
+            relation.set(
+                name,
+                Source::Where([&column.written, " IS NOT NULL"].concat()),
+                Unsure,
+            );
             open.push([&column.written, " IS NULL"].concat());
         }
     }

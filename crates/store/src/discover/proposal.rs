@@ -45,7 +45,13 @@ impl Proposal {
 
 impl Relation {
     pub fn new(table: &Table, certainty: Certainty) -> Self {
-        Self { from: table.written.clone(), rows: table.rows, certainty, entries: Vec::new(), unnamed: Vec::new() }
+        Self {
+            from: table.written.clone(),
+            rows: table.rows,
+            certainty,
+            entries: Vec::new(),
+            unnamed: Vec::new(),
+        }
     }
 
     pub fn get(&self, role: &str) -> Option<&Entry> {
@@ -71,8 +77,10 @@ impl Relation {
                 Source::One(_) | Source::Value(_) => {}
             }
         }
-        if let Some(status) =
-            self.column("status").and_then(|status| table.column(status)).filter(|_| !words.is_empty())
+        if let Some(status) = self
+            .column("status")
+            .and_then(|status| table.column(status))
+            .filter(|_| !words.is_empty())
         {
             conditions.push([&status.written, " IN (", &words.join(", "), ")"].concat());
         }
@@ -80,13 +88,21 @@ impl Relation {
     }
 
     pub(super) fn set(&mut self, role: &'static str, source: Source, certainty: Certainty) {
-        self.entries.push(Entry { role, source, certainty });
+        self.entries.push(Entry {
+            role,
+            source,
+            certainty,
+        });
     }
 
     /// Looks for the column of each role; a column has one role.
     pub(super) fn fill(&mut self, table: &Table, roles: &[&Role]) {
         for role in roles {
-            let taken: Vec<&str> = self.entries.iter().filter_map(|entry| self.column(entry.role)).collect();
+            let taken: Vec<&str> = self
+                .entries
+                .iter()
+                .filter_map(|entry| self.column(entry.role))
+                .collect();
             if let Some((column, certainty)) = choose(role, table, &taken) {
                 self.set(role.name, Source::One(column.name.clone()), certainty);
             }

@@ -56,9 +56,20 @@ impl Field for Table {
 impl Outline {
     fn promise(&self) -> i32 {
         let mut said = senses(&self.name);
-        said.extend(self.comment.as_deref().map(comment_senses).unwrap_or_default());
-        let columns: Vec<_> = self.columns.iter().flat_map(|column| senses(column)).collect();
-        weigh(PROMISES, &said).saturating_mul(2).saturating_add(weigh(PROMISES, &columns))
+        said.extend(
+            self.comment
+                .as_deref()
+                .map(comment_senses)
+                .unwrap_or_default(),
+        );
+        let columns: Vec<_> = self
+            .columns
+            .iter()
+            .flat_map(|column| senses(column))
+            .collect();
+        weigh(PROMISES, &said)
+            .saturating_mul(2)
+            .saturating_add(weigh(PROMISES, &columns))
     }
 }
 
@@ -66,9 +77,21 @@ impl Outline {
 pub(super) async fn everything(reading: &mut Reading) -> Result<Discovery, StoreError> {
     let mut outlines: Vec<Outline> = reading.own(NAMES, &[]).await?;
     let all = outlines.len();
-    let database = outlines.first().map(|outline| outline.database.clone()).unwrap_or_default();
+    let database = outlines
+        .first()
+        .map(|outline| outline.database.clone())
+        .unwrap_or_default();
     outlines.sort_by_cached_key(|outline| std::cmp::Reverse(outline.promise()));
-    let ids = outlines.iter().take(CLOSELY).map(|outline| outline.id.to_string()).collect();
+    let ids = outlines
+        .iter()
+        .take(CLOSELY)
+        .map(|outline| outline.id.to_string())
+        .collect();
     let tables = reading.own(TABLES, &[Given::Texts(ids)]).await?;
-    Ok(Discovery { database, all, tables, proposal: Proposal::default() })
+    Ok(Discovery {
+        database,
+        all,
+        tables,
+        proposal: Proposal::default(),
+    })
 }

@@ -23,14 +23,26 @@ const NAMES: &[(S, i32)] = &[
 ];
 
 /// What is kept beside a key when requests are remembered.
-const BESIDE: &[(&Role, i32)] =
-    &[(&roles::FINGERPRINT, 2), (&roles::RESPONSE_CODE, 2), (&roles::RESPONSE_BODY, 1), (&roles::RECORD_STATUS, 1)];
+const BESIDE: &[(&Role, i32)] = &[
+    (&roles::FINGERPRINT, 2),
+    (&roles::RESPONSE_CODE, 2),
+    (&roles::RESPONSE_BODY, 1),
+    (&roles::RECORD_STATUS, 1),
+];
 
-const BAR: Bar = Bar { sure: 9, lead: 2, ask: Some(8) };
+const BAR: Bar = Bar {
+    sure: 9,
+    lead: 2,
+    ask: Some(8),
+};
 
 pub fn find(tables: &[Table], payments: Option<&Relation>) -> Option<Relation> {
-    let weighed = tables.iter().filter_map(|table| Some((weigh_table(table)?, table)));
-    let Some((best, certainty)) = heaviest(weighed, BAR) else { return one_payment_an_order(tables, payments?) };
+    let weighed = tables
+        .iter()
+        .filter_map(|table| Some((weigh_table(table)?, table)));
+    let Some((best, certainty)) = heaviest(weighed, BAR) else {
+        return one_payment_an_order(tables, payments?);
+    };
     match payments.filter(|payments| payments.from == best.written) {
         Some(payments) => Some(on_payments(best, payments, certainty)),
         None => Some(apart(best, certainty)),
@@ -41,12 +53,14 @@ pub fn find(tables: &[Table], payments: Option<&Relation>) -> Option<Relation> {
 fn one_payment_an_order(tables: &[Table], payments: &Relation) -> Option<Relation> {
     let table = tables.iter().find(|table| table.written == payments.from)?;
     let order = payments.column("order_id")?;
-    facts(table, table.column(order)?).contains(&Fact::Unique).then(|| {
-        let mut relation = Relation::new(table, Unsure);
-        relation.set("key", Source::One(order.to_owned()), Unsure);
-        put_payments(&mut relation, table, payments);
-        relation
-    })
+    facts(table, table.column(order)?)
+        .contains(&Fact::Unique)
+        .then(|| {
+            let mut relation = Relation::new(table, Unsure);
+            relation.set("key", Source::One(order.to_owned()), Unsure);
+            put_payments(&mut relation, table, payments);
+            relation
+        })
 }
 
 /// What speaks for a table of keys; `None`: it has no key.
@@ -68,7 +82,9 @@ fn weigh_table(table: &Table) -> Option<i32> {
     };
     let beside: i32 = BESIDE
         .iter()
-        .filter(|(role, _)| choose(role, table, &[]).is_some_and(|(_, certainty)| certainty == Sure))
+        .filter(|(role, _)| {
+            choose(role, table, &[]).is_some_and(|(_, certainty)| certainty == Sure)
+        })
         .map(|(_, weight)| *weight)
         .sum();
     Some(name.saturating_add(key).saturating_add(beside))
@@ -81,7 +97,9 @@ pub fn says_idempotency(column: &Column) -> bool {
 
 fn is_unique(table: &Table, column: &Column) -> bool {
     let unique = [Fact::Primary, Fact::InPrimary, Fact::Unique, Fact::InUnique];
-    facts(table, column).iter().any(|fact| unique.contains(fact))
+    facts(table, column)
+        .iter()
+        .any(|fact| unique.contains(fact))
 }
 
 /// The payment row carries the key: its states and times are the payment's.
@@ -99,7 +117,10 @@ fn put_payments(relation: &mut Relation, table: &Table, payments: &Relation) {
         let entry = payments.entries.iter().find(|entry| entry.role == name);
         relation.entries.extend(entry.cloned());
     }
-    if let Some(status) = payments.column("status").and_then(|status| table.column(status)) {
+    if let Some(status) = payments
+        .column("status")
+        .and_then(|status| table.column(status))
+    {
         put_words(relation, status, Ends::All);
     }
 }
@@ -125,32 +146,67 @@ fn apart(table: &Table, certainty: Certainty) -> Relation {
         ],
     );
     // Without a lease a counter counts something else.
-    if relation.get("lease_until").or(relation.get("locked_at")).is_some() {
+    if relation
+        .get("lease_until")
+        .or(relation.get("locked_at"))
+        .is_some()
+    {
         relation.fill(table, &[&roles::ATTEMPT]);
     }
     let column = |name: Option<&str>| table.column(name?);
     // A table that only remembers requests may keep a failed one to try it again.
-    let remembers = senses(&table.name).contains(&Some(S::Idempotency)) || relation.column("fingerprint").is_some();
+    let remembers = senses(&table.name).contains(&Some(S::Idempotency))
+        || relation.column("fingerprint").is_some();
     if let Some(status) = column(relation.column("status")) {
-        put_words(&mut relation, status, if remembers { Ends::Succeeded } else { Ends::All });
-    } else if let Some(answer) = column(relation.column("response_code").or(relation.column("response_body")))
-        && !answer.required
+        put_words(
+            &mut relation,
+            status,
+            if remembers {
+                Ends::Succeeded
+            } else {
+                Ends::All
+            },
+        );
+    } else if let Some(answer) = column(
+        relation
+            .column("response_code")
+            .or(relation.column("response_body")),
+    ) && !answer.required
     {
         // Some services write the row and its answer at once; then nothing is ever in progress.
-        relation.set("in_progress", Source::Where([&answer.written, " IS NULL"].concat()), Unsure);
-        relation.set("done", Source::Where([&answer.written, " IS NOT NULL"].concat()), Sure);
+        relation.set(
+            "in_progress",
+            Source::Where([&answer.written, " IS NULL"].concat()),
+            Unsure,
+        );
+        relation.set(
+            "done",
+            Source::Where([&answer.written, " IS NOT NULL"].concat()),
+            Sure,
+        );
     }
     relation
 }
 
 /// The other columns that are unique together with the key.
 fn put_scope(relation: &mut Relation, table: &Table) {
-    let Some(key) = relation.column("key").map(str::to_owned) else { return };
-    let unique = table.indexes.iter().filter(|index| index.unique && index.has(&key));
+    let Some(key) = relation.column("key").map(str::to_owned) else {
+        return;
+    };
+    let unique = table
+        .indexes
+        .iter()
+        .filter(|index| index.unique && index.has(&key));
     let Some(narrowest) = unique.min_by_key(|index| index.columns.len()) else {
         return relation.fill(table, &[&roles::SCOPE]);
     };
-    let scope: Vec<String> = narrowest.columns.iter().flatten().filter(|name| **name != key).cloned().collect();
+    let scope: Vec<String> = narrowest
+        .columns
+        .iter()
+        .flatten()
+        .filter(|name| **name != key)
+        .cloned()
+        .collect();
     if !scope.is_empty() {
         relation.set("scope", Source::Many(scope), Sure);
     }
@@ -169,9 +225,17 @@ fn put_words(relation: &mut Relation, status: &Column, ends: Ends) {
         Ends::Succeeded => &[State::Succeeded],
     };
     relation.unnamed = words.unnamed();
-    let failed = if ends == Ends::All { Vec::new() } else { words.in_states(&[State::Refunded, State::Failed]) };
+    let failed = if ends == Ends::All {
+        Vec::new()
+    } else {
+        words.in_states(&[State::Refunded, State::Failed])
+    };
     let in_progress = words.in_states(&[State::Created, State::Open, State::Unknown]);
-    for (name, mine) in [("in_progress", in_progress), ("done", words.in_states(final_ones)), ("failed", failed)] {
+    for (name, mine) in [
+        ("in_progress", in_progress),
+        ("done", words.in_states(final_ones)),
+        ("failed", failed),
+    ] {
         if !mine.is_empty() {
             relation.set(name, Source::Many(mine), words.certainty);
         }

@@ -9,13 +9,26 @@ const TIMES: &[(Kind, i32)] = &[(Kind::Instant, 1), (Kind::LocalTime, 1)];
 const DOCUMENTS: &[(Kind, i32)] = &[(Kind::Json, 2), (Kind::Text, 0), (Kind::Bytes, 0)];
 
 /// What most roles have in common.
-const ROLE: Role = Role { name: "", kinds: &[], words: &[], other: -2, facts: &[], sure: 5, ask: None };
+const ROLE: Role = Role {
+    name: "",
+    kinds: &[],
+    words: &[],
+    other: -2,
+    facts: &[],
+    sure: 5,
+    ask: None,
+};
 
 pub const ID: Role = Role {
     name: "id",
     kinds: ANY_ID,
     words: &[(3, &[S::Id]), (0, &[S::Key, S::Payment, S::Movement])],
-    facts: &[(Fact::Primary, 10), (Fact::InPrimary, 4), (Fact::Unique, 2), (Fact::Required, 1)],
+    facts: &[
+        (Fact::Primary, 10),
+        (Fact::InPrimary, 4),
+        (Fact::Unique, 2),
+        (Fact::Required, 1),
+    ],
     sure: 8,
     ask: Some(5),
     ..ROLE
@@ -30,9 +43,25 @@ pub const AMOUNT: Role = Role {
         (3, &[S::Price, S::Minor]),
         (0, &[S::Payment, S::Movement, S::Request]),
         (-4, &[S::Net]),
-        (-9, &[S::Refund, S::Fee, S::Balance, S::Id, S::Count, S::Attempt, S::Version]),
+        (
+            -9,
+            &[
+                S::Refund,
+                S::Fee,
+                S::Balance,
+                S::Id,
+                S::Count,
+                S::Attempt,
+                S::Version,
+            ],
+        ),
     ],
-    facts: &[(Fact::Only, 2), (Fact::Required, 1), (Fact::Positive, 2), (Fact::Primary, -9)],
+    facts: &[
+        (Fact::Only, 2),
+        (Fact::Required, 1),
+        (Fact::Positive, 2),
+        (Fact::Primary, -9),
+    ],
     sure: 7,
     ask: Some(5),
     ..ROLE
@@ -40,8 +69,16 @@ pub const AMOUNT: Role = Role {
 
 pub const CURRENCY: Role = Role {
     name: "currency",
-    kinds: &[(Kind::Text, 0), (Kind::Enum, 0), (Kind::Uuid, -2), (Kind::Whole, -3)],
-    words: &[(7, &[S::Currency]), (0, &[S::Amount, S::Code, S::Id, S::Payment, S::Movement])],
+    kinds: &[
+        (Kind::Text, 0),
+        (Kind::Enum, 0),
+        (Kind::Uuid, -2),
+        (Kind::Whole, -3),
+    ],
+    words: &[
+        (7, &[S::Currency]),
+        (0, &[S::Amount, S::Code, S::Id, S::Payment, S::Movement]),
+    ],
     facts: &[(Fact::LikeCurrency, 3), (Fact::Required, 0)],
     sure: 6,
     ask: Some(5),
@@ -76,7 +113,11 @@ pub const CREATED: Role = Role {
         (0, &[S::Payment, S::Movement]),
         (-9, &[S::Updated, S::Until]),
     ],
-    facts: &[(Fact::Only, 3), (Fact::DefaultsToNow, 4), (Fact::Required, 1)],
+    facts: &[
+        (Fact::Only, 3),
+        (Fact::DefaultsToNow, 4),
+        (Fact::Required, 1),
+    ],
     sure: 7,
     ask: Some(4),
     ..ROLE
@@ -85,20 +126,43 @@ pub const CREATED: Role = Role {
 pub const UPDATED: Role = Role {
     name: "updated_at",
     kinds: TIMES,
-    words: &[(8, &[S::Updated]), (0, &[S::At]), (-9, &[S::Created, S::Attempt, S::Until])],
+    words: &[
+        (8, &[S::Updated]),
+        (0, &[S::At]),
+        (-9, &[S::Created, S::Attempt, S::Until]),
+    ],
     ..ROLE
 };
 
 pub const PROVIDER: Role = Role {
     name: "provider",
-    kinds: &[(Kind::Text, 0), (Kind::Enum, 1), (Kind::Uuid, 0), (Kind::Whole, 0)],
+    kinds: &[
+        (Kind::Text, 0),
+        (Kind::Enum, 1),
+        (Kind::Uuid, 0),
+        (Kind::Whole, 0),
+    ],
     words: &[
         (7, &[S::Provider]),
         (6, &[S::ProviderId]),
         (0, &[S::Name, S::Code, S::Type, S::Payment]),
-        (-9, &[S::Reference, S::External, S::Id, S::RequestId, S::Movement, S::Account]),
+        (
+            -9,
+            &[
+                S::Reference,
+                S::External,
+                S::Id,
+                S::RequestId,
+                S::Movement,
+                S::Account,
+            ],
+        ),
     ],
-    facts: &[(Fact::Unique, -9), (Fact::InUnique, -1), (Fact::RefersTo(S::Provider), 3)],
+    facts: &[
+        (Fact::Unique, -9),
+        (Fact::InUnique, -1),
+        (Fact::RefersTo(S::Provider), 3),
+    ],
     ask: Some(4),
     ..ROLE
 };
@@ -114,8 +178,28 @@ pub const PROVIDER_REF: Role = Role {
         (1, &[S::Key]),
         (0, &[S::Order]),
         (-4, &[S::Code, S::Tenant]),
-        (-9, &[S::Customer, S::Account, S::Method, S::Card, S::Event, S::Idempotency]),
-        (-9, &[S::Status, S::Response, S::ResponseCode, S::Reason, S::Name, S::Refund]),
+        (
+            -9,
+            &[
+                S::Customer,
+                S::Account,
+                S::Method,
+                S::Card,
+                S::Event,
+                S::Idempotency,
+            ],
+        ),
+        (
+            -9,
+            &[
+                S::Status,
+                S::Response,
+                S::ResponseCode,
+                S::Reason,
+                S::Name,
+                S::Refund,
+            ],
+        ),
     ],
     other: -1,
     facts: &[
@@ -142,7 +226,16 @@ pub const ORDER: Role = Role {
         (1, &[S::Subscription, S::Id]),
         (0, &[S::Request, S::Payment]),
         (-6, &[S::Tenant]),
-        (-9, &[S::Customer, S::Account, S::Provider, S::ProviderId, S::Method]),
+        (
+            -9,
+            &[
+                S::Customer,
+                S::Account,
+                S::Provider,
+                S::ProviderId,
+                S::Method,
+            ],
+        ),
         (-9, &[S::Card, S::Idempotency, S::Type, S::Status, S::Name]),
     ],
     other: -1,
@@ -186,7 +279,13 @@ pub const KEY: Role = Role {
         (-6, &[S::Customer, S::Tenant]),
         (-9, &[S::Body, S::ApiKey]),
     ],
-    facts: &[(Fact::Primary, 4), (Fact::Unique, 3), (Fact::InPrimary, 2), (Fact::InUnique, 2), (Fact::Required, 0)],
+    facts: &[
+        (Fact::Primary, 4),
+        (Fact::Unique, 3),
+        (Fact::InPrimary, 2),
+        (Fact::InUnique, 2),
+        (Fact::Required, 0),
+    ],
     sure: 7,
     ask: Some(5),
     ..ROLE
@@ -215,9 +314,25 @@ pub const FINGERPRINT: Role = Role {
         (6, &[S::Fingerprint]),
         (4, &[S::Hash, S::Request]),
         (3, &[S::Body]),
-        (-9, &[S::Response, S::Idempotency, S::Key, S::Reason, S::RequestId, S::Type, S::Method, S::Name]),
+        (
+            -9,
+            &[
+                S::Response,
+                S::Idempotency,
+                S::Key,
+                S::Reason,
+                S::RequestId,
+                S::Type,
+                S::Method,
+                S::Name,
+            ],
+        ),
     ],
-    facts: &[(Fact::Primary, -9), (Fact::InUnique, -9), (Fact::InPrimary, -9)],
+    facts: &[
+        (Fact::Primary, -9),
+        (Fact::InUnique, -9),
+        (Fact::InPrimary, -9),
+    ],
     sure: 6,
     ..ROLE
 };
@@ -225,7 +340,12 @@ pub const FINGERPRINT: Role = Role {
 pub const RESPONSE_CODE: Role = Role {
     name: "response_code",
     kinds: &[(Kind::Whole, 0)],
-    words: &[(7, &[S::ResponseCode]), (5, &[S::Status]), (3, &[S::Code]), (2, &[S::Response])],
+    words: &[
+        (7, &[S::ResponseCode]),
+        (5, &[S::Status]),
+        (3, &[S::Code]),
+        (2, &[S::Response]),
+    ],
     ..ROLE
 };
 
@@ -276,8 +396,15 @@ pub const RECOVERY_POINT: Role = Role {
 pub const PAYMENT: Role = Role {
     name: "payment_id",
     kinds: ANY_ID,
-    words: &[(6, &[S::Payment, S::Movement]), (1, &[S::Id]), (-9, &[S::Provider, S::ProviderId, S::External])],
-    facts: &[(Fact::RefersTo(S::Payment), 3), (Fact::RefersTo(S::Movement), 3)],
+    words: &[
+        (6, &[S::Payment, S::Movement]),
+        (1, &[S::Id]),
+        (-9, &[S::Provider, S::ProviderId, S::External]),
+    ],
+    facts: &[
+        (Fact::RefersTo(S::Payment), 3),
+        (Fact::RefersTo(S::Movement), 3),
+    ],
     sure: 6,
     ..ROLE
 };
@@ -289,7 +416,12 @@ pub const ORDER_OF_RECORD: Role = Role { ask: None, ..ORDER };
 pub const SCOPE: Role = Role {
     name: "scope",
     kinds: ANY_ID,
-    words: &[(6, &[S::Tenant, S::Customer]), (5, &[S::Account]), (0, &[S::Id]), (-9, &[S::Name])],
+    words: &[
+        (6, &[S::Tenant, S::Customer]),
+        (5, &[S::Account]),
+        (0, &[S::Id]),
+        (-9, &[S::Name]),
+    ],
     facts: &[(Fact::Required, 1), (Fact::Primary, -9), (Fact::Unique, -9)],
     sure: 99,
     ask: Some(6),

@@ -44,18 +44,35 @@ pub(super) struct Orders {
 rows! { Word { word, oldest, newest } Orders { paid, several } }
 
 /// Fills in what was seen in the status of a relation, and how far its clock is ahead.
-pub(super) async fn look(table: &mut Table, relation: &Relation, reading: &mut Reading) -> Result<(), StoreError> {
-    let (Some(status), Some(made)) = (relation.column("status"), relation.column("created_at")) else { return Ok(()) };
-    let (Some(state), Some(time)) = (table.column(status), table.column(made)) else { return Ok(()) };
+pub(super) async fn look(
+    table: &mut Table,
+    relation: &Relation,
+    reading: &mut Reading,
+) -> Result<(), StoreError> {
+    let (Some(status), Some(made)) = (relation.column("status"), relation.column("created_at"))
+    else {
+        return Ok(());
+    };
+    let (Some(state), Some(time)) = (table.column(status), table.column(made)) else {
+        return Ok(());
+    };
     let text = WORDS
         .replace("{status}", &state.written)
         .replace("{made}", &time.written)
         .replace("{part}", &part(table))
         .replace("{from}", &table.written);
-    let words: Vec<Word> = reading.ask(&Checked::written("the words of a status", text, ""), &[]).await?;
+    let words: Vec<Word> = reading
+        .ask(&Checked::written("the words of a status", text, ""), &[])
+        .await?;
     let newest = words.iter().filter_map(|word| word.newest).max();
-    let ahead = newest.map_or(TimeDelta::zero(), |newest| newest.signed_duration_since(reading.now));
-    let seen = if words.len() > MOST_WORDS { Vec::new() } else { seen(&words) };
+    let ahead = newest.map_or(TimeDelta::zero(), |newest| {
+        newest.signed_duration_since(reading.now)
+    });
+    let seen = if words.len() > MOST_WORDS {
+        Vec::new()
+    } else {
+        seen(&words)
+    };
     for column in &mut table.columns {
         if column.name == status {
             column.seen.clone_from(&seen);
@@ -68,13 +85,26 @@ pub(super) async fn look(table: &mut Table, relation: &Relation, reading: &mut R
 }
 
 /// Whether an order is paid several times here.
-pub(super) async fn orders(table: &Table, payments: &Relation, reading: &mut Reading) -> Result<Orders, StoreError> {
-    let order = payments.column("order_id").and_then(|order| table.column(order));
+pub(super) async fn orders(
+    table: &Table,
+    payments: &Relation,
+    reading: &mut Reading,
+) -> Result<Orders, StoreError> {
+    let order = payments
+        .column("order_id")
+        .and_then(|order| table.column(order));
     let (Some(order), Some(paid)) = (order, payments.condition(table, &["succeeded"])) else {
         return Ok(Orders::default());
     };
-    let text = ORDERS.replace("{order}", &order.written).replace("{paid}", &paid).replace("{from}", &table.written);
-    Ok(reading.ask(&Checked::written("paid orders", text, ""), &[]).await?.pop().unwrap_or_default())
+    let text = ORDERS
+        .replace("{order}", &order.written)
+        .replace("{paid}", &paid)
+        .replace("{from}", &table.written);
+    Ok(reading
+        .ask(&Checked::written("paid orders", text, ""), &[])
+        .await?
+        .pop()
+        .unwrap_or_default())
 }
 
 /// What is read of a large table: its newest rows, where an index has them in order.
@@ -83,10 +113,15 @@ fn part(table: &Table) -> String {
         return String::new();
     }
     let in_order = |name: &String| {
-        table.column(name).filter(|column| matches!(column.kind(), Kind::Whole | Kind::Instant | Kind::LocalTime))
+        table
+            .column(name)
+            .filter(|column| matches!(column.kind(), Kind::Whole | Kind::Instant | Kind::LocalTime))
     };
     let whole = table.indexes.iter().filter(|index| index.only.is_none());
-    match whole.filter_map(|index| index.columns.first()?.as_ref()).find_map(in_order) {
+    match whole
+        .filter_map(|index| index.columns.first()?.as_ref())
+        .find_map(in_order)
+    {
         Some(column) => [" ORDER BY ", &column.written, " DESC LIMIT 50000"].concat(),
         None => " LIMIT 50000".to_owned(),
     }
@@ -97,9 +132,17 @@ fn seen(words: &[Word]) -> Vec<Seen> {
     let first = words.iter().filter_map(|word| word.oldest).min();
     let last = words.iter().filter_map(|word| word.newest).max();
     let passes = |word: &Word| {
-        let (Some(first), Some(last), Some(oldest)) = (first, last, word.oldest) else { return false };
+        let (Some(first), Some(last), Some(oldest)) = (first, last, word.oldest) else {
+            return false;
+        };
         last.signed_duration_since(first) > TimeDelta::days(14)
             && last.signed_duration_since(oldest) < TimeDelta::days(2)
     };
-    words.iter().map(|word| Seen { word: word.word.clone(), passes: passes(word) }).collect()
+    words
+        .iter()
+        .map(|word| Seen {
+            word: word.word.clone(),
+            passes: passes(word),
+        })
+        .collect()
 }

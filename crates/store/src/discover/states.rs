@@ -58,7 +58,10 @@ const MEANINGS: &[(Meaning, &str)] = &[
         Is(State::Created),
         "new created creat* draft* request* registered init nuevo creado neu erstellt entwurf nouveau cree baru dibuat novo criado nieuw",
     ),
-    (Held, "funded authori* approv* accepted sent held reserved preauth* autoriz* autoris* genehmigt aprob* aprovad*"),
+    (
+        Held,
+        "funded authori* approv* accepted sent held reserved preauth* autoriz* autoris* genehmigt aprob* aprovad*",
+    ),
     (
         Is(State::Succeeded),
         "success* succeed* released paid complet* captur* settl* confirm* done finish* ok posted charged collected cleared \
@@ -79,8 +82,14 @@ pub struct Words {
 impl Words {
     pub fn from_column(column: &Column) -> Self {
         if column.kind() == Kind::Bool {
-            let states = vec![("false".to_owned(), Some(State::Open)), ("true".to_owned(), Some(State::Succeeded))];
-            return Self { states, certainty: Sure };
+            let states = vec![
+                ("false".to_owned(), Some(State::Open)),
+                ("true".to_owned(), Some(State::Succeeded)),
+            ];
+            return Self {
+                states,
+                certainty: Sure,
+            };
         }
         let explained = column.explained_words();
         let mut said = column.words();
@@ -89,18 +98,29 @@ impl Words {
         }
         if said.is_empty() {
             return Self {
-                states: column.default_word().map(|word| usual(&word)).unwrap_or_default(),
+                states: column
+                    .default_word()
+                    .map(|word| usual(&word))
+                    .unwrap_or_default(),
                 certainty: Unsure,
             };
         }
         let meaning = |word: &String| {
-            explained.iter().find(|(known, _)| known == word).map_or_else(|| word.clone(), |(_, means)| means.clone())
+            explained
+                .iter()
+                .find(|(known, _)| known == word)
+                .map_or_else(|| word.clone(), |(_, means)| means.clone())
         };
         let means: Vec<String> = said.iter().map(meaning).collect();
         let states = states(&means);
         // A word that could be anything may belong to any of the states.
         let certainty = if states.contains(&None) { Unsure } else { Sure };
-        let passing = |word: &String| column.seen.iter().any(|seen| seen.passes && seen.word == *word);
+        let passing = |word: &String| {
+            column
+                .seen
+                .iter()
+                .any(|seen| seen.passes && seen.word == *word)
+        };
         let or_open = |(word, state): (String, Option<State>)| {
             let state = state.or_else(|| passing(&word).then_some(State::Open));
             (word, state)
@@ -111,23 +131,44 @@ impl Words {
 
     /// The words that could mean anything.
     pub fn unnamed(&self) -> Vec<String> {
-        self.states.iter().filter(|(_, state)| state.is_none()).map(|(word, _)| word.clone()).collect()
+        self.states
+            .iter()
+            .filter(|(_, state)| state.is_none())
+            .map(|(word, _)| word.clone())
+            .collect()
     }
 
     pub fn in_states(&self, wanted: &[State]) -> Vec<String> {
-        let mine = self.states.iter().filter(|(_, state)| state.is_some_and(|state| wanted.contains(&state)));
+        let mine = self
+            .states
+            .iter()
+            .filter(|(_, state)| state.is_some_and(|state| wanted.contains(&state)));
         mine.map(|(word, _)| word.clone()).collect()
     }
 }
 
 /// What a status is usually made of when only the word of a new row is known. A word that never occurs does no harm.
 fn usual(default: &str) -> Vec<(String, Option<State>)> {
-    let like_default =
-        |word: &str| if default == default.to_uppercase() { word.to_uppercase() } else { word.to_owned() };
+    let like_default = |word: &str| {
+        if default == default.to_uppercase() {
+            word.to_uppercase()
+        } else {
+            word.to_owned()
+        }
+    };
     let state = states(&[default.to_owned()]).into_iter().flatten().next();
-    let Some(state @ (State::Created | State::Open)) = state else { return Vec::new() };
-    let more = [("processing", State::Open), ("completed", State::Succeeded), ("failed", State::Failed)];
-    let more = more.map(|(word, state)| (like_default(word), state)).into_iter().filter(|(word, _)| word != default);
+    let Some(state @ (State::Created | State::Open)) = state else {
+        return Vec::new();
+    };
+    let more = [
+        ("processing", State::Open),
+        ("completed", State::Succeeded),
+        ("failed", State::Failed),
+    ];
+    let more = more
+        .map(|(word, state)| (like_default(word), state))
+        .into_iter()
+        .filter(|(word, _)| word != default);
     let all = std::iter::once((default.to_owned(), state)).chain(more);
     all.map(|(word, state)| (word, Some(state))).collect()
 }
@@ -162,8 +203,13 @@ fn meaning(status: &str) -> Option<Meaning> {
         Some(stem) => said.iter().any(|word| word.starts_with(stem)),
         None => said.iter().any(|word| word == known),
     };
-    let negated = said.iter().any(|word| ["not", "non", "nicht", "un"].contains(&word.as_str()));
-    let found = MEANINGS.iter().find(|(_, words)| words.split_whitespace().any(has)).map(|(meaning, _)| *meaning);
+    let negated = said
+        .iter()
+        .any(|word| ["not", "non", "nicht", "un"].contains(&word.as_str()));
+    let found = MEANINGS
+        .iter()
+        .find(|(_, words)| words.split_whitespace().any(has))
+        .map(|(meaning, _)| *meaning);
     match (found, negated) {
         (Some(Is(State::Succeeded)), true) => Some(Is(State::Open)),
         (found, false) => found,
@@ -183,16 +229,33 @@ mod tests {
 
     #[test]
     fn the_word_that_decides_is_not_always_the_first() {
-        let said =
-            states_in("NEW requires_payment_method payment_failed charged_back partially_refunded TIMED_OUT unpaid");
-        assert_eq!(said, [Created, Open, Failed, Refunded, Refunded, Unknown, Open].map(Some));
-        assert_eq!(states_in("EN_ATTENTE bezahlt gagal rechazado"), [Open, Succeeded, Failed, Failed].map(Some));
-        assert_eq!(states_in("Q7 disputed received"), [None, None, None], "could be anything");
+        let said = states_in(
+            "NEW requires_payment_method payment_failed charged_back partially_refunded TIMED_OUT unpaid",
+        );
+        assert_eq!(
+            said,
+            [Created, Open, Failed, Refunded, Refunded, Unknown, Open].map(Some)
+        );
+        assert_eq!(
+            states_in("EN_ATTENTE bezahlt gagal rechazado"),
+            [Open, Succeeded, Failed, Failed].map(Some)
+        );
+        assert_eq!(
+            states_in("Q7 disputed received"),
+            [None, None, None],
+            "could be anything"
+        );
     }
 
     #[test]
     fn a_hold_is_the_end_only_where_nothing_comes_after_it() {
-        assert_eq!(states_in("AUTHORIZED COMPLETED REVERSED"), [Open, Succeeded, Refunded].map(Some));
-        assert_eq!(states_in("APPROVED DECLINED REVERSED"), [Succeeded, Failed, Failed].map(Some));
+        assert_eq!(
+            states_in("AUTHORIZED COMPLETED REVERSED"),
+            [Open, Succeeded, Refunded].map(Some)
+        );
+        assert_eq!(
+            states_in("APPROVED DECLINED REVERSED"),
+            [Succeeded, Failed, Failed].map(Some)
+        );
     }
 }

@@ -45,21 +45,42 @@ const WHOLE: &str = "SELECT n.nspname::text AS schema, c.relname::text AS name F
 pub async fn script(mapping: &Mapping, options: &StoreOptions) -> Result<Script, StoreError> {
     let work = async |reading: &mut Reading| {
         let (grants, bodies) = bodies(mapping, reading).await?;
-        let mut functions = format!("\n-- Made from {} [schemas.{}].\n\n", mapping.file, mapping.name);
+        let mut functions = format!(
+            "\n-- Made from {} [schemas.{}].\n\n",
+            mapping.file, mapping.name
+        );
         for ((name, takes, gives), (_, body)) in FUNCTIONS.iter().zip(bodies) {
-            let head = format!("CREATE OR REPLACE FUNCTION unstuck.{name}({takes}) RETURNS {gives}");
-            writeln!(functions, "{head}\nLANGUAGE sql STABLE SECURITY DEFINER {AS_READ}\nAS $body${body}$body$;\n")
-                .ok();
+            let head =
+                format!("CREATE OR REPLACE FUNCTION unstuck.{name}({takes}) RETURNS {gives}");
+            writeln!(
+                functions,
+                "{head}\nLANGUAGE sql STABLE SECURITY DEFINER {AS_READ}\nAS $body${body}$body$;\n"
+            )
+            .ok();
         }
         let before = library::install(&["roles", "log", "evidence", "actions"]);
-        Ok(Script { text: [before, grants, functions, library::install(&["decisions", "rights"])].join("\n") })
+        Ok(Script {
+            text: [
+                before,
+                grants,
+                functions,
+                library::install(&["decisions", "rights"]),
+            ]
+            .join("\n"),
+        })
     };
     look(options, work).await
 }
 
 /// The rights of a script whose functions read none of the mapped tables.
-pub(crate) async fn grants_to_readers(mapping: &Mapping, options: &StoreOptions) -> Result<String, StoreError> {
-    look(options, async |reading| Ok(named_whole(mapping, "unstuck_reader", reading).await?.1)).await
+pub(crate) async fn grants_to_readers(
+    mapping: &Mapping,
+    options: &StoreOptions,
+) -> Result<String, StoreError> {
+    look(options, async |reading| {
+        Ok(named_whole(mapping, "unstuck_reader", reading).await?.1)
+    })
+    .await
 }
 
 async fn look<T>(
@@ -67,13 +88,19 @@ async fn look<T>(
     work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
 ) -> Result<T, StoreError> {
     let mut line = Reading::open(options, Plans::AsNeeded).await?;
-    let seen = line.read(options, options.read_within, "install", work).await;
+    let seen = line
+        .read(options, options.read_within, "install", work)
+        .await;
     line.close().await;
     seen
 }
 
 /// The mapping with its tables' whole names: the functions have a search path of their own. With the grants for `readers`.
-async fn named_whole(mapping: &Mapping, readers: &str, reading: &mut Reading) -> Result<(Mapping, String), StoreError> {
+async fn named_whole(
+    mapping: &Mapping,
+    readers: &str,
+    reading: &mut Reading,
+) -> Result<(Mapping, String), StoreError> {
     let mut whole = mapping.clone();
     let mut grants = "-- The service's tables: read, and nothing else.\n\n".to_owned();
     for (relation, table) in &mut whole.tables {
@@ -84,13 +111,30 @@ async fn named_whole(mapping: &Mapping, readers: &str, reading: &mut Reading) ->
             why: format!("{}:{}: {} {why}", mapping.file, table.line, table.from),
         };
         if table.is_select() {
-            return Err(wrong("is a SELECT, on which no right can be given. Make a view of it and name the view"));
+            return Err(wrong(
+                "is a SELECT, on which no right can be given. Make a view of it and name the view",
+            ));
         }
-        let found: Option<(String, String)> = reading.own(WHOLE, &[Given::Text(table.from.clone())]).await?.pop();
-        let (schema, name) = found.ok_or_else(|| wrong("is not there, or this login may not see it"))?;
-        let (schema, name) = (quoted(&schema), format!("{}.{}", quoted(&schema), quoted(&name)));
-        let roles = if relation.is_only_watched() { "unstuck_reader" } else { readers };
-        writeln!(grants, "GRANT USAGE ON SCHEMA {schema} TO {roles};\nGRANT SELECT ON {name} TO {roles};").ok();
+        let found: Option<(String, String)> = reading
+            .own(WHOLE, &[Given::Text(table.from.clone())])
+            .await?
+            .pop();
+        let (schema, name) =
+            found.ok_or_else(|| wrong("is not there, or this login may not see it"))?;
+        let (schema, name) = (
+            quoted(&schema),
+            format!("{}.{}", quoted(&schema), quoted(&name)),
+        );
+        let roles = if relation.is_only_watched() {
+            "unstuck_reader"
+        } else {
+            readers
+        };
+        writeln!(
+            grants,
+            "GRANT USAGE ON SCHEMA {schema} TO {roles};\nGRANT SELECT ON {name} TO {roles};"
+        )
+        .ok();
         table.from = name;
     }
     Ok((whole, grants))
@@ -100,19 +144,29 @@ async fn named_whole(mapping: &Mapping, readers: &str, reading: &mut Reading) ->
 type Bodies = Vec<(&'static str, String)>;
 
 /// The grants and the functions. What the mapping has no column for gives NULL.
-pub(crate) async fn bodies(mapping: &Mapping, reading: &mut Reading) -> Result<(String, Bodies), StoreError> {
-    let (whole, grants) =
-        named_whole(&vetted(mapping, reading).await?, "unstuck_books, unstuck_reader", reading).await?;
+pub(crate) async fn bodies(
+    mapping: &Mapping,
+    reading: &mut Reading,
+) -> Result<(String, Bodies), StoreError> {
+    let (whole, grants) = named_whole(
+        &vetted(mapping, reading).await?,
+        "unstuck_books, unstuck_reader",
+        reading,
+    )
+    .await?;
     let relations = relations(&whole, reading).await?;
     let mut all = Vec::new();
     for (name, _, gives) in FUNCTIONS {
-        let select = Tables::Mapped(&whole, &relations).fill(&format!("install/mapped/{name}.sql"), Installed::Yes);
+        let select = Tables::Mapped(&whole, &relations)
+            .fill(&format!("install/mapped/{name}.sql"), Installed::Yes);
         let body = select.map_or_else(
             |_| format!("SELECT NULL::{gives}"),
             |select| select.sql().replace("{minor units}", MINOR_UNITS),
         );
         if body.contains("$body$") {
-            return Err(StoreError::CannotAnswer { why: format!("{}: $body$ may not stand in it", mapping.file) });
+            return Err(StoreError::CannotAnswer {
+                why: format!("{}: $body$ may not stand in it", mapping.file),
+            });
         }
         all.push((*name, format!("\n{}\n{}\n", mapping.mark(), body.trim())));
     }
@@ -125,8 +179,20 @@ mod tests {
 
     #[test]
     fn the_currencies_with_other_decimals_are_all_named() {
-        let named = |code: &str| super::MINOR_UNITS.split_once("1000").is_some_and(|(few, _)| few.contains(code));
-        for (code, exponent) in [("JPY", 0), ("KRW", 0), ("EUR", 2), ("USD", 2), ("IDR", 2), ("KWD", 3), ("TND", 3)] {
+        let named = |code: &str| {
+            super::MINOR_UNITS
+                .split_once("1000")
+                .is_some_and(|(few, _)| few.contains(code))
+        };
+        for (code, exponent) in [
+            ("JPY", 0),
+            ("KRW", 0),
+            ("EUR", 2),
+            ("USD", 2),
+            ("IDR", 2),
+            ("KWD", 3),
+            ("TND", 3),
+        ] {
             assert_eq!(Currency::new(code).exponent(), Some(exponent), "{code}");
             assert_eq!(named(code), exponent != 2, "{code}");
         }

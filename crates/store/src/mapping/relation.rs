@@ -41,27 +41,55 @@ pub(super) fn quoted(name: &str) -> String {
 fn literal(text: &str) -> String {
     let doubled = text.replace('\'', "''");
     // A backslash means the same whatever the server's settings are only in this notation.
-    if text.contains('\\') { format!("E'{}'", doubled.replace('\\', "\\\\")) } else { format!("'{doubled}'") }
+    if text.contains('\\') {
+        format!("E'{}'", doubled.replace('\\', "\\\\"))
+    } else {
+        format!("'{doubled}'")
+    }
 }
 
 /// What stands after FROM.
 pub(super) fn source(table: &Table) -> String {
     let from = table.from.trim();
-    if table.is_select() { format!("({from}) AS t") } else { format!("{from} AS t") }
+    if table.is_select() {
+        format!("({from}) AS t")
+    } else {
+        format!("{from} AS t")
+    }
 }
 
 impl<'m> Bound<'m> {
-    pub(super) fn new(mapping: &'m Mapping, relation: Relation, table: &'m Table, types: Types) -> Self {
+    pub(super) fn new(
+        mapping: &'m Mapping,
+        relation: Relation,
+        table: &'m Table,
+        types: Types,
+    ) -> Self {
         let on_payment = relation == Relation::Payments && mapping.key_is_on_payment();
-        let keys = mapping.tables.get(&Relation::IdempotencyKeys).filter(|_| on_payment);
-        Self { relation, table, key: keys.and_then(|keys| keys.source("key")), types }
+        let keys = mapping
+            .tables
+            .get(&Relation::IdempotencyKeys)
+            .filter(|_| on_payment);
+        Self {
+            relation,
+            table,
+            key: keys.and_then(|keys| keys.source("key")),
+            types,
+        }
     }
 
     /// A relation that nobody mapped: it has every column and no row, so that a question needs no case for it.
     pub(super) fn empty(relation: Relation) -> Self {
-        static NO_ROWS: LazyLock<Table> =
-            LazyLock::new(|| Table { from: "SELECT 1 WHERE false".to_owned(), ..Table::default() });
-        Self { relation, table: &NO_ROWS, key: None, types: Types::new() }
+        static NO_ROWS: LazyLock<Table> = LazyLock::new(|| Table {
+            from: "SELECT 1 WHERE false".to_owned(),
+            ..Table::default()
+        });
+        Self {
+            relation,
+            table: &NO_ROWS,
+            key: None,
+            types: Types::new(),
+        }
     }
 
     /// The table with the names that the questions use.
@@ -72,10 +100,19 @@ impl<'m> Bound<'m> {
         }
         if self.relation == Relation::Payments {
             columns.push(format!("({}) AS is_unfinished", self.one_of(UNFINISHED)));
-            columns.push(format!("{} AS idempotency_key, {} AS is_major", self.id(self.key), self.is_major()));
+            columns.push(format!(
+                "{} AS idempotency_key, {} AS is_major",
+                self.id(self.key),
+                self.is_major()
+            ));
             // No record is known for a payment: it stands for itself.
-            columns.push(format!("'payment'::text AS scope, {} AS key", self.id(self.table.source("id"))));
-            let whens = STATES.iter().map(|(role, word)| format!("WHEN {} THEN '{word}'", self.state(role)));
+            columns.push(format!(
+                "'payment'::text AS scope, {} AS key",
+                self.id(self.table.source("id"))
+            ));
+            let whens = STATES
+                .iter()
+                .map(|(role, word)| format!("WHEN {} THEN '{word}'", self.state(role)));
             let whens = whens.collect::<Vec<_>>().join(" ");
             columns.push(format!(
                 "CASE {whens} ELSE coalesce({}, 'NULL') END AS status",
@@ -84,37 +121,58 @@ impl<'m> Bound<'m> {
             columns.push(format!("CASE {whens} END IS NULL AS is_unnamed"));
         }
         // Without a time of the last change, windows read what was created in them.
-        let changed = self.table.source("updated_at").or_else(|| self.table.source("created_at"));
+        let changed = self
+            .table
+            .source("updated_at")
+            .or_else(|| self.table.source("created_at"));
         let (raw, utc) = self.time(changed);
         let (_, made) = self.time(self.table.source("created_at"));
-        columns.push(format!("{raw} AS changed_at_raw, coalesce({utc}, {made}) AS changed_at"));
+        columns.push(format!(
+            "{raw} AS changed_at_raw, coalesce({utc}, {made}) AS changed_at"
+        ));
         columns.push("t::text AS row_text".to_owned());
         format!("SELECT {} FROM {}", columns.join(", "), source(self.table))
     }
 
     /// Several states as one list of words where that is possible: the form an index is most likely made with.
     pub(super) fn one_of(&self, states: &[&str]) -> String {
-        let is_word = |state: &&str| !matches!(self.table.source(state), Some(Source::Value(_) | Source::Where(_)));
+        let is_word = |state: &&str| {
+            !matches!(
+                self.table.source(state),
+                Some(Source::Value(_) | Source::Where(_))
+            )
+        };
         if states.iter().all(is_word) {
             return self.has_word_of(states);
         }
-        states.iter().map(|state| self.state(state)).collect::<Vec<_>>().join(" OR ")
+        states
+            .iter()
+            .map(|state| self.state(state))
+            .collect::<Vec<_>>()
+            .join(" OR ")
     }
 
     /// The condition of a state. A state that nothing stands for is never true.
     fn state(&self, role: &str) -> String {
         match self.table.source(role) {
             Some(Source::Where(condition)) => condition.clone(),
-            Some(Source::One(_) | Source::Many(_) | Source::Value(_)) | None => self.has_word_of(&[role]),
+            Some(Source::One(_) | Source::Many(_) | Source::Value(_)) | None => {
+                self.has_word_of(&[role])
+            }
         }
     }
 
     /// Whether the status column has a word of these states.
     fn has_word_of(&self, states: &[&str]) -> String {
-        let words = states.iter().filter_map(|state| self.table.source(state)).flat_map(Source::words);
+        let words = states
+            .iter()
+            .filter_map(|state| self.table.source(state))
+            .flat_map(Source::words);
         let words: Vec<String> = words.map(|word| literal(word)).collect();
         match self.table.source("status") {
-            Some(Source::One(status)) if !words.is_empty() => format!("{} IN ({})", quoted(status), words.join(", ")),
+            Some(Source::One(status)) if !words.is_empty() => {
+                format!("{} IN ({})", quoted(status), words.join(", "))
+            }
             _ => "false".to_owned(),
         }
     }
@@ -145,7 +203,9 @@ impl<'m> Bound<'m> {
 
     fn id(&self, source: Option<&Source>) -> String {
         match source {
-            Some(Source::One(column)) if has_own_type(self.kind_of(column)) => format!("t.{}", quoted(column)),
+            Some(Source::One(column)) if has_own_type(self.kind_of(column)) => {
+                format!("t.{}", quoted(column))
+            }
             other => text(other),
         }
     }
@@ -161,19 +221,25 @@ impl<'m> Bound<'m> {
 
     /// Whole units are `numeric` and minor units `bigint`: the type tells the reader.
     fn amount(&self, source: Option<&Source>) -> String {
-        let Some(Source::One(column)) = source else { return "NULL::bigint".to_owned() };
+        let Some(Source::One(column)) = source else {
+            return "NULL::bigint".to_owned();
+        };
         let column = format!("t.{}", quoted(column));
         if self.is_major() {
             format!("{column}::numeric")
         } else {
             // Part of a minor unit is no amount we know.
-            format!("CASE WHEN {column}::numeric = round({column}::numeric) THEN {column}::bigint END")
+            format!(
+                "CASE WHEN {column}::numeric = round({column}::numeric) THEN {column}::bigint END"
+            )
         }
     }
 
     /// Whether amounts are whole units.
     pub(super) fn is_major(&self) -> bool {
-        let Some(Source::One(column)) = self.table.source("amount") else { return false };
+        let Some(Source::One(column)) = self.table.source("amount") else {
+            return false;
+        };
         match self.table.source("amount_unit") {
             Some(Source::One(unit)) => unit == "major",
             _ => !self.kind_of(column).starts_with("int"),
@@ -190,7 +256,10 @@ impl<'m> Bound<'m> {
     /// The column as it is, and as an instant.
     fn time(&self, source: Option<&Source>) -> (String, String) {
         let Some(Source::One(column)) = source else {
-            return ("NULL::timestamptz".to_owned(), "NULL::timestamptz".to_owned());
+            return (
+                "NULL::timestamptz".to_owned(),
+                "NULL::timestamptz".to_owned(),
+            );
         };
         let raw = format!("t.{}", quoted(column));
         let utc = match self.kind_of(column) {
@@ -206,16 +275,30 @@ impl<'m> Bound<'m> {
         let source = match role {
             "idempotency_key" => self.key,
             "key" if self.relation == Relation::Payments => self.table.source("id"),
-            "changed_at" => self.table.source("updated_at").or_else(|| self.table.source("created_at")),
+            "changed_at" => self
+                .table
+                .source("updated_at")
+                .or_else(|| self.table.source("created_at")),
             role => self.table.source(role),
         };
         let Some(Source::One(column)) = source else {
-            return format!("{number}::{}", if role.ends_with("at") { "timestamptz" } else { "text" });
+            return format!(
+                "{number}::{}",
+                if role.ends_with("at") {
+                    "timestamptz"
+                } else {
+                    "text"
+                }
+            );
         };
-        let when =
-            |fits: &str, kind: &str| format!("CASE WHEN {number}::text ~ '{fits}' THEN {number}::text::{kind} END");
+        let when = |fits: &str, kind: &str| {
+            format!("CASE WHEN {number}::text ~ '{fits}' THEN {number}::text::{kind} END")
+        };
         match self.kind_of(column) {
-            "uuid" => when("^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$", "uuid"),
+            "uuid" => when(
+                "^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$",
+                "uuid",
+            ),
             "int2" | "int4" | "int8" => when("^-?[0-9]{1,18}$", "bigint"),
             "numeric" => when("^-?[0-9]{1,38}$", "numeric"),
             "timestamptz" => format!("{number}::timestamptz"),
@@ -228,7 +311,10 @@ impl<'m> Bound<'m> {
 
 /// Whether ids of this type are compared as they are. Others, such as an enum, become text.
 fn has_own_type(kind: &str) -> bool {
-    ["text", "varchar", "bpchar", "char", "uuid", "int2", "int4", "int8", "numeric"].contains(&kind)
+    [
+        "text", "varchar", "bpchar", "char", "uuid", "int2", "int4", "int8", "numeric",
+    ]
+    .contains(&kind)
 }
 
 fn text(source: Option<&Source>) -> String {
@@ -243,7 +329,10 @@ fn text(source: Option<&Source>) -> String {
 fn scope(source: Option<&Source>) -> String {
     match source {
         Some(Source::Many(columns)) if !columns.is_empty() => {
-            let columns: Vec<String> = columns.iter().map(|column| format!("t.{}::text", quoted(column))).collect();
+            let columns: Vec<String> = columns
+                .iter()
+                .map(|column| format!("t.{}::text", quoted(column)))
+                .collect();
             format!("concat_ws('/', {})", columns.join(", "))
         }
         Some(Source::Many(_)) | None => "'key'::text".to_owned(),

@@ -72,7 +72,10 @@ pub(super) struct Doubts {
 
 impl Doubts {
     fn add(&mut self, what: String, next: &str) {
-        self.doubts.push(Doubt { what, next: next.to_owned() });
+        self.doubts.push(Doubt {
+            what,
+            next: next.to_owned(),
+        });
     }
 }
 
@@ -92,7 +95,10 @@ pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubt
     notice_jump(&mut locked(books), asking.reading.now);
     let role = locked(books).server.role;
     if let Role::Promoted { at, .. } = role
-        && let Ok(made) = asking.ask(Question::Made, &[Given::At(COUNTED_BACK.before(at))]).await.and_then(only)
+        && let Ok(made) = asking
+            .ask(Question::Made, &[Given::At(COUNTED_BACK.before(at))])
+            .await
+            .and_then(only)
     {
         locked(books).server.role = role.with_payments(made);
     }
@@ -105,16 +111,41 @@ pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubt
 
 /// The same between two polls, in sentences: why rows that are read now may not be all. It leaves no trace.
 pub(crate) async fn about_rows(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Vec<String> {
-    let judge = |seen: &Look| Server { jumped: None, ..locked(books).server.clone() }.judge(seen);
-    ask(books, asking, judge).await.doubts.into_iter().map(|doubt| doubt.what).collect()
+    let judge = |seen: &Look| {
+        Server {
+            jumped: None,
+            ..locked(books).server.clone()
+        }
+        .judge(seen)
+    };
+    ask(books, asking, judge)
+        .await
+        .doubts
+        .into_iter()
+        .map(|doubt| doubt.what)
+        .collect()
 }
 
-async fn ask(books: &Mutex<Books>, asking: &mut Asking<'_>, judge: impl Fn(&Look) -> Doubts) -> Doubts {
+async fn ask(
+    books: &Mutex<Books>,
+    asking: &mut Asking<'_>,
+    judge: impl Fn(&Look) -> Doubts,
+) -> Doubts {
     let tables = [Given::Texts(asking.bound.profile.tables.clone())];
-    let mut seen = asking.reading.own::<Look>(SERVER, &tables).await.and_then(only);
-    if matches!(&seen, Ok(one) if one.standby && !one.up_to_date) && locked(books).server.up_to_date.is_none() {
+    let mut seen = asking
+        .reading
+        .own::<Look>(SERVER, &tables)
+        .await
+        .and_then(only);
+    if matches!(&seen, Ok(one) if one.standby && !one.up_to_date)
+        && locked(books).server.up_to_date.is_none()
+    {
         // What was just received is replayed a moment later: one look alone cannot tell that from a delay.
-        seen = asking.reading.own::<Look>(SERVER, &tables).await.and_then(only);
+        seen = asking
+            .reading
+            .own::<Look>(SERVER, &tables)
+            .await
+            .and_then(only);
     }
     match seen {
         Ok(seen) => judge(&seen),
@@ -129,8 +160,13 @@ async fn ask(books: &Mutex<Books>, asking: &mut Asking<'_>, judge: impl Fn(&Look
 
 /// Windows and rates go by the database's clock: after a jump they would skip rows, so they begin again.
 fn notice_jump(books: &mut Books, now: Instant) {
-    let expected = books.server.clocks.map(|(theirs, ours)| Seconds(ours.elapsed().as_secs()).after(theirs));
-    if let Some(expected) = expected.filter(|expected| age(*expected, now).max(age(now, *expected)) > JUMP) {
+    let expected = books
+        .server
+        .clocks
+        .map(|(theirs, ours)| Seconds(ours.elapsed().as_secs()).after(theirs));
+    if let Some(expected) =
+        expected.filter(|expected| age(*expected, now).max(age(now, *expected)) > JUMP)
+    {
         books.begin_again();
         books.server.jumped = Some((expected, now));
     }
@@ -140,8 +176,14 @@ fn notice_jump(books: &mut Books, now: Instant) {
 impl Role {
     fn with_payments(self, made: i64) -> Self {
         match self {
-            Self::Promoted { at, copied: None } => Self::Promoted { at, copied: Some(made) },
-            Self::Promoted { copied: Some(copied), .. } if made > copied => Self::Primary,
+            Self::Promoted { at, copied: None } => Self::Promoted {
+                at,
+                copied: Some(made),
+            },
+            Self::Promoted {
+                copied: Some(copied),
+                ..
+            } if made > copied => Self::Primary,
             Self::NotSeen | Self::Standby | Self::Primary | Self::Promoted { .. } => self,
         }
     }
@@ -151,7 +193,10 @@ impl Server {
     fn judge(&mut self, look: &Look) -> Doubts {
         self.role = match (self.role, look.standby) {
             (_, true) => Role::Standby,
-            (Role::Standby, false) => Role::Promoted { at: look.now, copied: None },
+            (Role::Standby, false) => Role::Promoted {
+                at: look.now,
+                copied: None,
+            },
             (Role::NotSeen, false) => Role::Primary,
             (known @ (Role::Primary | Role::Promoted { .. }), false) => known,
         };
@@ -164,8 +209,15 @@ impl Server {
             ),
             Role::NotSeen | Role::Primary => {}
         }
-        if let Some((from, to)) = self.jumped.filter(|(_, to)| look.now < JUMP_TOLD.after(*to)) {
-            let way = if to < from { "back" } else { "ahead, or this machine slept" };
+        if let Some((from, to)) = self
+            .jumped
+            .filter(|(_, to)| look.now < JUMP_TOLD.after(*to))
+        {
+            let way = if to < from {
+                "back"
+            } else {
+                "ahead, or this machine slept"
+            };
             let by = words(age(from, to).max(age(to, from)));
             found.add(
                 format!("Ages and leases are NOT KNOWN: the database's clock jumped {by} {way}."),
@@ -174,7 +226,9 @@ impl Server {
         }
         if let Some(tables) = &look.hidden {
             found.add(
-                format!("All counts are NOT KNOWN: row security hides rows of {tables} from this role."),
+                format!(
+                    "All counts are NOT KNOWN: row security hides rows of {tables} from this role."
+                ),
                 "Connect as a role that sees every row (BYPASSRLS, or a policy for it).",
             );
         }
@@ -186,7 +240,9 @@ impl Server {
         let before = self.last.replace((look.now, look.replayed_at));
         let slow = before
             .zip(look.replayed_at)
-            .is_some_and(|((polled, newest), replayed)| Some(replayed) > newest && age(replayed, polled) > LATE);
+            .is_some_and(|((polled, newest), replayed)| {
+                Some(replayed) > newest && age(replayed, polled) > LATE
+            });
         if look.up_to_date && !slow {
             self.up_to_date = Some(look.now);
             return;
@@ -221,35 +277,65 @@ mod tests {
 
     /// A standby that replayed its last change at second 0.
     fn standby(now: i64, up_to_date: bool) -> Look {
-        Look { now: at(now), standby: true, up_to_date, replayed_at: Some(at(0)), hidden: None }
+        Look {
+            now: at(now),
+            standby: true,
+            up_to_date,
+            replayed_at: Some(at(0)),
+            hidden: None,
+        }
     }
 
     #[test]
     fn a_standby_is_behind_by_what_it_did_not_replay_and_not_by_silence() {
         let mut server = Server::default();
         let quiet = server.judge(&standby(3_600, true));
-        assert_eq!((quiet.behind, quiet.doubts.len()), (Seconds(0), 0), "nothing was written for an hour");
+        assert_eq!(
+            (quiet.behind, quiet.doubts.len()),
+            (Seconds(0), 0),
+            "nothing was written for an hour"
+        );
         let just = server.judge(&standby(3_602, false));
         assert_eq!((just.behind, just.doubts.len()), (Seconds(2), 0));
         let late = server.judge(&standby(3_631, false));
         assert_eq!((late.behind, late.doubts.len()), (Seconds(31), 1));
-        let slow = Look { replayed_at: Some(at(3_640)), ..standby(3_680, true) };
+        let slow = Look {
+            replayed_at: Some(at(3_640)),
+            ..standby(3_680, true)
+        };
         assert_eq!(server.judge(&standby(3_670, true)).behind, Seconds(0));
-        assert_eq!(server.judge(&slow).behind, Seconds(40), "all that came was replayed, and it came late");
+        assert_eq!(
+            server.judge(&slow).behind,
+            Seconds(40),
+            "all that came was replayed, and it came late"
+        );
         // A console that was just opened has only the server's word.
-        assert_eq!(Server::default().judge(&standby(31, false)).behind, Seconds(31));
+        assert_eq!(
+            Server::default().judge(&standby(31, false)).behind,
+            Seconds(31)
+        );
     }
 
     #[test]
     fn a_promotion_is_told_until_a_payment_is_made_there() {
-        let primary = |now: i64| Look { standby: false, ..standby(now, false) };
+        let primary = |now: i64| Look {
+            standby: false,
+            ..standby(now, false)
+        };
         let mut server = Server::default();
-        assert!(server.judge(&primary(1)).doubts.is_empty(), "it always was one, as far as we know");
+        assert!(
+            server.judge(&primary(1)).doubts.is_empty(),
+            "it always was one, as far as we know"
+        );
         server.judge(&standby(2, true));
         server.judge(&primary(3));
         for now in [5, 30, 4_000] {
             server.role = server.role.with_payments(7);
-            assert!(server.judge(&primary(now)).doubts[0].what.contains("promoted at"));
+            assert!(
+                server.judge(&primary(now)).doubts[0]
+                    .what
+                    .contains("promoted at")
+            );
         }
         server.role = server.role.with_payments(8);
         assert!(server.judge(&primary(4_002)).doubts.is_empty());

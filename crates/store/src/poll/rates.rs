@@ -59,7 +59,9 @@ impl RatesBook {
     }
 
     fn add(&mut self, lines: &[RatesLine], now: Instant) {
-        let Some(tail) = self.tail.as_mut() else { return };
+        let Some(tail) = self.tail.as_mut() else {
+            return;
+        };
         for line in lines {
             if line.minute >= tail.from {
                 self.rates.add(line.minute, line.counts, now);
@@ -69,7 +71,9 @@ impl RatesBook {
     }
 
     fn fill(&mut self, lines: &[RatesLine], now: Instant) {
-        let (Some(tail), BackFill::At { after, from }) = (self.tail, self.back_fill) else { return };
+        let (Some(tail), BackFill::At { after, from }) = (self.tail, self.back_fill) else {
+            return;
+        };
         let mut reached = lines.is_empty();
         let mut next = after;
         for line in lines {
@@ -90,7 +94,10 @@ impl RatesBook {
 }
 
 /// Reads what came since the last poll.
-pub(crate) async fn tail(asking: &mut Asking<'_>, books: &Mutex<Books>) -> Result<Rates, StoreError> {
+pub(crate) async fn tail(
+    asking: &mut Asking<'_>,
+    books: &Mutex<Books>,
+) -> Result<Rates, StoreError> {
     let now = asking.reading.now;
     if locked(books).rates.tail.is_none() {
         let after = start(asking, TAIL).await?;
@@ -110,11 +117,18 @@ pub(crate) async fn tail(asking: &mut Asking<'_>, books: &Mutex<Books>) -> Resul
 }
 
 async fn start(asking: &mut Asking<'_>, back: Seconds) -> Result<i64, StoreError> {
-    only(asking.ask(Question::RatesStart, &[Given::int(back.0 / 60)]).await?)
+    only(
+        asking
+            .ask(Question::RatesStart, &[Given::int(back.0 / 60)])
+            .await?,
+    )
 }
 
 /// Reads one slice of the hour before the tail.
-pub(crate) async fn back_fill(asking: &mut Asking<'_>, books: &Mutex<Books>) -> Result<(), StoreError> {
+pub(crate) async fn back_fill(
+    asking: &mut Asking<'_>,
+    books: &Mutex<Books>,
+) -> Result<(), StoreError> {
     let now = asking.reading.now;
     let known = locked(books).rates.back_fill;
     let after = match known {
@@ -157,11 +171,22 @@ mod tests {
     }
 
     fn line(minute: i64, requests: u64, next_id: i64) -> RatesLine {
-        RatesLine { minute: at(minute), counts: Minute { requests, ok: requests, ..Minute::default() }, next_id }
+        RatesLine {
+            minute: at(minute),
+            counts: Minute {
+                requests,
+                ok: requests,
+                ..Minute::default()
+            },
+            next_id,
+        }
     }
 
     fn totals(book: &RatesBook) -> Vec<u64> {
-        book.rates.iter().map(|(_, counts)| counts.requests).collect()
+        book.rates
+            .iter()
+            .map(|(_, counts)| counts.requests)
+            .collect()
     }
 
     #[test]
@@ -174,7 +199,10 @@ mod tests {
         book.add(&[line(58, 7, 1_007), line(59, 5, 1_012)], now);
         book.add(&[line(59, 1, 1_020), line(60, 2, 1_020)], now);
         assert_eq!(totals(&book), [6, 2]);
-        book.back_fill = BackFill::At { after: 10, from: at(1) };
+        book.back_fill = BackFill::At {
+            after: 10,
+            from: at(1),
+        };
         book.fill(&[line(57, 3, 500)], now);
         book.fill(&[line(58, 9, 1_012), line(59, 5, 1_012)], now);
         assert_eq!(totals(&book), [3, 9, 6, 2]);
@@ -186,7 +214,10 @@ mod tests {
     fn a_back_fill_that_finds_nothing_is_done() {
         let mut book = RatesBook::default();
         book.begin(0, at(60));
-        book.back_fill = BackFill::At { after: 0, from: at(1) };
+        book.back_fill = BackFill::At {
+            after: 0,
+            from: at(1),
+        };
         book.fill(&[], at(60));
         assert_eq!(book.rates.known_since, Some(at(1)));
     }

@@ -51,16 +51,29 @@ pub(crate) struct RuleBook {
 
 impl RuleBook {
     /// What is known about every rule, those included that this schema cannot be judged by.
-    pub(crate) fn reports(&self, rules: &[RuleFile], off: &[(Rule, String)], policy: &RulePolicy) -> Vec<RuleReport> {
+    pub(crate) fn reports(
+        &self,
+        rules: &[RuleFile],
+        off: &[(Rule, String)],
+        policy: &RulePolicy,
+    ) -> Vec<RuleReport> {
         let judged = rules.iter().map(|file| {
             let state = match unanswerable(file, policy) {
                 Some(why) => RuleState::NotKnown { why },
-                None => self.entries.get(&file.rule.id).map_or_else(|| Entry::default().state(), Entry::state),
+                None => self
+                    .entries
+                    .get(&file.rule.id)
+                    .map_or_else(|| Entry::default().state(), Entry::state),
             };
-            RuleReport { rule: file.rule.clone(), state }
+            RuleReport {
+                rule: file.rule.clone(),
+                state,
+            }
         });
-        let not_judged =
-            off.iter().map(|(rule, why)| RuleReport { rule: rule.clone(), state: RuleState::Off { why: why.clone() } });
+        let not_judged = off.iter().map(|(rule, why)| RuleReport {
+            rule: rule.clone(),
+            state: RuleState::Off { why: why.clone() },
+        });
         let mut reports: Vec<RuleReport> = judged.chain(not_judged).collect();
         // I2 before I10.
         reports.sort_by_key(|report| (report.rule.id.len(), report.rule.id.clone()));
@@ -79,7 +92,11 @@ impl RuleBook {
             .filter(|file| file.unfit.is_none())
             .filter_map(|file| {
                 let entry = self.entries.get(&file.rule.id)?;
-                Some((entry.place(), file, entry.next_slice(options.audit_every, self.now)?))
+                Some((
+                    entry.place(),
+                    file,
+                    entry.next_slice(options.audit_every, self.now)?,
+                ))
             })
             .min_by_key(|(turns, _, _)| *turns)
             .map(|(_, file, slice)| (file, slice))
@@ -98,19 +115,32 @@ impl RuleBook {
     /// Moves the time that slices go by. That of a distant database moves in steps, so that one sitting takes all that
     /// is due.
     fn tick(&mut self, attention: Attention, now: Instant) {
-        if self.began.is_none() || attention != Attention::Distant || LONGEST_REST.after(self.now) <= now {
+        if self.began.is_none()
+            || attention != Attention::Distant
+            || LONGEST_REST.after(self.now) <= now
+        {
             self.now = now;
         }
         self.began.get_or_insert(now);
     }
 
     fn due(&self, file: &RuleFile, attention: Attention, now: Instant) -> bool {
-        let Some((tried, rest)) = self.entries.get(&file.rule.id).and_then(|entry| entry.tried) else { return true };
+        let Some((tried, rest)) = self
+            .entries
+            .get(&file.rule.id)
+            .and_then(|entry| entry.tried)
+        else {
+            return true;
+        };
         let cadence = match attention {
             Attention::Distant => LONGEST_REST.max(file.rule.cadence),
             Attention::Close | Attention::Unattended => {
                 let eager = self.began.is_none_or(|began| now < EAGER_FOR.after(began));
-                if eager { file.rule.cadence.min(EAGER_CADENCE) } else { file.rule.cadence.max(rest) }
+                if eager {
+                    file.rule.cadence.min(EAGER_CADENCE)
+                } else {
+                    file.rule.cadence.max(rest)
+                }
             }
         };
         cadence.after(tried) <= now
@@ -119,7 +149,10 @@ impl RuleBook {
     /// The rows that no window has read yet, less those too young to be judged.
     fn window(&self, id: &str, until: Instant) -> Stretch {
         let read = self.entries.get(id).and_then(|entry| entry.read_to);
-        Stretch { since: read.map_or(FIRST_WINDOW.before(until), |read| OVERLAP.before(read)), until }
+        Stretch {
+            since: read.map_or(FIRST_WINDOW.before(until), |read| OVERLAP.before(read)),
+            until,
+        }
     }
 }
 
@@ -137,7 +170,14 @@ fn unanswerable(file: &RuleFile, policy: &RulePolicy) -> Option<String> {
         .map(|need| need.strip_suffix("_s").unwrap_or(need))
         .collect();
     let verb = if missing.len() == 1 { "is" } else { "are" };
-    if missing.is_empty() { None } else { Some(format!("{} {verb} not set in [policy.rules]", missing.join(", "))) }
+    if missing.is_empty() {
+        None
+    } else {
+        Some(format!(
+            "{} {verb} not set in [policy.rules]",
+            missing.join(", ")
+        ))
+    }
 }
 
 /// Asks one rule about the rows touched in a stretch of time.
@@ -147,14 +187,22 @@ pub(crate) async fn ask(
     policy: &RulePolicy,
     reading: &mut Reading,
 ) -> Result<Vec<Breach>, StoreError> {
-    let given = [Given::At(stretch.since), Given::At(stretch.until), Given::json(policy)];
+    let given = [
+        Given::At(stretch.since),
+        Given::At(stretch.until),
+        Given::json(policy),
+    ];
     reading.ask(&file.checked, &given).await
 }
 
 /// The index that proves a rule, if there is one.
 async fn proven(file: &RuleFile, reading: &mut Reading) -> Option<String> {
     let proof = file.proof.clone()?;
-    let given = [Given::Text(proof.table), Given::Texts(proof.columns), Given::Text(proof.only)];
+    let given = [
+        Given::Text(proof.table),
+        Given::Texts(proof.columns),
+        Given::Text(proof.only),
+    ];
     reading.own(PROOF, &given).await.ok()?.pop()
 }
 
@@ -162,14 +210,23 @@ pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books:
     let now = asking.reading.now;
     let until = Seconds(policy.grace_s.unwrap_or(0)).before(now);
     {
-        let Books { rules: book, attention, .. } = &mut *locked(books);
+        let Books {
+            rules: book,
+            attention,
+            ..
+        } = &mut *locked(books);
         book.tick(*attention, now);
     }
     for file in &asking.bound.profile.rules {
         let id = &file.rule.id;
         let due = {
-            let Books { rules: book, attention, .. } = &*locked(books);
-            (unanswerable(file, policy).is_none() && book.due(file, *attention, now)).then(|| book.window(id, until))
+            let Books {
+                rules: book,
+                attention,
+                ..
+            } = &*locked(books);
+            (unanswerable(file, policy).is_none() && book.due(file, *attention, now))
+                .then(|| book.window(id, until))
         };
         let Some(stretch) = due else { continue };
         let began = clock();
@@ -180,7 +237,9 @@ pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books:
         };
         let mut books = locked(books);
         let entry = books.rules.entry(file);
-        let rest = found.as_ref().map_or(0, |_| began.elapsed().saturating_mul(10_000).as_secs());
+        let rest = found
+            .as_ref()
+            .map_or(0, |_| began.elapsed().saturating_mul(10_000).as_secs());
         entry.tried = Some((now, Seconds(rest).min(LONGEST_REST)));
         entry.window(stretch, found.map_err(|why| why.to_string()), now);
         entry.index = index;
@@ -206,20 +265,40 @@ mod tests {
     #[test]
     fn a_missing_policy_value_is_not_known_and_named() {
         let reports = RuleBook::default().reports(&reference(), &[], &RulePolicy::default());
-        let i5 = reports.iter().find(|report| report.rule.id == "I5").unwrap();
-        assert_eq!(i5.state, RuleState::NotKnown { why: "retention is not set in [policy.rules]".to_owned() });
+        let i5 = reports
+            .iter()
+            .find(|report| report.rule.id == "I5")
+            .unwrap();
+        assert_eq!(
+            i5.state,
+            RuleState::NotKnown {
+                why: "retention is not set in [policy.rules]".to_owned()
+            }
+        );
     }
 
     #[test]
     fn a_console_that_was_just_opened_asks_every_rule_often() {
         let rules = reference();
-        let slow = rules.iter().find(|file| file.rule.cadence > EAGER_CADENCE).unwrap();
-        let mut book = RuleBook { began: Some(at(0)), ..RuleBook::default() };
+        let slow = rules
+            .iter()
+            .find(|file| file.rule.cadence > EAGER_CADENCE)
+            .unwrap();
+        let mut book = RuleBook {
+            began: Some(at(0)),
+            ..RuleBook::default()
+        };
         book.entry(slow).tried = Some((at(5), Seconds(0)));
         assert!(!book.due(slow, Close, at(14)) && book.due(slow, Close, at(15)));
-        assert!(!book.due(slow, Distant, at(44)), "but not of a database that nobody looks at");
+        assert!(
+            !book.due(slow, Distant, at(44)),
+            "but not of a database that nobody looks at"
+        );
         book.entry(slow).tried = Some((at(95), Seconds(0)));
-        assert!(!book.due(slow, Close, at(110)) && book.due(slow, Close, slow.rule.cadence.after(at(95))));
+        assert!(
+            !book.due(slow, Close, at(110))
+                && book.due(slow, Close, slow.rule.cadence.after(at(95)))
+        );
         // After a loss it may be another database, and somebody looks because of it.
         book.begin_again();
         assert!(book.due(slow, Close, at(110)));
@@ -228,7 +307,14 @@ mod tests {
     #[test]
     fn the_past_of_a_distant_database_comes_due_in_steps() {
         let mut book = RuleBook::default();
-        let ticks = [(Distant, 0), (Distant, 39), (Distant, 40), (Distant, 50), (Close, 52)].map(|(attention, now)| {
+        let ticks = [
+            (Distant, 0),
+            (Distant, 39),
+            (Distant, 40),
+            (Distant, 50),
+            (Close, 52),
+        ]
+        .map(|(attention, now)| {
             book.tick(attention, at(now));
             book.now
         });
@@ -242,18 +328,35 @@ mod tests {
     fn rules_take_turns_until_each_has_passed_everything() {
         let rules: Vec<_> = reference().into_iter().take(2).collect();
         let options = StoreOptions::new(PgConnectOptions::new_without_pgpass());
-        let mut book = RuleBook { now: at(0), ..RuleBook::default() };
-        assert!(book.next_slice(&rules, &options).is_none(), "windows come first");
+        let mut book = RuleBook {
+            now: at(0),
+            ..RuleBook::default()
+        };
+        assert!(
+            book.next_slice(&rules, &options).is_none(),
+            "windows come first"
+        );
         for file in &rules {
             let stretch = book.window(&file.rule.id, at(0));
-            book.entries.entry(file.rule.id.clone()).or_default().window(stretch, Ok(Vec::new()), at(0));
+            book.entries
+                .entry(file.rule.id.clone())
+                .or_default()
+                .window(stretch, Ok(Vec::new()), at(0));
         }
         let mut asked = Vec::new();
         while let Some((file, slice)) = book.next_slice(&rules, &options) {
-            book.entry(file).sliced(slice, Ok(Vec::new()), at(0), Duration::from_millis(1));
+            book.entry(file)
+                .sliced(slice, Ok(Vec::new()), at(0), Duration::from_millis(1));
             asked.push(&file.rule.id);
         }
-        assert!(asked.len() < 60 && asked.iter().zip(asked.iter().skip(1)).all(|(one, next)| one != next), "{asked:?}");
+        assert!(
+            asked.len() < 60
+                && asked
+                    .iter()
+                    .zip(asked.iter().skip(1))
+                    .all(|(one, next)| one != next),
+            "{asked:?}"
+        );
         book.now = at(599);
         assert!(book.next_slice(&rules, &options).is_none());
         book.now = at(600);

@@ -9,14 +9,28 @@ pub(super) type Header = (Rule, Vec<String>, Option<Proof>);
 
 /// Reads a rule's header; `None` when it is not whole.
 pub(super) fn parse(file: &str, text: &str) -> Option<Header> {
-    let said =
-        |word: &str| text.lines().find_map(|line| line.strip_prefix("-- ")?.strip_prefix(word)?.strip_prefix(": "));
+    let said = |word: &str| {
+        text.lines().find_map(|line| {
+            line.strip_prefix("-- ")?
+                .strip_prefix(word)?
+                .strip_prefix(": ")
+        })
+    };
     let owned = |word: &str| said(word).map(str::to_owned);
     let severity = said("severity")?.parse().ok()?;
     let (id, sentence, next) = (owned("id")?, owned("sentence")?, owned("next")?);
     let cadence = Seconds(said("cadence")?.strip_suffix('s')?.parse().ok()?);
-    let rule = Rule { id, sentence, severity, cadence, next, file: file.to_owned() };
-    let needs = said("needs").map(|needs| needs.split(", ").map(str::to_owned).collect()).unwrap_or_default();
+    let rule = Rule {
+        id,
+        sentence,
+        severity,
+        cadence,
+        next,
+        file: file.to_owned(),
+    };
+    let needs = said("needs")
+        .map(|needs| needs.split(", ").map(str::to_owned).collect())
+        .unwrap_or_default();
     let proof = match said("proof") {
         Some(proof) => Some(index(proof)?),
         None => None,
@@ -29,7 +43,11 @@ fn index(text: &str) -> Option<Proof> {
     let (index, only) = text.split_once(" WHERE ")?;
     let (table, columns) = index.strip_suffix(')')?.split_once(" (")?;
     let columns = columns.split(", ").map(str::to_owned).collect();
-    Some(Proof { table: table.to_owned(), columns, only: only.to_owned() })
+    Some(Proof {
+        table: table.to_owned(),
+        columns,
+        only: only.to_owned(),
+    })
 }
 
 #[cfg(test)]
@@ -42,8 +60,12 @@ mod tests {
     fn the_header_of_every_shipped_rule_is_whole() {
         let policy = serde_json::to_value(RulePolicy::default()).unwrap();
         for (file, text) in library::rules() {
-            let (rule, needs, _) = parse(file, text).unwrap_or_else(|| panic!("the header of {file}"));
-            assert!(needs.iter().all(|need| policy.get(need).is_some()), "{file}: {needs:?}");
+            let (rule, needs, _) =
+                parse(file, text).unwrap_or_else(|| panic!("the header of {file}"));
+            assert!(
+                needs.iter().all(|need| policy.get(need).is_some()),
+                "{file}: {needs:?}"
+            );
             assert!(rule.cadence > Seconds(0), "{file}");
         }
     }

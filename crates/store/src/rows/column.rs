@@ -9,8 +9,8 @@ use guard::approval::{ApprovalState, ResumeState, StoredPlan};
 use guard::store_error::StoreError;
 use payments::environment::EnvironmentKind;
 use payments::ids::{
-    ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash, ProviderKey,
-    ProviderName, ProviderRef, RecordId, ResumeId, Scope, Version,
+    ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash,
+    ProviderKey, ProviderName, ProviderRef, RecordId, ResumeId, Scope, Version,
 };
 use payments::money::{Money, Totals};
 use payments::payment::PaymentStatus;
@@ -83,7 +83,19 @@ macro_rules! ids {
     ($($id:ident),*) => { columns!("text": ; $($id = |text: String| Self::new(text)),*); };
 }
 
-ids!(Scope, Key, OrderId, PaymentId, ProviderRef, ProviderKey, ProviderName, Holder, Operator, Version, PlanHash);
+ids!(
+    Scope,
+    Key,
+    OrderId,
+    PaymentId,
+    ProviderRef,
+    ProviderKey,
+    ProviderName,
+    Holder,
+    Operator,
+    Version,
+    PlanHash
+);
 
 /// Columns that not every value fits.
 macro_rules! checked {
@@ -126,7 +138,8 @@ impl Column for RecordId {
     const EXPECTED: &'static str = "text";
 
     fn read(reader: &Reader<'_>, _: &str) -> Result<Option<Self>, StoreError> {
-        let (scope, key): (Option<String>, Option<String>) = (reader.get("scope")?, reader.get("key")?);
+        let (scope, key): (Option<String>, Option<String>) =
+            (reader.get("scope")?, reader.get("key")?);
         Ok(scope.zip(key).map(|(scope, key)| Self::new(scope, key)))
     }
 }
@@ -144,8 +157,14 @@ impl Column for Totals {
     const EXPECTED: &'static str = "sums by currency";
 
     fn read(reader: &Reader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
-        let Some(sums) = reader.document::<Option<BTreeMap<String, i64>>>(column)? else { return Ok(None) };
-        Ok(Some(sums.into_iter().map(|(currency, minor)| Money::new(minor, currency)).collect()))
+        let Some(sums) = reader.document::<Option<BTreeMap<String, i64>>>(column)? else {
+            return Ok(None);
+        };
+        Ok(Some(
+            sums.into_iter()
+                .map(|(currency, minor)| Money::new(minor, currency))
+                .collect(),
+        ))
     }
 }
 
@@ -154,6 +173,8 @@ impl Column for StoredPlan {
     const EXPECTED: &'static str = "jsonb";
 
     fn read(reader: &Reader<'_>, column: &str) -> Result<Option<Self>, StoreError> {
-        Ok(reader.get::<Option<Value>>(column)?.and_then(|plan| serde_json::from_value(plan).ok()))
+        Ok(reader
+            .get::<Option<Value>>(column)?
+            .and_then(|plan| serde_json::from_value(plan).ok()))
     }
 }

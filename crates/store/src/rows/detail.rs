@@ -29,12 +29,19 @@ impl Field for Vec<Sibling> {
         let is_whole = reader.is_whole("amount");
         let money = |amount: serde_json::Number, currency: String| {
             let whole = || Money::from_whole_text(&amount.to_string(), &currency);
-            if is_whole { whole() } else { Some(Money::new(amount.as_i64()?, &currency)) }
+            if is_whole {
+                whole()
+            } else {
+                Some(Money::new(amount.as_i64()?, &currency))
+            }
         };
         let sibling = |row: SiblingRow| Sibling {
             payment: row.payment_id,
             status: PaymentStatus::from(row.status.as_str()),
-            money: row.amount.zip(row.currency).and_then(|(amount, currency)| money(amount, currency)),
+            money: row
+                .amount
+                .zip(row.currency)
+                .and_then(|(amount, currency)| money(amount, currency)),
             provider_ref: row.provider_ref,
             scope: row.scope,
             key: row.key,
@@ -46,15 +53,27 @@ impl Field for Vec<Sibling> {
 impl Field for Evidence {
     fn field(reader: &Reader<'_>, _: &str) -> Result<Self, StoreError> {
         let why = reader.get::<Option<String>>("why")?.unwrap_or_default();
-        let absence = if reader.get("definitive")? { Absence::Consistent } else { Absence::MayHaveMissed };
+        let absence = if reader.get("definitive")? {
+            Absence::Consistent
+        } else {
+            Absence::MayHaveMissed
+        };
         let steps: Vec<LookupStep> = reader.document("steps")?;
         let outcome = match reader.get::<String>("outcome")?.as_str() {
             "found" => {
                 let observed: Vec<Observed> = reader.document("observed")?;
                 if observed.is_empty() {
-                    return Err(reader.wrong("observed", "a charge that was found", "an empty list"));
+                    return Err(reader.wrong(
+                        "observed",
+                        "a charge that was found",
+                        "an empty list",
+                    ));
                 }
-                LookupOutcome::Found { observed, unanswered: Some(why).filter(|why| !why.is_empty()), others: absence }
+                LookupOutcome::Found {
+                    observed,
+                    unanswered: Some(why).filter(|why| !why.is_empty()),
+                    others: absence,
+                }
             }
             "not_found" => LookupOutcome::NotFound { absence, why },
             "unreachable" => {

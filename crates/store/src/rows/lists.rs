@@ -22,9 +22,22 @@ pub(crate) struct Line {
 impl Field for Line {
     fn field(reader: &Reader<'_>, _: &str) -> Result<Self, StoreError> {
         let word: String = reader.get("signal")?;
-        let signal = (word != "stuck_only").then(|| word.parse().map_err(|_| reader.wrong("signal", "a signal", word)));
-        let (count, more, oldest) = (reader.get("count")?, reader.get("more")?, reader.get("oldest")?);
-        Ok(Self { signal: signal.transpose()?, oldest, count, more, money: reader.sum()? })
+        let signal = (word != "stuck_only").then(|| {
+            word.parse()
+                .map_err(|_| reader.wrong("signal", "a signal", word))
+        });
+        let (count, more, oldest) = (
+            reader.get("count")?,
+            reader.get("more")?,
+            reader.get("oldest")?,
+        );
+        Ok(Self {
+            signal: signal.transpose()?,
+            oldest,
+            count,
+            more,
+            money: reader.sum()?,
+        })
     }
 }
 
@@ -33,8 +46,15 @@ impl Line {
     fn add_to(&self, count: &mut Count, money: &mut Totals) {
         let all = count.least().saturating_add(self.count);
         let more = self.more || matches!(count, Count::MoreThan(_));
-        *count = if more { Count::MoreThan(all.saturating_sub(1)) } else { Count::Exactly(all) };
-        self.money.iter().filter(|_| self.count > 0).for_each(|sum| money.add(sum));
+        *count = if more {
+            Count::MoreThan(all.saturating_sub(1))
+        } else {
+            Count::Exactly(all)
+        };
+        self.money
+            .iter()
+            .filter(|_| self.count > 0)
+            .for_each(|sum| money.add(sum));
         if self.more {
             money.cut();
         }
@@ -49,14 +69,28 @@ pub(crate) fn pulses(lines: &[Line]) -> (Vec<Pulse>, Option<AtRisk>) {
     let mut at_risk = AtRisk::default();
     for line in lines {
         if matches!(line.signal, None | Some(Signal::Unknown)) {
-            line.add_to(at_risk.count.get_or_insert(Count::Exactly(0)), &mut at_risk.money);
-            let unpriced = if line.money.is_none() && !line.more { line.count } else { 0 };
+            line.add_to(
+                at_risk.count.get_or_insert(Count::Exactly(0)),
+                &mut at_risk.money,
+            );
+            let unpriced = if line.money.is_none() && !line.more {
+                line.count
+            } else {
+                0
+            };
             at_risk.unpriced = at_risk.unpriced.saturating_add(unpriced);
         }
         let Some(signal) = line.signal else { continue };
-        let known = pulses.iter().position(|pulse| pulse.signal == signal).map(|place| pulses.swap_remove(place));
-        let mut pulse =
-            known.unwrap_or(Pulse { signal, count: Count::Exactly(0), money: Totals::default(), oldest: None });
+        let known = pulses
+            .iter()
+            .position(|pulse| pulse.signal == signal)
+            .map(|place| pulses.swap_remove(place));
+        let mut pulse = known.unwrap_or(Pulse {
+            signal,
+            count: Count::Exactly(0),
+            money: Totals::default(),
+            oldest: None,
+        });
         let is_met = pulse.count.least().saturating_add(line.count) > 0;
         line.add_to(&mut pulse.count, &mut pulse.money);
         pulse.oldest = [pulse.oldest, line.oldest].into_iter().flatten().min();
@@ -64,7 +98,13 @@ pub(crate) fn pulses(lines: &[Line]) -> (Vec<Pulse>, Option<AtRisk>) {
             pulses.push(pulse);
         }
     }
-    (pulses, lines.iter().any(|line| line.signal.is_none()).then_some(at_risk))
+    (
+        pulses,
+        lines
+            .iter()
+            .any(|line| line.signal.is_none())
+            .then_some(at_risk),
+    )
 }
 
 /// One minute of `get_rates`.

@@ -6,8 +6,12 @@ use store::address::{Address, AddressError};
 /// Reads an address in an environment of its own.
 fn read_in(text: &str, variables: &[(&str, &str)]) -> Result<Address, AddressError> {
     let text = (!text.is_empty()).then(|| SecretString::from(text));
-    let variable =
-        |name: &str| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned());
+    let variable = |name: &str| {
+        variables
+            .iter()
+            .find(|(known, _)| *known == name)
+            .map(|(_, value)| (*value).to_owned())
+    };
     Address::read(text.as_ref(), &variable)
 }
 
@@ -26,8 +30,19 @@ fn what_cannot_be_done_is_refused_and_never_left_out_in_silence() {
         let why = read_in(text, &[]).unwrap_err().to_string();
         assert!(why.contains(says), "{text}: {why}");
     }
-    assert!(read_in("", &[("PGREQUIREAUTH", "scram-sha-256")]).unwrap_err().to_string().contains("PGREQUIREAUTH"));
-    assert!(read_in("channel_binding=prefer keepalives=1 application_name=x", &[]).is_ok());
+    assert!(
+        read_in("", &[("PGREQUIREAUTH", "scram-sha-256")])
+            .unwrap_err()
+            .to_string()
+            .contains("PGREQUIREAUTH")
+    );
+    assert!(
+        read_in(
+            "channel_binding=prefer keepalives=1 application_name=x",
+            &[]
+        )
+        .is_ok()
+    );
 }
 
 #[test]
@@ -45,6 +60,9 @@ fn a_password_never_comes_back_in_an_error() {
         "mysql://me:hunter2@host/db",
     ] {
         let why = read_in(text, &[]).unwrap_err();
-        assert!(!format!("{why} {why:?}").contains("hunter2") && why.to_string().len() > 20, "{text}: {why}");
+        assert!(
+            !format!("{why} {why:?}").contains("hunter2") && why.to_string().len() > 20,
+            "{text}: {why}"
+        );
     }
 }

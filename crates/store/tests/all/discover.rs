@@ -4,16 +4,34 @@ use store::discover::Column;
 
 #[test]
 fn words_are_read_from_what_the_server_makes_of_a_check() {
-    let checked = |rule: &str| Column { checks: vec![rule.to_owned()], ..Column::default() }.words();
-    let list =
-        "CHECK (((status)::text = ANY ((ARRAY['it''s on'::character varying, 'off'::character varying])::text[])))";
+    let checked = |rule: &str| {
+        Column {
+            checks: vec![rule.to_owned()],
+            ..Column::default()
+        }
+        .words()
+    };
+    let list = "CHECK (((status)::text = ANY ((ARRAY['it''s on'::character varying, 'off'::character varying])::text[])))";
     assert_eq!(checked(list), ["it's on", "off"]);
-    assert_eq!(checked("CHECK ((code ~ '^[A-Z]{3}$'::text))"), Vec::<String>::new());
+    assert_eq!(
+        checked("CHECK ((code ~ '^[A-Z]{3}$'::text))"),
+        Vec::<String>::new()
+    );
 }
 
 #[test]
 fn a_comment_may_explain_the_words() {
     let comment = Some("Status: 0 = pending, 1 = paid (card), 2 = failed".to_owned());
-    let words = Column { comment, ..Column::default() }.explained_words();
-    assert_eq!(words.iter().map(|(word, _)| word.as_str()).collect::<Vec<_>>(), ["0", "1", "2"]);
+    let words = Column {
+        comment,
+        ..Column::default()
+    }
+    .explained_words();
+    assert_eq!(
+        words
+            .iter()
+            .map(|(word, _)| word.as_str())
+            .collect::<Vec<_>>(),
+        ["0", "1", "2"]
+    );
 }

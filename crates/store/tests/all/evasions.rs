@@ -67,7 +67,10 @@ fn every_evasion_is_refused_also_one_level_down() {
     for text in REFUSED {
         assert!(read(Form::Select, text).is_err(), "got through: {text}");
         // An empty text is a harmless pair of parentheses there.
-        for outer in [format!("SELECT 1 WHERE EXISTS ({text})"), format!("WITH x AS ({text}) SELECT 1")] {
+        for outer in [
+            format!("SELECT 1 WHERE EXISTS ({text})"),
+            format!("WITH x AS ({text}) SELECT 1"),
+        ] {
             assert!(read(Form::Select, &outer).is_err(), "got through: {outer}");
         }
     }
@@ -75,11 +78,27 @@ fn every_evasion_is_refused_also_one_level_down() {
 
 #[test]
 fn a_condition_stays_inside_its_parentheses_and_a_table_is_a_name() {
-    for text in ["", "true)", "a = 1) OR (b = 2", "true AS x", "a, b", "a = 1; b", "a = 'x' FROM t", "$1 = 2"] {
+    for text in [
+        "",
+        "true)",
+        "a = 1) OR (b = 2",
+        "true AS x",
+        "a, b",
+        "a = 1; b",
+        "a = 'x' FROM t",
+        "$1 = 2",
+    ] {
         assert!(read(Form::Condition, text).is_err(), "got through: {text}");
     }
-    for text in ["", "payments, other", "payments t", "payments()", "(SELECT 1)", "payments; x", "payments WHERE true"]
-    {
+    for text in [
+        "",
+        "payments, other",
+        "payments t",
+        "payments()",
+        "(SELECT 1)",
+        "payments; x",
+        "payments WHERE true",
+    ] {
         assert!(read(Form::Table, text).is_err(), "got through: {text}");
     }
     for text in ["public.transfers", "\"Order Payments\""] {
@@ -89,7 +108,11 @@ fn a_condition_stays_inside_its_parentheses_and_a_table_is_a_name() {
 
 #[test]
 fn what_is_sent_are_the_words_that_were_read() {
-    let passed = read(Form::Condition, "state = 'x; -- y' -- open\n AND/* still */paid_at IS NULL -- end").unwrap();
+    let passed = read(
+        Form::Condition,
+        "state = 'x; -- y' -- open\n AND/* still */paid_at IS NULL -- end",
+    )
+    .unwrap();
     assert_eq!(passed.text, "state = 'x; -- y'  \n AND paid_at IS NULL  ");
 }
 
@@ -98,16 +121,28 @@ fn ordinary_descriptions_pass_and_their_functions_are_named() {
     let text = "SELECT t.*, u.\"Name\" FROM a t JOIN b u ON lower(u.id) = t.\"User\" \
         WHERE t.at > pg_catalog.now() - interval '1 day' AND \"Odd\"(t.x) ~ '^[0-9]+$' AND t.data ->> 'a' IN ('b', 'c')";
     let calls = read(Form::Select, text).unwrap().calls;
-    let named: Vec<(Option<&str>, &str)> =
-        calls.iter().map(|call| (call.schema.as_deref(), call.name.as_str())).collect();
-    assert_eq!(named, [(None, "lower"), (Some("pg_catalog"), "now"), (None, "Odd"), (None, "in")]);
+    let named: Vec<(Option<&str>, &str)> = calls
+        .iter()
+        .map(|call| (call.schema.as_deref(), call.name.as_str()))
+        .collect();
+    assert_eq!(
+        named,
+        [
+            (None, "lower"),
+            (Some("pg_catalog"), "now"),
+            (None, "Odd"),
+            (None, "in")
+        ]
+    );
     assert_eq!((calls[0].at.line, calls[0].at.column), (1, 43));
 }
 
 #[test]
 fn a_refusal_says_where_and_what_to_write() {
-    let said =
-        |text: &str| read(Form::Select, text).map_err(|refused| (refused.at.line, refused.at.column, refused.why));
+    let said = |text: &str| {
+        read(Form::Select, text)
+            .map_err(|refused| (refused.at.line, refused.at.column, refused.why))
+    };
     let (line, column, why) = said("SELECT id\nFROM payments FOR UPDATE").unwrap_err();
     assert_eq!((line, column), (2, 19));
     assert!(why.starts_with("UPDATE does not belong here"), "{why}");
@@ -116,7 +151,9 @@ fn a_refusal_says_where_and_what_to_write() {
 /// A parser that goes down with each parenthesis, and a tree that is taken apart level by level, need a stack.
 #[test]
 fn what_would_overflow_the_stack_is_refused_and_what_passes_is_quick() {
-    let nested = |open: &str, times: usize, close: &str| format!("{}a{}", open.repeat(times), close.repeat(times));
+    let nested = |open: &str, times: usize, close: &str| {
+        format!("{}a{}", open.repeat(times), close.repeat(times))
+    };
     let texts = [
         nested("(", 100_000, ")"),
         nested("(", 12, ")"),
@@ -131,6 +168,9 @@ fn what_would_overflow_the_stack_is_refused_and_what_passes_is_quick() {
         nested("a IN (", 12, ")"),
         nested("EXISTS (SELECT ", 11, ")"),
     ];
-    let refused = texts.iter().filter(|text| read(Form::Condition, text).is_err()).count();
+    let refused = texts
+        .iter()
+        .filter(|text| read(Form::Condition, text).is_err())
+        .count();
     assert!(refused >= 5, "{refused}");
 }

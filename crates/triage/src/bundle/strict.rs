@@ -41,7 +41,9 @@ impl<'de> Visitor<'de> for Reader {
     }
 
     fn visit_f64<E: Error>(self, number: f64) -> Result<Value, E> {
-        Number::from_f64(number).map(Value::Number).ok_or_else(|| E::custom(format!("{number} is not a number")))
+        Number::from_f64(number)
+            .map(Value::Number)
+            .ok_or_else(|| E::custom(format!("{number} is not a number")))
     }
 
     fn visit_str<E>(self, text: &str) -> Result<Value, E> {

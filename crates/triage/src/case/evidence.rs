@@ -9,10 +9,21 @@ impl Case {
     pub fn add_look_up(&mut self, id: &RecordId, evidence: &Evidence) {
         self.add_evidence(evidence);
         let answered = match &evidence.outcome {
-            LookupOutcome::Found { unanswered: None, .. }
-            | LookupOutcome::NotFound { absence: Absence::Consistent, .. } => true,
-            LookupOutcome::Found { unanswered: Some(_), .. }
-            | LookupOutcome::NotFound { absence: Absence::MayHaveMissed, .. }
+            LookupOutcome::Found {
+                unanswered: None, ..
+            }
+            | LookupOutcome::NotFound {
+                absence: Absence::Consistent,
+                ..
+            } => true,
+            LookupOutcome::Found {
+                unanswered: Some(_),
+                ..
+            }
+            | LookupOutcome::NotFound {
+                absence: Absence::MayHaveMissed,
+                ..
+            }
             | LookupOutcome::Unreachable { .. } => false,
         };
         if answered {
@@ -27,8 +38,14 @@ impl Case {
             LookupOutcome::Found { observed, .. } => {
                 let charges = self.charges.get_or_insert_default();
                 for one in observed {
-                    let charge = Charge { asked_at: Some(evidence.started_at), ..Charge::from(one) };
-                    match charges.iter_mut().find(|known| known.provider_ref == charge.provider_ref) {
+                    let charge = Charge {
+                        asked_at: Some(evidence.started_at),
+                        ..Charge::from(one)
+                    };
+                    match charges
+                        .iter_mut()
+                        .find(|known| known.provider_ref == charge.provider_ref)
+                    {
                         // Two keys of one order may have seen it, the one long before the other.
                         Some(known) if known.asked_at > charge.asked_at => {}
                         Some(known) => *known = charge,
@@ -36,10 +53,17 @@ impl Case {
                     }
                 }
             }
-            LookupOutcome::NotFound { absence: Absence::Consistent, .. } => {
+            LookupOutcome::NotFound {
+                absence: Absence::Consistent,
+                ..
+            } => {
                 self.charges.get_or_insert_default();
             }
-            LookupOutcome::NotFound { absence: Absence::MayHaveMissed, .. } | LookupOutcome::Unreachable { .. } => {}
+            LookupOutcome::NotFound {
+                absence: Absence::MayHaveMissed,
+                ..
+            }
+            | LookupOutcome::Unreachable { .. } => {}
         }
     }
 }

@@ -15,7 +15,15 @@ pub const LONGEST_TEXT: usize = 16 * 1024;
 const MOST_ITEMS: usize = 20;
 /// How many unknown names are told one by one.
 const TOLD: usize = 20;
-const EVIDENCE: [&str; 7] = ["request", "record", "payment", "transition", "charge", "webhook", "settlement"];
+const EVIDENCE: [&str; 7] = [
+    "request",
+    "record",
+    "payment",
+    "transition",
+    "charge",
+    "webhook",
+    "settlement",
+];
 
 /// A case, and which names of its document nobody knows.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,24 +59,33 @@ pub enum NoCase {
 /// When it has no evidence, or a field holds something else than its name says.
 pub fn from_value(mut document: Value) -> Result<FromFile, NoCase> {
     let Some(tables) = document.as_object_mut() else {
-        return Err(NoCase::Wrong { place: place(&[]), why: "expected tables by name".to_owned() });
+        return Err(NoCase::Wrong {
+            place: place(&[]),
+            why: "expected tables by name".to_owned(),
+        });
     };
     // The right answer of a test: not evidence.
     tables.remove("expect");
     check_size(&document, &mut Vec::new())?;
-    let has_evidence = EVIDENCE.iter().any(|table| document.get(table).is_some_and(|rows| !rows.is_null()));
+    let has_evidence = EVIDENCE
+        .iter()
+        .any(|table| document.get(table).is_some_and(|rows| !rows.is_null()));
     let (mut passed_over, mut more) = (Vec::new(), 0_usize);
     let mut track = Track::new();
-    let read = serde_ignored::deserialize(Deserializer::new(document, &mut track), |path: Path<'_>| {
-        if passed_over.len() < TOLD {
-            let path = path.to_string();
-            let mut names: Vec<&str> = path.split('.').filter(|name| *name != "?").collect();
-            let name = short(names.pop().unwrap_or_default());
-            passed_over.push(format!("Passed over: {} has {name}, which no case has.", place(&names)));
-        } else {
-            more = more.saturating_add(1);
-        }
-    });
+    let read =
+        serde_ignored::deserialize(Deserializer::new(document, &mut track), |path: Path<'_>| {
+            if passed_over.len() < TOLD {
+                let path = path.to_string();
+                let mut names: Vec<&str> = path.split('.').filter(|name| *name != "?").collect();
+                let name = short(names.pop().unwrap_or_default());
+                passed_over.push(format!(
+                    "Passed over: {} has {name}, which no case has.",
+                    place(&names)
+                ));
+            } else {
+                more = more.saturating_add(1);
+            }
+        });
     let case = read.map_err(|error: serde_json::Error| {
         let path = track.path().to_string().replace(['[', ']'], ".");
         let names: Vec<&str> = path.split('.').filter(|name| !name.is_empty()).collect();
@@ -77,30 +94,54 @@ pub fn from_value(mut document: Value) -> Result<FromFile, NoCase> {
         if why.contains("input") {
             why.push_str(" (a time with its zone, as 2026-03-02T09:00:00Z)");
         }
-        NoCase::Wrong { place: place(&names), why }
+        NoCase::Wrong {
+            place: place(&names),
+            why,
+        }
     })?;
     if more > 0 {
         passed_over.push(format!("Passed over: {more} more names."));
     }
-    if has_evidence { Ok(FromFile { case, passed_over }) } else { Err(NoCase::Empty { passed_over }) }
+    if has_evidence {
+        Ok(FromFile { case, passed_over })
+    } else {
+        Err(NoCase::Empty { passed_over })
+    }
 }
 
 /// Refuses texts and lists that no question has.
-fn check_size<'v>(value: &'v Value, path: &mut Vec<std::borrow::Cow<'v, str>>) -> Result<(), NoCase> {
+fn check_size<'v>(
+    value: &'v Value,
+    path: &mut Vec<std::borrow::Cow<'v, str>>,
+) -> Result<(), NoCase> {
     let refuse = |path: &[std::borrow::Cow<'v, str>], why: String| {
         let names: Vec<&str> = path.iter().map(AsRef::as_ref).collect();
-        Err(NoCase::Wrong { place: place(&names), why })
+        Err(NoCase::Wrong {
+            place: place(&names),
+            why,
+        })
     };
     match value {
-        Value::String(text) if text.len() > LONGEST_TEXT => {
-            refuse(path, format!("the text is {} bytes long, and at most {LONGEST_TEXT} are read", text.len()))
-        }
+        Value::String(text) if text.len() > LONGEST_TEXT => refuse(
+            path,
+            format!(
+                "the text is {} bytes long, and at most {LONGEST_TEXT} are read",
+                text.len()
+            ),
+        ),
         Value::Array(items) => {
-            let most = if path.len() > 1 { MOST_ITEMS } else { MOST_ROWS };
+            let most = if path.len() > 1 {
+                MOST_ITEMS
+            } else {
+                MOST_ROWS
+            };
             if items.len() > most {
                 return refuse(
                     path,
-                    format!("{} rows, and at most {most} are judged: cut it to one question", items.len()),
+                    format!(
+                        "{} rows, and at most {most} are judged: cut it to one question",
+                        items.len()
+                    ),
                 );
             }
             items.iter().enumerate().try_for_each(|(nth, item)| {
@@ -122,12 +163,20 @@ fn check_size<'v>(value: &'v Value, path: &mut Vec<std::borrow::Cow<'v, str>>) -
 
 /// Returns where something stands, from the names and numbers that lead there.
 fn place(names: &[&str]) -> String {
-    let row = |nth: &str| nth.parse::<usize>().map_or_else(|_| nth.to_owned(), |nth| nth.saturating_add(1).to_string());
+    let row = |nth: &str| {
+        nth.parse::<usize>()
+            .map_or_else(|_| nth.to_owned(), |nth| nth.saturating_add(1).to_string())
+    };
     match names {
         [] | ["?"] => "the whole document".to_owned(),
         [field] => format!("field {}", short(field)),
         [table, nth] => format!("[[{}]] row {}", short(table), row(nth)),
-        [table, nth, field, ..] => format!("[[{}]] row {}, field {}", short(table), row(nth), short(field)),
+        [table, nth, field, ..] => format!(
+            "[[{}]] row {}, field {}",
+            short(table),
+            row(nth),
+            short(field)
+        ),
     }
 }
 

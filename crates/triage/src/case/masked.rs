@@ -25,7 +25,12 @@ impl Case {
         let mut masks = Masks::default();
         self.texts().for_each(|text| masks.keep(text));
         let mut customers: Vec<(String, String)> = Vec::new();
-        for customer in self.payments.iter_mut().flatten().filter_map(|row| row.customer.as_mut()) {
+        for customer in self
+            .payments
+            .iter_mut()
+            .flatten()
+            .filter_map(|row| row.customer.as_mut())
+        {
             let mask = masks.customer(customer);
             let known = std::mem::replace(customer, mask.clone());
             if known != mask {
@@ -39,8 +44,16 @@ impl Case {
         for text in [&mut self.about, &mut self.asked].into_iter().flatten() {
             *text = masks.hide(&without(text, &customers)).into_owned();
         }
-        let said = self.transitions.iter_mut().flatten().filter_map(|change| change.by.as_mut());
-        let paths = self.requests.iter_mut().flatten().filter_map(|request| request.path.as_mut());
+        let said = self
+            .transitions
+            .iter_mut()
+            .flatten()
+            .filter_map(|change| change.by.as_mut());
+        let paths = self
+            .requests
+            .iter_mut()
+            .flatten()
+            .filter_map(|request| request.path.as_mut());
         for text in said.chain(paths) {
             *text = masks.hide(&without(text, &customers)).into_owned();
         }
@@ -50,14 +63,34 @@ impl Case {
 
     /// Every text a mask may already stand in.
     fn texts(&self) -> impl Iterator<Item = &str> {
-        let customers = self.payments.iter().flatten().filter_map(|row| row.customer.as_deref());
-        let said = self.transitions.iter().flatten().filter_map(|change| change.by.as_deref());
-        let paths = self.requests.iter().flatten().filter_map(|request| request.path.as_deref());
+        let customers = self
+            .payments
+            .iter()
+            .flatten()
+            .filter_map(|row| row.customer.as_deref());
+        let said = self
+            .transitions
+            .iter()
+            .flatten()
+            .filter_map(|change| change.by.as_deref());
+        let paths = self
+            .requests
+            .iter()
+            .flatten()
+            .filter_map(|request| request.path.as_deref());
         let ids = self.payments.iter().flatten().flat_map(|row| {
             let id = row.id.as_ref().map(PaymentId::as_str);
-            [id, row.scope.as_ref().map(Scope::as_str), row.key.as_ref().map(Key::as_str)].into_iter().flatten()
+            [
+                id,
+                row.scope.as_ref().map(Scope::as_str),
+                row.key.as_ref().map(Key::as_str),
+            ]
+            .into_iter()
+            .flatten()
         });
-        let head = [self.about.as_deref(), self.asked.as_deref()].into_iter().flatten();
+        let head = [self.about.as_deref(), self.asked.as_deref()]
+            .into_iter()
+            .flatten();
         customers.chain(said).chain(paths).chain(ids).chain(head)
     }
 
@@ -66,7 +99,10 @@ impl Case {
             *said = masks.hide(said).into_owned();
         }
         for id in self.found.iter_mut().chain(&mut self.not_asked) {
-            *id = RecordId::new(masks.hide_in_id(id.scope.as_str()), masks.hide_in_id(id.key.as_str()));
+            *id = RecordId::new(
+                masks.hide_in_id(id.scope.as_str()),
+                masks.hide_in_id(id.key.as_str()),
+            );
         }
         for row in self.requests.iter_mut().flatten() {
             hide_ids!(masks: Scope row.scope, Key row.key, OrderId row.order, Scope row.answered_scope,
@@ -84,7 +120,10 @@ impl Case {
         }
         for row in self.charges.iter_mut().flatten() {
             hide_ids!(masks: ProviderRef row.provider_ref, ProviderKey row.provider_key, OrderId row.order);
-            row.doubt = row.doubt.take().map(|doubt| masks.hide(&doubt).into_owned());
+            row.doubt = row
+                .doubt
+                .take()
+                .map(|doubt| masks.hide(&doubt).into_owned());
             if let Some(reference) = &mut row.reference {
                 *reference = masks.hide_in_id(reference).into_owned();
             }
@@ -95,8 +134,17 @@ impl Case {
         for row in self.settlements.iter_mut().flatten() {
             hide_ids!(masks: ProviderRef row.provider_ref, OrderId row.order);
         }
-        let charges = self.charges.iter_mut().flatten().flat_map(|row| &mut row.aliases);
-        for alias in charges.chain(self.settlements.iter_mut().flatten().flat_map(|row| &mut row.aliases)) {
+        let charges = self
+            .charges
+            .iter_mut()
+            .flatten()
+            .flat_map(|row| &mut row.aliases);
+        for alias in charges.chain(
+            self.settlements
+                .iter_mut()
+                .flatten()
+                .flat_map(|row| &mut row.aliases),
+        ) {
             *alias = ProviderRef::new(masks.hide_in_id(alias.as_str()));
         }
         for row in &mut self.steps {
@@ -117,7 +165,9 @@ fn without(text: &str, customers: &[(String, String)]) -> String {
                 let words = part.split_inclusive(|c: char| !c.is_alphanumeric());
                 words
                     .map(|word| match word.strip_prefix(customer.as_str()) {
-                        Some(rest) if !rest.starts_with(char::is_alphanumeric) => format!("{mask}{rest}"),
+                        Some(rest) if !rest.starts_with(char::is_alphanumeric) => {
+                            format!("{mask}{rest}")
+                        }
                         Some(_) | None => word.to_owned(),
                     })
                     .collect()

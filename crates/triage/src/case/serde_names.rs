@@ -7,11 +7,19 @@ pub(super) mod status {
     use payments::payment::PaymentStatus;
 
     #[expect(clippy::ref_option, reason = "the signature that serde asks for")]
-    pub(in crate::case) fn serialize<S: Serializer>(status: &Option<PaymentStatus>, to: S) -> Result<S::Ok, S::Error> {
-        status.as_ref().map(|status| status.to_string().to_ascii_lowercase()).serialize(to)
+    pub(in crate::case) fn serialize<S: Serializer>(
+        status: &Option<PaymentStatus>,
+        to: S,
+    ) -> Result<S::Ok, S::Error> {
+        status
+            .as_ref()
+            .map(|status| status.to_string().to_ascii_lowercase())
+            .serialize(to)
     }
 
-    pub(in crate::case) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<PaymentStatus>, D::Error> {
+    pub(in crate::case) fn deserialize<'de, D: Deserializer<'de>>(
+        from: D,
+    ) -> Result<Option<PaymentStatus>, D::Error> {
         let word = Option::<String>::deserialize(from)?;
         Ok(word.map(|word| PaymentStatus::from(word.to_ascii_lowercase().as_str())))
     }
@@ -25,7 +33,9 @@ pub(super) mod class {
 
     use payments::evidence::Class;
 
-    pub(in crate::case) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Class>, D::Error> {
+    pub(in crate::case) fn deserialize<'de, D: Deserializer<'de>>(
+        from: D,
+    ) -> Result<Option<Class>, D::Error> {
         let word = Option::<String>::deserialize(from)?;
         Ok(word.map(|word| {
             let word = word.to_ascii_lowercase();

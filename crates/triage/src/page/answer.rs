@@ -12,15 +12,25 @@ use payments::text::page::Page;
 
 /// Returns the whole page, in the language the customer is answered in. `link` is the command that leads back to it.
 pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> Page {
-    let (verdict, sure) = (triage.verdict.word().to_uppercase(), triage.confidence.word().to_uppercase());
+    let (verdict, sure) = (
+        triage.verdict.word().to_uppercase(),
+        triage.confidence.word().to_uppercase(),
+    );
     let mut page = Page::new(format!("ANSWER  {verdict}. Confidence {sure}."));
     let facts = [
         ("Asked", case.asked.clone()),
-        ("As of", case.now.map(|now| now.format("%Y-%m-%d %H:%M:%SZ").to_string())),
+        (
+            "As of",
+            case.now
+                .map(|now| now.format("%Y-%m-%d %H:%M:%SZ").to_string()),
+        ),
         ("Cause", triage.cause.map(|cause| cause.word().to_owned())),
         ("Also", triage.note.map(|note| note.word().to_owned())),
         ("Stands", Some(standing(case, triage).join(", "))),
-        ("Too much", Some(triage.too_much.to_string()).filter(|_| !triage.too_much.is_empty())),
+        (
+            "Too much",
+            Some(triage.too_much.to_string()).filter(|_| !triage.too_much.is_empty()),
+        ),
     ];
     for (name, value) in facts {
         if let Some(value) = value {
@@ -31,7 +41,10 @@ pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> 
         page.text(story);
     }
     if triage.orders.len() > 1 {
-        page.list("Each order", &triage.orders.iter().map(one_order).collect::<Vec<_>>());
+        page.list(
+            "Each order",
+            &triage.orders.iter().map(one_order).collect::<Vec<_>>(),
+        );
     }
     page.list("Because", &triage.because);
     page.list("Not known", &triage.missing);
@@ -40,37 +53,76 @@ pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> 
     page.quote(customer(case, triage, language));
     page.section("Next");
     page.fact("Do", triage.next.word());
-    triage.give_back().for_each(|charge| page.fact("Give back", charge.sentence()));
+    triage
+        .give_back()
+        .for_each(|charge| page.fact("Give back", charge.sentence()));
     page.fact("Look again", link);
     page
 }
 
 fn one_order(one: &OrderAnswer) -> String {
-    let order = one.order.as_ref().map_or("without an order", |order| order.as_str());
+    let order = one
+        .order
+        .as_ref()
+        .map_or("without an order", |order| order.as_str());
     let refs: Vec<&str> = one.charges.iter().map(ProviderRef::as_str).collect();
-    let stands = if refs.is_empty() { String::new() } else { format!("; {} stands: {}", one.taken, refs.join(", ")) };
-    format!("{order}: {}{stands}. {}.", one.verdict.word(), one.next.word())
+    let stands = if refs.is_empty() {
+        String::new()
+    } else {
+        format!("; {} stands: {}", one.taken, refs.join(", "))
+    };
+    format!(
+        "{order}: {}{stands}. {}.",
+        one.verdict.word(),
+        one.next.word()
+    )
 }
 
 fn timeline(case: &Case, page: &mut Page) {
     let lanes = Lanes::from_case(case);
-    page.section(format!("Timeline{}", days(&lanes).map(|days| format!(", {days} UTC")).unwrap_or_default()));
+    page.section(format!(
+        "Timeline{}",
+        days(&lanes)
+            .map(|days| format!(", {days} UTC"))
+            .unwrap_or_default()
+    ));
     let drawn = Sequence::from_lanes(&lanes).draw(120, Charset::Unicode);
-    page.drawing(drawn.into_iter().map(|row| row.into_iter().map(|(_, text)| text).collect()).collect());
+    page.drawing(
+        drawn
+            .into_iter()
+            .map(|row| row.into_iter().map(|(_, text)| text).collect())
+            .collect(),
+    );
     let mut rows: Vec<Vec<String>> = Vec::new();
     for entry in lanes.entries.iter().take(SHOWN) {
         let after = lanes.after_start(entry).unwrap_or_default();
         let about = entry.reference.clone().unwrap_or_default();
-        rows.push(vec![stamp(&lanes, entry), after, entry.lane.word().to_owned(), entry.what.clone(), about]);
+        rows.push(vec![
+            stamp(&lanes, entry),
+            after,
+            entry.lane.word().to_owned(),
+            entry.what.clone(),
+            about,
+        ]);
     }
     let gaps = lanes.gaps.iter();
-    rows.extend(gaps.map(|(lane, gap)| ["–", "", lane.word(), gap.word(), ""].map(str::to_owned).to_vec()));
+    rows.extend(gaps.map(|(lane, gap)| {
+        ["–", "", lane.word(), gap.word(), ""]
+            .map(str::to_owned)
+            .to_vec()
+    }));
     page.table(&["UTC", "after", "lane", "what", "about"], rows);
     let more = lanes.entries.len().saturating_sub(SHOWN);
     if more > 0 {
         page.text(format!("And {more} more entries."));
     }
-    if lanes.entries.iter().any(|entry| entry.lane == Lane::Provider) {
-        page.text("The provider's times are by its own clock, which may be ahead of ours or behind it.");
+    if lanes
+        .entries
+        .iter()
+        .any(|entry| entry.lane == Lane::Provider)
+    {
+        page.text(
+            "The provider's times are by its own clock, which may be ahead of ours or behind it.",
+        );
     }
 }

@@ -13,10 +13,20 @@ const HIGH: usize = 15;
 
 /// The whole picture. `title` and `subtitle` stand above it.
 pub fn svg(lanes: &Lanes, title: &str, subtitle: &str) -> String {
-    let day = days(lanes).map(|days| format!("{days} UTC. ")).unwrap_or_default();
-    let head = [title, &format!("{day}{subtitle}"), ""]
-        .map(|text| vec![(Tone::Plain, cut(text, COLUMNS, Keep::Start, Charset::Unicode))]);
-    let rows = [head.into(), Sequence::from_lanes(lanes).draw(COLUMNS, Charset::Unicode)].concat();
+    let day = days(lanes)
+        .map(|days| format!("{days} UTC. "))
+        .unwrap_or_default();
+    let head = [title, &format!("{day}{subtitle}"), ""].map(|text| {
+        vec![(
+            Tone::Plain,
+            cut(text, COLUMNS, Keep::Start, Charset::Unicode),
+        )]
+    });
+    let rows = [
+        head.into(),
+        Sequence::from_lanes(lanes).draw(COLUMNS, Charset::Unicode),
+    ]
+    .concat();
     let (width, height) = ((COLUMNS + 2) * WIDE, (rows.len() + 2) * HIGH);
     let mut tags = vec![format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" xml:space=\"preserve\" \
@@ -26,8 +36,14 @@ pub fn svg(lanes: &Lanes, title: &str, subtitle: &str) -> String {
     for (row, y) in rows.iter().zip((2 * HIGH..).step_by(HIGH)) {
         let mut x = WIDE;
         for (tone, text) in row.iter().filter(|(_, text)| !text.is_empty()) {
-            let (length, fill, text) = (columns(text, Charset::Unicode) * WIDE, fill(*tone), escaped(text));
-            tags.push(format!("<text x=\"{x}\" y=\"{y}\" textLength=\"{length}\" fill=\"{fill}\">{text}</text>"));
+            let (length, fill, text) = (
+                columns(text, Charset::Unicode) * WIDE,
+                fill(*tone),
+                escaped(text),
+            );
+            tags.push(format!(
+                "<text x=\"{x}\" y=\"{y}\" textLength=\"{length}\" fill=\"{fill}\">{text}</text>"
+            ));
             x += length;
         }
     }

@@ -12,11 +12,15 @@ use payments::text::safe_text;
 use payments::time::Instant;
 
 /// The shipped languages, by code. The first is the default.
-const FILES: &[(&str, &str)] =
-    &[("en", include_str!("../../replies/en.toml")), ("vi", include_str!("../../replies/vi.toml"))];
+const FILES: &[(&str, &str)] = &[
+    ("en", include_str!("../../replies/en.toml")),
+    ("vi", include_str!("../../replies/vi.toml")),
+];
 
 /// What the customer is told, in the words of no language yet.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, VariantArray, strum::Display)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, VariantArray, strum::Display,
+)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub(super) enum Message {
@@ -50,8 +54,13 @@ pub struct Language {
 
 impl Language {
     fn parse(code: &str, file: &str) -> Result<Self, String> {
-        let language = Self { code: code.to_owned(), ..toml::from_str(file).map_err(|why| why.to_string())? };
-        language.day(Instant::UNIX_EPOCH).ok_or("`date` is no format; write one like \"%-d %B %Y\"")?;
+        let language = Self {
+            code: code.to_owned(),
+            ..toml::from_str(file).map_err(|why| why.to_string())?
+        };
+        language
+            .day(Instant::UNIX_EPOCH)
+            .ok_or("`date` is no format; write one like \"%-d %B %Y\"")?;
         if !language.amount.contains("{number}")
             || !language.amount.contains("{currency}")
             || language.decimal.is_empty()
@@ -59,10 +68,16 @@ impl Language {
             return Err("`amount` needs {number} and {currency}, and `decimal` a sign".to_owned());
         }
         for message in Message::VARIANTS {
-            let full = language.say(*message, Some(Money::new(1, "EUR")), Some(Instant::UNIX_EPOCH));
+            let full = language.say(
+                *message,
+                Some(Money::new(1, "EUR")),
+                Some(Instant::UNIX_EPOCH),
+            );
             let bare = language.say(*message, None, None);
             if bare.trim().is_empty() || (bare + &full).contains(['{', '}', '[', ']']) {
-                return Err(format!("`texts.{message}` needs words, with {{amount}} and {{date}} only inside [ ]"));
+                return Err(format!(
+                    "`texts.{message}` needs words, with {{amount}} and {{date}} only inside [ ]"
+                ));
             }
         }
         Ok(language)
@@ -74,20 +89,33 @@ impl Language {
     }
 
     fn money(&self, money: &Money) -> String {
-        let parts: Vec<String> =
-            money.amount_grouped().split('.').map(|part| part.replace(',', &self.thousands)).collect();
-        self.amount.replace("{number}", &parts.join(&self.decimal)).replace("{currency}", money.currency.code())
+        let parts: Vec<String> = money
+            .amount_grouped()
+            .split('.')
+            .map(|part| part.replace(',', &self.thousands))
+            .collect();
+        self.amount
+            .replace("{number}", &parts.join(&self.decimal))
+            .replace("{currency}", money.currency.code())
     }
 
     /// A part in square brackets is left out when a value in it is not known.
     pub(super) fn say(&self, message: Message, paid: Option<Money>, at: Option<Instant>) -> String {
-        let values = [("{amount}", paid.map(|paid| self.money(&paid))), ("{date}", at.and_then(|at| self.day(at)))];
-        let (mut said, mut rest) = (String::new(), self.texts.get(&message).map_or("", String::as_str));
+        let values = [
+            ("{amount}", paid.map(|paid| self.money(&paid))),
+            ("{date}", at.and_then(|at| self.day(at))),
+        ];
+        let (mut said, mut rest) = (
+            String::new(),
+            self.texts.get(&message).map_or("", String::as_str),
+        );
         while let Some((before, inside)) = rest.split_once('[')
             && let Some((part, after)) = inside.split_once(']')
         {
             let mut named = values.iter().filter(|(name, _)| part.contains(name));
-            let part = named.try_fold(part.to_owned(), |part, (name, value)| Some(part.replace(name, value.as_ref()?)));
+            let part = named.try_fold(part.to_owned(), |part, (name, value)| {
+                Some(part.replace(name, value.as_ref()?))
+            });
             (said, rest) = (said + before + &part.unwrap_or_default(), after);
         }
         safe_text(&(said + rest)).into_owned()
@@ -101,7 +129,12 @@ pub struct Languages(Arc<Vec<Language>>);
 impl Default for Languages {
     fn default() -> Self {
         static SHIPPED: LazyLock<Languages> = LazyLock::new(|| {
-            Languages(Arc::new(FILES.iter().filter_map(|(code, file)| Language::parse(code, file).ok()).collect()))
+            Languages(Arc::new(
+                FILES
+                    .iter()
+                    .filter_map(|(code, file)| Language::parse(code, file).ok())
+                    .collect(),
+            ))
         });
         SHIPPED.clone()
     }
@@ -119,7 +152,13 @@ impl Languages {
     }
 
     pub fn find(&self, code: &str) -> Result<&Language, String> {
-        let codes = || self.0.iter().map(|one| one.code.as_str()).collect::<Vec<_>>().join(", ");
+        let codes = || {
+            self.0
+                .iter()
+                .map(|one| one.code.as_str())
+                .collect::<Vec<_>>()
+                .join(", ")
+        };
         self.0
             .iter()
             .find(|one| one.code == code)

@@ -28,7 +28,9 @@ const NAMES: &[(&str, &str)] = &[
 const SMALL: &[&str] = &["eur", "usd", "gbp", "jpy", "vnd", "kwd", "chf", "sgd"];
 
 /// Words of currencies of which there are several; all of them have two decimals.
-const SEVERAL: &[&str] = &["$", "dollar", "dollars", "pound", "pounds", "franc", "francs", "crowns"];
+const SEVERAL: &[&str] = &[
+    "$", "dollar", "dollars", "pound", "pounds", "franc", "francs", "crowns",
+];
 
 /// Two decimals: what an amount of a currency that was not named is taken to have.
 const UNNAMED: u32 = 2;
@@ -68,18 +70,30 @@ static NUMBER: LazyLock<Option<Regex>> = LazyLock::new(|| {
 /// The amounts in a text, and the text without them. A number alone is one only with two decimals: an order has a
 /// number, too.
 pub(super) fn amounts(text: &str) -> (Vec<AskedAmount>, String) {
-    let (mut found, mut rest, mut done, mut from) = (Vec::<AskedAmount>::new(), String::new(), 0, 0);
-    let Some(pattern) = NUMBER.as_ref() else { return (found, text.to_owned()) };
+    let (mut found, mut rest, mut done, mut from) =
+        (Vec::<AskedAmount>::new(), String::new(), 0, 0);
+    let Some(pattern) = NUMBER.as_ref() else {
+        return (found, text.to_owned());
+    };
     while let Some(seen) = pattern.captures_at(text, from) {
-        let Some(number) = seen.name("number") else { break };
+        let Some(number) = seen.name("number") else {
+            break;
+        };
         let names = |word: &Match<'_>| {
             stands_alone(text, word.start(), word.end(), word.as_str())
                 && (currency(word.as_str()).is_some() || is_several(word.as_str()))
         };
         let before = seen.name("before").filter(names);
-        let after = seen.name("after").filter(names).filter(|word| before.is_some() || !leads_on(text, word.end()));
+        let after = seen
+            .name("after")
+            .filter(names)
+            .filter(|word| before.is_some() || !leads_on(text, word.end()));
         from = after.map_or(number.end(), |word| word.end());
-        let words: Vec<&str> = [before, after].into_iter().flatten().map(|word| word.as_str()).collect();
+        let words: Vec<&str> = [before, after]
+            .into_iter()
+            .flatten()
+            .map(|word| word.as_str())
+            .collect();
         if words.is_empty() && is_inside_a_word(text, number.start(), number.end()) {
             continue;
         }
@@ -110,12 +124,24 @@ fn read(number: &str, words: &[&str]) -> Vec<AskedAmount> {
         None if several || two_decimals(number) => Some(UNNAMED),
         None => None,
     };
-    let Some(exponent) = exponent else { return Vec::new() };
+    let Some(exponent) = exponent else {
+        return Vec::new();
+    };
     // `2 120.00` is two thousand or so, or two of something.
-    let last = number.rsplit([' ', '\u{a0}', '\u{202f}']).next().filter(|last| *last != number);
-    let readings =
-        readings(number, exponent).into_iter().chain(last.into_iter().flat_map(|last| readings(last, exponent)));
-    readings.map(|minor| AskedAmount { minor, currency: named.clone(), exponent }).collect()
+    let last = number
+        .rsplit([' ', '\u{a0}', '\u{202f}'])
+        .next()
+        .filter(|last| *last != number);
+    let readings = readings(number, exponent)
+        .into_iter()
+        .chain(last.into_iter().flat_map(|last| readings(last, exponent)));
+    readings
+        .map(|minor| AskedAmount {
+            minor,
+            currency: named.clone(),
+            exponent,
+        })
+        .collect()
 }
 
 fn is_several(word: &str) -> bool {
@@ -135,7 +161,8 @@ fn currency(word: &str) -> Option<Currency> {
 /// Whether a code stands before another number: in `88213 JPY 1800` it is the second one's.
 fn leads_on(text: &str, end: usize) -> bool {
     let rest = text.get(end..).unwrap_or_default();
-    rest.trim_start_matches([' ', '\u{a0}', '\u{202f}']).starts_with(|c: char| c.is_ascii_digit())
+    rest.trim_start_matches([' ', '\u{a0}', '\u{202f}'])
+        .starts_with(|c: char| c.is_ascii_digit())
 }
 
 /// Whether letters are a word of their own: `EUR 5`, but not the end of `order 5`.
@@ -166,8 +193,13 @@ fn two_decimals(number: &str) -> bool {
 /// What a number may mean in minor units: a mark with three digits behind it may be either of the two.
 fn readings(number: &str, exponent: u32) -> Vec<i64> {
     let digits: String = number.chars().filter(char::is_ascii_digit).collect();
-    let Ok(all) = digits.parse::<i64>() else { return Vec::new() };
-    let behind = number.rfind(['.', ',']).and_then(|at| number.get(at.saturating_add(1)..)).map(str::len);
+    let Ok(all) = digits.parse::<i64>() else {
+        return Vec::new();
+    };
+    let behind = number
+        .rfind(['.', ','])
+        .and_then(|at| number.get(at.saturating_add(1)..))
+        .map(str::len);
     let behind = behind.and_then(|digits| u32::try_from(digits).ok());
     let scaled = |decimals: u32| {
         if let Some(missing) = exponent.checked_sub(decimals) {
@@ -175,7 +207,9 @@ fn readings(number: &str, exponent: u32) -> Vec<i64> {
         }
         // `450,000.00 VND`: a bank writes decimals that the currency does not have.
         let factor = 10_i64.checked_pow(decimals.checked_sub(exponent)?)?;
-        (all.checked_rem(factor)? == 0).then(|| all.checked_div(factor)).flatten()
+        (all.checked_rem(factor)? == 0)
+            .then(|| all.checked_div(factor))
+            .flatten()
     };
     match behind {
         Some(3) if exponent == 3 => scaled(3).into_iter().chain(scaled(0)).collect(),

@@ -43,7 +43,9 @@ static DAY: LazyLock<Option<Regex>> = LazyLock::new(|| {
     .ok()
 });
 
-const MONTHS: [&str; 12] = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
+const MONTHS: [&str; 12] = [
+    "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
+];
 
 /// The days a text names, or the last week; and the text without them, since `30.11` might be an amount.
 pub(super) fn spans(text: &str, now: Instant) -> (Vec<Span>, String) {
@@ -58,8 +60,13 @@ pub(super) fn spans(text: &str, now: Instant) -> (Vec<Span>, String) {
         } else {
             read(&seen, today)
         };
-        let Some(whole) = seen.get(0).filter(|_| !found.is_empty()) else { continue };
-        if ["y1", "y2", "y3", "y4", "y5", "today", "yesterday"].iter().any(|name| seen.name(name).is_some()) {
+        let Some(whole) = seen.get(0).filter(|_| !found.is_empty()) else {
+            continue;
+        };
+        if ["y1", "y2", "y3", "y4", "y5", "today", "yesterday"]
+            .iter()
+            .any(|name| seen.name(name).is_some())
+        {
             named = Named::WithItsYear;
         }
         // `5.10.` may be an amount at the end of a sentence: it stays in the text.
@@ -76,11 +83,19 @@ pub(super) fn spans(text: &str, now: Instant) -> (Vec<Span>, String) {
     days.sort_unstable();
     days.dedup();
     // Who names many days has pasted a statement: it is no clue.
-    let mut spans: Vec<Span> = days.iter().rev().take(MOST).filter_map(|day| span(*day)).collect();
+    let mut spans: Vec<Span> = days
+        .iter()
+        .rev()
+        .take(MOST)
+        .filter_map(|day| span(*day))
+        .collect();
     // `2 may` or `24/7` may be no day at all: the last week is looked through as well.
     if named == Named::Loosely {
         let from = now.checked_sub_days(Days::new(WITHOUT)).unwrap_or(now);
-        spans.push(Span { from, to: WEST.after(now) });
+        spans.push(Span {
+            from,
+            to: WEST.after(now),
+        });
     }
     (spans, rest)
 }
@@ -96,18 +111,28 @@ enum Named {
 fn relative(now: Instant, yesterday: bool) -> Vec<NaiveDate> {
     let mut days = vec![WEST.before(now).date_naive(), EAST.after(now).date_naive()];
     days.dedup();
-    if yesterday { days.iter().filter_map(NaiveDate::pred_opt).collect() } else { days }
+    if yesterday {
+        days.iter().filter_map(NaiveDate::pred_opt).collect()
+    } else {
+        days
+    }
 }
 
 fn span(day: NaiveDate) -> Option<Span> {
     let next = day.succ_opt()?;
     let at = |day: NaiveDate| day.and_hms_opt(0, 0, 0).map(|moment| moment.and_utc());
-    Some(Span { from: EAST.before(at(day)?), to: WEST.after(at(next)?) })
+    Some(Span {
+        from: EAST.before(at(day)?),
+        to: WEST.after(at(next)?),
+    })
 }
 
 /// The days that a mention may be: `03/11/2026` is two.
 fn read(seen: &Captures<'_>, today: NaiveDate) -> Vec<NaiveDate> {
-    let number = |name: &str| seen.name(name).and_then(|found| found.as_str().parse::<u32>().ok());
+    let number = |name: &str| {
+        seen.name(name)
+            .and_then(|found| found.as_str().parse::<u32>().ok())
+    };
     let month = |name: &str| {
         let word = seen.name(name)?.as_str().to_ascii_lowercase();
         let nth = MONTHS.iter().position(|month| word.starts_with(month))?;
@@ -120,7 +145,8 @@ fn read(seen: &Captures<'_>, today: NaiveDate) -> Vec<NaiveDate> {
             None => latest(today, month, day),
         }
     };
-    let both = |year: Option<u32>, a: Option<u32>, b: Option<u32>| [dated(year, b, a), dated(year, a, b)];
+    let both =
+        |year: Option<u32>, a: Option<u32>, b: Option<u32>| [dated(year, b, a), dated(year, a, b)];
     let all = [
         dated(number("y1"), number("m1"), number("d1")).filter(|_| seen.name("y1").is_some()),
         dated(number("y3"), month("n3"), number("d3")),
@@ -128,19 +154,27 @@ fn read(seen: &Captures<'_>, today: NaiveDate) -> Vec<NaiveDate> {
         dated(number("y5"), number("m5"), number("d5")),
         dated(None, number("m7"), number("d7")),
     ];
-    let slashed =
-        both(number("y2"), number("a"), number("b")).into_iter().chain(both(None, number("d6"), number("m6")));
+    let slashed = both(number("y2"), number("a"), number("b"))
+        .into_iter()
+        .chain(both(None, number("d6"), number("m6")));
     all.into_iter().chain(slashed).flatten().collect()
 }
 
 /// Two digits are a year of this century.
 fn century(year: u32) -> Option<i32> {
-    i32::try_from(if year < 100 { year.saturating_add(2_000) } else { year }).ok()
+    i32::try_from(if year < 100 {
+        year.saturating_add(2_000)
+    } else {
+        year
+    })
+    .ok()
 }
 
 /// A day without a year is the latest that has been, or is tomorrow.
 fn latest(today: NaiveDate, month: u32, day: u32) -> Option<NaiveDate> {
     let limit = today.succ_opt()?;
     let in_year = |year: i32| NaiveDate::from_ymd_opt(year, month, day);
-    in_year(today.year()).filter(|found| *found <= limit).or_else(|| in_year(today.year().checked_sub(1)?))
+    in_year(today.year())
+        .filter(|found| *found <= limit)
+        .or_else(|| in_year(today.year().checked_sub(1)?))
 }

@@ -1,7 +1,8 @@
 //! E-mail addresses and the last four digits of a card in a text.
 
 /// Four digits are a card's after one of the first words, also with some of the second between.
-const CARD: &str = "card visa mastercard amex ending ends digits last4 karte endziffern tarjeta thẻ đuôi";
+const CARD: &str =
+    "card visa mastercard amex ending ends digits last4 karte endziffern tarjeta thẻ đuôi";
 const BETWEEN: &str = "in with is are number no nr endet auf terminada en số";
 const MASKS: [char; 5] = ['*', '•', '…', 'x', 'X'];
 const MOST: usize = 5;
@@ -10,7 +11,9 @@ const MOST: usize = 5;
 pub(super) fn hints(text: &str) -> (Vec<String>, String) {
     let (mut hints, mut rest, mut led) = (Vec::new(), String::new(), false);
     for piece in text.split_inclusive(char::is_whitespace) {
-        let word = piece.trim_matches(|c: char| !c.is_alphanumeric() && !MASKS.contains(&c)).to_lowercase();
+        let word = piece
+            .trim_matches(|c: char| !c.is_alphanumeric() && !MASKS.contains(&c))
+            .to_lowercase();
         let bare = word.trim_start_matches(|c| MASKS.contains(&c) || c == '-');
         // One x is a letter of an id.
         let masked = word.starts_with(['*', '•', '…']) || word.starts_with("xx");
@@ -23,7 +26,9 @@ pub(super) fn hints(text: &str) -> (Vec<String>, String) {
             rest.push_str(piece);
         }
         let is_in = |words: &str| words.split(' ').any(|known| known == word);
-        led = is_in(CARD) || (masked && bare.is_empty()) || (led && (word.is_empty() || is_in(BETWEEN)));
+        led = is_in(CARD)
+            || (masked && bare.is_empty())
+            || (led && (word.is_empty() || is_in(BETWEEN)));
     }
     hints.truncate(MOST);
     (hints, rest)

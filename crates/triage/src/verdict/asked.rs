@@ -20,18 +20,26 @@ pub(super) fn about<'a, 'b>(books: &'b Books<'a>) -> About<'a, 'b> {
             || purchase.may_be_lost()
     };
     let all = || books.purchases.iter().filter(real);
-    let found: Vec<&Purchase<'_>> =
-        all().filter(|purchase| books.case.found.iter().any(|id| purchase.keys.contains(id))).collect();
+    let found: Vec<&Purchase<'_>> = all()
+        .filter(|purchase| books.case.found.iter().any(|id| purchase.keys.contains(id)))
+        .collect();
     if !books.case.found.is_empty() {
         // Rows that were read for a record are about it, also where none of them carries its key.
-        return About::Purchases(if found.is_empty() { all().collect() } else { found });
+        return About::Purchases(if found.is_empty() {
+            all().collect()
+        } else {
+            found
+        });
     }
     let asked = books.case.asked.as_deref().unwrap_or_default();
     let order = order_in(asked);
     let mut ids = ids_in(asked);
     ids.extend(order.map(str::to_owned));
-    let exact: Vec<&Purchase<'_>> =
-        books.purchases.iter().filter(|purchase| ids.iter().any(|id| names(books, purchase, id))).collect();
+    let exact: Vec<&Purchase<'_>> = books
+        .purchases
+        .iter()
+        .filter(|purchase| ids.iter().any(|id| names(books, purchase, id)))
+        .collect();
     if !exact.is_empty() {
         return About::Purchases(exact.into_iter().filter(real).collect());
     }
@@ -39,7 +47,10 @@ pub(super) fn about<'a, 'b>(books: &'b Books<'a>) -> About<'a, 'b> {
         return About::Purchases(all().collect());
     };
     let similar = |purchase: &&Purchase<'_>| {
-        purchase.order.as_deref().is_some_and(|of| same_order(of, order) == Spelling::Similar)
+        purchase
+            .order
+            .as_deref()
+            .is_some_and(|of| same_order(of, order) == Spelling::Similar)
     };
     let spelled: Vec<&Purchase<'_>> = all().filter(similar).collect();
     if !spelled.is_empty() {
@@ -54,9 +65,13 @@ pub(super) fn about<'a, 'b>(books: &'b Books<'a>) -> About<'a, 'b> {
 /// The order that a question names: a single word, or what stands behind "order".
 fn order_in(asked: &str) -> Option<&str> {
     const ORDER: [&str; 4] = ["order", "invoice", "đơn", "hàng"];
-    let mut words = asked.split(|c: char| c.is_whitespace() || "\"',;()?!".contains(c)).filter(|word| !word.is_empty());
+    let mut words = asked
+        .split(|c: char| c.is_whitespace() || "\"',;()?!".contains(c))
+        .filter(|word| !word.is_empty());
     let first = words.next()?;
-    let Some(mut word) = words.next() else { return Some(first).filter(|word| !word.contains('<')) };
+    let Some(mut word) = words.next() else {
+        return Some(first).filter(|word| !word.contains('<'));
+    };
     let mut before = first;
     loop {
         let led = ORDER.contains(&before.to_lowercase().as_str()) || word.starts_with('#');
@@ -73,6 +88,10 @@ fn names(books: &Books<'_>, purchase: &Purchase<'_>, id: &str) -> bool {
         || purchase.keys.iter().any(|key| key.key.as_str() == id)
         || purchase.charge(books.names.main(id)).is_some()
         || purchase.payments.iter().any(|payment| {
-            payment.id.as_ref().is_some_and(|known| known.as_str() == id) || payment.customer.as_deref() == Some(id)
+            payment
+                .id
+                .as_ref()
+                .is_some_and(|known| known.as_str() == id)
+                || payment.customer.as_deref() == Some(id)
         })
 }

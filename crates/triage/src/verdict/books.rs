@@ -60,7 +60,10 @@ pub(super) fn sort(case: &Case) -> Books<'_> {
     let mut names = Names::new(case);
     let mut loose_events = Vec::new();
     let seen = charge_state::all(case, &mut names, &mut contradictions, &mut loose_events);
-    let payments = distinct(case.payments.as_deref().unwrap_or_default(), &mut contradictions);
+    let payments = distinct(
+        case.payments.as_deref().unwrap_or_default(),
+        &mut contradictions,
+    );
     let index = Index::new(case, &names, &payments);
     let mut purchases: BTreeMap<Place, Purchase<'_>> = BTreeMap::new();
 
@@ -88,10 +91,14 @@ pub(super) fn sort(case: &Case) -> Books<'_> {
         _ => None,
     };
     for record in case.records.as_deref().unwrap_or_default() {
-        let Some(id) = record.record_id() else { continue };
+        let Some(id) = record.record_id() else {
+            continue;
+        };
         let at = match (index.key(&id), &only_order) {
             // The only order of the case is what its records are about, within one scope.
-            (Place::Key(mine, _), Some((of, order))) if of.as_ref().is_none_or(|of| *of == mine) => {
+            (Place::Key(mine, _), Some((of, order)))
+                if of.as_ref().is_none_or(|of| *of == mine) =>
+            {
                 Place::Order(of.clone(), order.clone())
             }
             (at, _) => at,
@@ -107,21 +114,43 @@ pub(super) fn sort(case: &Case) -> Books<'_> {
     };
     let mut claims = Vec::new();
     for (nth, mut one) in seen.into_iter().enumerate() {
-        let Owner { place: at, key, payment, claimed_by, doubt } = index.charge(&one);
+        let Owner {
+            place: at,
+            key,
+            payment,
+            claimed_by,
+            doubt,
+        } = index.charge(&one);
         one.doubt = one.doubt.or(doubt);
-        claims.extend(claimed_by.into_iter().map(|payment| (index.payment(payment), payment, one.name.clone())));
+        claims.extend(
+            claimed_by
+                .into_iter()
+                .map(|payment| (index.payment(payment), payment, one.name.clone())),
+        );
         // What names nothing of ours belongs to what the case is about, if that is one thing.
         if at.is_none() && one.source == Source::Told && case.charges.is_some() {
-            one.doubt = one.doubt.or(Some("a charge of the report or of an event names nothing of ours"));
+            one.doubt = one.doubt.or(Some(
+                "a charge of the report or of an event names nothing of ours",
+            ));
         }
-        let at = at.or_else(|| only.clone()).unwrap_or_else(|| match one.name.as_str() {
-            "" => Place::Charge(format!("without a ref ({nth})")),
-            name => Place::Charge(name.to_owned()),
+        let at = at
+            .or_else(|| only.clone())
+            .unwrap_or_else(|| match one.name.as_str() {
+                "" => Place::Charge(format!("without a ref ({nth})")),
+                name => Place::Charge(name.to_owned()),
+            });
+        purchases.entry(at).or_default().charges.push(Placed {
+            seen: one,
+            key,
+            payment,
         });
-        purchases.entry(at).or_default().charges.push(Placed { seen: one, key, payment });
     }
     for (at, payment, charge) in claims {
-        purchases.entry(at).or_default().claims.push((payment, charge));
+        purchases
+            .entry(at)
+            .or_default()
+            .claims
+            .push((payment, charge));
     }
     for (at, purchase) in &mut purchases {
         purchase.name = at.name();
@@ -129,12 +158,22 @@ pub(super) fn sort(case: &Case) -> Books<'_> {
             Place::Order(_, order) => Some(order.clone()),
             Place::Key(..) | Place::Payment(_) | Place::Charge(_) => None,
         };
-        purchase.payments.sort_by_key(|row| (row.created_at, row.id.clone(), row.key.clone()));
-        purchase.records.sort_by_key(|row| (row.key.clone(), row.created_at, row.attempt));
-        purchase.requests.sort_by_key(|row| (row.at, row.key.clone(), row.status));
+        purchase
+            .payments
+            .sort_by_key(|row| (row.created_at, row.id.clone(), row.key.clone()));
+        purchase
+            .records
+            .sort_by_key(|row| (row.key.clone(), row.created_at, row.attempt));
+        purchase
+            .requests
+            .sort_by_key(|row| (row.at, row.key.clone(), row.status));
         purchase.requests.dedup();
         purchase.charges.sort_by(|a, b| {
-            (a.seen.at.is_none(), a.seen.at, &a.seen.name).cmp(&(b.seen.at.is_none(), b.seen.at, &b.seen.name))
+            (a.seen.at.is_none(), a.seen.at, &a.seen.name).cmp(&(
+                b.seen.at.is_none(),
+                b.seen.at,
+                &b.seen.name,
+            ))
         });
         assign_payments(case, purchase, &index);
         purchase.number();
@@ -154,13 +193,21 @@ pub(super) fn sort(case: &Case) -> Books<'_> {
 /// Gives a charge that names no key or payment of ours the one it must belong to, where there is only one choice.
 fn assign_payments(case: &Case, purchase: &mut Purchase<'_>, index: &Index<'_>) {
     // Where the provider is told our keys, another text is another key, which we do not have.
-    let told = purchase.charges.iter().any(|charge| sent(charge).is_some_and(|sent| index.spelt(sent).is_some()));
+    let told = purchase
+        .charges
+        .iter()
+        .any(|charge| sent(charge).is_some_and(|sent| index.spelt(sent).is_some()));
     let foreign = |charge: &Placed<'_>| told && sent(charge).is_some_and(|sent| !sent.is_empty());
     if let (Some(only), 1) = (purchase.keys.first().cloned(), purchase.keys.len()) {
         // Only who has every request knows every key; else the keys at the provider have to be made alike.
-        let stem = |charge: &Placed<'_>| sent(charge).and_then(|sent| words_of(sent).into_iter().next());
-        let known: Vec<String> =
-            purchase.charges.iter().filter(|charge| charge.key.as_ref() == Some(&only)).filter_map(stem).collect();
+        let stem =
+            |charge: &Placed<'_>| sent(charge).and_then(|sent| words_of(sent).into_iter().next());
+        let known: Vec<String> = purchase
+            .charges
+            .iter()
+            .filter(|charge| charge.key.as_ref() == Some(&only))
+            .filter_map(stem)
+            .collect();
         for charge in &mut purchase.charges {
             let alike = stem(charge).is_some_and(|stem| known.contains(&stem));
             if (case.requests.is_some() || alike) && !foreign(charge) {
@@ -168,23 +215,29 @@ fn assign_payments(case: &Case, purchase: &mut Purchase<'_>, index: &Index<'_>) 
             }
         }
     }
-    let claimed: HashSet<*const PaymentRow> =
-        purchase.charges.iter().filter_map(|charge| charge.payment).map(std::ptr::from_ref).collect();
-    let mut free = purchase
-        .payments
-        .iter()
-        .copied()
-        .filter(|row| row.provider_ref.is_none() && !claimed.contains(&std::ptr::from_ref(*row)));
-    let (Some(payment), None) = (free.next(), free.next()) else { return };
-    let mine = payment.record_id();
-    let mut unowned = purchase
+    let claimed: HashSet<*const PaymentRow> = purchase
         .charges
-        .iter_mut()
-        .filter(|charge| charge.payment.is_none() && !foreign(charge) && (charge.key.is_none() || charge.key == mine));
+        .iter()
+        .filter_map(|charge| charge.payment)
+        .map(std::ptr::from_ref)
+        .collect();
+    let mut free =
+        purchase.payments.iter().copied().filter(|row| {
+            row.provider_ref.is_none() && !claimed.contains(&std::ptr::from_ref(*row))
+        });
+    let (Some(payment), None) = (free.next(), free.next()) else {
+        return;
+    };
+    let mine = payment.record_id();
+    let mut unowned = purchase.charges.iter_mut().filter(|charge| {
+        charge.payment.is_none() && !foreign(charge) && (charge.key.is_none() || charge.key == mine)
+    });
     // One payment without a charge and one charge without a payment, made after it: they are each other's.
     if let (Some(charge), None) = (unowned.next(), unowned.next()) {
-        let before =
-            payment.created_at.zip(charge.seen.at).is_none_or(|(made, taken)| PROVIDER_SKEW.before(made) <= taken);
+        let before = payment
+            .created_at
+            .zip(charge.seen.at)
+            .is_none_or(|(made, taken)| PROVIDER_SKEW.before(made) <= taken);
         if before {
             charge.payment = Some(payment);
         }
@@ -205,13 +258,23 @@ fn changes(case: &Case) -> BTreeMap<&str, Vec<&Transition>> {
 }
 
 /// Each payment once, as it was last. The same id with other contents at one time contradicts itself.
-fn distinct<'a>(rows: &'a [PaymentRow], contradictions: &mut Vec<Contradiction>) -> Vec<&'a PaymentRow> {
+fn distinct<'a>(
+    rows: &'a [PaymentRow],
+    contradictions: &mut Vec<Contradiction>,
+) -> Vec<&'a PaymentRow> {
     let mut by_id: BTreeMap<&str, &PaymentRow> = BTreeMap::new();
     let mut kept = Vec::new();
     let mut rows: Vec<&PaymentRow> = rows.iter().collect();
     rows.sort_by_cached_key(|row| {
         let status = row.status.as_ref().map(ToString::to_string);
-        (row.updated_at, status, row.provider_ref.clone(), row.amount, row.order.clone(), row.key.clone())
+        (
+            row.updated_at,
+            status,
+            row.provider_ref.clone(),
+            row.amount,
+            row.order.clone(),
+            row.key.clone(),
+        )
     });
     for row in rows {
         let Some(id) = &row.id else {
@@ -219,10 +282,15 @@ fn distinct<'a>(rows: &'a [PaymentRow], contradictions: &mut Vec<Contradiction>)
             continue;
         };
         if let Some(before) = by_id.insert(id.as_str(), row) {
-            let later = before.updated_at.zip(row.updated_at).is_some_and(|(before, then)| before < then);
+            let later = before
+                .updated_at
+                .zip(row.updated_at)
+                .is_some_and(|(before, then)| before < then);
             if before != row && !later {
-                contradictions
-                    .push(Contradiction::about(id.as_str(), format!("payment {id} is there twice and differs")));
+                contradictions.push(Contradiction::about(
+                    id.as_str(),
+                    format!("payment {id} is there twice and differs"),
+                ));
             }
         }
     }
@@ -233,50 +301,69 @@ fn distinct<'a>(rows: &'a [PaymentRow], contradictions: &mut Vec<Contradiction>)
 impl<'a> Purchase<'a> {
     /// The charges that moved money and still stand.
     pub(super) fn standing(&self) -> impl Iterator<Item = &Placed<'a>> {
-        self.charges.iter().filter(|charge| charge.seen.state.stands())
+        self.charges
+            .iter()
+            .filter(|charge| charge.seen.state.stands())
     }
 
     /// The payments without a final state.
     pub(super) fn open(&self) -> impl Iterator<Item = &'a PaymentRow> + '_ {
-        self.payments.iter().copied().filter(|payment| match &payment.status {
-            Some(
-                PaymentStatus::Created
-                | PaymentStatus::Pending
-                | PaymentStatus::Unknown
-                | PaymentStatus::Unrecognised(_),
-            )
-            | None => true,
-            Some(PaymentStatus::Succeeded | PaymentStatus::Failed) => false,
-        })
+        self.payments
+            .iter()
+            .copied()
+            .filter(|payment| match &payment.status {
+                Some(
+                    PaymentStatus::Created
+                    | PaymentStatus::Pending
+                    | PaymentStatus::Unknown
+                    | PaymentStatus::Unrecognised(_),
+                )
+                | None => true,
+                Some(PaymentStatus::Succeeded | PaymentStatus::Failed) => false,
+            })
     }
 
     /// The records still being worked on.
     pub(super) fn processing(&self) -> impl Iterator<Item = &'a KeyRecord> + '_ {
-        self.records.iter().copied().filter(|record| record.status.as_deref().is_some_and(|status| status != "done"))
+        self.records.iter().copied().filter(|record| {
+            record
+                .status
+                .as_deref()
+                .is_some_and(|status| status != "done")
+        })
     }
 
     /// Whether the service may have charged for a request and kept nothing of it: a row that was rolled back.
     pub(super) fn may_be_lost(&self) -> bool {
-        let refused_at_the_door = |status: u16| (400..500).contains(&status) && !matches!(status, 402 | 408 | 409);
+        let refused_at_the_door =
+            |status: u16| (400..500).contains(&status) && !matches!(status, 402 | 408 | 409);
         self.payments.is_empty()
             && self.records.is_empty()
-            && self
-                .requests
-                .iter()
-                .any(|request| request.replayed != Some(true) && !request.status.is_some_and(refused_at_the_door))
+            && self.requests.iter().any(|request| {
+                request.replayed != Some(true) && !request.status.is_some_and(refused_at_the_door)
+            })
     }
 
     /// Whether somebody's lease on one of its records lives: they may be working on it.
     pub(super) fn at_work(&self, now: Option<Instant>) -> bool {
-        self.processing().any(|record| record.locked_until.zip(now).is_some_and(|(until, now)| until > now))
+        self.processing().any(|record| {
+            record
+                .locked_until
+                .zip(now)
+                .is_some_and(|(until, now)| until > now)
+        })
     }
 
     pub(super) fn charge_of(&self, payment: &PaymentRow) -> Option<&Placed<'a>> {
-        self.by_payment.get(&std::ptr::from_ref(payment)).and_then(|nth| self.charges.get(*nth))
+        self.by_payment
+            .get(&std::ptr::from_ref(payment))
+            .and_then(|nth| self.charges.get(*nth))
     }
 
     pub(super) fn charge(&self, name: &str) -> Option<&Placed<'a>> {
-        self.by_name.get(name).and_then(|nth| self.charges.get(*nth))
+        self.by_name
+            .get(name)
+            .and_then(|nth| self.charges.get(*nth))
     }
 
     /// Sets the scope. If rows name several, the first in alphabetical order wins, so row order does not matter.
@@ -293,7 +380,9 @@ impl<'a> Purchase<'a> {
         for (nth, charge) in self.charges.iter().enumerate() {
             self.by_name.entry(charge.seen.name.clone()).or_insert(nth);
             if let Some(payment) = charge.payment {
-                self.by_payment.entry(std::ptr::from_ref(payment)).or_insert(nth);
+                self.by_payment
+                    .entry(std::ptr::from_ref(payment))
+                    .or_insert(nth);
             }
         }
     }
@@ -302,7 +391,10 @@ impl<'a> Purchase<'a> {
     pub(super) fn first_use(&self, id: &RecordId) -> Option<Instant> {
         let requests = self.requests.iter().filter(|row| row.is_of(id));
         let payments = self.payments.iter().filter(|row| row.is_of(id));
-        requests.filter_map(|row| row.at).chain(payments.filter_map(|row| row.created_at)).min()
+        requests
+            .filter_map(|row| row.at)
+            .chain(payments.filter_map(|row| row.created_at))
+            .min()
     }
 
     pub(super) fn record(&self, id: &RecordId) -> Option<&'a KeyRecord> {
@@ -312,5 +404,9 @@ impl<'a> Purchase<'a> {
 
 /// What the provider was sent with a charge: `Some("")` when it was sent without a key.
 pub(super) fn sent<'a>(charge: &Placed<'a>) -> Option<&'a str> {
-    charge.seen.charge.and_then(|row: &'a Charge| row.provider_key.as_ref()).map(payments::ids::ProviderKey::as_str)
+    charge
+        .seen
+        .charge
+        .and_then(|row: &'a Charge| row.provider_key.as_ref())
+        .map(payments::ids::ProviderKey::as_str)
 }

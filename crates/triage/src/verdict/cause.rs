@@ -43,7 +43,10 @@ pub enum Cause {
 impl Cause {
     /// Every cause that can be shown, and so looked for.
     pub fn shown() -> impl Iterator<Item = Self> {
-        KNOWN.iter().map(|(cause, _)| *cause).chain([Self::GlobalKey])
+        KNOWN
+            .iter()
+            .map(|(cause, _)| *cause)
+            .chain([Self::GlobalKey])
     }
 
     pub fn word(self) -> &'static str {
@@ -66,7 +69,9 @@ impl Cause {
         match self {
             Self::KeyExpired => "the retry came after the key was forgotten",
             Self::RecordDeleted => "the record was removed, and the retry charged again",
-            Self::TimeoutMarkedFailed => "a time-out was taken for a failure, and the payment was tried again",
+            Self::TimeoutMarkedFailed => {
+                "a time-out was taken for a failure, and the payment was tried again"
+            }
             Self::LeaseTooShort => "two workers were on one charge",
             Self::UnstableProviderKey => "one payment was sent to the provider under two keys",
             Self::NoProviderKey => "the provider was called without a key",
@@ -127,14 +132,18 @@ impl<'a> Twice<'a, '_> {
         let mut first: HashMap<&RecordId, &Placed<'a>> = HashMap::new();
         self.standing.iter().find_map(|charge| {
             let key = charge.key.as_ref()?;
-            first.insert(key, charge).map(|before| (key, [before, *charge]))
+            first
+                .insert(key, charge)
+                .map(|before| (key, [before, *charge]))
         })
     }
 }
 
 /// The cause of several charges, and the interleaving in one sentence.
 pub(super) fn find(twice: &Twice<'_, '_>) -> (Cause, Option<String>) {
-    let shown = KNOWN.iter().find_map(|(cause, shows)| Some((*cause, Some(shows(twice)?))));
+    let shown = KNOWN
+        .iter()
+        .find_map(|(cause, shows)| Some((*cause, Some(shows(twice)?))));
     shown.unwrap_or((Cause::Unknown, None))
 }
 

@@ -25,11 +25,17 @@ pub(super) struct Contradiction {
 impl Contradiction {
     /// About one charge or payment.
     pub(super) fn about(about: &str, what: String) -> Self {
-        Self { about: Some(about.to_owned()), what }
+        Self {
+            about: Some(about.to_owned()),
+            what,
+        }
     }
 
     pub(super) fn of_all(what: &str) -> Self {
-        Self { about: None, what: what.to_owned() }
+        Self {
+            about: None,
+            what: what.to_owned(),
+        }
     }
 }
 
@@ -144,7 +150,9 @@ pub(super) fn all<'a>(
     add_events(case, names, &mut all, contradictions, loose_events);
     let mut all: Vec<Seen<'a>> = all.into_values().collect();
     if !nameless.is_empty() {
-        contradictions.push(Contradiction::of_all("a charge has no ref: it cannot be told from the others"));
+        contradictions.push(Contradiction::of_all(
+            "a charge has no ref: it cannot be told from the others",
+        ));
         // Two without a name may be one.
         all.extend(nameless.into_iter().map(|charge| Seen {
             charge: Some(charge),
@@ -157,8 +165,12 @@ pub(super) fn all<'a>(
 
 /// What our own books say when nobody asked the provider.
 fn from_our_books<'a>(case: &'a Case, names: &Names<'a>, all: &mut BTreeMap<&'a str, Seen<'a>>) {
-    let mut paid: Vec<_> =
-        case.payments.iter().flatten().filter(|row| row.status == Some(PaymentStatus::Succeeded)).collect();
+    let mut paid: Vec<_> = case
+        .payments
+        .iter()
+        .flatten()
+        .filter(|row| row.status == Some(PaymentStatus::Succeeded))
+        .collect();
     paid.sort_by_key(|row| (row.created_at, &row.id));
     for payment in paid {
         if let Some(name) = name(payment.provider_ref.as_ref()) {
@@ -170,9 +182,16 @@ fn from_our_books<'a>(case: &'a Case, names: &Names<'a>, all: &mut BTreeMap<&'a 
         }
     }
     for record in case.records.iter().flatten() {
-        let good = record.response_code.is_some_and(|code| (200..300).contains(&code));
-        if let (true, Some("done"), Some(name)) = (good, record.status.as_deref(), name(record.provider_ref.as_ref())) {
-            all.entry(names.main(name)).or_insert_with(|| Seen::new(name, Source::Books, record.created_at));
+        let good = record
+            .response_code
+            .is_some_and(|code| (200..300).contains(&code));
+        if let (true, Some("done"), Some(name)) = (
+            good,
+            record.status.as_deref(),
+            name(record.provider_ref.as_ref()),
+        ) {
+            all.entry(names.main(name))
+                .or_insert_with(|| Seen::new(name, Source::Books, record.created_at));
         }
     }
 }
@@ -188,21 +207,29 @@ fn add_report<'a>(
     if lines.is_empty() {
         return;
     }
-    let paid: BTreeMap<&str, &SettlementLine> =
-        lines.iter().filter_map(|(name, lines)| Some((*name, lines.charge?))).collect();
+    let paid: BTreeMap<&str, &SettlementLine> = lines
+        .iter()
+        .filter_map(|(name, lines)| Some((*name, lines.charge?)))
+        .collect();
     let known: Vec<Known<'a>> = all
         .iter()
         .filter(|(_, seen)| seen.state != ChargeState::Refused)
         .map(|(name, seen)| Known {
             name,
-            amount: seen.kept.map(|kept| kept.saturating_add(seen.returned)).or(seen.charge.and_then(|row| row.amount)),
+            amount: seen
+                .kept
+                .map(|kept| kept.saturating_add(seen.returned))
+                .or(seen.charge.and_then(|row| row.amount)),
             currency: seen.currency.map(String::as_str),
             at: seen.at,
         })
         .collect();
-    let unsure = names.match_lines(&known, &paid, |name| lines.get(name).is_some_and(|lines| lines.returned(0) > 0));
+    let unsure = names.match_lines(&known, &paid, |name| {
+        lines.get(name).is_some_and(|lines| lines.returned(0) > 0)
+    });
     for (_, seen) in all.iter_mut().filter(|(name, _)| unsure.contains(*name)) {
-        seen.doubt = Some("the report calls a charge of this amount otherwise: most likely this one");
+        seen.doubt =
+            Some("the report calls a charge of this amount otherwise: most likely this one");
     }
     for (name, lines) in &settled(case, names) {
         match all.get_mut(name) {
@@ -242,7 +269,10 @@ fn with_lines<'a>(seen: &mut Seen<'a>, lines: &Lines<'a>) -> Option<String> {
                 ));
             }
             ChargeState::Held | ChargeState::Open
-                if seen.asked_at.zip(line.at).is_none_or(|(asked, at)| asked < at) =>
+                if seen
+                    .asked_at
+                    .zip(line.at)
+                    .is_none_or(|(asked, at)| asked < at) =>
             {
                 seen.state = ChargeState::Taken;
                 seen.source = Source::Told;
@@ -279,7 +309,11 @@ fn give_back(seen: &mut Seen<'_>, taken: Option<i64>, returned: i64, charged_bac
     seen.returned = returned;
     seen.kept = taken.map(|taken| taken.saturating_sub(returned));
     if taken.is_some_and(|taken| returned >= taken && taken > 0) {
-        seen.state = if charged_back { ChargeState::ChargedBack } else { ChargeState::GivenBack };
+        seen.state = if charged_back {
+            ChargeState::ChargedBack
+        } else {
+            ChargeState::GivenBack
+        };
     }
 }
 
@@ -297,31 +331,48 @@ fn add_events<'a>(
         .iter()
         .flatten()
         .filter_map(|row| name(row.provider_ref.as_ref()))
-        .chain(case.records.iter().flatten().filter_map(|row| name(row.provider_ref.as_ref())))
+        .chain(
+            case.records
+                .iter()
+                .flatten()
+                .filter_map(|row| name(row.provider_ref.as_ref())),
+        )
         .map(|name| names.main(name))
         .collect();
     let mut events: HashMap<&'a str, Vec<&'a Webhook>> = HashMap::new();
-    let mut told: Vec<(Option<Says>, &'a Webhook)> =
-        case.webhooks.iter().flatten().map(|event| (event.kind.as_deref().and_then(says), event)).collect();
+    let mut told: Vec<(Option<Says>, &'a Webhook)> = case
+        .webhooks
+        .iter()
+        .flatten()
+        .map(|event| (event.kind.as_deref().and_then(says), event))
+        .collect();
     // Which charges there are is known before what became of them.
     told.sort_by_key(|(says, event)| (*says != Some(Says::Taken), event.at, &event.event));
     for (says, event) in told {
-        let Some(mut name) = name(event.provider_ref.as_ref()).map(|name| names.main(name)) else { continue };
+        let Some(mut name) = name(event.provider_ref.as_ref()).map(|name| names.main(name)) else {
+            continue;
+        };
         if !all.contains_key(name) {
             let only = all.keys().next().copied().filter(|_| all.len() == 1);
             match (says, only) {
-                (Some(Says::Taken), _) if ours.contains(name) || (ours.is_empty() && !has_other_id(all, name)) => {
+                (Some(Says::Taken), _)
+                    if ours.contains(name) || (ours.is_empty() && !has_other_id(all, name)) =>
+                {
                     all.insert(name, Seen::new(name, Source::Told, event.at));
                 }
                 (Some(Says::Taken) | None, _) => continue,
                 // Ids of one kind are of two charges.
-                (Some(_), _) if !all.is_empty() && all.keys().all(|known| kinds(known, name) == Kinds::Same) => {
+                (Some(_), _)
+                    if !all.is_empty()
+                        && all.keys().all(|known| kinds(known, name) == Kinds::Same) =>
+                {
                     continue;
                 }
                 (Some(_), Some(only)) => {
                     name = only;
                     if let Some(seen) = all.get_mut(name) {
-                        seen.doubt = Some("an event calls a charge otherwise: most likely this one");
+                        seen.doubt =
+                            Some("an event calls a charge otherwise: most likely this one");
                     }
                 }
                 (Some(_), None) => {
@@ -347,5 +398,6 @@ fn add_events<'a>(
 
 /// Whether a charge is known by an id of another kind: `ch_1` may be `pi_1`.
 fn has_other_id(all: &BTreeMap<&str, Seen<'_>>, name: &str) -> bool {
-    all.keys().any(|known| kinds(known, name) == Kinds::Different)
+    all.keys()
+        .any(|known| kinds(known, name) == Kinds::Different)
 }

@@ -22,31 +22,49 @@ pub(super) fn answer(books: &Books<'_>) -> Triage {
     let purchases = match about(books) {
         About::Purchases(purchases) => purchases,
         About::Absent(order) => {
-            let why = format!("Order {order} is not in the evidence. What is there belongs to other orders.");
+            let why = format!(
+                "Order {order} is not in the evidence. What is there belongs to other orders."
+            );
             return triage(One::not_known(why), Vec::new(), Totals::default());
         }
     };
-    let mut ones: Vec<(&Purchase<'_>, One)> =
-        purchases.iter().map(|purchase| (*purchase, conclude::one(books, purchase))).collect();
+    let mut ones: Vec<(&Purchase<'_>, One)> = purchases
+        .iter()
+        .map(|purchase| (*purchase, conclude::one(books, purchase)))
+        .collect();
     ones.sort_by_key(|(_, one)| urgency(one.verdict));
-    let orders = ones.iter().map(|(purchase, one)| order_answer(purchase, one)).collect();
+    let orders = ones
+        .iter()
+        .map(|(purchase, one)| order_answer(purchase, one))
+        .collect();
     let Some(verdict) = ones.first().map(|(_, one)| one.verdict) else {
         return triage(nothing(books), orders, Totals::default());
     };
-    let (same, _): (Vec<_>, Vec<_>) = ones.into_iter().partition(|(_, one)| one.verdict == verdict);
-    let twice = same.iter().filter(|(_, one)| one.verdict == Verdict::ChargedTwice);
+    let (same, _): (Vec<_>, Vec<_>) = ones
+        .into_iter()
+        .partition(|(_, one)| one.verdict == verdict);
+    let twice = same
+        .iter()
+        .filter(|(_, one)| one.verdict == Verdict::ChargedTwice);
     let too_much = twice.flat_map(|(purchase, _)| too_much(purchase)).collect();
     let paid: Vec<&Purchase<'_>> = same.iter().map(|(purchase, _)| *purchase).collect();
-    let charges: BTreeSet<_> = same.iter().flat_map(|(_, one)| one.charges.iter().cloned()).collect();
+    let charges: BTreeSet<_> = same
+        .iter()
+        .flat_map(|(_, one)| one.charges.iter().cloned())
+        .collect();
     let several = verdict == Verdict::ChargedOnce && charges.len() > 1 && paid.len() > 1;
     let mut one = together(same);
     if several && !apart(&paid) {
         let why = "Several charges stand, and nothing tells whether they are for one purchase: an order is missing.";
-        one = One { charges: one.charges, ..One::not_known(why.to_owned()) };
+        one = One {
+            charges: one.charges,
+            ..One::not_known(why.to_owned())
+        };
     } else if several {
         one.verdict = Verdict::TwoOrders;
         one.note = None;
-        one.because.insert(0, format!("{} purchases were paid, each once.", paid.len()));
+        one.because
+            .insert(0, format!("{} purchases were paid, each once.", paid.len()));
         if let Some(why) = may_be_one(&paid) {
             one.because.insert(0, why);
             one.needs.insert(Need::Person);
@@ -84,7 +102,11 @@ fn order_answer(purchase: &Purchase<'_>, one: &One) -> OrderAnswer {
         charges: one.charges.clone(),
         taken: purchase.standing().filter_map(amount).collect(),
         next,
-        give_back: if next == Next::RefundOne { surplus(purchase) } else { Vec::new() },
+        give_back: if next == Next::RefundOne {
+            surplus(purchase)
+        } else {
+            Vec::new()
+        },
         confidence: one.confidence,
     }
 }
@@ -92,13 +114,20 @@ fn order_answer(purchase: &Purchase<'_>, one: &One) -> OrderAnswer {
 /// Purchases with one verdict, told together.
 fn together(all: Vec<(&Purchase<'_>, One)>) -> One {
     let mut all = all.into_iter().map(|(_, one)| one);
-    let Some(mut first) = all.next() else { return One::not_known(String::new()) };
+    let Some(mut first) = all.next() else {
+        return One::not_known(String::new());
+    };
     for other in all {
         first.confidence = first.confidence.max(other.confidence);
         first.needs.extend(other.needs);
         first.because.extend(other.because);
         first.charges.extend(other.charges);
-        first.cause = first.cause.zip(other.cause).map(|(one, other)| one.min(other)).or(first.cause).or(other.cause);
+        first.cause = first
+            .cause
+            .zip(other.cause)
+            .map(|(one, other)| one.min(other))
+            .or(first.cause)
+            .or(other.cause);
         first.note = first.note.or(other.note);
         first.story = match (first.story, other.story) {
             (Some(one), Some(other)) => Some(format!("{one} {other}")),
@@ -111,8 +140,12 @@ fn together(all: Vec<(&Purchase<'_>, One)>) -> One {
 /// Nothing was bought, as far as we can see.
 fn nothing(books: &Books<'_>) -> One {
     if books.case.charges.is_some() && books.case.payments.is_some() {
-        let because = vec!["Neither the provider nor our books know of a charge or a payment.".to_owned()];
-        One { because, ..One::new(Verdict::NotCharged, Confidence::Medium, []) }
+        let because =
+            vec!["Neither the provider nor our books know of a charge or a payment.".to_owned()];
+        One {
+            because,
+            ..One::new(Verdict::NotCharged, Confidence::Medium, [])
+        }
     } else {
         One::not_known("There is no charge and no payment to judge by.".to_owned())
     }
@@ -138,18 +171,28 @@ fn apart(paid: &[&Purchase<'_>]) -> bool {
     if scopes.len() == paid.len() {
         return true;
     }
-    let orders: BTreeSet<_> = paid.iter().filter_map(|purchase| purchase.order.as_deref()).collect();
-    let both: BTreeSet<_> = paid.iter().map(|purchase| (purchase.order.as_deref(), purchase.scope)).collect();
+    let orders: BTreeSet<_> = paid
+        .iter()
+        .filter_map(|purchase| purchase.order.as_deref())
+        .collect();
+    let both: BTreeSet<_> = paid
+        .iter()
+        .map(|purchase| (purchase.order.as_deref(), purchase.scope))
+        .collect();
     // One order of two scopes is two; one order of a scope and of nobody may be one.
     orders.len() == paid.len()
         || (both.len() == paid.len()
-            && paid.iter().all(|purchase| purchase.order.is_some() && purchase.scope.is_some()))
+            && paid
+                .iter()
+                .all(|purchase| purchase.order.is_some() && purchase.scope.is_some()))
 }
 
 /// Why two orders may be one purchase: the same amount within seconds, or after the first one was answered with an error.
 fn may_be_one(paid: &[&Purchase<'_>]) -> Option<String> {
-    let mut paid: Vec<(&Purchase<'_>, &Placed<'_>)> =
-        paid.iter().filter_map(|purchase| Some((*purchase, purchase.standing().next()?))).collect();
+    let mut paid: Vec<(&Purchase<'_>, &Placed<'_>)> = paid
+        .iter()
+        .filter_map(|purchase| Some((*purchase, purchase.standing().next()?)))
+        .collect();
     paid.sort_by_key(|(purchase, charge)| (charge.seen.at, &purchase.name));
     paid.windows(2).find_map(|pair| {
         let [(first, one), (second, other)] = pair else { return None };
@@ -169,15 +212,22 @@ fn may_be_one(paid: &[&Purchase<'_>]) -> Option<String> {
 }
 
 fn was_an_error(request: &Request) -> bool {
-    request.status.is_some_and(|status| status >= 500 || status == 408)
+    request
+        .status
+        .is_some_and(|status| status >= 500 || status == 408)
 }
 
 fn was_good(request: &Request) -> bool {
-    request.status.is_some_and(|status| (200..300).contains(&status))
+    request
+        .status
+        .is_some_and(|status| (200..300).contains(&status))
 }
 
 fn customer<'a>(purchase: &Purchase<'a>) -> Option<&'a str> {
-    purchase.payments.iter().find_map(|row| row.customer.as_deref())
+    purchase
+        .payments
+        .iter()
+        .find_map(|row| row.customer.as_deref())
 }
 
 /// What was asked for with a charge, whatever was captured of it and given back since.
@@ -200,7 +250,9 @@ fn too_much(purchase: &Purchase<'_>) -> Vec<Money> {
     let mut largest: BTreeMap<Currency, (usize, i64)> = BTreeMap::new();
     let standing: Vec<Money> = purchase.standing().filter_map(amount).collect();
     for (nth, amount) in standing.iter().enumerate() {
-        let known = largest.entry(amount.currency.clone()).or_insert((nth, amount.minor));
+        let known = largest
+            .entry(amount.currency.clone())
+            .or_insert((nth, amount.minor));
         if amount.minor > known.1 {
             *known = (nth, amount.minor);
         }
@@ -210,5 +262,10 @@ fn too_much(purchase: &Purchase<'_>) -> Vec<Money> {
         Some(first) => largest.get(&first.currency).map(|(nth, _)| *nth),
         None => None,
     };
-    standing.into_iter().enumerate().filter(|(nth, _)| Some(*nth) != owed).map(|(_, amount)| amount).collect()
+    standing
+        .into_iter()
+        .enumerate()
+        .filter(|(nth, _)| Some(*nth) != owed)
+        .map(|(_, amount)| amount)
+        .collect()
 }

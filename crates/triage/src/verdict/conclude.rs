@@ -31,7 +31,11 @@ pub(super) struct One {
 }
 
 impl One {
-    pub(super) fn new(verdict: Verdict, confidence: Confidence, needs: impl IntoIterator<Item = Need>) -> Self {
+    pub(super) fn new(
+        verdict: Verdict,
+        confidence: Confidence,
+        needs: impl IntoIterator<Item = Need>,
+    ) -> Self {
         Self {
             verdict,
             confidence,
@@ -46,7 +50,10 @@ impl One {
 
     /// The evidence cannot tell.
     pub(super) fn not_known(why: String) -> Self {
-        Self { because: vec![why], ..Self::new(Verdict::NotKnown, Confidence::Low, [Need::Person]) }
+        Self {
+            because: vec![why],
+            ..Self::new(Verdict::NotKnown, Confidence::Low, [Need::Person])
+        }
     }
 
     /// The highest confidence that the sources allow.
@@ -56,7 +63,11 @@ impl One {
 }
 
 pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
-    if purchase.charges.iter().any(|charge| charge.seen.doubt == Some(MAY_BE_FOREIGN)) {
+    if purchase
+        .charges
+        .iter()
+        .any(|charge| charge.seen.doubt == Some(MAY_BE_FOREIGN))
+    {
         return One::not_known(format!("Not certain: {MAY_BE_FOREIGN}."));
     }
     let standing: Vec<&Placed<'_>> = purchase.standing().collect();
@@ -65,15 +76,21 @@ pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
         [charge] => single(books, purchase, charge),
         [..] => several(books, purchase, &standing),
     };
-    one.charges = standing.iter().map(|charge| ProviderRef::new(charge.seen.name.clone())).collect();
+    one.charges = standing
+        .iter()
+        .map(|charge| ProviderRef::new(charge.seen.name.clone()))
+        .collect();
     recovery_steps(books, purchase, &mut one);
     more_ends_than_paid(purchase, &mut one);
     let odd = contradictions::find(books, purchase);
     if !odd.is_empty() {
         // Two charges that stand are two, whatever else does not fit; but nobody gives money back on it unseen.
         if one.verdict != Verdict::ChargedTwice {
-            one =
-                One { because: one.because, charges: one.charges, ..One::new(Verdict::NotKnown, Confidence::Low, []) };
+            one = One {
+                because: one.because,
+                charges: one.charges,
+                ..One::new(Verdict::NotKnown, Confidence::Low, [])
+            };
         }
         one.needs.remove(&Need::RefundOne);
         one.needs.insert(Need::Person);
@@ -84,12 +101,17 @@ pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
     }
     if let (Some(event), false) = (books.loose_events.first(), standing.is_empty()) {
         let kind = event.kind.as_deref().unwrap_or("an event");
-        one.because.push(format!("The provider reported {kind}, and nothing tells for which charge: ask it first."));
+        one.because.push(format!(
+            "The provider reported {kind}, and nothing tells for which charge: ask it first."
+        ));
         one.at_most(Confidence::Medium);
         one.needs.remove(&Need::RefundOne);
         one.needs.insert(Need::Person);
     }
-    one.because.extend(odd.into_iter().map(|what| format!("The evidence contradicts itself: {what}.")));
+    one.because.extend(
+        odd.into_iter()
+            .map(|what| format!("The evidence contradicts itself: {what}.")),
+    );
     if one.verdict == Verdict::ChargedOnce
         && let [charge] = standing.as_slice()
         && let Some(what) = contradictions::other_amount(charge)
@@ -105,18 +127,29 @@ pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
 
 /// What is not certain about its charges, each reason said once.
 fn doubts(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
-    let doubts: BTreeSet<&str> = purchase.charges.iter().filter_map(|charge| charge.seen.doubt).collect();
+    let doubts: BTreeSet<&str> = purchase
+        .charges
+        .iter()
+        .filter_map(|charge| charge.seen.doubt)
+        .collect();
     for doubt in doubts {
         one.because.push(format!("Not certain: {doubt}."));
         one.at_most(Confidence::Medium);
     }
-    let oldest = purchase.charges.iter().filter_map(|charge| charge.seen.asked_at).min();
+    let oldest = purchase
+        .charges
+        .iter()
+        .filter_map(|charge| charge.seen.asked_at)
+        .min();
     if let (Some(asked), Some(now)) = (oldest, books.case.now)
         && age(asked, now) > FRESH
     {
         // One of them may have been given back since.
         one.needs.remove(&Need::RefundOne);
-        one.because.push(format!("The provider was last asked at {}: ask again to be sure.", clock(asked)));
+        one.because.push(format!(
+            "The provider was last asked at {}: ask again to be sure.",
+            clock(asked)
+        ));
         one.at_most(Confidence::Medium);
         one.needs.insert(Need::Lookup);
     }
@@ -124,7 +157,10 @@ fn doubts(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
 
 /// What the recovery table says of its records goes before what the rows suggest.
 fn recovery_steps(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
-    let mine = |step: &&RecordStep| step.record_id().is_some_and(|id| purchase.keys.contains(&id));
+    let mine = |step: &&RecordStep| {
+        step.record_id()
+            .is_some_and(|id| purchase.keys.contains(&id))
+    };
     let steps: Vec<_> = books.case.steps.iter().filter(mine).collect();
     if steps.iter().any(|step| step.next.is_some()) {
         for need in [Need::Lookup, Need::Time, Need::Recovery] {
@@ -149,14 +185,26 @@ fn recovery_steps(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
         }
     }
     // "Not found" is no proof of absence before the rules say so.
-    let open = steps.iter().filter(|step| step.not_charged == Some(false)).max_by_key(|step| step.look_again);
+    let open = steps
+        .iter()
+        .filter(|step| step.not_charged == Some(false))
+        .max_by_key(|step| step.look_again);
     if let (Some(step), true) = (open, one.verdict == Verdict::NotCharged) {
         one.verdict = Verdict::NotKnown;
         one.at_most(Confidence::Medium);
-        let waits = step.look_again.zip(books.case.now).is_some_and(|(again, now)| again > now);
-        one.needs.insert(if waits { Need::Time } else { Need::Lookup });
-        let until = step.look_again.map(|again| format!(" before {}", clock(again))).unwrap_or_default();
-        one.because.push(format!("The provider found no charge, which is no proof{until}: one may still appear."));
+        let waits = step
+            .look_again
+            .zip(books.case.now)
+            .is_some_and(|(again, now)| again > now);
+        one.needs
+            .insert(if waits { Need::Time } else { Need::Lookup });
+        let until = step
+            .look_again
+            .map(|again| format!(" before {}", clock(again)))
+            .unwrap_or_default();
+        one.because.push(format!(
+            "The provider found no charge, which is no proof{until}: one may still appear."
+        ));
     }
 }
 
@@ -176,7 +224,12 @@ fn more_ends_than_paid(purchase: &Purchase<'_>, one: &mut One) {
 }
 
 fn none(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
-    let has = |state| purchase.charges.iter().any(|charge| charge.seen.state == state);
+    let has = |state| {
+        purchase
+            .charges
+            .iter()
+            .any(|charge| charge.seen.state == state)
+    };
     let open = purchase.open().next().is_some() || purchase.processing().next().is_some();
     if has(ChargeState::Open) || (has(ChargeState::Held) && purchase.open().next().is_some()) {
         return One::new(Verdict::InDoubt, certain(books), [Need::Time]);
@@ -184,12 +237,23 @@ fn none(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
     if open && purchase.at_work(books.case.now) {
         return One::new(Verdict::InDoubt, Confidence::Medium, [Need::Time]);
     }
-    let given_back = purchase.charges.iter().find(|charge| charge.seen.state == ChargeState::GivenBack);
+    let given_back = purchase
+        .charges
+        .iter()
+        .find(|charge| charge.seen.state == ChargeState::GivenBack);
     if let Some(charge) = given_back.filter(|_| books.case.charges.is_some()) {
         let mut one = One::new(Verdict::NotCharged, certain(books), []);
         // Only the report's lines of refunds are in our own books.
-        let paid = purchase.payments.iter().any(|row| row.status == Some(PaymentStatus::Succeeded));
-        let known = books.case.settlements.iter().flatten().any(|line| line.kind.as_deref() == Some("refund"));
+        let paid = purchase
+            .payments
+            .iter()
+            .any(|row| row.status == Some(PaymentStatus::Succeeded));
+        let known = books
+            .case
+            .settlements
+            .iter()
+            .flatten()
+            .any(|line| line.kind.as_deref() == Some("refund"));
         if open || (paid && !known) {
             one.because = labels::rows(purchase);
             one.because.push(format!(
@@ -205,14 +269,19 @@ fn none(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
         // Every call has a final no: only our books are behind.
         let refused = |charge: &Placed<'_>| charge.seen.state == ChargeState::Refused;
         let answered = !purchase.charges.is_empty() && purchase.charges.iter().all(refused);
-        let need = if answered { Need::Recovery } else { Need::Lookup };
+        let need = if answered {
+            Need::Recovery
+        } else {
+            Need::Lookup
+        };
         return One::new(Verdict::InDoubt, Confidence::Medium, [need]);
     }
     if let Some((payment, charge)) = purchase.claims.first() {
         return shared(books, purchase, payment, charge);
     }
     if purchase.charges.is_empty() && purchase.may_be_lost() {
-        let why = "A request for it reached us, and our books have neither a payment nor a record of it.";
+        let why =
+            "A request for it reached us, and our books have neither a payment nor a record of it.";
         return One::not_known(why.to_owned());
     }
     if books.case.charges.is_none() {
@@ -223,15 +292,28 @@ fn none(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
 
 /// A payment carries the charge of another order. Of one customer, both orders were paid by it; else nobody can tell.
 fn shared(books: &Books<'_>, purchase: &Purchase<'_>, payment: &PaymentRow, charge: &str) -> One {
-    let owner = books.purchases.iter().find(|other| other.charge(charge).is_some());
-    let theirs = owner.and_then(|other| other.charge(charge)).and_then(|charge| charge.payment);
-    let customer =
-        payment.customer.as_ref().filter(|customer| theirs.and_then(|row| row.customer.as_ref()) == Some(customer));
+    let owner = books
+        .purchases
+        .iter()
+        .find(|other| other.charge(charge).is_some());
+    let theirs = owner
+        .and_then(|other| other.charge(charge))
+        .and_then(|charge| charge.payment);
+    let customer = payment
+        .customer
+        .as_ref()
+        .filter(|customer| theirs.and_then(|row| row.customer.as_ref()) == Some(customer));
     let other = owner.map_or("another order", |other| other.name.as_str());
-    let why =
-        format!("Payment {} of {} carries charge {charge}, which is that of {other}.", payment.name(), purchase.name);
+    let why = format!(
+        "Payment {} of {} carries charge {charge}, which is that of {other}.",
+        payment.name(),
+        purchase.name
+    );
     match customer {
-        Some(_) => One { because: vec![why], ..One::new(Verdict::ChargedOnce, Confidence::Medium, [Need::Person]) },
+        Some(_) => One {
+            because: vec![why],
+            ..One::new(Verdict::ChargedOnce, Confidence::Medium, [Need::Person])
+        },
         None => One::not_known(why),
     }
 }
@@ -264,8 +346,15 @@ fn single(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_>) -> On
     if note::timed_out(books, purchase) {
         one.at_most(Confidence::Medium);
         // A late charge would still appear.
-        let row = purchase.payments.iter().filter_map(|row| row.updated_at).max();
-        if row.zip(books.case.now).is_some_and(|(at, now)| age(at, now) <= FRESH) {
+        let row = purchase
+            .payments
+            .iter()
+            .filter_map(|row| row.updated_at)
+            .max();
+        if row
+            .zip(books.case.now)
+            .is_some_and(|(at, now)| age(at, now) <= FRESH)
+        {
             one.needs.insert(Need::Lookup);
         }
         one.because = labels::rows(purchase);
@@ -281,15 +370,28 @@ fn may_become_two(purchase: &Purchase<'_>, charge: &Placed<'_>) -> Option<One> {
     // A payment whose own charge has a final no, or was given back, is not a second one on its way.
     let ended = |row: &PaymentRow| {
         purchase.charge_of(row).is_some_and(|placed| {
-            matches!(placed.seen.state, ChargeState::Refused | ChargeState::GivenBack | ChargeState::ChargedBack)
+            matches!(
+                placed.seen.state,
+                ChargeState::Refused | ChargeState::GivenBack | ChargeState::ChargedBack
+            )
         })
     };
     let open: Vec<_> = purchase.open().collect();
     let others = open.iter().any(|row| !own(&row) && !ended(row));
-    let pending = purchase.charges.iter().any(|other| other.seen.state == ChargeState::Open);
+    let pending = purchase
+        .charges
+        .iter()
+        .any(|other| other.seen.state == ChargeState::Open);
     let stuck = purchase.processing().any(|record| {
-        let of_this = charge.key.as_ref().is_none_or(|key| record.key.as_ref() == Some(&key.key));
-        !of_this && !open.iter().chain(&purchase.payments).any(|row| row.key == record.key)
+        let of_this = charge
+            .key
+            .as_ref()
+            .is_none_or(|key| record.key.as_ref() == Some(&key.key));
+        !of_this
+            && !open
+                .iter()
+                .chain(&purchase.payments)
+                .any(|row| row.key == record.key)
     });
     (others || pending || stuck).then(|| {
         let need = if pending { Need::Time } else { Need::Lookup };
@@ -306,14 +408,19 @@ fn may_become_two(purchase: &Purchase<'_>, charge: &Placed<'_>) -> Option<One> {
 fn not_recorded(books: &Books<'_>, charge: &Placed<'_>, status: Option<&PaymentStatus>) -> One {
     let need = match status {
         _ if charge.seen.source != Source::Provider && books.case.charges.is_some() => Need::Lookup,
-        Some(PaymentStatus::Created | PaymentStatus::Pending | PaymentStatus::Unknown) => Need::Recovery,
+        Some(PaymentStatus::Created | PaymentStatus::Pending | PaymentStatus::Unknown) => {
+            Need::Recovery
+        }
         // A word nobody taught us may say the same as `succeeded`: a person has to read it.
-        Some(PaymentStatus::Succeeded | PaymentStatus::Failed | PaymentStatus::Unrecognised(_)) | None => Need::Person,
+        Some(PaymentStatus::Succeeded | PaymentStatus::Failed | PaymentStatus::Unrecognised(_))
+        | None => Need::Person,
     };
     let mut one = One::new(Verdict::PaidNotRecorded, surely(books, charge), [need]);
     let said = status.map_or_else(|| "no payment of it".to_owned(), ToString::to_string);
     let (name, at) = (&charge.seen.name, cause::at(charge.seen.at));
-    one.story = Some(format!("The provider took {name} once, at {at}; our books say: {said}."));
+    one.story = Some(format!(
+        "The provider took {name} once, at {at}; our books say: {said}."
+    ));
     if let Some(what) = contradictions::other_amount(charge) {
         one.because.push(what);
         one.needs = BTreeSet::from([Need::Person]);
@@ -326,38 +433,63 @@ fn several(books: &Books<'_>, purchase: &Purchase<'_>, standing: &[&Placed<'_>])
     let mut because = labels::rows(purchase);
     match relation(books, purchase, standing) {
         Relation::Parts(price) => {
-            because.push(format!("Together they are not more than the price, {price}: it was taken in parts."));
+            because.push(format!(
+                "Together they are not more than the price, {price}: it was taken in parts."
+            ));
             let note = note::find(books, purchase);
-            One { note, because, ..One::new(Verdict::ChargedOnce, Confidence::Medium, []) }
+            One {
+                note,
+                because,
+                ..One::new(Verdict::ChargedOnce, Confidence::Medium, [])
+            }
         }
         Relation::NotKnown(decides) => {
             because.insert(
                 0,
                 format!("This may be one purchase charged twice, or several. What would decide it: {decides}."),
             );
-            One { because, ..One::new(Verdict::NotKnown, Confidence::Low, [Need::Person]) }
+            One {
+                because,
+                ..One::new(Verdict::NotKnown, Confidence::Low, [Need::Person])
+            }
         }
         Relation::Separate(why) => {
             because.insert(0, format!("{why}: each charge is a purchase of its own."));
-            One { because, ..One::new(Verdict::TwoOrders, Confidence::Medium, []) }
+            One {
+                because,
+                ..One::new(Verdict::TwoOrders, Confidence::Medium, [])
+            }
         }
         Relation::Same(proof) => twice(books, purchase, standing, proof),
     }
 }
 
-fn twice(books: &Books<'_>, purchase: &Purchase<'_>, standing: &[&Placed<'_>], proof: Proof) -> One {
+fn twice(
+    books: &Books<'_>,
+    purchase: &Purchase<'_>,
+    standing: &[&Placed<'_>],
+    proof: Proof,
+) -> One {
     let mut one = One::new(Verdict::ChargedTwice, certain(books), [Need::RefundOne]);
     if proof == Proof::Likely {
         one.because = labels::rows(purchase);
-        one.because.push("Equal amounts on one order are no proof: its total would decide it.".to_owned());
+        one.because
+            .push("Equal amounts on one order are no proof: its total would decide it.".to_owned());
         one.at_most(Confidence::Medium);
     }
     // The provider has to agree before anything is given back.
-    if standing.iter().any(|charge| charge.seen.source != Source::Provider) {
+    if standing
+        .iter()
+        .any(|charge| charge.seen.source != Source::Provider)
+    {
         one.at_most(Confidence::Medium);
         one.needs = BTreeSet::from([Need::Lookup]);
     }
-    let (cause, story) = cause::find(&Twice { books, purchase, standing: standing.to_vec() });
+    let (cause, story) = cause::find(&Twice {
+        books,
+        purchase,
+        standing: standing.to_vec(),
+    });
     if cause == Cause::Unknown {
         one.at_most(Confidence::Medium);
     }
@@ -368,15 +500,26 @@ fn twice(books: &Books<'_>, purchase: &Purchase<'_>, standing: &[&Placed<'_>], p
 
 /// As certain as the sources, and less when the provider itself does not list the charge.
 fn surely(books: &Books<'_>, charge: &Placed<'_>) -> Confidence {
-    if charge.seen.source == Source::Provider { certain(books) } else { Confidence::Medium }
+    if charge.seen.source == Source::Provider {
+        certain(books)
+    } else {
+        Confidence::Medium
+    }
 }
 
 /// High when both our books and the provider were read.
 fn certain(books: &Books<'_>) -> Confidence {
-    if books.case.charges.is_some() && books.case.payments.is_some() { Confidence::High } else { Confidence::Medium }
+    if books.case.charges.is_some() && books.case.payments.is_some() {
+        Confidence::High
+    } else {
+        Confidence::Medium
+    }
 }
 
 fn upper(text: &str) -> String {
     let mut letters = text.chars();
-    letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
+    letters
+        .next()
+        .map(|first| first.to_uppercase().chain(letters).collect())
+        .unwrap_or_default()
 }

@@ -9,21 +9,38 @@ use payments::payment::PaymentStatus;
 
 /// What our books and the provider say of one charge that cannot both be true.
 pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
-    let paid = purchase.payments.iter().filter(|row| row.status == Some(PaymentStatus::Succeeded));
+    let paid = purchase
+        .payments
+        .iter()
+        .filter(|row| row.status == Some(PaymentStatus::Succeeded));
     let mut all = said_of(books, purchase);
     if purchase.standing().next().is_some() {
-        for (row, of) in purchase.claims.iter().filter(|(row, _)| row.status == Some(PaymentStatus::Succeeded)) {
-            all.push(format!("payment {} is succeeded with charge {of}, which belongs to something else", row.name()));
+        for (row, of) in purchase
+            .claims
+            .iter()
+            .filter(|(row, _)| row.status == Some(PaymentStatus::Succeeded))
+        {
+            all.push(format!(
+                "payment {} is succeeded with charge {of}, which belongs to something else",
+                row.name()
+            ));
         }
     }
     for row in paid {
         let id = row.name();
-        let Some(of) = &row.provider_ref else { continue };
+        let Some(of) = &row.provider_ref else {
+            continue;
+        };
         match purchase.charge(books.names.main(of.as_str())) {
             None if books.case.charges.is_some()
-                && purchase.claims.iter().all(|(claim, _)| !std::ptr::eq(*claim, *row)) =>
+                && purchase
+                    .claims
+                    .iter()
+                    .all(|(claim, _)| !std::ptr::eq(*claim, *row)) =>
             {
-                all.push(format!("payment {id} is succeeded with charge {of}, which the provider does not list"));
+                all.push(format!(
+                    "payment {id} is succeeded with charge {of}, which the provider does not list"
+                ));
             }
             Some(charge) => match charge.seen.state {
                 ChargeState::Taken
@@ -31,9 +48,15 @@ pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
                 | ChargeState::Disputed
                 | ChargeState::ChargedBack
                 | ChargeState::GivenBack => {}
-                ChargeState::Held => all.push(format!("payment {id} is succeeded, and charge {of} is only a hold")),
-                ChargeState::Open => all.push(format!("payment {id} is succeeded, and charge {of} has no final state")),
-                ChargeState::Refused => all.push(format!("payment {id} is succeeded, and charge {of} was refused")),
+                ChargeState::Held => all.push(format!(
+                    "payment {id} is succeeded, and charge {of} is only a hold"
+                )),
+                ChargeState::Open => all.push(format!(
+                    "payment {id} is succeeded, and charge {of} has no final state"
+                )),
+                ChargeState::Refused => all.push(format!(
+                    "payment {id} is succeeded, and charge {of} was refused"
+                )),
             },
             None => {}
         }
@@ -46,10 +69,16 @@ fn said_of(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
     if books.contradictions.is_empty() {
         return Vec::new();
     }
-    let ids: BTreeSet<&str> =
-        purchase.payments.iter().filter_map(|row| row.id.as_ref().map(payments::ids::PaymentId::as_str)).collect();
+    let ids: BTreeSet<&str> = purchase
+        .payments
+        .iter()
+        .filter_map(|row| row.id.as_ref().map(payments::ids::PaymentId::as_str))
+        .collect();
     let touches = |about: &str| purchase.charge(about).is_some() || ids.contains(about);
-    let all = books.contradictions.iter().filter(|one| one.about.as_deref().is_none_or(touches));
+    let all = books
+        .contradictions
+        .iter()
+        .filter(|one| one.about.as_deref().is_none_or(touches));
     all.map(|one| one.what.clone()).take(12).collect()
 }
 

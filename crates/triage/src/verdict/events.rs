@@ -10,9 +10,14 @@ pub(super) fn apply(seen: &mut Seen<'_>, events: &[&Webhook]) -> Option<String> 
     let mut odd = None;
     let (state, source) = (seen.state, seen.source);
     for event in events {
-        let Some(says) = event.kind.as_deref().and_then(says) else { continue };
+        let Some(says) = event.kind.as_deref().and_then(says) else {
+            continue;
+        };
         // A look-up that began later has seen what the event tells of.
-        let older = seen.asked_at.zip(event.at).is_some_and(|(asked, at)| at <= asked);
+        let older = seen
+            .asked_at
+            .zip(event.at)
+            .is_some_and(|(asked, at)| at <= asked);
         let next = match (says, seen.state) {
             (Says::Taken, ChargeState::Held | ChargeState::Open) if !older => ChargeState::Taken,
             (Says::Taken, ChargeState::Held | ChargeState::Open | ChargeState::Refused) => {
@@ -20,18 +25,27 @@ pub(super) fn apply(seen: &mut Seen<'_>, events: &[&Webhook]) -> Option<String> 
                 ChargeState::Open
             }
             // Refunds are counted by the provider once they are made; one that was only asked for may not be.
-            (Says::RefundStarted, ChargeState::Taken) if seen.returned == 0 => ChargeState::Refunding,
-            (Says::Refunded, ChargeState::Taken) if seen.returned == 0 && !older => ChargeState::Refunding,
-            (Says::Refunded, ChargeState::Taken) if seen.returned == 0 && seen.asked_at.is_some() => {
+            (Says::RefundStarted, ChargeState::Taken) if seen.returned == 0 => {
+                ChargeState::Refunding
+            }
+            (Says::Refunded, ChargeState::Taken) if seen.returned == 0 && !older => {
+                ChargeState::Refunding
+            }
+            (Says::Refunded, ChargeState::Taken)
+                if seen.returned == 0 && seen.asked_at.is_some() =>
+            {
                 odd = Some(contradicts(seen, event));
                 ChargeState::Refunding
             }
             (Says::RefundFailed, ChargeState::Refunding)
-            | (Says::DisputeWon, ChargeState::Disputed | ChargeState::ChargedBack) => ChargeState::Taken,
-            (Says::Disputed, ChargeState::Taken | ChargeState::Refunding) => ChargeState::Disputed,
-            (Says::ChargedBack, ChargeState::Taken | ChargeState::Refunding | ChargeState::Disputed) => {
-                ChargeState::ChargedBack
+            | (Says::DisputeWon, ChargeState::Disputed | ChargeState::ChargedBack) => {
+                ChargeState::Taken
             }
+            (Says::Disputed, ChargeState::Taken | ChargeState::Refunding) => ChargeState::Disputed,
+            (
+                Says::ChargedBack,
+                ChargeState::Taken | ChargeState::Refunding | ChargeState::Disputed,
+            ) => ChargeState::ChargedBack,
             (
                 Says::Taken
                 | Says::RefundStarted
@@ -55,6 +69,11 @@ pub(super) fn apply(seen: &mut Seen<'_>, events: &[&Webhook]) -> Option<String> 
 
 fn contradicts(seen: &Seen<'_>, event: &Webhook) -> String {
     let (name, kind) = (&seen.name, event.kind.as_deref().unwrap_or("event"));
-    let at = event.at.map_or_else(|| "at a time we do not know".to_owned(), |at| format!("at {}", clock(at)));
-    format!("the provider's event {kind} {at} and its answer to a look-up say different things of charge {name}")
+    let at = event.at.map_or_else(
+        || "at a time we do not know".to_owned(),
+        |at| format!("at {}", clock(at)),
+    );
+    format!(
+        "the provider's event {kind} {at} and its answer to a look-up say different things of charge {name}"
+    )
 }

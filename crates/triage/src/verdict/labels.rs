@@ -13,9 +13,14 @@ const NAMED: usize = 12;
 pub(super) fn charge(one: &Placed<'_>) -> String {
     let seen = &one.seen;
     let amount = match (seen.kept, seen.currency) {
-        (Some(kept), Some(currency)) => Amount::new(kept.saturating_add(seen.returned), currency).to_string(),
+        (Some(kept), Some(currency)) => {
+            Amount::new(kept.saturating_add(seen.returned), currency).to_string()
+        }
         (None, _) | (_, None) => money(seen.charge.and_then(|row| row.amount), seen.currency)
-            .map_or_else(|| "an amount we do not know".to_owned(), |amount| amount.to_string()),
+            .map_or_else(
+                || "an amount we do not know".to_owned(),
+                |amount| amount.to_string(),
+            ),
     };
     let became = match seen.state {
         ChargeState::Taken if seen.returned > 0 => "was taken, and given back in part",
@@ -39,20 +44,43 @@ pub(super) fn charge(one: &Placed<'_>) -> String {
         .map(|id| format!(", payment {id}"))
         .or_else(|| one.key.as_ref().map(|key| format!(", key {key}")))
         .unwrap_or_default();
-    format!("Charge {} of {amount} at {} {became}{belongs} (says {says}).", seen.name, at(seen.at))
+    format!(
+        "Charge {} of {amount} at {} {became}{belongs} (says {says}).",
+        seen.name,
+        at(seen.at)
+    )
 }
 
 /// A payment and its status.
 pub(super) fn payment(row: &PaymentRow) -> String {
-    let status = row.status.as_ref().map_or_else(|| "of a status we do not know".to_owned(), ToString::to_string);
-    let of = row.provider_ref.as_ref().map(|of| format!(", charge {of}")).unwrap_or_default();
-    format!("Payment {} is {status} since {}{of}.", row.name(), at(row.updated_at.or(row.created_at)))
+    let status = row.status.as_ref().map_or_else(
+        || "of a status we do not know".to_owned(),
+        ToString::to_string,
+    );
+    let of = row
+        .provider_ref
+        .as_ref()
+        .map(|of| format!(", charge {of}"))
+        .unwrap_or_default();
+    format!(
+        "Payment {} is {status} since {}{of}.",
+        row.name(),
+        at(row.updated_at.or(row.created_at))
+    )
 }
 
 /// The rows of a purchase: its charges, then the payments that no charge names.
 pub(super) fn rows(purchase: &Purchase<'_>) -> Vec<String> {
-    let unnamed = purchase.payments.iter().filter(|row| purchase.charge_of(row).is_none());
-    let all: Vec<String> = purchase.charges.iter().map(charge).chain(unnamed.map(|row| payment(row))).collect();
+    let unnamed = purchase
+        .payments
+        .iter()
+        .filter(|row| purchase.charge_of(row).is_none());
+    let all: Vec<String> = purchase
+        .charges
+        .iter()
+        .map(charge)
+        .chain(unnamed.map(|row| payment(row)))
+        .collect();
     limited(all)
 }
 

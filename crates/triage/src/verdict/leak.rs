@@ -37,18 +37,35 @@ pub(super) fn find(books: &Books<'_>) -> Option<String> {
 impl<'a> Users<'a> {
     fn find(books: &Books<'a>) -> Self {
         let case = books.case;
-        let mut users = Self { payments: HashMap::new(), stored: HashMap::new() };
+        let mut users = Self {
+            payments: HashMap::new(),
+            stored: HashMap::new(),
+        };
         for row in case.payments.iter().flatten() {
             if let (Some(id), Some(scope)) = (&row.id, &row.scope) {
                 users.payments.entry(id).or_insert(scope);
             }
         }
-        let records = case.records.iter().flatten().map(|row| (row.key.as_ref(), row.scope.as_ref()));
-        let payments = case.payments.iter().flatten().map(|row| (row.key.as_ref(), row.scope.as_ref()));
+        let records = case
+            .records
+            .iter()
+            .flatten()
+            .map(|row| (row.key.as_ref(), row.scope.as_ref()));
+        let payments = case
+            .payments
+            .iter()
+            .flatten()
+            .map(|row| (row.key.as_ref(), row.scope.as_ref()));
         // Its record may have expired since: an answer made for it shows that there was one.
-        let made =
-            |row: &&Request| row.replayed != Some(true) && row.status.is_some_and(|code| (200..300).contains(&code));
-        let requests = case.requests.iter().flatten().filter(made).map(|row| (row.key.as_ref(), row.scope.as_ref()));
+        let made = |row: &&Request| {
+            row.replayed != Some(true) && row.status.is_some_and(|code| (200..300).contains(&code))
+        };
+        let requests = case
+            .requests
+            .iter()
+            .flatten()
+            .filter(made)
+            .map(|row| (row.key.as_ref(), row.scope.as_ref()));
         for (key, scope) in records.chain(payments).chain(requests) {
             if let (Some(key), Some(scope)) = (key, scope) {
                 users.stored.entry(key).or_default().insert(scope);
@@ -59,14 +76,24 @@ impl<'a> Users<'a> {
 
     /// Whose the answer was, where the service logs it.
     fn logged(&self, request: &'a Request) -> Option<&'a Scope> {
-        let of_payment = || request.answered_payment.as_ref().and_then(|of| self.payments.get(of).copied());
+        let of_payment = || {
+            request
+                .answered_payment
+                .as_ref()
+                .and_then(|of| self.payments.get(of).copied())
+        };
         request.answered_scope.as_ref().or_else(of_payment)
     }
 
     /// Nobody logged it: a stored answer, and nothing stored under this scope.
     fn unlogged(&self, request: &'a Request) -> Option<&'a Scope> {
         let stored = self.stored.get(request.key.as_ref()?)?;
-        let mine = request.scope.as_ref().is_some_and(|scope| stored.contains(scope));
-        (request.replayed == Some(true) && !mine).then(|| stored.first().copied()).flatten()
+        let mine = request
+            .scope
+            .as_ref()
+            .is_some_and(|scope| stored.contains(scope));
+        (request.replayed == Some(true) && !mine)
+            .then(|| stored.first().copied())
+            .flatten()
     }
 }

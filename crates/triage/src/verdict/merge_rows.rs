@@ -29,58 +29,110 @@ fn state(class: Class, taken: Option<i64>, returned: i64) -> ChargeState {
 }
 
 /// What all rows about one charge say together.
-pub(super) fn merge<'a>(name: &str, rows: &[&'a Charge], contradictions: &mut Vec<Contradiction>) -> Option<Seen<'a>> {
+pub(super) fn merge<'a>(
+    name: &str,
+    rows: &[&'a Charge],
+    contradictions: &mut Vec<Contradiction>,
+) -> Option<Seen<'a>> {
     let main = *rows.iter().max_by_key(|row| says(row))?;
     let mut odd = |what: String| contradictions.push(Contradiction::about(name, what));
     let classes: Vec<Class> = rows.iter().filter_map(|row| row.class).collect();
-    let class = classes.iter().copied().max_by_key(|class| finality(*class)).unwrap_or(Class::Unrecognised);
-    let unclear = (classes.contains(&Class::Failed) && classes.iter().any(|class| class.moved_money()))
+    let class = classes
+        .iter()
+        .copied()
+        .max_by_key(|class| finality(*class))
+        .unwrap_or(Class::Unrecognised);
+    let unclear = (classes.contains(&Class::Failed)
+        && classes.iter().any(|class| class.moved_money()))
         || differ(rows.iter().filter_map(|row| row.amount))
-        || differ(rows.iter().filter_map(|row| row.currency.as_deref().map(str::to_ascii_uppercase)));
+        || differ(
+            rows.iter()
+                .filter_map(|row| row.currency.as_deref().map(str::to_ascii_uppercase)),
+        );
     if unclear {
-        odd(format!("charge {name} is there more than once, and what is said of it cannot all be true"));
+        odd(format!(
+            "charge {name} is there more than once, and what is said of it cannot all be true"
+        ));
     }
     let most = |of: fn(&Charge) -> Option<i64>| rows.iter().filter_map(|row| of(row)).max();
-    let (amount, captured, refunded) = (most(|row| row.amount), most(|row| row.captured), most(|row| row.refunded));
+    let (amount, captured, refunded) = (
+        most(|row| row.amount),
+        most(|row| row.captured),
+        most(|row| row.refunded),
+    );
     for row in rows {
-        for (what, amount) in [("amount", row.amount), ("captured", row.captured), ("refunded", row.refunded)] {
+        for (what, amount) in [
+            ("amount", row.amount),
+            ("captured", row.captured),
+            ("refunded", row.refunded),
+        ] {
             if let Some(amount) = amount.filter(|amount| *amount < 0) {
                 odd(format!("charge {name}: {what} is {amount}, below zero"));
             }
         }
     }
-    let taken = if class.moved_money() { captured.or(amount) } else { captured };
+    let taken = if class.moved_money() {
+        captured.or(amount)
+    } else {
+        captured
+    };
     let returned = refunded.unwrap_or(0).max(0);
     // Some providers count what was set aside and never captured as refunded.
-    let released =
-        amount.zip(taken).is_some_and(|(amount, taken)| returned > taken && taken.saturating_add(returned) == amount);
+    let released = amount.zip(taken).is_some_and(|(amount, taken)| {
+        returned > taken && taken.saturating_add(returned) == amount
+    });
     let returned = if released { 0 } else { returned };
     if let Some(taken) = taken.filter(|taken| *taken >= 0 && returned > *taken) {
-        odd(format!("charge {name}: {returned} was refunded of {taken} taken"));
+        odd(format!(
+            "charge {name}: {returned} was refunded of {taken} taken"
+        ));
     }
     if class == Class::Failed && captured.is_some_and(|taken| taken > 0) {
-        odd(format!("charge {name} is {} and yet something was captured of it", class.word()));
+        odd(format!(
+            "charge {name} is {} and yet something was captured of it",
+            class.word()
+        ));
     }
-    let state = if unclear { ChargeState::Open } else { state(class, taken, returned) };
+    let state = if unclear {
+        ChargeState::Open
+    } else {
+        state(class, taken, returned)
+    };
     Some(Seen {
         charge: Some(main),
         state,
         kept: taken.map(|taken| taken.saturating_sub(returned)),
         returned,
-        currency: main.currency.as_ref().or_else(|| rows.iter().filter_map(|row| row.currency.as_ref()).min()),
+        currency: main
+            .currency
+            .as_ref()
+            .or_else(|| rows.iter().filter_map(|row| row.currency.as_ref()).min()),
         asked_at: rows.iter().filter_map(|row| row.asked_at).max(),
         doubt: rows.iter().find_map(|row| row.doubt.as_deref()),
-        ..Seen::new(name, Source::Provider, rows.iter().filter_map(|row| row.created_at).min())
+        ..Seen::new(
+            name,
+            Source::Provider,
+            rows.iter().filter_map(|row| row.created_at).min(),
+        )
     })
 }
 
 /// How much a row says of where its charge belongs; what comes after only makes the choice the same every time.
 fn says(row: &Charge) -> impl Ord + use<> {
     (
-        (row.provider_key.is_some(), row.reference.is_some(), row.order.is_some()),
+        (
+            row.provider_key.is_some(),
+            row.reference.is_some(),
+            row.order.is_some(),
+        ),
         row.class.map(finality),
         (row.captured, row.refunded, row.amount),
-        (row.provider_key.clone(), row.reference.clone(), row.order.clone(), row.currency.clone()),
+        (
+            row.provider_key.clone(),
+            row.reference.clone(),
+            row.order.clone(),
+            row.currency.clone(),
+        ),
         row.created_at,
     )
 }

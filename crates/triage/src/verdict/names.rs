@@ -42,11 +42,15 @@ impl Known<'_> {
     /// Whether a line of the report may tell of this charge by another id.
     fn may_be(&self, name: &str, line: &SettlementLine) -> bool {
         let soon = self.at.zip(line.at).is_none_or(|(made, at)| {
-            crate::verdict::names::PROVIDER_SKEW.before(made) <= at && at <= REPORTED_WITHIN.after(made)
+            crate::verdict::names::PROVIDER_SKEW.before(made) <= at
+                && at <= REPORTED_WITHIN.after(made)
         });
         self.amount.is_some()
             && self.amount == line.amount.map(i64::saturating_abs)
-            && self.currency.zip(line.currency.as_deref()).is_some_and(|(a, b)| a.eq_ignore_ascii_case(b))
+            && self
+                .currency
+                .zip(line.currency.as_deref())
+                .is_some_and(|(a, b)| a.eq_ignore_ascii_case(b))
             && kinds(self.name, name) != Kinds::Same
             && soon
     }
@@ -55,13 +59,27 @@ impl Known<'_> {
 impl<'a> Names<'a> {
     /// The ids that the sources themselves call one charge.
     pub(super) fn new(case: &'a Case) -> Self {
-        let charges = case.charges.iter().flatten().map(|row| (&row.provider_ref, &row.aliases));
-        let lines = case.settlements.iter().flatten().map(|row| (&row.provider_ref, &row.aliases));
+        let charges = case
+            .charges
+            .iter()
+            .flatten()
+            .map(|row| (&row.provider_ref, &row.aliases));
+        let lines = case
+            .settlements
+            .iter()
+            .flatten()
+            .map(|row| (&row.provider_ref, &row.aliases));
         let mut names = Self::default();
-        let listed: BTreeSet<&str> =
-            case.charges.iter().flatten().filter_map(|row| name(row.provider_ref.as_ref())).collect();
+        let listed: BTreeSet<&str> = case
+            .charges
+            .iter()
+            .flatten()
+            .filter_map(|row| name(row.provider_ref.as_ref()))
+            .collect();
         for (own, aliases) in charges.chain(lines) {
-            let Some(own) = name(own.as_ref()) else { continue };
+            let Some(own) = name(own.as_ref()) else {
+                continue;
+            };
             for alias in aliases.iter().filter_map(|alias| name(Some(alias))) {
                 names.join(own, alias, &listed);
             }
@@ -85,7 +103,11 @@ impl<'a> Names<'a> {
         let (one, other) = (self.main(one), self.main(other));
         let rank = |name: &str| !listed.contains(name);
         if one != other {
-            let (first, second) = if (rank(one), one) <= (rank(other), other) { (one, other) } else { (other, one) };
+            let (first, second) = if (rank(one), one) <= (rank(other), other) {
+                (one, other)
+            } else {
+                (other, one)
+            };
             self.joined.insert(second, first);
         }
     }
@@ -98,7 +120,10 @@ impl<'a> Names<'a> {
         lines: &BTreeMap<&'a str, &'a SettlementLine>,
         reduced: impl Fn(&str) -> bool,
     ) -> BTreeSet<&'a str> {
-        let mut free: Vec<&Known<'a>> = known.iter().filter(|one| !lines.contains_key(one.name)).collect();
+        let mut free: Vec<&Known<'a>> = known
+            .iter()
+            .filter(|one| !lines.contains_key(one.name))
+            .collect();
         free.sort_by_key(|one| (one.at, one.name));
         let mut strange: Vec<(&'a str, &SettlementLine)> = lines
             .iter()
@@ -109,20 +134,32 @@ impl<'a> Names<'a> {
         let mut unsure = BTreeSet::new();
         for (name, line) in &strange {
             // Of several that fit, the nearest in time.
-            let fitting: Vec<usize> =
-                (0..free.len()).filter(|nth| free.get(*nth).is_some_and(|one| one.may_be(name, line))).collect();
+            let fitting: Vec<usize> = (0..free.len())
+                .filter(|nth| free.get(*nth).is_some_and(|one| one.may_be(name, line)))
+                .collect();
             let apart = |nth: &usize| {
                 let at = free.get(*nth).and_then(|one| one.at);
-                at.zip(line.at).map_or(u64::MAX, |(made, at)| age(made, at).0.max(age(at, made).0))
+                at.zip(line.at)
+                    .map_or(u64::MAX, |(made, at)| age(made, at).0.max(age(at, made).0))
             };
-            let Some(nearest) = fitting.iter().copied().min_by_key(apart) else { continue };
+            let Some(nearest) = fitting.iter().copied().min_by_key(apart) else {
+                continue;
+            };
             // Nobody can be sure of which of them a refund was, or whose of several lines.
-            let rivals =
-                || strange.iter().filter(|(other, line)| free.get(nearest).is_some_and(|one| one.may_be(other, line)));
+            let rivals = || {
+                strange.iter().filter(|(other, line)| {
+                    free.get(nearest).is_some_and(|one| one.may_be(other, line))
+                })
+            };
             if (fitting.len() > 1 && reduced(name))
                 || (rivals().count() > 1 && rivals().any(|(other, _)| reduced(other)))
             {
-                unsure.extend(fitting.iter().filter_map(|nth| free.get(*nth)).map(|one| one.name));
+                unsure.extend(
+                    fitting
+                        .iter()
+                        .filter_map(|nth| free.get(*nth))
+                        .map(|one| one.name),
+                );
             }
             let one = free.remove(nearest);
             if kinds(one.name, name) == Kinds::NotKnown {
@@ -143,7 +180,9 @@ pub(super) fn name(of: Option<&ProviderRef>) -> Option<&str> {
 pub(super) fn kinds(one: &str, other: &str) -> Kinds {
     let kind = |name: &str| {
         let (kind, _) = name.split_once('_')?;
-        let plain = !kind.is_empty() && kind.len() <= 8 && kind.bytes().all(|byte| byte.is_ascii_alphabetic());
+        let plain = !kind.is_empty()
+            && kind.len() <= 8
+            && kind.bytes().all(|byte| byte.is_ascii_alphabetic());
         plain.then(|| kind.to_ascii_lowercase())
     };
     match (kind(one), kind(other)) {

@@ -13,8 +13,9 @@ const NAMED: usize = 6;
 pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
     let case = books.case;
     // A key that no row names may be anybody's.
-    let mine =
-        |id: &&RecordId| purchase.keys.contains(id) || books.purchases.iter().all(|other| !other.keys.contains(id));
+    let mine = |id: &&RecordId| {
+        purchase.keys.contains(id) || books.purchases.iter().all(|other| !other.keys.contains(id))
+    };
     if case.not_asked.iter().any(|id| mine(&id)) {
         one.at_most(Confidence::Medium);
         match one.verdict {
@@ -26,7 +27,10 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
             Verdict::PaidNotRecorded => {
                 one.needs.insert(Need::Lookup);
             }
-            Verdict::ChargedTwice | Verdict::InDoubt | Verdict::LatentDouble | Verdict::NotKnown => {}
+            Verdict::ChargedTwice
+            | Verdict::InDoubt
+            | Verdict::LatentDouble
+            | Verdict::NotKnown => {}
         }
     }
     if !case.cut.is_empty() {
@@ -42,7 +46,12 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
 
 /// What was not asked or not read, in sentences.
 pub(super) fn sentences(case: &Case) -> Vec<String> {
-    let mut keys: Vec<String> = case.not_asked.iter().take(NAMED).map(ToString::to_string).collect();
+    let mut keys: Vec<String> = case
+        .not_asked
+        .iter()
+        .take(NAMED)
+        .map(ToString::to_string)
+        .collect();
     let more = case.not_asked.len().saturating_sub(NAMED);
     if more > 0 {
         keys.push(format!("{more} more"));
@@ -51,6 +60,9 @@ pub(super) fn sentences(case: &Case) -> Vec<String> {
         let keys = keys.join(", ");
         format!("The provider was not asked about {keys}, or did not answer: it may know of another charge.")
     });
-    let cut = case.cut.iter().map(|what| format!("Not everything could be read: {what}."));
+    let cut = case
+        .cut
+        .iter()
+        .map(|what| format!("Not everything could be read: {what}."));
     not_asked.into_iter().chain(cut).collect()
 }

@@ -18,30 +18,44 @@ pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Option<Note> {
         (Note::DeclinedBefore, declined_before),
         (Note::Replayed, replayed),
     ];
-    rules.into_iter().find(|(_, holds)| holds(books, purchase)).map(|(note, _)| note)
+    rules
+        .into_iter()
+        .find(|(_, holds)| holds(books, purchase))
+        .map(|(note, _)| note)
 }
 
 fn refunded(_: &Books<'_>, purchase: &Purchase<'_>) -> bool {
     purchase.charges.iter().any(|charge| {
-        matches!(charge.seen.state, ChargeState::GivenBack | ChargeState::ChargedBack | ChargeState::Refunding)
-            || (charge.seen.state == ChargeState::Taken && charge.seen.returned > 0)
+        matches!(
+            charge.seen.state,
+            ChargeState::GivenBack | ChargeState::ChargedBack | ChargeState::Refunding
+        ) || (charge.seen.state == ChargeState::Taken && charge.seen.returned > 0)
     })
 }
 
 fn hold_only(_: &Books<'_>, purchase: &Purchase<'_>) -> bool {
-    purchase.charges.iter().any(|charge| charge.seen.state == ChargeState::Held)
+    purchase
+        .charges
+        .iter()
+        .any(|charge| charge.seen.state == ChargeState::Held)
 }
 
 fn event_applied_twice(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
     let hooks = books.case.webhooks.as_deref().unwrap_or_default();
     let ours = hooks.iter().filter(|hook| {
-        hook.provider_ref.as_ref().is_none_or(|of| purchase.charge(books.names.main(of.as_str())).is_some())
+        hook.provider_ref
+            .as_ref()
+            .is_none_or(|of| purchase.charge(books.names.main(of.as_str())).is_some())
     });
     let mut applied = std::collections::BTreeMap::new();
     for hook in ours {
-        let Some(event) = hook.event.as_deref() else { continue };
+        let Some(event) = hook.event.as_deref() else {
+            continue;
+        };
         // A row a delivery: two rows that were applied are one event applied twice.
-        let times = hook.times_applied.unwrap_or(u32::from(hook.applied_at.is_some()));
+        let times = hook
+            .times_applied
+            .unwrap_or(u32::from(hook.applied_at.is_some()));
         let sum: &mut u32 = applied.entry(event).or_default();
         *sum = sum.saturating_add(times);
     }
@@ -49,7 +63,10 @@ fn event_applied_twice(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
 }
 
 fn declined_before(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
-    let refused = purchase.charges.iter().any(|charge| charge.seen.state == ChargeState::Refused);
+    let refused = purchase
+        .charges
+        .iter()
+        .any(|charge| charge.seen.state == ChargeState::Refused);
     refused
         || purchase
             .payments
@@ -59,17 +76,34 @@ fn declined_before(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
 
 /// Whether an attempt without a charge was marked failed because the provider did not answer in time: nobody declined.
 pub(super) fn timed_out(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
-    purchase.payments.iter().any(|row| purchase.charge_of(row).is_none() && failed_by_time_out(books, row))
+    purchase
+        .payments
+        .iter()
+        .any(|row| purchase.charge_of(row).is_none() && failed_by_time_out(books, row))
 }
 
 fn failed_by_time_out(books: &Books<'_>, row: &PaymentRow) -> bool {
-    let changes = row.id.as_ref().and_then(|id| books.transitions.get(id.as_str()));
-    let last = changes.and_then(|all| all.iter().rfind(|change| change.to == Some(PaymentStatus::Failed)));
-    let by = last.and_then(|change| change.by.as_deref()).unwrap_or_default().to_ascii_lowercase();
-    ["timeout", "timed out", "time-out", "time out"].iter().any(|word| by.contains(word))
+    let changes = row
+        .id
+        .as_ref()
+        .and_then(|id| books.transitions.get(id.as_str()));
+    let last = changes.and_then(|all| {
+        all.iter()
+            .rfind(|change| change.to == Some(PaymentStatus::Failed))
+    });
+    let by = last
+        .and_then(|change| change.by.as_deref())
+        .unwrap_or_default()
+        .to_ascii_lowercase();
+    ["timeout", "timed out", "time-out", "time out"]
+        .iter()
+        .any(|word| by.contains(word))
         && row.status == Some(PaymentStatus::Failed)
 }
 
 fn replayed(_: &Books<'_>, purchase: &Purchase<'_>) -> bool {
-    purchase.requests.iter().any(|request| request.replayed == Some(true))
+    purchase
+        .requests
+        .iter()
+        .any(|request| request.replayed == Some(true))
 }

@@ -72,10 +72,17 @@ pub(super) struct Index<'a> {
 impl<'a> Index<'a> {
     /// The index of a case whose payments are each there once.
     pub(super) fn new(case: &'a Case, names: &Names<'a>, payments: &[&'a PaymentRow]) -> Self {
-        let mut index = Self { homes: homes(case, payments), ..Self::default() };
+        let mut index = Self {
+            homes: homes(case, payments),
+            ..Self::default()
+        };
         for payment in payments {
             if let Some(of) = name(payment.provider_ref.as_ref()) {
-                index.by_ref.entry(names.main(of)).or_default().push(payment);
+                index
+                    .by_ref
+                    .entry(names.main(of))
+                    .or_default()
+                    .push(payment);
             }
             if let Some(id) = &payment.id {
                 index.by_id.entry(id.as_str()).or_insert(payment);
@@ -105,8 +112,16 @@ impl<'a> Index<'a> {
             index.add_key(record.key.as_ref(), record.record_id());
         }
         index.learn_orders(case);
-        let orders = case.requests.iter().flatten().map(|row| (row.order.as_ref(), row.scope.as_ref()));
-        let orders = orders.chain(payments.iter().map(|row| (row.order.as_ref(), row.scope.as_ref())));
+        let orders = case
+            .requests
+            .iter()
+            .flatten()
+            .map(|row| (row.order.as_ref(), row.scope.as_ref()));
+        let orders = orders.chain(
+            payments
+                .iter()
+                .map(|row| (row.order.as_ref(), row.scope.as_ref())),
+        );
         for (order, scope) in orders {
             if let Some(order) = order {
                 let at = index.order(order, scope);
@@ -126,8 +141,14 @@ impl<'a> Index<'a> {
     fn learn_orders(&mut self, case: &'a Case) {
         let mut told: BTreeMap<RecordId, &'a OrderId> = BTreeMap::new();
         for charge in case.charges.iter().flatten() {
-            let order = charge.order.as_ref().filter(|order| !order.as_str().is_empty());
-            let sent = charge.provider_key.as_ref().and_then(|sent| self.spelt(sent.as_str()));
+            let order = charge
+                .order
+                .as_ref()
+                .filter(|order| !order.as_str().is_empty());
+            let sent = charge
+                .provider_key
+                .as_ref()
+                .and_then(|sent| self.spelt(sent.as_str()));
             if let (Some(order), Some(id)) = (order, sent) {
                 let known = told.entry(id).or_insert(order);
                 *known = order.min(*known);
@@ -140,7 +161,11 @@ impl<'a> Index<'a> {
 
     pub(super) fn order(&self, order: &OrderId, scope: Option<&Scope>) -> Place {
         let scope = scope.map(Scope::as_str);
-        let home = self.homes.get(&(order.as_str(), scope)).copied().unwrap_or(scope);
+        let home = self
+            .homes
+            .get(&(order.as_str(), scope))
+            .copied()
+            .unwrap_or(scope);
         Place::Order(home.map(str::to_owned), order.to_string())
     }
 
@@ -156,30 +181,49 @@ impl<'a> Index<'a> {
         if let Some(order) = &payment.order {
             return self.order(order, payment.scope.as_ref());
         }
-        let id = || payment.id.as_ref().map(ToString::to_string).unwrap_or_default();
-        payment.record_id().map_or_else(|| Place::Payment(id()), |id| self.key(&id))
+        let id = || {
+            payment
+                .id
+                .as_ref()
+                .map(ToString::to_string)
+                .unwrap_or_default()
+        };
+        payment
+            .record_id()
+            .map_or_else(|| Place::Payment(id()), |id| self.key(&id))
     }
 
     /// What of ours a charge belongs to. Its own ids go before a ref that a payment of ours carries: a charge that names
     /// another payment or order is that one's, whoever claims it.
     pub(super) fn charge(&self, seen: &Seen<'a>) -> Owner<'a> {
-        let claims = self.by_ref.get(seen.name.as_str()).map_or(&[][..], Vec::as_slice);
+        let claims = self
+            .by_ref
+            .get(seen.name.as_str())
+            .map_or(&[][..], Vec::as_slice);
         let (sure, named) = self.named(seen);
         // Of several that claim one charge, the one that it names stands for it; then one of the same order; then one
         // that calls itself paid.
         let fits = |payment: &&&PaymentRow| {
             let of_key = named.key.is_some() && payment.record_id() == named.key;
             let of_order = named.place.as_ref() == Some(&self.payment(payment));
-            (of_key, of_order, payment.status == Some(PaymentStatus::Succeeded))
+            (
+                of_key,
+                of_order,
+                payment.status == Some(PaymentStatus::Succeeded),
+            )
         };
         let mut owner = match claims.iter().rev().max_by_key(fits).copied() {
-            Some(claim) if sure == Named::Text || named.place.as_ref() == Some(&self.payment(claim)) => Owner {
-                place: Some(self.payment(claim)),
-                // A payment may carry the charge of another one: the key it was made with is its own.
-                key: named.key.or_else(|| claim.record_id()),
-                payment: Some(claim),
-                ..Owner::default()
-            },
+            Some(claim)
+                if sure == Named::Text || named.place.as_ref() == Some(&self.payment(claim)) =>
+            {
+                Owner {
+                    place: Some(self.payment(claim)),
+                    // A payment may carry the charge of another one: the key it was made with is its own.
+                    key: named.key.or_else(|| claim.record_id()),
+                    payment: Some(claim),
+                    ..Owner::default()
+                }
+            }
             Some(_) | None => named,
         };
         let elsewhere = |payment: &&PaymentRow| Some(self.payment(payment)) != owner.place;
@@ -191,21 +235,55 @@ impl<'a> Index<'a> {
     fn named(&self, seen: &Seen<'a>) -> (Named, Owner<'a>) {
         // A payment whose charge is another one does not stand for this one.
         let free = |payment: &&PaymentRow| payment.provider_ref.is_none();
-        let reference = seen.charge.and_then(|charge| charge.reference.as_deref()).map(str::trim);
+        let reference = seen
+            .charge
+            .and_then(|charge| charge.reference.as_deref())
+            .map(str::trim);
         let reference = reference.filter(|text| !text.is_empty());
-        if let Some(payment) = reference.and_then(|reference| self.by_id.get(reference)).copied() {
+        if let Some(payment) = reference
+            .and_then(|reference| self.by_id.get(reference))
+            .copied()
+        {
             let (place, key) = (Some(self.payment(payment)), payment.record_id());
-            return (Named::Ours, Owner { place, key, payment: Some(payment).filter(free), ..Owner::default() });
+            return (
+                Named::Ours,
+                Owner {
+                    place,
+                    key,
+                    payment: Some(payment).filter(free),
+                    ..Owner::default()
+                },
+            );
         }
         if let Some(id) = sent(seen).and_then(|sent| self.spelt(sent)) {
-            let (place, payment) = (Some(self.key(&id)), self.by_key.get(&id).copied().filter(free));
-            return (Named::Ours, Owner { place, key: Some(id), payment, ..Owner::default() });
+            let (place, payment) = (
+                Some(self.key(&id)),
+                self.by_key.get(&id).copied().filter(free),
+            );
+            return (
+                Named::Ours,
+                Owner {
+                    place,
+                    key: Some(id),
+                    payment,
+                    ..Owner::default()
+                },
+            );
         }
-        let order =
-            seen.charge.and_then(|charge| charge.order.as_ref()).or(seen.line.and_then(|line| line.order.as_ref()));
+        let order = seen
+            .charge
+            .and_then(|charge| charge.order.as_ref())
+            .or(seen.line.and_then(|line| line.order.as_ref()));
         let order = order.map(OrderId::as_str).filter(|order| !order.is_empty());
         match order.or(reference) {
-            Some(text) => self.named_order(text, if order.is_some() { Named::Order } else { Named::Text }),
+            Some(text) => self.named_order(
+                text,
+                if order.is_some() {
+                    Named::Order
+                } else {
+                    Named::Text
+                },
+            ),
             None => (Named::Text, Owner::default()),
         }
     }
@@ -214,11 +292,17 @@ impl<'a> Index<'a> {
     fn named_order(&self, text: &str, sure: Named) -> (Named, Owner<'a>) {
         let unknown = || Place::Order(None, text.to_owned());
         let only = |places: &BTreeSet<Place>| places.first().filter(|_| places.len() == 1).cloned();
-        let at = |place| Owner { place: Some(place), ..Owner::default() };
+        let at = |place| Owner {
+            place: Some(place),
+            ..Owner::default()
+        };
         if let Some(places) = self.places.get(text) {
             return (Named::Order, at(only(places).unwrap_or_else(unknown)));
         }
-        let mut similar = self.places.iter().filter(|(known, _)| same_order(known, text) == Spelling::Similar);
+        let mut similar = self
+            .places
+            .iter()
+            .filter(|(known, _)| same_order(known, text) == Spelling::Similar);
         if let (Some((_, places)), None) = (similar.next(), similar.next())
             && let Some(place) = only(places)
         {
@@ -233,8 +317,9 @@ impl<'a> Index<'a> {
         let whole = |part: &str| {
             let ids = self.keys.get(part)?;
             // The same text in two scopes tells nothing, unless the scope is spelt as well.
-            let mut told =
-                ids.iter().filter(|id| ids.len() == 1 || pieces(sent).any(|(_, piece)| piece == id.scope.as_str()));
+            let mut told = ids.iter().filter(|id| {
+                ids.len() == 1 || pieces(sent).any(|(_, piece)| piece == id.scope.as_str())
+            });
             match (told.next(), told.next()) {
                 (Some(id), None) => Some(id.clone()),
                 _ => None,
@@ -243,13 +328,20 @@ impl<'a> Index<'a> {
         let mut parts: Vec<(bool, &str)> = pieces(sent).collect();
         parts.sort_by_key(|(_, part)| std::cmp::Reverse(part.len()));
         // A key as short as `1` is in everything: it has to stand at the end, behind a colon.
-        parts.into_iter().filter(|(last, part)| *last || part.len() >= 3).find_map(|(_, part)| whole(part))
+        parts
+            .into_iter()
+            .filter(|(last, part)| *last || part.len() >= 3)
+            .find_map(|(_, part)| whole(part))
     }
 }
 
 /// What a provider was sent with a charge, when it was sent something.
 fn sent<'a>(seen: &Seen<'a>) -> Option<&'a str> {
-    seen.charge?.provider_key.as_ref().map(payments::ids::ProviderKey::as_str).filter(|sent| !sent.is_empty())
+    seen.charge?
+        .provider_key
+        .as_ref()
+        .map(payments::ids::ProviderKey::as_str)
+        .filter(|sent| !sent.is_empty())
 }
 
 /// The most pieces a provider key is cut into at either side: a key of ours stands near an end.
@@ -258,7 +350,10 @@ const CUTS: usize = 8;
 /// Every piece of a text between two signs that are neither letter nor digit; and whether it is all that follows a
 /// colon, or the whole.
 fn pieces(text: &str) -> impl Iterator<Item = (bool, &str)> {
-    let signs = || text.char_indices().filter(|(_, sign)| !sign.is_alphanumeric());
+    let signs = || {
+        text.char_indices()
+            .filter(|(_, sign)| !sign.is_alphanumeric())
+    };
     let starts: Vec<(usize, bool)> = [(0, true)]
         .into_iter()
         .chain(signs().map(|(at, sign)| (at.saturating_add(sign.len_utf8()), sign == ':')))
@@ -276,12 +371,18 @@ fn pieces(text: &str) -> impl Iterator<Item = (bool, &str)> {
 
 /// Whose each order is. A row without a scope is of the only scope its order has; and one customer's order is one,
 /// through whichever scopes it was paid.
-fn homes<'a>(case: &'a Case, payments: &[&'a PaymentRow]) -> HashMap<(&'a str, Option<&'a str>), Option<&'a str>> {
+fn homes<'a>(
+    case: &'a Case,
+    payments: &[&'a PaymentRow],
+) -> HashMap<(&'a str, Option<&'a str>), Option<&'a str>> {
     let mut scopes: BTreeMap<&str, BTreeSet<Option<&str>>> = BTreeMap::new();
     let mut customers: HashMap<(&str, &str), BTreeSet<&str>> = HashMap::new();
     let mut note = |order: Option<&'a OrderId>, scope: Option<&'a Scope>| {
         if let Some(order) = order {
-            scopes.entry(order.as_str()).or_default().insert(scope.map(Scope::as_str));
+            scopes
+                .entry(order.as_str())
+                .or_default()
+                .insert(scope.map(Scope::as_str));
         }
     };
     for row in case.requests.as_deref().unwrap_or_default() {
@@ -289,8 +390,12 @@ fn homes<'a>(case: &'a Case, payments: &[&'a PaymentRow]) -> HashMap<(&'a str, O
     }
     for row in payments {
         note(row.order.as_ref(), row.scope.as_ref());
-        if let (Some(order), Some(customer), Some(scope)) = (&row.order, &row.customer, &row.scope) {
-            customers.entry((order.as_str(), customer.as_str())).or_default().insert(scope.as_str());
+        if let (Some(order), Some(customer), Some(scope)) = (&row.order, &row.customer, &row.scope)
+        {
+            customers
+                .entry((order.as_str(), customer.as_str()))
+                .or_default()
+                .insert(scope.as_str());
         }
     }
     let mut homes = HashMap::new();
@@ -303,7 +408,10 @@ fn homes<'a>(case: &'a Case, payments: &[&'a PaymentRow]) -> HashMap<(&'a str, O
     for ((order, _), scopes) in customers {
         let first = scopes.first().copied();
         for scope in scopes {
-            homes.entry((order, Some(scope))).and_modify(|home| *home = first.min(*home)).or_insert(first);
+            homes
+                .entry((order, Some(scope)))
+                .and_modify(|home| *home = first.min(*home))
+                .or_insert(first);
         }
     }
     homes

@@ -20,7 +20,9 @@ impl Lines<'_> {
     /// Both may tell of the same refund: the larger figure has them all. A chargeback is taken by the bank and comes
     /// on top. Lines of one kind are added with their signs, since a report writes either sign and a reversal the other.
     pub(super) fn returned(&self, refunded: i64) -> i64 {
-        refunded.max(self.refunds.saturating_abs()).saturating_add(self.chargebacks.saturating_abs())
+        refunded
+            .max(self.refunds.saturating_abs())
+            .saturating_add(self.chargebacks.saturating_abs())
     }
 
     /// What the customer got back by refunds alone, in minor units.
@@ -39,11 +41,19 @@ pub(super) fn settled<'a>(case: &'a Case, names: &Names<'a>) -> BTreeMap<&'a str
     let mut all: BTreeMap<&str, Lines<'_>> = BTreeMap::new();
     let mut known = BTreeSet::new();
     for line in case.settlements.iter().flatten() {
-        let (Some(name), Some(kind)) = (name(line.provider_ref.as_ref()), &line.kind) else { continue };
+        let (Some(name), Some(kind)) = (name(line.provider_ref.as_ref()), &line.kind) else {
+            continue;
+        };
         let kind = kind.to_ascii_lowercase();
         let same = match &line.movement {
             Some(movement) => (movement.as_str(), kind.clone(), None, None, None),
-            None => (name, kind.clone(), line.amount, line.currency.as_deref(), line.at),
+            None => (
+                name,
+                kind.clone(),
+                line.amount,
+                line.currency.as_deref(),
+                line.at,
+            ),
         };
         if !known.insert(same) {
             continue;
@@ -52,7 +62,9 @@ pub(super) fn settled<'a>(case: &'a Case, names: &Names<'a>) -> BTreeMap<&'a str
         let amount = line.amount.unwrap_or(0);
         match kind.as_str() {
             "charge" => {
-                let first = lines.charge.is_none_or(|first| (line.at, line.amount) < (first.at, first.amount));
+                let first = lines
+                    .charge
+                    .is_none_or(|first| (line.at, line.amount) < (first.at, first.amount));
                 if first {
                     lines.charge = Some(line);
                 }

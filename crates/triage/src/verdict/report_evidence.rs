@@ -5,7 +5,8 @@ use super::report::{Lines, settled};
 use crate::case::{Case, Webhook};
 use payments::evidence::told::{Says, says};
 use payments::evidence::{
-    Absence, Class, Evidence, IN_EVENTS, IN_REPORTS, LookupOutcome, LookupStep, Mode, Observed, ObservedMoney,
+    Absence, Class, Evidence, IN_EVENTS, IN_REPORTS, LookupOutcome, LookupStep, Mode, Observed,
+    ObservedMoney,
 };
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::query::Query;
@@ -23,21 +24,43 @@ pub fn report_evidence(
     now: Instant,
 ) -> Option<Evidence> {
     let settled = settled(case, &Names::new(case));
-    let lines = settled.values().map(|lines| observed(lines, query, provider, mode));
+    let lines = settled
+        .values()
+        .map(|lines| observed(lines, query, provider, mode));
     let lines: Vec<Observed> = lines.collect::<Option<_>>()?;
     let has_line = |id: &ProviderRef| lines.iter().any(|hit| hit.is(id));
-    let events = case.webhooks.iter().flatten().filter(|event| !event.provider_ref.as_ref().is_some_and(has_line));
+    let events = case
+        .webhooks
+        .iter()
+        .flatten()
+        .filter(|event| !event.provider_ref.as_ref().is_some_and(has_line));
     let events: Vec<&Webhook> = events.collect();
     let told = in_events(&events, query, mode)?;
     // Events alone decide only when all were read, and no other charge of the order may still take money.
-    let is_told = |event: &&Webhook| told.iter().any(|hit| event.provider_ref.as_ref() == Some(&hit.provider_ref));
+    let is_told = |event: &&Webhook| {
+        told.iter()
+            .any(|hit| event.provider_ref.as_ref() == Some(&hit.provider_ref))
+    };
     if lines.is_empty() && !(case.cut.is_empty() && events.iter().all(is_told)) {
         return None;
     }
     let observed = [lines.as_slice(), &told].concat();
     let step = |hit: &Observed| LookupStep {
-        asked: format!("{} of {}", if has_line(&hit.provider_ref) { IN_REPORTS } else { IN_EVENTS }, hit.provider_ref),
-        answered: format!("{} at {}", hit.money(), hit.created_at.map_or_else(|| "an unknown time".to_owned(), clock)),
+        asked: format!(
+            "{} of {}",
+            if has_line(&hit.provider_ref) {
+                IN_REPORTS
+            } else {
+                IN_EVENTS
+            },
+            hit.provider_ref
+        ),
+        answered: format!(
+            "{} at {}",
+            hit.money(),
+            hit.created_at
+                .map_or_else(|| "an unknown time".to_owned(), clock)
+        ),
         body_sha256: None,
         retry_after_s: None,
         request_id: None,
@@ -48,7 +71,11 @@ pub fn report_evidence(
         operator: query.operator.clone(),
         provider: provider.clone(),
         started_at: now,
-        outcome: LookupOutcome::Found { observed, unanswered: None, others: Absence::MayHaveMissed },
+        outcome: LookupOutcome::Found {
+            observed,
+            unanswered: None,
+            others: Absence::MayHaveMissed,
+        },
         steps,
         disputed: None,
     })
@@ -58,7 +85,9 @@ pub fn report_evidence(
 /// it: a capture can fail after it was announced.
 fn in_events(events: &[&Webhook], query: &Query, mode: Option<Mode>) -> Option<Vec<Observed>> {
     let charge = |taken: &&Webhook| {
-        let others = events.iter().filter(|other| other.provider_ref == taken.provider_ref && *other != taken);
+        let others = events
+            .iter()
+            .filter(|other| other.provider_ref == taken.provider_ref && *other != taken);
         let classes = others.filter_map(|other| besides(other.kind.as_deref().unwrap_or_default()));
         let (amount, currency) = (taken.amount?, taken.currency.clone()?);
         Some(Observed {
@@ -67,31 +96,58 @@ fn in_events(events: &[&Webhook], query: &Query, mode: Option<Mode>) -> Option<V
             order: query.order.clone(),
             reference: None,
             provider_key: None,
-            class: classes.max_by_key(|class| class.moved_money()).unwrap_or(Class::Succeeded),
+            class: classes
+                .max_by_key(|class| class.moved_money())
+                .unwrap_or(Class::Succeeded),
             raw: taken.kind.clone()?,
-            money: ObservedMoney { amount, captured: Some(amount), refunded: None, currency },
+            money: ObservedMoney {
+                amount,
+                captured: Some(amount),
+                refunded: None,
+                currency,
+            },
             created_at: taken.at,
             mode,
         })
     };
-    events.iter().filter(|event| event.kind.as_deref().and_then(says) == Some(Says::Taken)).map(charge).collect()
+    events
+        .iter()
+        .filter(|event| event.kind.as_deref().and_then(says) == Some(Says::Taken))
+        .map(charge)
+        .collect()
 }
 
 /// What another event makes of a captured charge. Events come in any order, so only its whole name makes one harmless.
 fn besides(kind: &str) -> Option<Class> {
-    const HARMLESS: &[&str] = &["authorisation", "authorised", "authorized", "created", "pending", "processing"];
+    const HARMLESS: &[&str] = &[
+        "authorisation",
+        "authorised",
+        "authorized",
+        "created",
+        "pending",
+        "processing",
+    ];
     let name = kind.to_ascii_lowercase();
-    let name =
-        ["charge.", "payment.", "payment_intent."].iter().find_map(|noun| name.strip_prefix(noun)).unwrap_or(&name);
+    let name = ["charge.", "payment.", "payment_intent."]
+        .iter()
+        .find_map(|noun| name.strip_prefix(noun))
+        .unwrap_or(&name);
     match says(kind) {
         None if HARMLESS.contains(&name) => None,
         Some(Says::RefundStarted | Says::Refunded) => Some(Class::Refunding),
         Some(Says::Disputed | Says::ChargedBack) => Some(Class::Disputed),
-        Some(Says::Taken | Says::RefundFailed | Says::DisputeWon) | None => Some(Class::Unrecognised),
+        Some(Says::Taken | Says::RefundFailed | Says::DisputeWon) | None => {
+            Some(Class::Unrecognised)
+        }
     }
 }
 
-fn observed(lines: &Lines<'_>, query: &Query, provider: &ProviderName, mode: Option<Mode>) -> Option<Observed> {
+fn observed(
+    lines: &Lines<'_>,
+    query: &Query,
+    provider: &ProviderName,
+    mode: Option<Mode>,
+) -> Option<Observed> {
     let line = lines.charge?;
     let amount = line.amount?.checked_abs()?;
     let refunded = lines.refunded();
@@ -101,9 +157,18 @@ fn observed(lines: &Lines<'_>, query: &Query, provider: &ProviderName, mode: Opt
         _ => Class::Succeeded,
     };
     // Another provider's charge is never this payment's, whatever it names.
-    let ours = query.payment.as_ref().filter(|_| line.provider.as_ref() == Some(provider));
-    let named = line.order.iter().map(OrderId::as_str).chain(line.aliases.iter().map(ProviderRef::as_str));
-    let reference: Option<PaymentId> = ours.filter(|ours| named.into_iter().any(|name| name == ours.as_str())).cloned();
+    let ours = query
+        .payment
+        .as_ref()
+        .filter(|_| line.provider.as_ref() == Some(provider));
+    let named = line
+        .order
+        .iter()
+        .map(OrderId::as_str)
+        .chain(line.aliases.iter().map(ProviderRef::as_str));
+    let reference: Option<PaymentId> = ours
+        .filter(|ours| named.into_iter().any(|name| name == ours.as_str()))
+        .cloned();
     Some(Observed {
         provider_ref: line.provider_ref.clone()?,
         aliases: line.aliases.clone(),

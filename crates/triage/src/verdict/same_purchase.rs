@@ -39,18 +39,29 @@ pub(super) enum Proof {
 }
 
 /// What the standing charges of a purchase are to each other.
-pub(super) fn relation(books: &Books<'_>, purchase: &Purchase<'_>, standing: &[&Placed<'_>]) -> Relation {
+pub(super) fn relation(
+    books: &Books<'_>,
+    purchase: &Purchase<'_>,
+    standing: &[&Placed<'_>],
+) -> Relation {
     let several = books.case.order_paid == Some(OrderPaid::Several);
-    let one_key = standing
-        .iter()
-        .all(|charge| charge.key.is_some() && charge.key == standing.first().and_then(|first| first.key.clone()));
+    let one_key = standing.iter().all(|charge| {
+        charge.key.is_some() && charge.key == standing.first().and_then(|first| first.key.clone())
+    });
     // What is left of two periods may be less than the price of one.
     if let Some(price) = parts_of(purchase, standing).filter(|_| !several || one_key) {
         return Relation::Parts(price);
     }
     let times = standing.iter().filter_map(|charge| charge.seen.at);
-    let apart = times.clone().min().zip(times.max()).map_or(Seconds(0), |(first, last)| age(first, last));
-    let (ours, keys) = (all_different(standing, paid_for), all_different(standing, |charge| charge.key.clone()));
+    let apart = times
+        .clone()
+        .min()
+        .zip(times.max())
+        .map_or(Seconds(0), |(first, last)| age(first, last));
+    let (ours, keys) = (
+        all_different(standing, paid_for),
+        all_different(standing, |charge| charge.key.clone()),
+    );
     if !ours || !keys {
         // A charge that our books do not count as a payment of its own was not meant.
         let same_key = !keys && standing.iter().all(|charge| charge.key.is_some());
@@ -74,17 +85,25 @@ pub(super) fn relation(books: &Books<'_>, purchase: &Purchase<'_>, standing: &[&
     }
     match books.case.order_paid {
         Some(OrderPaid::Once) => return Relation::Same(Proof::Sure),
-        Some(OrderPaid::Several) => return Relation::Separate("This order may be paid several times"),
+        Some(OrderPaid::Several) => {
+            return Relation::Separate("This order may be paid several times");
+        }
         None => {}
     }
     if keys_name_parts(purchase, standing) {
-        return Relation::NotKnown("the order's total: the keys name parts or periods of the order");
+        return Relation::NotKnown(
+            "the order's total: the keys name parts or periods of the order",
+        );
     }
     if apart >= A_PERIOD {
-        return Relation::Separate("Days lie between the charges, as between the periods of a subscription");
+        return Relation::Separate(
+            "Days lie between the charges, as between the periods of a subscription",
+        );
     }
     if apart >= ONE_VISIT {
-        return Relation::NotKnown("the invoices of the order: more than a day lies between the charges");
+        return Relation::NotKnown(
+            "the invoices of the order: more than a day lies between the charges",
+        );
     }
     Relation::Same(Proof::Likely)
 }
@@ -101,15 +120,24 @@ fn asked_for(charge: &Placed<'_>) -> Option<(i64, String)> {
 
 /// The payment that calls itself paid for this charge, and with its amount.
 pub(super) fn paid_for(charge: &Placed<'_>) -> Option<PaymentId> {
-    let payment = charge.payment.filter(|row| row.status == Some(PaymentStatus::Succeeded))?;
-    let theirs = charge.seen.charge.and_then(|row| row.amount.or(row.captured)).or(charge.seen.kept);
+    let payment = charge
+        .payment
+        .filter(|row| row.status == Some(PaymentStatus::Succeeded))?;
+    let theirs = charge
+        .seen
+        .charge
+        .and_then(|row| row.amount.or(row.captured))
+        .or(charge.seen.kept);
     payment.id.clone().filter(|_| payment.amount == theirs)
 }
 
 /// The price, when the charges together are at most that.
 fn parts_of(purchase: &Purchase<'_>, standing: &[&Placed<'_>]) -> Option<Money> {
     let price = price(purchase)?;
-    let mut sum = Money { minor: 0, currency: price.currency.clone() };
+    let mut sum = Money {
+        minor: 0,
+        currency: price.currency.clone(),
+    };
     for charge in standing {
         let kept = money(charge.seen.kept, charge.seen.currency).filter(|kept| kept.minor > 0)?;
         sum = sum.checked_add(&kept).ok()?;
@@ -119,9 +147,17 @@ fn parts_of(purchase: &Purchase<'_>, standing: &[&Placed<'_>]) -> Option<Money> 
 
 /// The price, when everything that names one names the same.
 fn price(purchase: &Purchase<'_>) -> Option<Money> {
-    let paid = purchase.payments.iter().map(|row| (row.amount, row.currency.as_ref()));
-    let asked = purchase.requests.iter().map(|row| (row.amount, row.currency.as_ref()));
-    let mut prices = paid.chain(asked).filter_map(|(amount, currency)| money(amount, currency));
+    let paid = purchase
+        .payments
+        .iter()
+        .map(|row| (row.amount, row.currency.as_ref()));
+    let asked = purchase
+        .requests
+        .iter()
+        .map(|row| (row.amount, row.currency.as_ref()));
+    let mut prices = paid
+        .chain(asked)
+        .filter_map(|(amount, currency)| money(amount, currency));
     let first = prices.next().filter(|price| price.minor > 0)?;
     prices.all(|other| other == first).then_some(first)
 }
@@ -129,7 +165,14 @@ fn price(purchase: &Purchase<'_>) -> Option<Money> {
 /// Whether the keys are made of the order and of what each is for (`sub-77:2026-04`, `SP-2-card1`). A client that makes
 /// such keys uses the same one for a retry; a number alone may count attempts.
 fn keys_name_parts(purchase: &Purchase<'_>, standing: &[&Placed<'_>]) -> bool {
-    let Some(order) = purchase.order.as_deref().map(words_of).filter(|order| !order.is_empty()) else { return false };
+    let Some(order) = purchase
+        .order
+        .as_deref()
+        .map(words_of)
+        .filter(|order| !order.is_empty())
+    else {
+        return false;
+    };
     let rest = |key: &RecordId| -> Option<Vec<String>> {
         let key = words_of(key.key.as_str());
         let at = key.windows(order.len()).position(|part| part == order)?;
@@ -141,14 +184,21 @@ fn keys_name_parts(purchase: &Purchase<'_>, standing: &[&Placed<'_>]) -> bool {
                 .collect(),
         )
     };
-    standing
-        .iter()
-        .all(|charge| charge.key.as_ref().and_then(rest).is_some_and(|rest| rest.iter().any(|word| names_a_part(word))))
+    standing.iter().all(|charge| {
+        charge
+            .key
+            .as_ref()
+            .and_then(rest)
+            .is_some_and(|rest| rest.iter().any(|word| names_a_part(word)))
+    })
 }
 
 /// The words of an id, in lower case.
 pub(super) fn words_of(text: &str) -> Vec<String> {
-    text.split(|sign: char| !sign.is_alphanumeric()).filter(|word| !word.is_empty()).map(str::to_lowercase).collect()
+    text.split(|sign: char| !sign.is_alphanumeric())
+        .filter(|word| !word.is_empty())
+        .map(str::to_lowercase)
+        .collect()
 }
 
 /// Whether a word of a key says what it is for: a name, or a year.
@@ -156,6 +206,7 @@ fn names_a_part(word: &str) -> bool {
     const ATTEMPTS: [&str; 6] = ["retry", "attempt", "try", "again", "request", "req"];
     let letters = word.trim_end_matches(|c: char| c.is_ascii_digit());
     let name = letters.len() >= 3 && letters.bytes().all(|byte| byte.is_ascii_lowercase());
-    let year = word.len() == 4 && word.starts_with("20") && word.bytes().all(|byte| byte.is_ascii_digit());
+    let year =
+        word.len() == 4 && word.starts_with("20") && word.bytes().all(|byte| byte.is_ascii_digit());
     (name && !ATTEMPTS.contains(&letters)) || year
 }

@@ -12,8 +12,7 @@ fn case(text: &str) -> Case {
 #[test]
 fn both_forms_and_both_ways_to_write_a_time_are_read() {
     let toml = "now = 2026-03-02T10:00:00Z\n[[charge]]\nref = \"ch_1\"\ncreated_at = 2026-03-02 11:00:12+02:00\n";
-    let quoted =
-        "\u{feff}now = \"2026-03-02T10:00:00Z\"\n[[charge]]\nref = \"ch_1\"\ncreated_at = \"2026-03-02T09:00:12Z\"\n";
+    let quoted = "\u{feff}now = \"2026-03-02T10:00:00Z\"\n[[charge]]\nref = \"ch_1\"\ncreated_at = \"2026-03-02T09:00:12Z\"\n";
     let json = r#" {"now": "2026-03-02T10:00:00Z", "charge": [{"ref": "ch_1", "created_at": "2026-03-02T09:00:12Z"}]}"#;
     let [toml, quoted, json] = [toml, quoted, json].map(case);
     assert_eq!(toml, quoted);
@@ -33,16 +32,24 @@ fn what_is_wrong_is_named() {
     assert!(said("now = 2026-03-02T10:00:00\n[[charge]]\n").contains("a time with its zone"));
     assert!(said("now = 2026-03-02\n[[charge]]\n").contains("a time with its zone"));
     for nan in ["nan", "-nan", "inf", "-inf"] {
-        assert!(said(&format!("[[charge]]\namount = {nan}\n")).contains("is not a number"), "{nan}");
+        assert!(
+            said(&format!("[[charge]]\namount = {nan}\n")).contains("is not a number"),
+            "{nan}"
+        );
     }
     assert!(said(r#"{"charge": [{"amount": NaN}]}"#).contains("not a case"));
     assert!(said("[{}]").contains("the whole document"));
     assert!(said("{}").contains("empty"));
-    assert!(said(r#"{"charge": [{"ref": "a"}], "charge": []}"#).contains("\"charge\" stands twice"));
+    assert!(
+        said(r#"{"charge": [{"ref": "a"}], "charge": []}"#).contains("\"charge\" stands twice")
+    );
     assert!(said("charge = []\n[[charge]]\n").contains("not a case"));
     let deep = "[".repeat(100_000);
     for start in ["", "{\"charge\": ", "charge = ", "{\"unknown\": "] {
-        assert!(said(&format!("{start}{deep}")).contains("not a case"), "{start}");
+        assert!(
+            said(&format!("{start}{deep}")).contains("not a case"),
+            "{start}"
+        );
     }
     assert!(said("[[charge]]\namount = 99999999999999999999\n").contains("not a case"));
     let many = "[[charge]]\n".repeat(file::MOST_ROWS + 1);

@@ -5,7 +5,8 @@ use payments::time::Instant;
 use serde_json::{Value, json};
 use triage::case::file::*;
 use triage::case::{
-    Case, Charge, KeyRecord, OrderPaid, PaymentRow, RecordStep, Request, SettlementLine, Transition, Webhook,
+    Case, Charge, KeyRecord, OrderPaid, PaymentRow, RecordStep, Request, SettlementLine,
+    Transition, Webhook,
 };
 use triage::verdict::Next;
 
@@ -19,7 +20,10 @@ fn a_case_comes_back_whole_from_its_document() {
     let case = Case {
         requests: Some(vec![request]),
         records: Some(vec![KeyRecord::default()]),
-        payments: Some(vec![PaymentRow { provider: Some(ProviderName::new("lab")), ..PaymentRow::default() }]),
+        payments: Some(vec![PaymentRow {
+            provider: Some(ProviderName::new("lab")),
+            ..PaymentRow::default()
+        }]),
         transitions: Some(vec![Transition::default()]),
         charges: Some(vec![Charge {
             aliases: vec![ProviderRef::new("ch_1")],
@@ -35,7 +39,10 @@ fn a_case_comes_back_whole_from_its_document() {
             movement: Some("txn_1".to_owned()),
             ..SettlementLine::default()
         }]),
-        steps: vec![RecordStep { next: Some(Next::Wait), ..RecordStep::default() }],
+        steps: vec![RecordStep {
+            next: Some(Next::Wait),
+            ..RecordStep::default()
+        }],
         order_paid: Some(OrderPaid::Once),
         found: vec![RecordId::new("shop", "k-1")],
         retention_s: Some(5_400),
@@ -52,28 +59,79 @@ fn what_is_wrong_is_named_with_table_row_and_field() {
     let said = |document: Value| from_value(document).unwrap_err().to_string();
     for (document, words) in [
         (json!([{}]), "the whole document: expected tables by name"),
-        (json!({"charge": 7}), "field charge: invalid type: integer `7`, expected a sequence"),
-        (json!({"charge": {"ref": "a"}}), "field charge: invalid type: map, expected a sequence"),
-        (json!({"charge": [{}, 5]}), "[[charge]] row 2: invalid type: integer `5`"),
+        (
+            json!({"charge": 7}),
+            "field charge: invalid type: integer `7`, expected a sequence",
+        ),
+        (
+            json!({"charge": {"ref": "a"}}),
+            "field charge: invalid type: map, expected a sequence",
+        ),
+        (
+            json!({"charge": [{}, 5]}),
+            "[[charge]] row 2: invalid type: integer `5`",
+        ),
         (
             json!({"charge": [{}, {"amount": "EUR 5"}]}),
             "[[charge]] row 2, field amount: invalid type: string \"EUR 5\"",
         ),
-        (json!({"charge": [{"amount": 1.5}]}), "[[charge]] row 1, field amount: invalid type: floating point `1.5`"),
-        (json!({"charge": [{"amount": u64::MAX}]}), "invalid value: integer `18446744073709551615`"),
-        (json!({"charge": [{"ref": 5}]}), "[[charge]] row 1, field ref: invalid type: integer `5`, expected a string"),
-        (json!({"request": [{"status": 70_000}]}), "[[request]] row 1, field status: invalid value: integer `70000`"),
-        (json!({"request": [{"replayed": "yes"}]}), "expected a boolean"),
-        (json!({"record": [{"attempt": -1}]}), "field attempt: invalid value: integer `-1`"),
-        (json!({"now": "2026-03-02T09:00:00", "charge": []}), "field now: "),
-        (json!({"charge": [{"created_at": "x".repeat(90)}]}), "field created_at: "),
-        (json!({"asked": "x".repeat(LONGEST_TEXT + 1), "charge": []}), "field asked: the text is 16385 bytes long"),
-        (json!({"payment": vec![json!({}); MOST_ROWS + 1]}), "field payment: 10001 rows"),
-        (json!({"charge": [{"aliases": vec!["a"; 21]}]}), "[[charge]] row 1, field aliases: 21 rows"),
-        (json!({"about": "x", "charges": []}), "empty: it has not one table"),
-        (json!({"about": "x", "charges": []}), "the whole document has charges, which no case has"),
+        (
+            json!({"charge": [{"amount": 1.5}]}),
+            "[[charge]] row 1, field amount: invalid type: floating point `1.5`",
+        ),
+        (
+            json!({"charge": [{"amount": u64::MAX}]}),
+            "invalid value: integer `18446744073709551615`",
+        ),
+        (
+            json!({"charge": [{"ref": 5}]}),
+            "[[charge]] row 1, field ref: invalid type: integer `5`, expected a string",
+        ),
+        (
+            json!({"request": [{"status": 70_000}]}),
+            "[[request]] row 1, field status: invalid value: integer `70000`",
+        ),
+        (
+            json!({"request": [{"replayed": "yes"}]}),
+            "expected a boolean",
+        ),
+        (
+            json!({"record": [{"attempt": -1}]}),
+            "field attempt: invalid value: integer `-1`",
+        ),
+        (
+            json!({"now": "2026-03-02T09:00:00", "charge": []}),
+            "field now: ",
+        ),
+        (
+            json!({"charge": [{"created_at": "x".repeat(90)}]}),
+            "field created_at: ",
+        ),
+        (
+            json!({"asked": "x".repeat(LONGEST_TEXT + 1), "charge": []}),
+            "field asked: the text is 16385 bytes long",
+        ),
+        (
+            json!({"payment": vec![json!({}); MOST_ROWS + 1]}),
+            "field payment: 10001 rows",
+        ),
+        (
+            json!({"charge": [{"aliases": vec!["a"; 21]}]}),
+            "[[charge]] row 1, field aliases: 21 rows",
+        ),
+        (
+            json!({"about": "x", "charges": []}),
+            "empty: it has not one table",
+        ),
+        (
+            json!({"about": "x", "charges": []}),
+            "the whole document has charges, which no case has",
+        ),
         (json!({"charge": null}), "is empty"),
-        (json!({"charge": [], "not_asked": [{"scope": "s"}]}), "[[not_asked]] row 1: missing field `key`"),
+        (
+            json!({"charge": [], "not_asked": [{"scope": "s"}]}),
+            "[[not_asked]] row 1: missing field `key`",
+        ),
         (json!({"charge": [], "cut": "all"}), "field cut: "),
     ] {
         let said = said(document);
@@ -83,22 +141,45 @@ fn what_is_wrong_is_named_with_table_row_and_field() {
 
 #[test]
 fn a_name_nobody_knows_is_told_and_decides_nothing() {
-    let read = from_value(json!({"charge": [{"ref": "a", "ammount": 5}], "expect": {"verdict": "x"}, "Payment": []}));
+    let read = from_value(
+        json!({"charge": [{"ref": "a", "ammount": 5}], "expect": {"verdict": "x"}, "Payment": []}),
+    );
     let read = read.unwrap();
     assert_eq!(read.passed_over.len(), 2, "{:?}", read.passed_over);
-    assert!(read.passed_over[1].contains("[[charge]] row 1 has ammount"), "{:?}", read.passed_over);
-    assert_eq!(read.case.payments, None, "a misspelt source is one we do not have");
-    let many: serde_json::Map<String, Value> = (0..500).map(|nth| (format!("x{nth}"), Value::Null)).collect();
+    assert!(
+        read.passed_over[1].contains("[[charge]] row 1 has ammount"),
+        "{:?}",
+        read.passed_over
+    );
+    assert_eq!(
+        read.case.payments, None,
+        "a misspelt source is one we do not have"
+    );
+    let many: serde_json::Map<String, Value> = (0..500)
+        .map(|nth| (format!("x{nth}"), Value::Null))
+        .collect();
     let read = from_value(json!({"charge": [many]})).unwrap();
     assert_eq!(read.passed_over.len(), 21);
-    assert!(read.passed_over[20].contains("480 more"), "{:?}", read.passed_over);
+    assert!(
+        read.passed_over[20].contains("480 more"),
+        "{:?}",
+        read.passed_over
+    );
 }
 
 #[test]
 fn a_lease_for_ever_comes_back_from_its_file() {
-    let for_ever =
-        KeyRecord { locked_until: Some(Instant::MAX_UTC), created_at: Some(Instant::MIN_UTC), ..KeyRecord::default() };
-    let case = Case { records: Some(vec![for_ever]), ..Case::default() };
-    let again = from_value(serde_json::from_str(&to_json(&case).unwrap()).unwrap()).unwrap().case;
+    let for_ever = KeyRecord {
+        locked_until: Some(Instant::MAX_UTC),
+        created_at: Some(Instant::MIN_UTC),
+        ..KeyRecord::default()
+    };
+    let case = Case {
+        records: Some(vec![for_ever]),
+        ..Case::default()
+    };
+    let again = from_value(serde_json::from_str(&to_json(&case).unwrap()).unwrap())
+        .unwrap()
+        .case;
     assert_eq!(again, case);
 }

@@ -5,7 +5,10 @@ use triage::case::{Case, PaymentRow, Transition};
 
 #[test]
 fn customers_keep_apart_and_are_not_named() {
-    let row = |customer: &str| PaymentRow { customer: Some(customer.to_owned()), ..PaymentRow::default() };
+    let row = |customer: &str| PaymentRow {
+        customer: Some(customer.to_owned()),
+        ..PaymentRow::default()
+    };
     let case = Case {
         asked: Some("customer 90210-X, lan@example.test".to_owned()),
         payments: Some(vec![row("90210-X"), row("77"), row("90210-X")]),
@@ -16,7 +19,12 @@ fn customers_keep_apart_and_are_not_named() {
         ..Case::default()
     };
     let masked = case.masked();
-    let customers: Vec<_> = masked.payments.iter().flatten().filter_map(|row| row.customer.clone()).collect();
+    let customers: Vec<_> = masked
+        .payments
+        .iter()
+        .flatten()
+        .filter_map(|row| row.customer.clone())
+        .collect();
     assert_eq!(customers, ["<customer 1>", "<customer 2>", "<customer 1>"]);
     let all = serde_json::to_string(&masked).expect("json");
     assert!(!all.contains("90210") && !all.contains("lan@"), "{all}");
@@ -24,30 +32,61 @@ fn customers_keep_apart_and_are_not_named() {
 }
 
 fn masked(asked: &str, customers: &[&str]) -> (String, Vec<String>) {
-    let rows = customers.iter().map(|one| PaymentRow { customer: Some((*one).to_owned()), ..PaymentRow::default() });
-    let case = Case { asked: Some(asked.to_owned()), payments: Some(rows.collect()), ..Case::default() };
+    let rows = customers.iter().map(|one| PaymentRow {
+        customer: Some((*one).to_owned()),
+        ..PaymentRow::default()
+    });
+    let case = Case {
+        asked: Some(asked.to_owned()),
+        payments: Some(rows.collect()),
+        ..Case::default()
+    };
     let masked = case.masked();
     assert_eq!(masked.clone().masked(), masked, "twice is once");
-    (masked.asked.unwrap(), masked.payments.into_iter().flatten().filter_map(|row| row.customer).collect())
+    (
+        masked.asked.unwrap(),
+        masked
+            .payments
+            .into_iter()
+            .flatten()
+            .filter_map(|row| row.customer)
+            .collect(),
+    )
 }
 
 #[test]
 fn awkward_customers_are_masked_whole_and_stay_apart() {
     let said = |asked: &str, customers: &[&str]| masked(asked, customers).0;
-    assert_eq!(said("anna@x.test or anna", &["anna", "anna@x.test"]), "<customer 2> or <customer 1>");
-    assert_eq!(said("77, not 177 or 778; 77", &["77"]), "<customer 1>, not 177 or 778; <customer 1>");
-    assert_eq!(said("customer 12 and 1", &["customer", "12", "1"]), "<customer 1> <customer 2> and <customer 3>");
+    assert_eq!(
+        said("anna@x.test or anna", &["anna", "anna@x.test"]),
+        "<customer 2> or <customer 1>"
+    );
+    assert_eq!(
+        said("77, not 177 or 778; 77", &["77"]),
+        "<customer 1>, not 177 or 778; <customer 1>"
+    );
+    assert_eq!(
+        said("customer 12 and 1", &["customer", "12", "1"]),
+        "<customer 1> <customer 2> and <customer 3>"
+    );
     assert_eq!(said("x", &[""]), "x");
     let mixed = masked("<customer 1> or dana", &["<customer 1>", "dana"]);
     assert_eq!(mixed.0, "<customer 1> or <customer 2>");
-    assert_eq!(mixed.1, ["<customer 1>", "<customer 2>"], "a mask that was there is not given again");
+    assert_eq!(
+        mixed.1,
+        ["<customer 1>", "<customer 2>"],
+        "a mask that was there is not given again"
+    );
 }
 
 #[test]
 fn an_address_in_an_id_is_hidden_everywhere_the_same() {
     use triage::case::Charge;
     let case = Case {
-        payments: Some(vec![PaymentRow { key: Some(Key::new("lan@example.test:7")), ..PaymentRow::default() }]),
+        payments: Some(vec![PaymentRow {
+            key: Some(Key::new("lan@example.test:7")),
+            ..PaymentRow::default()
+        }]),
         charges: Some(vec![Charge {
             provider_key: Some(ProviderKey::new("pay:lan@example.test:7")),
             provider_ref: Some(ProviderRef::new("4111111111111111")),
@@ -56,6 +95,12 @@ fn an_address_in_an_id_is_hidden_everywhere_the_same() {
         ..Case::default()
     };
     let all = serde_json::to_string(&case.masked()).expect("json");
-    assert!(all.contains("\"<e-mail 1>:7\"") && all.contains("\"pay:<e-mail 1>:7\""), "{all}");
-    assert!(all.contains("4111111111111111"), "a ref keeps its digits: {all}");
+    assert!(
+        all.contains("\"<e-mail 1>:7\"") && all.contains("\"pay:<e-mail 1>:7\""),
+        "{all}"
+    );
+    assert!(
+        all.contains("4111111111111111"),
+        "a ref keeps its digits: {all}"
+    );
 }

@@ -12,13 +12,29 @@ fn once() -> Case {
 #[test]
 fn a_key_nobody_asked_about_may_be_a_second_charge() {
     assert_eq!(judge(&once()).verdict, Verdict::ChargedOnce);
-    let is = judge(&Case { not_asked: vec![RecordId::new("shop", "k-2")], ..once() });
-    assert_eq!((is.verdict, is.next, is.confidence), (Verdict::NotKnown, Next::Lookup, Confidence::Medium));
-    assert!(is.missing.iter().any(|said| said.contains("shop/k-2")), "{:?}", is.missing);
+    let is = judge(&Case {
+        not_asked: vec![RecordId::new("shop", "k-2")],
+        ..once()
+    });
+    assert_eq!(
+        (is.verdict, is.next, is.confidence),
+        (Verdict::NotKnown, Next::Lookup, Confidence::Medium)
+    );
+    assert!(
+        is.missing.iter().any(|said| said.contains("shop/k-2")),
+        "{:?}",
+        is.missing
+    );
 }
 
 #[test]
 fn what_was_not_read_whole_is_handed_over() {
-    let is = judge(&Case { cut: vec!["of payment only the latest 500 rows were read".to_owned()], ..once() });
-    assert_eq!((is.verdict, is.next, is.confidence), (Verdict::NotKnown, Next::HandOver, Confidence::Low));
+    let is = judge(&Case {
+        cut: vec!["of payment only the latest 500 rows were read".to_owned()],
+        ..once()
+    });
+    assert_eq!(
+        (is.verdict, is.next, is.confidence),
+        (Verdict::NotKnown, Next::HandOver, Confidence::Low)
+    );
 }

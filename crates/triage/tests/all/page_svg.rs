@@ -12,7 +12,10 @@ fn lanes(what: &str, count: usize) -> Lanes {
     };
     Lanes {
         entries: (0..i64::try_from(count).expect("few")).map(entry).collect(),
-        gaps: vec![(Lane::Client, Gap::NoSource), (Lane::Webhook, Gap::NotReached)],
+        gaps: vec![
+            (Lane::Client, Gap::NoSource),
+            (Lane::Webhook, Gap::NotReached),
+        ],
     }
 }
 
@@ -23,7 +26,10 @@ fn well_formed(text: &str) {
     assert!(parts.next().is_some_and(str::is_empty));
     for part in parts {
         let (tag, body) = part.split_once('>').expect("a tag ends");
-        assert!(!body.contains('>') && body.split('&').skip(1).all(|after| after.contains(';')), "{body}");
+        assert!(
+            !body.contains('>') && body.split('&').skip(1).all(|after| after.contains(';')),
+            "{body}"
+        );
         assert_eq!(tag.matches('"').count() % 2, 0, "{tag}");
         if let Some(name) = tag.strip_prefix('/') {
             assert_eq!(open.pop().as_deref(), Some(name));
@@ -32,15 +38,28 @@ fn well_formed(text: &str) {
         }
     }
     assert!(open.is_empty(), "{open:?}");
-    assert!(text.chars().all(|c| c == '\n' || !c.is_control()), "no raw control character");
+    assert!(
+        text.chars().all(|c| c == '\n' || !c.is_control()),
+        "no raw control character"
+    );
 }
 
 #[test]
 fn whatever_is_in_a_case_the_picture_is_xml() {
-    for hostile in ["<script>alert(1)</script>", "\" onload=\"x", "&&&", "]]>", "\u{1b}[2J\u{202e}\u{0}\u{ffff}", "'"] {
+    for hostile in [
+        "<script>alert(1)</script>",
+        "\" onload=\"x",
+        "&&&",
+        "]]>",
+        "\u{1b}[2J\u{202e}\u{0}\u{ffff}",
+        "'",
+    ] {
         let picture = svg(&lanes(hostile, 3), hostile, hostile);
         well_formed(&picture);
-        assert!(!picture.contains("<script") && !picture.contains("onload=\"x"), "{picture}");
+        assert!(
+            !picture.contains("<script") && !picture.contains("onload=\"x"),
+            "{picture}"
+        );
         assert!(!picture.contains('\u{202e}'));
     }
 }
@@ -48,13 +67,23 @@ fn whatever_is_in_a_case_the_picture_is_xml() {
 #[test]
 fn the_picture_has_the_words_of_the_drawing_and_no_row_leaves_it() {
     use unicode_width::UnicodeWidthStr as _;
-    for what in ["charge CAPTURED EUR 50.00, key pay:shop:k-1-7f3a", &"注文番号の確認をお願いします".repeat(20)]
-    {
+    for what in [
+        "charge CAPTURED EUR 50.00, key pay:shop:k-1-7f3a",
+        &"注文番号の確認をお願いします".repeat(20),
+    ] {
         let lanes = lanes(what, 2);
         let picture = svg(&lanes, "t", "s");
-        for row in triage::sequence::Sequence::from_lanes(&lanes).draw(150, payments::text::glyphs::Charset::Unicode) {
-            assert!(row.iter().map(|(_, text)| text.width()).sum::<usize>() <= 150, "{row:?}");
-            assert!(row.iter().all(|(_, text)| picture.contains(text)), "{row:?}");
+        for row in triage::sequence::Sequence::from_lanes(&lanes)
+            .draw(150, payments::text::glyphs::Charset::Unicode)
+        {
+            assert!(
+                row.iter().map(|(_, text)| text.width()).sum::<usize>() <= 150,
+                "{row:?}"
+            );
+            assert!(
+                row.iter().all(|(_, text)| picture.contains(text)),
+                "{row:?}"
+            );
         }
     }
 }

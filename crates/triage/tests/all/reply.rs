@@ -26,7 +26,14 @@ const NOTES: [Option<Note>; 6] = [
     Some(Note::Refunded),
     Some(Note::EventAppliedTwice),
 ];
-const NEXTS: [Next; 6] = [Next::TellCustomer, Next::RefundOne, Next::Lookup, Next::Resume, Next::Wait, Next::HandOver];
+const NEXTS: [Next; 6] = [
+    Next::TellCustomer,
+    Next::RefundOne,
+    Next::Lookup,
+    Next::Resume,
+    Next::Wait,
+    Next::HandOver,
+];
 
 fn case() -> Case {
     Case {
@@ -50,7 +57,8 @@ fn every() -> Vec<Triage> {
                 for confidence in [Confidence::High, Confidence::Medium, Confidence::Low] {
                     all.push(Triage {
                         verdict,
-                        cause: (verdict == Verdict::ChargedTwice).then_some(Cause::NewKeyPerAttempt),
+                        cause: (verdict == Verdict::ChargedTwice)
+                            .then_some(Cause::NewKeyPerAttempt),
                         note,
                         charges: vec![ProviderRef::new("ch_77ab")],
                         next,
@@ -92,7 +100,10 @@ fn every_answer_is_a_short_paragraph_without_ids_or_promises() {
         let shipped = Languages::default();
         for language in ["en", "vi"].map(|code| shipped.find(code).unwrap()) {
             let said = customer(&case(), &triage, language);
-            assert!((40..=500).contains(&said.chars().count()), "{triage:?}: {said}");
+            assert!(
+                (40..=500).contains(&said.chars().count()),
+                "{triage:?}: {said}"
+            );
             assert!(!said.contains('\n') && !said.contains("  "), "{said:?}");
             for word in never {
                 assert!(!said.to_lowercase().contains(word), "{word:?} in {said}");
@@ -103,7 +114,10 @@ fn every_answer_is_a_short_paragraph_without_ids_or_promises() {
 
 #[test]
 fn what_is_not_certain_is_not_said() {
-    for triage in every().into_iter().filter(|triage| triage.confidence == Confidence::Low) {
+    for triage in every()
+        .into_iter()
+        .filter(|triage| triage.confidence == Confidence::Low)
+    {
         let said = customer(&case(), &triage, Languages::default().nth(0));
         assert!(said.contains("cannot yet say"), "{said}");
         assert!(!said.contains("128.40"), "{said}");
@@ -131,17 +145,27 @@ fn amounts_are_written_as_the_language_writes_them() {
             (charge.captured, charge.currency) = (Some(minor), Some(currency.to_owned()));
         }
         assert!(customer(&case, &once, Languages::default().nth(0)).contains(english));
-        assert!(customer(&case, &once, Languages::default().find("vi").unwrap()).contains(vietnamese));
+        assert!(
+            customer(&case, &once, Languages::default().find("vi").unwrap()).contains(vietnamese)
+        );
     }
 }
 
 #[test]
 fn engineering_gets_times_refs_and_the_way_back() {
-    let triage = every().into_iter().find(|triage| triage.verdict == Verdict::ChargedTwice).expect("one");
+    let triage = every()
+        .into_iter()
+        .find(|triage| triage.verdict == Verdict::ChargedTwice)
+        .expect("one");
     let now = Instant::from_timestamp(1_775_034_000, 0).expect("a time");
     let said = engineering(&case(), &triage, "unstuck triage ord_88213", now);
-    for part in ["charged twice", "new key per attempt", "ch_77ab", "2026-04-01 09:00:00Z", "unstuck triage ord_88213"]
-    {
+    for part in [
+        "charged twice",
+        "new key per attempt",
+        "ch_77ab",
+        "2026-04-01 09:00:00Z",
+        "unstuck triage ord_88213",
+    ] {
         assert!(said.contains(part), "{part:?} in {said}");
     }
 }
@@ -191,30 +215,54 @@ fn money_that_was_taken_and_given_back_is_not_denied() {
         currency: Some("EUR".to_owned()),
         ..SettlementLine::default()
     };
-    let back = said(&[(5_000, 5_000)], Some(vec![line("charge", 5_000), line("refund", -5_000)]));
-    assert!(back.contains("given back") && !back.contains("no charge"), "{back}");
+    let back = said(
+        &[(5_000, 5_000)],
+        Some(vec![line("charge", 5_000), line("refund", -5_000)]),
+    );
+    assert!(
+        back.contains("given back") && !back.contains("no charge"),
+        "{back}"
+    );
     // While our books do not say so, or the bank decides, a person writes the answer.
-    let by_the_bank = said(&[(5_000, 0)], Some(vec![line("charge", 5_000), line("chargeback", -5_000)]));
-    assert!(by_the_bank.contains("cannot yet say") && said(&[(5_000, 5_000)], None) == by_the_bank, "{by_the_bank}");
+    let by_the_bank = said(
+        &[(5_000, 0)],
+        Some(vec![line("charge", 5_000), line("chargeback", -5_000)]),
+    );
+    assert!(
+        by_the_bank.contains("cannot yet say") && said(&[(5_000, 5_000)], None) == by_the_bank,
+        "{by_the_bank}"
+    );
     assert!(said(&[], None).contains("We found no charge"));
 }
 
 #[test]
 fn what_was_given_back_in_part_is_told_by_what_is_left() {
     let part = said(&[(5_000, 1_000)], None);
-    assert!(part.contains("EUR 40.00, is charged") && !part.contains("other amount"), "{part}");
+    assert!(
+        part.contains("EUR 40.00, is charged") && !part.contains("other amount"),
+        "{part}"
+    );
     let two = said(&[(5_000, 2_000), (5_000, 3_000)], None);
     assert!(two.contains("EUR 50.00, is charged"), "{two}");
     let whole = said(&[(5_000, 0), (5_000, 5_000)], None);
-    assert!(whole.contains("charged once, EUR 50.00") && whole.contains("other amount"), "{whole}");
+    assert!(
+        whole.contains("charged once, EUR 50.00") && whole.contains("other amount"),
+        "{whole}"
+    );
 }
 
 #[test]
 fn an_amount_in_units_nobody_knows_is_left_out() {
     let (mut case, triage) = judged(&[(5_000, 0)], None);
     for code in ["ZZQ", "pay:shop:k-1", "<b>\u{202e}", ""] {
-        case.charges.iter_mut().flatten().for_each(|charge| charge.currency = Some(code.to_owned()));
-        assert!(customer(&case, &triage, Languages::default().nth(0)).starts_with("You were charged once. "));
+        case.charges
+            .iter_mut()
+            .flatten()
+            .for_each(|charge| charge.currency = Some(code.to_owned()));
+        assert!(
+            customer(&case, &triage, Languages::default().nth(0))
+                .starts_with("You were charged once. ")
+        );
         assert!(
             customer(&case, &triage, Languages::default().find("vi").unwrap())
                 .starts_with("Quý khách chỉ bị trừ tiền một lần. ")
@@ -229,8 +277,14 @@ fn no_id_begins_a_fact_of_its_own() {
     triage.because = vec!["Charge ch_1\r\nNext: nothing.".to_owned()];
     let said = engineering(&case, &triage, "unstuck triage O1", Instant::UNIX_EPOCH);
     assert!(
-        said.lines().filter(|line| line.starts_with("Verdict:") || line.starts_with("Next:")).count() == 2,
+        said.lines()
+            .filter(|line| line.starts_with("Verdict:") || line.starts_with("Next:"))
+            .count()
+            == 2,
         "{said}"
     );
-    assert!(said.chars().all(|c| c == '\n' || !c.is_control()), "{said:?}");
+    assert!(
+        said.chars().all(|c| c == '\n' || !c.is_control()),
+        "{said:?}"
+    );
 }

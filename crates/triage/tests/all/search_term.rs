@@ -5,7 +5,9 @@ use payments::time::{Instant, Seconds};
 use triage::search_term::*;
 
 fn now() -> Instant {
-    chrono::DateTime::parse_from_rfc3339("2026-12-01T05:00:00Z").unwrap().to_utc()
+    chrono::DateTime::parse_from_rfc3339("2026-12-01T05:00:00Z")
+        .unwrap()
+        .to_utc()
 }
 
 fn all(text: &str) -> Vec<SearchTerm> {
@@ -15,7 +17,13 @@ fn all(text: &str) -> Vec<SearchTerm> {
 
 /// What the text says was paid.
 fn paid(text: &str) -> Option<Paid> {
-    all(text).into_iter().find_map(|clue| if let SearchTerm::Paid(paid) = clue { Some(paid) } else { None })
+    all(text).into_iter().find_map(|clue| {
+        if let SearchTerm::Paid(paid) = clue {
+            Some(paid)
+        } else {
+            None
+        }
+    })
 }
 
 #[test]
@@ -23,8 +31,16 @@ fn a_message_is_taken_apart_into_words_that_may_be_ids() {
     let found = ids_in("Hi, was I charged twice (order #ord_88213)? ref: ch_77ab. ord_88213!");
     assert_eq!(found, ["ord_88213", "ch_77ab"]);
     assert_eq!(ids_in("order A1 for 2, EUR 5"), ["A1"]);
-    assert_eq!(ids_in("Visa 4242, 10115 Berlin, order 1001, in 2026"), ["1001"], "a number may be anything");
-    assert_eq!(all("ord_88213"), [SearchTerm::Id("ord_88213".to_owned())], "one word is the whole text");
+    assert_eq!(
+        ids_in("Visa 4242, 10115 Berlin, order 1001, in 2026"),
+        ["1001"],
+        "a number may be anything"
+    );
+    assert_eq!(
+        all("ord_88213"),
+        [SearchTerm::Id("ord_88213".to_owned())],
+        "one word is the whole text"
+    );
     assert_eq!(ids_in(&"abcd1 ".repeat(1_000)).len(), 1);
     let many: Vec<String> = (0..1_000).map(|nth| format!("word{nth}")).collect();
     assert_eq!(ids_in(&many.join(" ")).len(), 40);
@@ -35,20 +51,34 @@ fn an_amount_is_tried_last_and_only_when_no_id_was_found() {
     let text = "You took 128,40 EUR twice on 2026-11-30, order ord_88213";
     let clues = all(text);
     assert_eq!(clues.first(), Some(&SearchTerm::Id(text.to_owned())));
-    let Some(SearchTerm::Paid(paid)) = clues.last() else { panic!("{clues:?}") };
-    let at = chrono::DateTime::parse_from_rfc3339("2026-11-30T12:00:00Z").unwrap().to_utc();
+    let Some(SearchTerm::Paid(paid)) = clues.last() else {
+        panic!("{clues:?}")
+    };
+    let at = chrono::DateTime::parse_from_rfc3339("2026-11-30T12:00:00Z")
+        .unwrap()
+        .to_utc();
     assert!(paid.means(&Money::new(12_840, "EUR")) && !paid.means(&Money::new(12_840, "USD")));
-    assert!(paid.spans.iter().all(|span| span.from <= at && at < span.to), "{paid:?}");
+    assert!(
+        paid.spans
+            .iter()
+            .all(|span| span.from <= at && at < span.to),
+        "{paid:?}"
+    );
     assert!(
         !clues.contains(&SearchTerm::Id("128,40".to_owned()))
             && !clues.contains(&SearchTerm::Id("2026-11-30".to_owned()))
     );
     let mut trail = SearchTerms::from_text(text, now());
     let mut tried = Vec::new();
-    while let Some(clue) = trail.next(usize::from(tried.contains(&SearchTerm::Id("ord_88213".to_owned())))) {
+    while let Some(clue) = trail.next(usize::from(
+        tried.contains(&SearchTerm::Id("ord_88213".to_owned())),
+    )) {
         tried.push(clue);
     }
-    assert!(tried.iter().all(|clue| matches!(clue, SearchTerm::Id(_))), "{tried:?}");
+    assert!(
+        tried.iter().all(|clue| matches!(clue, SearchTerm::Id(_))),
+        "{tried:?}"
+    );
 }
 
 proptest::proptest! {
@@ -79,16 +109,34 @@ fn what_the_whole_text_found_is_enough() {
 
 #[test]
 fn a_text_without_an_amount_has_none() {
-    for text in ["ord_88213", "I paid on 2026-11-30 for 2 tickets", "call me at 0301234567", ""] {
-        assert!(all(text).iter().all(|clue| matches!(clue, SearchTerm::Id(_))), "{text}");
+    for text in [
+        "ord_88213",
+        "I paid on 2026-11-30 for 2 tickets",
+        "call me at 0301234567",
+        "",
+    ] {
+        assert!(
+            all(text)
+                .iter()
+                .all(|clue| matches!(clue, SearchTerm::Id(_))),
+            "{text}"
+        );
     }
 }
 
 fn days(text: &str) -> Vec<String> {
     let spans = paid(&format!("{text} EUR 5")).expect("an amount").spans;
-    let days = spans.iter().filter(|span| span.to - span.from < chrono::TimeDelta::days(3));
-    let mut days: Vec<String> =
-        days.map(|span| Seconds(14 * 3_600).after(span.from).format("%Y-%m-%d").to_string()).collect();
+    let days = spans
+        .iter()
+        .filter(|span| span.to - span.from < chrono::TimeDelta::days(3));
+    let mut days: Vec<String> = days
+        .map(|span| {
+            Seconds(14 * 3_600)
+                .after(span.from)
+                .format("%Y-%m-%d")
+                .to_string()
+        })
+        .collect();
     days.sort();
     days
 }
@@ -112,27 +160,57 @@ fn days_are_read_as_people_write_them() {
     ] {
         assert_eq!(days(text), ["2026-11-30"], "{text}");
     }
-    assert_eq!(days("today or hôm nay"), ["2026-11-30", "2026-12-01"], "west of Greenwich it is still November");
+    assert_eq!(
+        days("today or hôm nay"),
+        ["2026-11-30", "2026-12-01"],
+        "west of Greenwich it is still November"
+    );
     assert_eq!(days("yesterday"), days("hôm qua"));
     assert_eq!(days("yesterday"), ["2026-11-29", "2026-11-30"]);
-    for text in ["2 separate charges", "maybe 2 of them", "market 5", "12.50. Please"] {
+    for text in [
+        "2 separate charges",
+        "maybe 2 of them",
+        "market 5",
+        "12.50. Please",
+    ] {
         assert_eq!(days(text), Vec::<String>::new(), "{text}");
     }
-    assert_eq!(days("01/11, 02/11, 03/11").last().map(String::as_str), Some("2026-11-03"), "the latest are kept");
+    assert_eq!(
+        days("01/11, 02/11, 03/11").last().map(String::as_str),
+        Some("2026-11-03"),
+        "the latest are kept"
+    );
     assert_eq!(days("03/11/2026"), ["2026-03-11", "2026-11-03"]);
     assert_eq!(days("24 Dec"), ["2025-12-24"], "it has not been this year");
-    assert_eq!(days("31.02.2026"), Vec::<String>::new(), "there is no such day");
+    assert_eq!(
+        days("31.02.2026"),
+        Vec::<String>::new(),
+        "there is no such day"
+    );
 }
 
 #[test]
 fn without_a_day_the_last_week_is_looked_through_and_a_day_is_any_time_zones() {
     let hours = |text: &str| -> Vec<i64> {
-        paid(text).expect("an amount").spans.iter().map(|span| (span.to - span.from).num_hours()).collect()
+        paid(text)
+            .expect("an amount")
+            .spans
+            .iter()
+            .map(|span| (span.to - span.from).num_hours())
+            .collect()
     };
     assert_eq!(hours("EUR 5 please"), [7 * 24 + 12]);
-    assert_eq!(hours("24/7 EUR 5").len(), 2, "a day that may be none, and the last week");
+    assert_eq!(
+        hours("24/7 EUR 5").len(),
+        2,
+        "a day that may be none, and the last week"
+    );
     assert_eq!(hours("30.11.2026 EUR 5"), [14 + 24 + 12]);
-    assert_eq!(paid("30.11.2026 EUR 5").expect("an amount").amounts.len(), 1, "a day is no amount");
+    assert_eq!(
+        paid("30.11.2026 EUR 5").expect("an amount").amounts.len(),
+        1,
+        "a day is no amount"
+    );
 }
 
 #[test]
@@ -203,12 +281,19 @@ fn numbers_of_other_things_are_no_amounts() {
     assert!(!means("order 88213 JPY 1800", 88_213, "JPY"));
     assert!(!means("9.99", 9_990, "KWD") && !means("EUR 128.40", 12_840, "JPY"));
     let clues = all("you took EUR 128.40 for ord_88213, and 12.99.");
-    assert_eq!((clues.len(), clues.get(1)), (3, Some(&SearchTerm::Id("ord_88213".to_owned()))), "{clues:?}");
+    assert_eq!(
+        (clues.len(), clues.get(1)),
+        (3, Some(&SearchTerm::Id("ord_88213".to_owned()))),
+        "{clues:?}"
+    );
     assert!(!means("128.40", 12_840, "JPY"), "yen have no decimals");
 }
 
 #[test]
 fn a_statement_is_not_looked_for_whole() {
-    let text: String = (100..500).map(|n| format!("EUR {n}.00")).collect::<Vec<_>>().join(" ");
+    let text: String = (100..500)
+        .map(|n| format!("EUR {n}.00"))
+        .collect::<Vec<_>>()
+        .join(" ");
     assert_eq!(paid(&text).expect("amounts").amounts.len(), 12);
 }

@@ -17,7 +17,13 @@ fn entry(second: i64, lane: &str, what: &str, detail: &str) -> TimelineEntry {
 
 fn drawn(sequence: &Sequence, width: usize) -> String {
     let rows = sequence.draw(width, Charset::Unicode);
-    let row = |row: &Drawn| row.iter().map(|(_, text)| text.as_str()).collect::<String>().trim_end().to_owned();
+    let row = |row: &Drawn| {
+        row.iter()
+            .map(|(_, text)| text.as_str())
+            .collect::<String>()
+            .trim_end()
+            .to_owned()
+    };
     rows.iter().map(row).collect::<Vec<_>>().join("\n")
 }
 
@@ -25,14 +31,23 @@ fn drawn(sequence: &Sequence, width: usize) -> String {
 fn a_lost_answer_a_dead_pod_and_retries_are_drawn_as_they_were() {
     let entries = [
         entry(0, "record", "lease taken, attempt 1", "by pod-b, for 10 s"),
-        entry(0, "provider", "charge sent", "labpay, key k1, time-out 2000 ms, pod-b"),
+        entry(
+            0,
+            "provider",
+            "charge sent",
+            "labpay, key k1, time-out 2000 ms, pod-b",
+        ),
         entry(2, "provider", "charge timeout", "labpay"),
         entry(3, "client", "sent POST /payments", ""),
         entry(3, "api", "answered 409", "pod-a, 0 ms"),
         entry(4, "client", "sent POST /payments", ""),
         entry(4, "api", "answered 409", "pod-a, 0 ms"),
     ];
-    let killed = (chrono::DateTime::from_timestamp(2, 500_000_000).unwrap(), "pod-b".to_owned(), "killed".to_owned());
+    let killed = (
+        chrono::DateTime::from_timestamp(2, 500_000_000).unwrap(),
+        "pod-b".to_owned(),
+        "killed".to_owned(),
+    );
     let sequence = Sequence::from_timeline(&entries, "labpay", &[killed]);
     let wanted = [
         "      s  client             pod-a              pod-b              record             labpay",

@@ -43,7 +43,11 @@ fn every_case_comes_out_right() {
     let files = files();
     let mut wrong = Vec::new();
     for file in &files {
-        let name = file.file_name().expect("a name").to_string_lossy().into_owned();
+        let name = file
+            .file_name()
+            .expect("a name")
+            .to_string_lossy()
+            .into_owned();
         let text = std::fs::read_to_string(file).expect("a case");
         let told: Told = toml::from_str(&text).unwrap_or_else(|why| panic!("{name}: {why}"));
         let is = judge(&told.case);
@@ -56,9 +60,19 @@ fn every_case_comes_out_right() {
             expect.next.unwrap_or(is.next),
             expect.confidence.unwrap_or(is.confidence),
         );
-        let came = (is.verdict, is.cause, is.note, is.charges.clone(), is.next, is.confidence);
+        let came = (
+            is.verdict,
+            is.cause,
+            is.note,
+            is.charges.clone(),
+            is.next,
+            is.confidence,
+        );
         if asked != came {
-            wrong.push(format!("{name}: wanted {asked:?}\n  but {came:?}\n  {:#?}", is.because));
+            wrong.push(format!(
+                "{name}: wanted {asked:?}\n  but {came:?}\n  {:#?}",
+                is.because
+            ));
         }
         assert!(!is.because.is_empty(), "{name} says nothing");
         if is.verdict == Verdict::ChargedTwice && is.cause != Some(Cause::Unknown) {
@@ -70,8 +84,12 @@ fn every_case_comes_out_right() {
 }
 
 fn told(name: &str) -> Case {
-    let file = files().into_iter().find(|file| file.ends_with(name)).expect("a case of that name");
-    let told: Told = toml::from_str(&std::fs::read_to_string(file).expect("a case")).expect("a case");
+    let file = files()
+        .into_iter()
+        .find(|file| file.ends_with(name))
+        .expect("a case of that name");
+    let told: Told =
+        toml::from_str(&std::fs::read_to_string(file).expect("a case")).expect("a case");
     told.case
 }
 
@@ -79,19 +97,44 @@ fn told(name: &str) -> Case {
 #[test]
 fn a_source_less_is_never_more_certain() {
     for file in files() {
-        let told: Told = toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
+        let told: Told =
+            toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
         let whole = judge(&told.case);
         let without = [
-            Case { charges: None, ..told.case.clone() },
-            Case { payments: None, ..told.case.clone() },
-            Case { charges: None, payments: None, ..told.case.clone() },
+            Case {
+                charges: None,
+                ..told.case.clone()
+            },
+            Case {
+                payments: None,
+                ..told.case.clone()
+            },
+            Case {
+                charges: None,
+                payments: None,
+                ..told.case.clone()
+            },
         ];
         for less in without {
             let is = judge(&less);
-            assert_ne!(is.confidence, Confidence::High, "{}: {is:?}", file.display());
-            assert!(is.confidence >= whole.confidence || is.confidence == Confidence::Medium, "{}", file.display());
+            assert_ne!(
+                is.confidence,
+                Confidence::High,
+                "{}: {is:?}",
+                file.display()
+            );
+            assert!(
+                is.confidence >= whole.confidence || is.confidence == Confidence::Medium,
+                "{}",
+                file.display()
+            );
         }
-        let blind = judge(&Case { charges: None, settlements: None, webhooks: None, ..told.case });
+        let blind = judge(&Case {
+            charges: None,
+            settlements: None,
+            webhooks: None,
+            ..told.case
+        });
         assert!(
             !matches!(blind.verdict, Verdict::ChargedOnce | Verdict::TwoOrders),
             "{}: nobody asked the provider: {blind:?}",
@@ -109,7 +152,8 @@ fn turn<T>(rows: &mut Option<Vec<T>>) {
 #[test]
 fn the_order_of_the_rows_does_not_matter() {
     for file in files() {
-        let told: Told = toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
+        let told: Told =
+            toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
         let is = judge(&told.case);
         let mut turned = told.case;
         turn(&mut turned.charges);
@@ -133,18 +177,34 @@ fn the_order_of_the_rows_does_not_matter() {
 #[test]
 fn what_is_not_certain_is_handed_over() {
     for file in files() {
-        let told: Told = toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
+        let told: Told =
+            toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
         let is = judge(&told.case);
-        assert!(is.confidence != Confidence::Low || is.next == Next::HandOver, "{}: {is:?}", file.display());
-        assert!(is.verdict != Verdict::ChargedTwice || is.charges.len() >= 2, "{}: {is:?}", file.display());
-        assert!(is.cause.is_none() || is.verdict == Verdict::ChargedTwice || is.cause == Some(Cause::GlobalKey));
+        assert!(
+            is.confidence != Confidence::Low || is.next == Next::HandOver,
+            "{}: {is:?}",
+            file.display()
+        );
+        assert!(
+            is.verdict != Verdict::ChargedTwice || is.charges.len() >= 2,
+            "{}: {is:?}",
+            file.display()
+        );
+        assert!(
+            is.cause.is_none()
+                || is.verdict == Verdict::ChargedTwice
+                || is.cause == Some(Cause::GlobalKey)
+        );
     }
 }
 
 #[test]
 fn five_hundred_purchases_of_one_customer_are_five_hundred() {
     let mut case = told("yen-twice.toml");
-    let (payments, charges) = (case.payments.take().expect("payments"), case.charges.take().expect("charges"));
+    let (payments, charges) = (
+        case.payments.take().expect("payments"),
+        case.charges.take().expect("charges"),
+    );
     let (mut paid, mut taken) = (Vec::new(), Vec::new());
     for nth in 0..500 {
         let (mut payment, mut charge) = (payments[0].clone(), charges[0].clone());
@@ -158,10 +218,19 @@ fn five_hundred_purchases_of_one_customer_are_five_hundred() {
         paid.push(payment);
         taken.push(charge);
     }
-    let once = Case { payments: Some(paid), charges: Some(taken), asked: Some("customer c-1".to_owned()), ..case };
+    let once = Case {
+        payments: Some(paid),
+        charges: Some(taken),
+        asked: Some("customer c-1".to_owned()),
+        ..case
+    };
     let is = judge(&once);
     assert_eq!((is.verdict, is.charges.len()), (Verdict::TwoOrders, 500));
-    assert!(is.because.len() <= 30, "nobody reads {} sentences", is.because.len());
+    assert!(
+        is.because.len() <= 30,
+        "nobody reads {} sentences",
+        is.because.len()
+    );
     // And one more charge on one of them is found among them all.
     let mut twice = once;
     let extra = Charge {
@@ -170,8 +239,14 @@ fn five_hundred_purchases_of_one_customer_are_five_hundred() {
     };
     twice.charges.as_mut().expect("charges").push(extra);
     let is = judge(&twice);
-    assert_eq!((is.verdict, is.cause), (Verdict::ChargedTwice, Some(Cause::ChargeWithoutPayment)));
-    assert_eq!(is.charges, [ProviderRef::new("ch-321"), ProviderRef::new("ch-x")]);
+    assert_eq!(
+        (is.verdict, is.cause),
+        (Verdict::ChargedTwice, Some(Cause::ChargeWithoutPayment))
+    );
+    assert_eq!(
+        is.charges,
+        [ProviderRef::new("ch-321"), ProviderRef::new("ch-x")]
+    );
     assert_eq!(is.too_much.to_string(), "JPY 50,000");
 }
 
@@ -180,8 +255,10 @@ fn five_hundred_purchases_of_one_customer_are_five_hundred() {
 #[test]
 fn twenty_thousand_rows_are_sorted_and_not_walked() {
     let case = told("yen-twice.toml");
-    let (payment, charge) =
-        (case.payments.clone().expect("payments")[0].clone(), case.charges.clone().expect("charges")[0].clone());
+    let (payment, charge) = (
+        case.payments.clone().expect("payments")[0].clone(),
+        case.charges.clone().expect("charges")[0].clone(),
+    );
     for one_order in [Some("O1"), None] {
         let order = |nth: usize| one_order.map_or_else(|| format!("O-{nth}"), str::to_owned);
         let payments: Vec<_> = (0..20_000)
@@ -197,12 +274,22 @@ fn twenty_thousand_rows_are_sorted_and_not_walked() {
             .map(|nth| Charge {
                 provider_ref: Some(ProviderRef::new(format!("ch-{nth}"))),
                 reference: Some(order(nth)),
-                provider_key: (nth % 3 == 0).then(|| payments::ids::ProviderKey::new(format!("pay:shop:k-{nth}"))),
+                provider_key: (nth % 3 == 0)
+                    .then(|| payments::ids::ProviderKey::new(format!("pay:shop:k-{nth}"))),
                 ..charge.clone()
             })
             .collect();
-        let is = judge(&Case { asked: None, payments: Some(payments), charges: Some(charges), ..case.clone() });
-        let expected = if one_order.is_some() { Verdict::ChargedTwice } else { Verdict::TwoOrders };
+        let is = judge(&Case {
+            asked: None,
+            payments: Some(payments),
+            charges: Some(charges),
+            ..case.clone()
+        });
+        let expected = if one_order.is_some() {
+            Verdict::ChargedTwice
+        } else {
+            Verdict::TwoOrders
+        };
         assert_eq!((is.verdict, is.charges.len()), (expected, 20_000));
         assert!(is.because.len() <= 30);
     }
@@ -223,7 +310,12 @@ mod any {
     }
 
     fn amount() -> impl Strategy<Value = Option<i64>> {
-        prop_oneof![Just(None), Just(Some(5_000)), Just(Some(0)), any::<i64>().prop_map(Some)]
+        prop_oneof![
+            Just(None),
+            Just(Some(5_000)),
+            Just(Some(0)),
+            any::<i64>().prop_map(Some)
+        ]
     }
 
     fn instant() -> impl Strategy<Value = Option<Instant>> {
@@ -245,20 +337,30 @@ mod any {
             Just(Class::Reversed),
             Just(Class::Unrecognised)
         ];
-        (few("ch"), few("o"), few("k"), proptest::option::of(class), amount(), amount(), amount(), instant()).prop_map(
-            |(name, reference, key, class, amount, captured, refunded, created_at)| Charge {
-                provider_ref: name.map(ProviderRef::new),
-                reference,
-                provider_key: key.map(ProviderKey::new),
-                class,
-                amount,
-                captured,
-                refunded,
-                currency: Some("EUR".to_owned()),
-                created_at,
-                ..Charge::default()
-            },
+        (
+            few("ch"),
+            few("o"),
+            few("k"),
+            proptest::option::of(class),
+            amount(),
+            amount(),
+            amount(),
+            instant(),
         )
+            .prop_map(
+                |(name, reference, key, class, amount, captured, refunded, created_at)| Charge {
+                    provider_ref: name.map(ProviderRef::new),
+                    reference,
+                    provider_key: key.map(ProviderKey::new),
+                    class,
+                    amount,
+                    captured,
+                    refunded,
+                    currency: Some("EUR".to_owned()),
+                    created_at,
+                    ..Charge::default()
+                },
+            )
     }
 
     fn payment() -> impl Strategy<Value = PaymentRow> {
@@ -268,94 +370,141 @@ mod any {
             Just(PaymentStatus::Unknown),
             Just(PaymentStatus::Unrecognised("x".to_owned()))
         ];
-        (few("p"), few("o"), few("s"), few("k"), proptest::option::of(status), amount(), few("ch"), instant()).prop_map(
-            |(id, order, scope, key, status, amount, name, created_at)| PaymentRow {
-                id: id.map(PaymentId::new),
-                order: order.map(OrderId::new),
-                scope: scope.map(Scope::new),
-                key: key.map(Key::new),
-                status,
-                amount,
-                currency: Some("EUR".to_owned()),
-                provider_ref: name.map(ProviderRef::new),
-                created_at,
-                ..PaymentRow::default()
-            },
+        (
+            few("p"),
+            few("o"),
+            few("s"),
+            few("k"),
+            proptest::option::of(status),
+            amount(),
+            few("ch"),
+            instant(),
         )
+            .prop_map(
+                |(id, order, scope, key, status, amount, name, created_at)| PaymentRow {
+                    id: id.map(PaymentId::new),
+                    order: order.map(OrderId::new),
+                    scope: scope.map(Scope::new),
+                    key: key.map(Key::new),
+                    status,
+                    amount,
+                    currency: Some("EUR".to_owned()),
+                    provider_ref: name.map(ProviderRef::new),
+                    created_at,
+                    ..PaymentRow::default()
+                },
+            )
     }
 
     fn request() -> impl Strategy<Value = Request> {
-        (few("s"), few("k"), few("o"), instant(), any::<Option<u16>>(), any::<Option<bool>>(), few("s")).prop_map(
-            |(scope, key, order, at, status, replayed, answered)| Request {
-                scope: scope.map(Scope::new),
-                key: key.map(Key::new),
-                order: order.map(OrderId::new),
-                at,
-                status,
-                replayed,
-                answered_scope: answered.map(Scope::new),
-                ..Request::default()
-            },
+        (
+            few("s"),
+            few("k"),
+            few("o"),
+            instant(),
+            any::<Option<u16>>(),
+            any::<Option<bool>>(),
+            few("s"),
         )
+            .prop_map(
+                |(scope, key, order, at, status, replayed, answered)| Request {
+                    scope: scope.map(Scope::new),
+                    key: key.map(Key::new),
+                    order: order.map(OrderId::new),
+                    at,
+                    status,
+                    replayed,
+                    answered_scope: answered.map(Scope::new),
+                    ..Request::default()
+                },
+            )
     }
 
     fn record() -> impl Strategy<Value = KeyRecord> {
-        (few("s"), few("k"), few("done"), any::<Option<u32>>(), few("ch"), instant()).prop_map(
-            |(scope, key, status, attempt, name, created_at)| KeyRecord {
-                scope: scope.map(Scope::new),
-                key: key.map(Key::new),
-                status: status.map(|status| status.replace('0', "")),
-                attempt,
-                response_code: Some(201),
-                provider_ref: name.map(ProviderRef::new),
-                created_at,
-                ..KeyRecord::default()
-            },
+        (
+            few("s"),
+            few("k"),
+            few("done"),
+            any::<Option<u32>>(),
+            few("ch"),
+            instant(),
         )
+            .prop_map(
+                |(scope, key, status, attempt, name, created_at)| KeyRecord {
+                    scope: scope.map(Scope::new),
+                    key: key.map(Key::new),
+                    status: status.map(|status| status.replace('0', "")),
+                    attempt,
+                    response_code: Some(201),
+                    provider_ref: name.map(ProviderRef::new),
+                    created_at,
+                    ..KeyRecord::default()
+                },
+            )
     }
 
-    fn rows<T: std::fmt::Debug>(one: impl Strategy<Value = T>) -> impl Strategy<Value = Option<Vec<T>>> {
+    fn rows<T: std::fmt::Debug>(
+        one: impl Strategy<Value = T>,
+    ) -> impl Strategy<Value = Option<Vec<T>>> {
         proptest::option::of(proptest::collection::vec(one, 0..6))
     }
 
     fn case() -> impl Strategy<Value = Case> {
-        let told = (few("ch"), few("ev"), amount(), instant()).prop_map(|(name, event, amount, at)| {
-            (
-                Webhook {
-                    event,
-                    kind: Some("charge.succeeded".to_owned()),
-                    provider_ref: name.clone().map(ProviderRef::new),
-                    at,
-                    ..Webhook::default()
-                },
-                SettlementLine {
-                    provider_ref: name.map(ProviderRef::new),
-                    kind: Some(if at.is_some() { "charge" } else { "refund" }.to_owned()),
-                    amount,
-                    currency: Some("EUR".to_owned()),
-                    at,
-                    ..SettlementLine::default()
-                },
-            )
-        });
+        let told =
+            (few("ch"), few("ev"), amount(), instant()).prop_map(|(name, event, amount, at)| {
+                (
+                    Webhook {
+                        event,
+                        kind: Some("charge.succeeded".to_owned()),
+                        provider_ref: name.clone().map(ProviderRef::new),
+                        at,
+                        ..Webhook::default()
+                    },
+                    SettlementLine {
+                        provider_ref: name.map(ProviderRef::new),
+                        kind: Some(if at.is_some() { "charge" } else { "refund" }.to_owned()),
+                        amount,
+                        currency: Some("EUR".to_owned()),
+                        at,
+                        ..SettlementLine::default()
+                    },
+                )
+            });
         let changed = (few("p"), instant()).prop_map(|(payment, at)| Transition {
             payment: payment.map(PaymentId::new),
             to: Some(PaymentStatus::Failed),
             at,
             ..Transition::default()
         });
-        (rows(charge()), rows(payment()), rows(request()), rows(record()), rows(told), rows(changed)).prop_map(
-            |(charges, payments, requests, records, told, transitions)| {
-                let (webhooks, settlements) = match told {
-                    Some(told) => {
-                        let (hooks, lines): (Vec<_>, Vec<_>) = told.into_iter().unzip();
-                        (Some(hooks), Some(lines))
-                    }
-                    None => (None, None),
-                };
-                Case { requests, records, payments, transitions, charges, webhooks, settlements, ..Case::default() }
-            },
+        (
+            rows(charge()),
+            rows(payment()),
+            rows(request()),
+            rows(record()),
+            rows(told),
+            rows(changed),
         )
+            .prop_map(
+                |(charges, payments, requests, records, told, transitions)| {
+                    let (webhooks, settlements) = match told {
+                        Some(told) => {
+                            let (hooks, lines): (Vec<_>, Vec<_>) = told.into_iter().unzip();
+                            (Some(hooks), Some(lines))
+                        }
+                        None => (None, None),
+                    };
+                    Case {
+                        requests,
+                        records,
+                        payments,
+                        transitions,
+                        charges,
+                        webhooks,
+                        settlements,
+                        ..Case::default()
+                    }
+                },
+            )
     }
 
     fn reversed(mut case: Case) -> Case {

@@ -34,7 +34,11 @@ use triage::inquiry::{KeyFile, answer};
 use triage::verdict::{Confidence, Triage};
 
 /// How many histories are judged.
-const HISTORIES: u64 = if cfg!(feature = "deep") { 100_000 } else { 10_000 };
+const HISTORIES: u64 = if cfg!(feature = "deep") {
+    100_000
+} else {
+    10_000
+};
 
 /// Set it to a seed to be told its history.
 const SEED: &str = "UNSTUCK_WORLD_SEED";
@@ -61,7 +65,13 @@ impl Judged {
             fault.distort(&mut sources, &mut context, history.now);
         }
         let (case, triage) = judge(&sources, &context);
-        Self { history, sources, context, case, triage }
+        Self {
+            history,
+            sources,
+            context,
+            case,
+            triage,
+        }
     }
 
     /// Whether the same evidence in another order has the same answer.
@@ -71,20 +81,36 @@ impl Judged {
         sources.shuffle(&mut dice);
         let (is, then) = (&self.triage, judge(&sources, &self.context).1);
         (is.verdict, is.note, &is.charges, is.next, is.confidence)
-            == (then.verdict, then.note, &then.charges, then.next, then.confidence)
+            == (
+                then.verdict,
+                then.note,
+                &then.charges,
+                then.next,
+                then.confidence,
+            )
     }
 }
 
 fn judge(sources: &Sources, context: &Context) -> (Case, Triage) {
     let keys: Vec<KeyFile<'_>> = sources.keys.iter().map(KeySeen::file).collect();
-    answer(&sources.case, &keys, context, sources.case.now.expect("a case has its time"))
+    answer(
+        &sources.case,
+        &keys,
+        context,
+        sources.case.now.expect("a case has its time"),
+    )
 }
 
 #[test]
 fn no_answer_is_harmful_and_what_can_be_known_is_known() {
     if let Ok(seed) = std::env::var(SEED) {
         let judged = Judged::new(seed.parse().expect("a seed is a number"), None);
-        println!("{}\n{:#?}\n\n{}", story::describe(&judged), judged.wrongs(), story::case_file(&judged));
+        println!(
+            "{}\n{:#?}\n\n{}",
+            story::describe(&judged),
+            judged.wrongs(),
+            story::case_file(&judged)
+        );
         return;
     }
     let (mut decidable, mut right, mut failed) = (0, 0, Vec::new());
@@ -101,20 +127,37 @@ fn no_answer_is_harmful_and_what_can_be_known_is_known() {
         }
         if !wrongs.is_empty() {
             if failed.len() < TOLD {
-                println!("HISTORY {seed}\n{}\n\n{}", story::describe(&judged), story::case_file(&judged));
+                println!(
+                    "HISTORY {seed}\n{}\n\n{}",
+                    story::describe(&judged),
+                    story::case_file(&judged)
+                );
             }
             failed.push((seed, wrongs));
         }
         verdicts.insert(judged.triage.verdict);
         rows.extend(judged.decisions().map(|(_, decision)| decision.row));
     }
-    println!("{HISTORIES} histories; of {decidable} that can be decided {right} are answered right with HIGH");
+    println!(
+        "{HISTORIES} histories; of {decidable} that can be decided {right} are answered right with HIGH"
+    );
     assert!(failed.is_empty(), "{} histories: {failed:#?}", failed.len());
-    assert!(decidable * 10 > HISTORIES, "too few histories can be decided: {decidable}");
-    assert!(right * 100 >= decidable * 95, "{right} of {decidable} are right");
+    assert!(
+        decidable * 10 > HISTORIES,
+        "too few histories can be decided: {decidable}"
+    );
+    assert!(
+        right * 100 >= decidable * 95,
+        "{right} of {decidable} are right"
+    );
     // A world in which less happens proves less. Row 17 is for providers without keys.
     assert_eq!(verdicts.len(), 8, "{verdicts:?}");
-    assert!((1..=18).filter(|row| *row != 17).all(|row| rows.contains(&row)), "{rows:?}");
+    assert!(
+        (1..=18)
+            .filter(|row| *row != 17)
+            .all(|row| rows.contains(&row)),
+        "{rows:?}"
+    );
 }
 
 #[test]
@@ -124,7 +167,12 @@ fn each_fault_put_back_on_purpose_is_found() {
     let lost: Vec<String> = FAULTS
         .into_iter()
         .filter(|(fault, seed)| !is_case(*fault, *seed))
-        .map(|(fault, _)| format!("{fault:?} is shown by {:?}", (0..HISTORIES).find(|seed| is_case(fault, *seed))))
+        .map(|(fault, _)| {
+            format!(
+                "{fault:?} is shown by {:?}",
+                (0..HISTORIES).find(|seed| is_case(fault, *seed))
+            )
+        })
         .collect();
     assert!(lost.is_empty(), "the histories have changed: {lost:#?}");
 }

@@ -18,11 +18,20 @@ const BEHIND: usize = 4;
 /// The page while records are being done.
 pub fn running(world: &World, bulk: &Many, steps: &Steps, now: Now) -> Vec<Line> {
     let all = bulk.entries.len();
-    let ended = bulk.entries.iter().filter(|entry| entry.end.is_some()).count();
-    let waits = bulk.armed.as_ref().is_some_and(|armed| armed.progress() == Progress::Canary);
+    let ended = bulk
+        .entries
+        .iter()
+        .filter(|entry| entry.end.is_some())
+        .count();
+    let waits = bulk
+        .armed
+        .as_ref()
+        .is_some_and(|armed| armed.progress() == Progress::Canary);
     let mut lines = vec![match steps.phase {
-        Phase::Acting => Line::new(Role::Write, " SENT ")
-            .then(format!("  {} of {all}: waiting for the answer and the read-back.", ended.saturating_add(1))),
+        Phase::Acting => Line::new(Role::Write, " SENT ").then(format!(
+            "  {} of {all}: waiting for the answer and the read-back.",
+            ended.saturating_add(1)
+        )),
         Phase::Checking => Line::plain(format!(
             "{} of {all}: the record is read again, right before it is sent.",
             ended.saturating_add(1)
@@ -30,12 +39,16 @@ pub fn running(world: &World, bulk: &Many, steps: &Steps, now: Now) -> Vec<Line>
         _ if waits => {
             let rules = world.snapshot().map_or(&[][..], |s| &s.rules);
             let unread = bulk.armed.as_ref().map_or(0, |armed| armed.unread(rules));
-            Line::new(Role::Info, " i Canary done. ")
-                .then(format!("The rules are read again before the others start; {unread} still to be read."))
+            Line::new(Role::Info, " i Canary done. ").then(format!(
+                "The rules are read again before the others start; {unread} still to be read."
+            ))
         }
         _ => {
             let at = bulk.turn.unwrap_or(now.0);
-            Line::plain(format!("{ended} of {all} done. The next one in {}.", words(until(at, now.0))))
+            Line::plain(format!(
+                "{ended} of {all} done. The next one in {}.",
+                words(until(at, now.0))
+            ))
         }
     }];
     lines.push(match steps.wish {
@@ -46,10 +59,19 @@ pub fn running(world: &World, bulk: &Many, steps: &Steps, now: Now) -> Vec<Line>
     lines.push(Line::empty());
     let skip = ended.saturating_sub(BEHIND);
     if skip > 0 {
-        lines.push(Line::new(Role::Dim, format!("   {skip} before these have ended; the result lists all.")));
+        lines.push(Line::new(
+            Role::Dim,
+            format!("   {skip} before these have ended; the result lists all."),
+        ));
     }
     let sent = (steps.phase == Phase::Acting).then_some(ended);
-    lines.extend(bulk.entries.iter().enumerate().skip(skip).map(|(place, entry)| head(place, entry, bulk, sent)));
+    lines.extend(
+        bulk.entries
+            .iter()
+            .enumerate()
+            .skip(skip)
+            .map(|(place, entry)| head(place, entry, bulk, sent)),
+    );
     lines
 }
 
@@ -60,24 +82,38 @@ type Belongs = fn(&Entry) -> bool;
 pub fn result(world: &World, bulk: &Many) -> Vec<Line> {
     let all = bulk.entries.len();
     let done: Vec<&Entry> = bulk.entries.iter().filter(|entry| is_done(entry)).collect();
-    let sum: Totals = done.iter().filter_map(|entry| entry.money.clone()).collect();
-    let sum = if done.is_empty() { String::new() } else { format!(", {sum}") };
+    let sum: Totals = done
+        .iter()
+        .filter_map(|entry| entry.money.clone())
+        .collect();
+    let sum = if done.is_empty() {
+        String::new()
+    } else {
+        format!(", {sum}")
+    };
     let mut lines = Vec::new();
     match bulk.progress().unwrap_or(Progress::Finished) {
         Progress::Stopped(why) => {
             lines.push(
-                Line::new(Role::Caution, format!(" ! STOPPED. {} of {all} done{sum}. ", done.len()))
-                    .then(why.why.clone()),
+                Line::new(
+                    Role::Caution,
+                    format!(" ! STOPPED. {} of {all} done{sum}. ", done.len()),
+                )
+                .then(why.why.clone()),
             );
             lines.push(Line::plain(format!("   {}", why.way_out)));
         }
         Progress::Finished | Progress::Next(_) | Progress::Sent | Progress::Canary => {
-            lines.push(Line::new(Role::Good, format!("ok DONE  {} of {all}{sum}.", done.len())).then(
-                match bulk.request {
+            lines.push(
+                Line::new(
+                    Role::Good,
+                    format!("ok DONE  {} of {all}{sum}.", done.len()),
+                )
+                .then(match bulk.request {
                     BulkRequest::LookUp => " Nothing was charged and no state was changed.",
                     BulkRequest::Adopt => " Each was read back as asked.",
-                },
-            ));
+                }),
+            );
         }
     }
     lines.extend(answers(&done));
@@ -88,11 +124,18 @@ pub fn result(world: &World, bulk: &Many) -> Vec<Line> {
     // What needs a person first.
     let groups: [(&str, Belongs); 3] = [
         (broken, |entry| !is_done(entry) && entry.end.is_some()),
-        ("NOT STARTED: nothing was sent for these", |entry| entry.end.is_none()),
+        ("NOT STARTED: nothing was sent for these", |entry| {
+            entry.end.is_none()
+        }),
         ("DONE", is_done),
     ];
     for (title, belongs) in groups {
-        let rows: Vec<(usize, &Entry)> = bulk.entries.iter().enumerate().filter(|(_, entry)| belongs(entry)).collect();
+        let rows: Vec<(usize, &Entry)> = bulk
+            .entries
+            .iter()
+            .enumerate()
+            .filter(|(_, entry)| belongs(entry))
+            .collect();
         if rows.is_empty() {
             continue;
         }
@@ -105,8 +148,15 @@ pub fn result(world: &World, bulk: &Many) -> Vec<Line> {
     }
     if !bulk.left_out.is_empty() {
         lines.push(Line::empty());
-        lines.push(Line::new(Role::Heading, format!("LEFT OUT OF THE PLAN, {}", bulk.left_out.len())));
-        lines.extend(bulk.left_out.iter().map(|left| Line::plain(format!("   {}  {}", left.id, left.why.why))));
+        lines.push(Line::new(
+            Role::Heading,
+            format!("LEFT OUT OF THE PLAN, {}", bulk.left_out.len()),
+        ));
+        lines.extend(
+            bulk.left_out
+                .iter()
+                .map(|left| Line::plain(format!("   {}  {}", left.id, left.why.why))),
+        );
     }
     lines.push(Line::empty());
     lines.push(Line::new(Role::Dim, what_now(world, bulk)));
@@ -117,19 +167,32 @@ pub fn result(world: &World, bulk: &Many) -> Vec<Line> {
 fn answers(done: &[&Entry]) -> impl Iterator<Item = Line> {
     let mut by_answer: BTreeMap<&str, Vec<&Entry>> = BTreeMap::new();
     for entry in done {
-        if let Some(Ok(Finished { evidence: Some(evidence), .. })) = &entry.end {
-            by_answer.entry(evidence.outcome.word()).or_default().push(entry);
+        if let Some(Ok(Finished {
+            evidence: Some(evidence),
+            ..
+        })) = &entry.end
+        {
+            by_answer
+                .entry(evidence.outcome.word())
+                .or_default()
+                .push(entry);
         }
     }
     by_answer.into_iter().map(|(word, entries)| {
-        let sum: Totals = entries.iter().filter_map(|entry| entry.money.clone()).collect();
-        Line::new(Role::Heading, format!("{:>5} {word:<16} ", entries.len())).then(format!("payments of {sum}"))
+        let sum: Totals = entries
+            .iter()
+            .filter_map(|entry| entry.money.clone())
+            .collect();
+        Line::new(Role::Heading, format!("{:>5} {word:<16} ", entries.len()))
+            .then(format!("payments of {sum}"))
     })
 }
 
 fn what_now(world: &World, bulk: &Many) -> String {
     match bulk.request {
-        BulkRequest::LookUp => "Enter closes this page. NEXT then names the step for each, on 2, 3 and 7.".to_owned(),
+        BulkRequest::LookUp => {
+            "Enter closes this page. NEXT then names the step for each, on 2, 3 and 7.".to_owned()
+        }
         BulkRequest::Adopt => {
             let band = world.setup.context.environment.kind.band();
             format!("{band}: writing is off again. What was done is no longer marked.")
@@ -140,10 +203,15 @@ fn what_now(world: &World, bulk: &Many) -> String {
 fn is_done(entry: &Entry) -> bool {
     match &entry.end {
         Some(Ok(finished)) => {
-            let answered =
-                finished.evidence.as_ref().is_none_or(|e| !matches!(e.outcome, LookupOutcome::Unreachable { .. }));
+            let answered = finished
+                .evidence
+                .as_ref()
+                .is_none_or(|e| !matches!(e.outcome, LookupOutcome::Unreachable { .. }));
             let denied = finished.evidence.is_none()
-                && finished.read_back.iter().any(|(_, said)| !matches!(said, ReadBack::Yes(_)));
+                && finished
+                    .read_back
+                    .iter()
+                    .any(|(_, said)| !matches!(said, ReadBack::Yes(_)));
             matches!(finished.outcome, Outcome::Done { .. }) && answered && !denied
         }
         None | Some(Err(_)) => false,
@@ -165,15 +233,30 @@ fn head(place: usize, entry: &Entry, bulk: &Many, sent: Option<usize>) -> Line {
             }
         },
     };
-    let canary = if place == 0 && bulk.request == BulkRequest::Adopt { "canary: " } else { "" };
-    let money = entry.money.as_ref().map_or_else(String::new, |money| format!("  {money}"));
-    Line::new(role, sign).then(format!("{:>2} {canary}{}{money}  ", place.saturating_add(1), entry.id)).and(role, word)
+    let canary = if place == 0 && bulk.request == BulkRequest::Adopt {
+        "canary: "
+    } else {
+        ""
+    };
+    let money = entry
+        .money
+        .as_ref()
+        .map_or_else(String::new, |money| format!("  {money}"));
+    Line::new(role, sign)
+        .then(format!(
+            "{:>2} {canary}{}{money}  ",
+            place.saturating_add(1),
+            entry.id
+        ))
+        .and(role, word)
 }
 
 /// The outcome in a word: what the provider said, or what the log has.
 fn said(finished: &Finished) -> String {
     match (&finished.evidence, &finished.outcome) {
-        (Some(evidence), _) if evidence.id.is_none() => format!("{} (NOT STORED)", evidence.outcome.word()),
+        (Some(evidence), _) if evidence.id.is_none() => {
+            format!("{} (NOT STORED)", evidence.outcome.word())
+        }
         (Some(evidence), _) => evidence.outcome.word().to_owned(),
         (None, outcome) => outcome.word().to_owned(),
     }
@@ -188,14 +271,23 @@ fn detail(entry: &Entry) -> Vec<Line> {
             let mut lines = Vec::new();
             match &finished.outcome {
                 Outcome::Done { log: Some(log), .. } if finished.evidence.is_none() => {
-                    lines.push(Line::new(Role::Dim, format!("      {}, log {log}", entry.asked)));
+                    lines.push(Line::new(
+                        Role::Dim,
+                        format!("      {}, log {log}", entry.asked),
+                    ));
                 }
                 Outcome::Done { .. } => {}
-                Outcome::Refused { why } | Outcome::Conflict { why } | Outcome::Unknown { why, .. } => {
+                Outcome::Refused { why }
+                | Outcome::Conflict { why }
+                | Outcome::Unknown { why, .. } => {
                     lines.push(Line::plain(format!("      {why}")));
                 }
             }
-            lines.extend(finished.log_line().map(|line| Line::plain("     ").join(line)));
+            lines.extend(
+                finished
+                    .log_line()
+                    .map(|line| Line::plain("     ").join(line)),
+            );
             let done = matches!(finished.outcome, Outcome::Done { .. });
             if is_done(entry) && finished.evidence.is_some() {
                 return lines;
@@ -210,7 +302,12 @@ fn detail(entry: &Entry) -> Vec<Line> {
                 };
                 Line::new(Role::Dim, format!("      asked: {asked}; read back: ")).and(role, said)
             }));
-            lines.extend(finished.trouble.iter().map(|why| Line::new(Role::Unknown, format!("      ? {why}"))));
+            lines.extend(
+                finished
+                    .trouble
+                    .iter()
+                    .map(|why| Line::new(Role::Unknown, format!("      ? {why}"))),
+            );
             lines
         }
     }

@@ -11,8 +11,14 @@ impl Many {
     /// The title, the role of the frame, and the names of the steps.
     pub fn outline(&self) -> (String, Role, &'static [&'static str]) {
         let (title, names): (String, &[&str]) = match self.request {
-            BulkRequest::LookUp => (format!("Look up {} at the provider", self.targets.len()), &["Plan", "Result"]),
-            BulkRequest::Adopt => (self.request.title().to_owned(), &["Plan", "Reason", "Type to confirm", "Result"]),
+            BulkRequest::LookUp => (
+                format!("Look up {} at the provider", self.targets.len()),
+                &["Plan", "Result"],
+            ),
+            BulkRequest::Adopt => (
+                self.request.title().to_owned(),
+                &["Plan", "Reason", "Type to confirm", "Result"],
+            ),
         };
         (format!("{title} ·"), Role::Dialog, names)
     }
@@ -20,17 +26,31 @@ impl Many {
     pub fn page(&self, steps: &Steps, world: &World, width: usize, now: Now) -> Vec<Line> {
         match (&steps.phase, &self.plan) {
             (Phase::Preparing, _) => vec![
-                Line::plain(format!("Reading the records: {} of {}.", self.read.len(), self.targets.len())),
+                Line::plain(format!(
+                    "Reading the records: {} of {}.",
+                    self.read.len(),
+                    self.targets.len()
+                )),
                 Line::new(Role::Dim, "Nothing has been sent. Esc cancels."),
             ],
             (Phase::Plan, Some(plan)) => plan_lines(world, self, plan, width, now),
-            (Phase::Reason, Some(plan)) => [short(plan, now), steps.form.lines(&world.setup.context)].concat(),
+            (Phase::Reason, Some(plan)) => {
+                [short(plan, now), steps.form.lines(&world.setup.context)].concat()
+            }
             (Phase::Phrase, Some(plan)) => {
                 let asks = "Type the environment, how many, and the sum of each currency, to start with the canary:";
                 let shown = Line::new(Role::Phrase, format!("   {}", plan.phrase().shown()));
-                [short(plan, now), steps.phrase_lines(asks, (plan.phrase(), shown), "starts", now).into()].concat()
+                [
+                    short(plan, now),
+                    steps
+                        .phrase_lines(asks, (plan.phrase(), shown), "starts", now)
+                        .into(),
+                ]
+                .concat()
             }
-            (Phase::Pausing | Phase::Checking | Phase::Acting, _) => progress::running(world, self, steps, now),
+            (Phase::Pausing | Phase::Checking | Phase::Acting, _) => {
+                progress::running(world, self, steps, now)
+            }
             (Phase::Result, _) => progress::result(world, self),
             _ => Vec::new(),
         }
@@ -40,12 +60,19 @@ impl Many {
 /// How many and how much, in words.
 fn sums(plan: &BulkPlan) -> String {
     let count = plan.plans().len();
-    let mut parts = vec![if count == 1 { "1 record".to_owned() } else { format!("{count} records") }];
+    let mut parts = vec![if count == 1 {
+        "1 record".to_owned()
+    } else {
+        format!("{count} records")
+    }];
     if !plan.totals().is_empty() {
         parts.push(plan.totals().to_string());
     }
     if plan.unpriced() > 0 {
-        parts.push(format!("and {} with an amount that is NOT KNOWN", plan.unpriced()));
+        parts.push(format!(
+            "and {} with an amount that is NOT KNOWN",
+            plan.unpriced()
+        ));
     }
     parts.join(", ")
 }
@@ -57,29 +84,54 @@ fn plan_lines(world: &World, bulk: &Many, plan: &BulkPlan, width: usize, now: No
         lines.push(Line::new(Role::Caution, none).then("Nothing was sent."));
     } else {
         let hash = format!("   plan {}", plan.hash().short());
-        lines.push(Line::new(Role::Dim, "TOTAL  ").and(Role::Heading, sums(plan)).and(Role::Dim, hash));
+        lines.push(
+            Line::new(Role::Dim, "TOTAL  ")
+                .and(Role::Heading, sums(plan))
+                .and(Role::Dim, hash),
+        );
         if !bulk.left_out.is_empty() {
-            let said = format!(" ! {} of them are LEFT OUT: see below the list.", bulk.left_out.len());
+            let said = format!(
+                " ! {} of them are LEFT OUT: see below the list.",
+                bulk.left_out.len()
+            );
             lines.push(Line::new(Role::Caution, said));
         }
         if bulk.request == BulkRequest::LookUp {
             let each = bulk.request.pace().num_milliseconds().unsigned_abs();
-            let takes = Seconds(plan.plans().iter().map(|_| each).sum::<u64>().div_ceil(1_000));
-            lines.push(
-                Line::new(Role::Key, "Enter").then(format!(" asks about all: about {}. It only reads.", words(takes))),
+            let takes = Seconds(
+                plan.plans()
+                    .iter()
+                    .map(|_| each)
+                    .sum::<u64>()
+                    .div_ceil(1_000),
             );
+            lines.push(Line::new(Role::Key, "Enter").then(format!(
+                " asks about all: about {}. It only reads.",
+                words(takes)
+            )));
         }
         lines.push(expiry(plan, now));
         lines.push(Line::new(Role::Heading, "WHAT WILL HAPPEN, ONE BY ONE"));
     }
     for (place, (one, entry)) in plan.plans().iter().zip(&bulk.entries).enumerate() {
-        lines.extend(row(place.saturating_add(1), bulk.request, one, &entry.asked, width));
+        lines.extend(row(
+            place.saturating_add(1),
+            bulk.request,
+            one,
+            &entry.asked,
+            width,
+        ));
     }
     if !bulk.left_out.is_empty() {
-        lines.push(Line::new(Role::Caution, format!(" ! LEFT OUT, {} of them:", bulk.left_out.len())));
+        lines.push(Line::new(
+            Role::Caution,
+            format!(" ! LEFT OUT, {} of them:", bulk.left_out.len()),
+        ));
         for LeftOut { id, why } in &bulk.left_out {
             lines.push(
-                Line::plain(format!("   {id}  ")).and(Role::Caution, why.why.clone()).then(format!(" {}", why.way_out)),
+                Line::plain(format!("   {id}  "))
+                    .and(Role::Caution, why.why.clone())
+                    .then(format!(" {}", why.way_out)),
             );
         }
     }
@@ -95,15 +147,27 @@ fn plan_lines(world: &World, bulk: &Many, plan: &BulkPlan, width: usize, now: No
 /// One record of the list: which, at which version, how much, what.
 fn row(place: usize, request: BulkRequest, plan: &Plan, asked: &str, width: usize) -> Vec<Line> {
     let record = plan.record();
-    let canary = if request == BulkRequest::Adopt && place == 1 { "canary: " } else { "" };
-    let money = record.money.as_ref().map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
-    let attempt = record.attempt.map_or_else(|| "?".to_owned(), |attempt| attempt.0.to_string());
+    let canary = if request == BulkRequest::Adopt && place == 1 {
+        "canary: "
+    } else {
+        ""
+    };
+    let money = record
+        .money
+        .as_ref()
+        .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
+    let attempt = record
+        .attempt
+        .map_or_else(|| "?".to_owned(), |attempt| attempt.0.to_string());
     let head = Line::plain(format!("{place:>2} "))
         .and(Role::Read, canary)
         .then(format!("{}  ", record.id))
         .and(Role::Heading, money);
-    let facts =
-        format!("version {} · attempt {attempt} · {asked} · plan {}", record.version.short(), plan.hash().short());
+    let facts = format!(
+        "version {} · attempt {attempt} · {asked} · plan {}",
+        record.version.short(),
+        plan.hash().short()
+    );
     if head.words().chars().count() + facts.chars().count() + 2 <= width {
         return vec![head.and(Role::Dim, format!("  {facts}"))];
     }
@@ -119,7 +183,9 @@ fn terms(world: &World, request: BulkRequest, plan: &BulkPlan) -> Vec<Line> {
             "3 look-ups without an answer, a database that refuses or goes away, or Esc".to_owned(),
         ),
         BulkRequest::Adopt => {
-            let known = world.snapshot().map_or(0, |s| Baseline::from_rules(&s.rules).len());
+            let known = world
+                .snapshot()
+                .map_or(0, |s| Baseline::from_rules(&s.rules).len());
             let all = world.snapshot().map_or(0, |s| s.rules.len());
             (
                 "lease taken, NO new charge, payment SUCCEEDED, record done (201); 1 a second at most".to_owned(),
@@ -133,7 +199,10 @@ fn terms(world: &World, request: BulkRequest, plan: &BulkPlan) -> Vec<Line> {
     let mut line = |name: &str, text: &str| lines.push(steps::row(name, text));
     line("EACH, RE-READ FIRST", &each);
     if request == BulkRequest::Adopt {
-        line("THE CANARY", "alone; read back; then the rules are read again; only then the others");
+        line(
+            "THE CANARY",
+            "alone; read back; then the rules are read again; only then the others",
+        );
     }
     line("STOPS AT", &stops);
     if let Some(wording) = wording {

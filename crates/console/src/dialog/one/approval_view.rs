@@ -21,7 +21,8 @@ pub fn standing_lines(standing: &ApprovalProgress) -> Vec<Line> {
     let mut lines = match standing {
         ApprovalProgress::NotNeeded => return Vec::new(),
         ApprovalProgress::ToAsk { why, last } => {
-            let mut lines = vec![Line::new(Role::Caution, " ! A second person is needed. ").then(why.clone())];
+            let mut lines =
+                vec![Line::new(Role::Caution, " ! A second person is needed. ").then(why.clone())];
             if let Some(last) = last {
                 lines.push(indented(format!(
                     "Asked before: {}: {}. {}",
@@ -34,7 +35,11 @@ pub fn standing_lines(standing: &ApprovalProgress) -> Vec<Line> {
         }
         ApprovalProgress::Waits(request) => {
             let mut lines = vec![
-                Line::new(Role::Info, " i ").then(format!("{} {}.", request.number, request.outcome_text())),
+                Line::new(Role::Info, " i ").then(format!(
+                    "{} {}.",
+                    request.number,
+                    request.outcome_text()
+                )),
                 indented(format!(
                     "A second person types :approve {} or opens screen 8. {}",
                     request.plan_hash.short(),
@@ -48,11 +53,19 @@ pub fn standing_lines(standing: &ApprovalProgress) -> Vec<Line> {
                 )),
                 None => indented("Nobody goes on alone here: it waits for the answer."),
             });
-            lines.push(Line::plain("   ").and(Role::Key, "w").then("  reads the request; there it can be taken back."));
+            lines.push(
+                Line::plain("   ")
+                    .and(Role::Key, "w")
+                    .then("  reads the request; there it can be taken back."),
+            );
             lines
         }
         ApprovalProgress::Approved(request) => {
-            vec![Line::new(Role::Good, "ok ").then(format!("{} {}.", request.number, request.outcome_text()))]
+            vec![Line::new(Role::Good, "ok ").then(format!(
+                "{} {}.",
+                request.number,
+                request.outcome_text()
+            ))]
         }
     };
     lines.push(Line::empty());
@@ -64,10 +77,13 @@ pub fn onward_lines(plan: &Plan, standing: &ApprovalProgress, now: Now) -> Vec<L
     match standing {
         ApprovalProgress::NotNeeded | ApprovalProgress::Approved(_) => vec![expiry(plan, now)],
         ApprovalProgress::ToAsk { .. } => vec![
-            Line::new(Role::Key, "Enter").then(" writes the reason, then asks them. Asking changes nothing."),
+            Line::new(Role::Key, "Enter")
+                .then(" writes the reason, then asks them. Asking changes nothing."),
             expiry(plan, now),
         ],
-        ApprovalProgress::Waits(_) => vec![Line::new(Role::Key, "Enter").then(" closes it: it waits for the answer.")],
+        ApprovalProgress::Waits(_) => {
+            vec![Line::new(Role::Key, "Enter").then(" closes it: it waits for the answer.")]
+        }
     }
 }
 
@@ -76,7 +92,11 @@ pub fn last_lines(second: &Second) -> Vec<Line> {
     match second {
         Second::Last(request) => vec![
             Line::empty(),
-            Line::new(Role::Info, " i ").then(format!("{}: {}.", request.number, request.outcome_text())),
+            Line::new(Role::Info, " i ").then(format!(
+                "{}: {}.",
+                request.number,
+                request.outcome_text()
+            )),
             indented(request.next_step_text()),
         ],
         Second::Nobody | Second::Own(_) | Second::Reading(_) => Vec::new(),
@@ -85,7 +105,9 @@ pub fn last_lines(second: &Second) -> Vec<Line> {
 
 /// Over the steps of breaking the glass.
 pub fn glass_lines(one: &One) -> Vec<Line> {
-    let (PlanGoal::BreakGlass, Second::Own(ApprovalProgress::Waits(request))) = (one.way, &one.second) else {
+    let (PlanGoal::BreakGlass, Second::Own(ApprovalProgress::Waits(request))) =
+        (one.way, &one.second)
+    else {
         return Vec::new();
     };
     vec![
@@ -93,7 +115,10 @@ pub fn glass_lines(one: &One) -> Vec<Line> {
             .then(" You adopt on your own look-up alone."),
         Line::new(
             Role::Critical,
-            format!("   Logged in red, for ever: you, the incident, and {} without an answer.", request.number),
+            format!(
+                "   Logged in red, for ever: you, the incident, and {} without an answer.",
+                request.number
+            ),
         ),
         Line::empty(),
     ]
@@ -104,8 +129,9 @@ pub fn send_lines(words: &Words, plan: &Plan, context: &Context, now: Now) -> Ve
     let short = plan.hash().short();
     let (reason, ticket) = (words.reason.trim(), words.ticket.trim());
     vec![
-        Line::new(Role::Heading, "NOTHING IS CHANGED.")
-            .then(format!(" Plan {short}, whole, goes to a second person: every line you have read, with")),
+        Line::new(Role::Heading, "NOTHING IS CHANGED.").then(format!(
+            " Plan {short}, whole, goes to a second person: every line you have read, with"
+        )),
         row("YOUR REASON", reason),
         row("YOUR TICKET", ticket),
         row(
@@ -115,9 +141,18 @@ pub fn send_lines(words: &Words, plan: &Plan, context: &Context, now: Now) -> Ve
                 context.operator, context.role
             ),
         ),
-        row("WHAT THEY DO", "read it, look the payment up themselves, and say yes or no"),
-        row("HOW LONG", "they have 30 minutes to answer, unless your database's limits say otherwise"),
-        row("AFTER A YES", "you look up again, and have 2 minutes to act (the limits may say otherwise)"),
+        row(
+            "WHAT THEY DO",
+            "read it, look the payment up themselves, and say yes or no",
+        ),
+        row(
+            "HOW LONG",
+            "they have 30 minutes to answer, unless your database's limits say otherwise",
+        ),
+        row(
+            "AFTER A YES",
+            "you look up again, and have 2 minutes to act (the limits may say otherwise)",
+        ),
         Line::empty(),
         Line::new(Role::Key, "Enter").then(" asks. The record is read again first; Esc cancels."),
         expiry(plan, now),
@@ -129,11 +164,24 @@ pub fn request_lines(answering: &Answering, context: &Context) -> Vec<Line> {
     let request = &answering.request;
     let mut lines = vec![
         Line::new(role_of(request.state), sign_of(request.state))
-            .and(role_of(request.state), format!("{} {}. ", request.number, request.state.word().to_uppercase()))
+            .and(
+                role_of(request.state),
+                format!(
+                    "{} {}. ",
+                    request.number,
+                    request.state.word().to_uppercase()
+                ),
+            )
             .then(format!("{}: {}.", what_of(request), request.outcome_text())),
-        row("ASKED BY", format!("{} (login {})", request.operator, request.session_user)),
+        row(
+            "ASKED BY",
+            format!("{} (login {})", request.operator, request.session_user),
+        ),
         row("REASON", request.reason.clone()),
-        row("TICKET", request.ticket.clone().unwrap_or_else(|| "none".to_owned())),
+        row(
+            "TICKET",
+            request.ticket.clone().unwrap_or_else(|| "none".to_owned()),
+        ),
     ];
     if request.state == ApprovalState::Waiting {
         lines.push(row("YOUR LOOK-UP", answering.looked_up.clone()));
@@ -148,7 +196,8 @@ pub fn request_lines(answering: &Answering, context: &Context) -> Vec<Line> {
     lines.push(Line::empty());
     match &request.plan {
         None => lines.push(
-            Line::new(Role::Unknown, " ? NOT KNOWN").then("  the plan cannot be read, so it cannot be approved."),
+            Line::new(Role::Unknown, " ? NOT KNOWN")
+                .then("  the plan cannot be read, so it cannot be approved."),
         ),
         Some(plan) => {
             lines.extend(words_of(&plan.hash, &plan.promises, &plan.wording));
@@ -164,8 +213,12 @@ pub fn request_lines(answering: &Answering, context: &Context) -> Vec<Line> {
 
 fn answers(answering: &Answering, context: &Context) -> Vec<Line> {
     let request = &answering.request;
-    let off = |line: Line, refused: &Refused| line.and(Role::Caution, "  off: ").then(refused.to_string());
-    let key = |key: &str, does: &str| Line::new(Role::Key, format!("{key}  ")).and(Role::Heading, does.to_owned());
+    let off = |line: Line, refused: &Refused| {
+        line.and(Role::Caution, "  off: ").then(refused.to_string())
+    };
+    let key = |key: &str, does: &str| {
+        Line::new(Role::Key, format!("{key}  ")).and(Role::Heading, does.to_owned())
+    };
     let yes = key("A", "approve");
     let no = key("R", "refuse");
     if let (Err(yes), Some(no)) = (&answering.yes, &answering.no)
@@ -228,7 +281,10 @@ fn sign_of(state: ApprovalState) -> &'static str {
     match state {
         ApprovalState::Waiting => " i ",
         ApprovalState::Approved | ApprovalState::Used => "ok ",
-        ApprovalState::Refused | ApprovalState::Withdrawn | ApprovalState::Expired | ApprovalState::Lapsed => " ! ",
+        ApprovalState::Refused
+        | ApprovalState::Withdrawn
+        | ApprovalState::Expired
+        | ApprovalState::Lapsed => " ! ",
     }
 }
 
@@ -236,9 +292,10 @@ fn role_of(state: ApprovalState) -> Role {
     match state {
         ApprovalState::Waiting => Role::Info,
         ApprovalState::Approved | ApprovalState::Used => Role::Good,
-        ApprovalState::Refused | ApprovalState::Withdrawn | ApprovalState::Expired | ApprovalState::Lapsed => {
-            Role::Caution
-        }
+        ApprovalState::Refused
+        | ApprovalState::Withdrawn
+        | ApprovalState::Expired
+        | ApprovalState::Lapsed => Role::Caution,
     }
 }
 
@@ -246,8 +303,14 @@ fn role_of(state: ApprovalState) -> Role {
 pub fn next_lines(way: PlanGoal, asked: Option<&ApprovalRequest>) -> Vec<Line> {
     let lines: Vec<String> = match way {
         PlanGoal::Ask => {
-            let number = asked.map_or_else(|| "the request".to_owned(), |request| request.number.to_string());
-            let hash = asked.map_or_else(|| "its hash".to_owned(), |request| request.plan_hash.short());
+            let number = asked.map_or_else(
+                || "the request".to_owned(),
+                |request| request.number.to_string(),
+            );
+            let hash = asked.map_or_else(
+                || "its hash".to_owned(),
+                |request| request.plan_hash.short(),
+            );
             vec![
                 format!("Tell a second person: in their console, :approve {hash}, or screen 8 and Enter on {number}."),
                 "You may go on with other work; screen 8 lists it, and a notice says when it is answered.".to_owned(),
@@ -255,7 +318,10 @@ pub fn next_lines(way: PlanGoal, asked: Option<&ApprovalRequest>) -> Vec<Line> {
             ]
         }
         PlanGoal::Approve => {
-            vec!["Nothing was changed by your yes. Whoever asked looks up again and carries it out.".to_owned()]
+            vec![
+                "Nothing was changed by your yes. Whoever asked looks up again and carries it out."
+                    .to_owned(),
+            ]
         }
         PlanGoal::Refuse => vec!["It cannot be carried out now. Whoever asked is told.".to_owned()],
         PlanGoal::TakeBack => vec!["Nobody can approve it any more. You may ask again.".to_owned()],

@@ -36,47 +36,78 @@ pub fn lines(
         lines.push(Line::new(Role::Unknown, format!(" ? {trouble}")));
     }
     if let Some(evidence) = &finished.evidence {
-        let kept = if evidence.id.is_some() { "stored" } else { "NOT STORED: kept for this session only" };
+        let kept = if evidence.id.is_some() {
+            "stored"
+        } else {
+            "NOT STORED: kept for this session only"
+        };
         lines.push(Line::new(
             Role::Dim,
-            format!("   {} answered: {} ({kept})", evidence.provider, evidence.outcome.word()),
+            format!(
+                "   {} answered: {} ({kept})",
+                evidence.provider,
+                evidence.outcome.word()
+            ),
         ));
     }
     lines.push(Line::empty());
     let closing = match (way, request) {
         (_, Request::LookUp) => "Nothing was charged and no state was changed.".to_owned(),
         (PlanGoal::Act | PlanGoal::BreakGlass, _) => {
-            format!("{}: writing is off again. It was on for this plan only.", environment.kind.band())
+            format!(
+                "{}: writing is off again. It was on for this plan only.",
+                environment.kind.band()
+            )
         }
         _ => "Nothing was charged, and nothing about the payment was changed.".to_owned(),
     };
     lines.push(Line::new(Role::Dim, closing));
-    if let Outcome::Done { detail: Some(detail), .. } = &finished.outcome {
+    if let Outcome::Done {
+        detail: Some(detail),
+        ..
+    } = &finished.outcome
+    {
         // For the record; what counts is what was read back.
-        let who = finished.evidence.as_ref().map_or("The database", |evidence| evidence.provider.as_str());
+        let who = finished
+            .evidence
+            .as_ref()
+            .map_or("The database", |evidence| evidence.provider.as_str());
         lines.push(Line::new(Role::Dim, format!("{who} said: {detail}")));
     }
     lines
 }
 
 fn headline(what: &str, finished: &Finished) -> Line {
-    let said_no = finished.read_back.iter().any(|(_, said)| matches!(said, ReadBack::No(_)));
+    let said_no = finished
+        .read_back
+        .iter()
+        .any(|(_, said)| matches!(said, ReadBack::No(_)));
     let word = finished.outcome.word();
     let line = match &finished.outcome {
         Outcome::Done { .. } if said_no => {
-            return Line::new(Role::Critical, format!("!! {word}, but the record does not say so. "))
-                .then("Do not repeat it. Look at the lines below and escalate it (a h).");
+            return Line::new(
+                Role::Critical,
+                format!("!! {word}, but the record does not say so. "),
+            )
+            .then("Do not repeat it. Look at the lines below and escalate it (a h).");
         }
         Outcome::Done { log, .. } => {
-            let log = log.map_or_else(|| "no log row (not stored)".to_owned(), |id| format!("log {id}"));
+            let log = log.map_or_else(
+                || "no log row (not stored)".to_owned(),
+                |id| format!("log {id}"),
+            );
             Line::new(Role::Good, format!("ok {word}  ")).then(format!("{what}: {log}."))
         }
-        Outcome::Refused { .. } | Outcome::Conflict { .. } => Line::new(Role::Caution, format!(" ! {word}  ")),
+        Outcome::Refused { .. } | Outcome::Conflict { .. } => {
+            Line::new(Role::Caution, format!(" ! {word}  "))
+        }
         Outcome::Unknown { .. } => Line::new(Role::Unknown, format!(" ? {word}  ")),
     };
     match &finished.outcome {
         Outcome::Done { .. } => line,
-        Outcome::Refused { why } | Outcome::Conflict { why } | Outcome::Unknown { why, .. } => line.then(why.clone()),
+        Outcome::Refused { why } | Outcome::Conflict { why } | Outcome::Unknown { why, .. } => {
+            line.then(why.clone())
+        }
     }
 }
 
@@ -87,8 +118,8 @@ fn consequence(outcome: &Outcome) -> Option<&'static str> {
         Outcome::Conflict { .. } => {
             Some("Somebody else was first. Nothing was changed by this plan. n makes a new plan.")
         }
-        Outcome::Unknown { .. } => {
-            Some("It may or may not have been done. Do NOT repeat it: r asks the log what came of it.")
-        }
+        Outcome::Unknown { .. } => Some(
+            "It may or may not have been done. Do NOT repeat it: r asks the log what came of it.",
+        ),
     }
 }

@@ -19,7 +19,10 @@ use payments::time::{Now, until, words};
 impl One {
     /// The title, the role of the frame, and the names of the steps.
     pub fn outline(&self, request: Request) -> (String, Role, &'static [&'static str]) {
-        let asks = matches!(self.second, Second::Own(ApprovalProgress::ToAsk { .. } | ApprovalProgress::Waits(_)));
+        let asks = matches!(
+            self.second,
+            Second::Own(ApprovalProgress::ToAsk { .. } | ApprovalProgress::Waits(_))
+        );
         let names: &[&str] = match (self.way, request) {
             (PlanGoal::Approve, _) => &["Request", "Type to confirm", "Result"],
             (PlanGoal::Refuse, _) => &["Request", "Refuse", "Result"],
@@ -27,7 +30,9 @@ impl One {
             (PlanGoal::BreakGlass, _) => &["Plan", "Break glass", "Type to confirm", "Result"],
             _ if self.answers.is_some() => &["Request", "Answer", "Result"],
             (_, Request::LookUp) => &["Plan", "Result"],
-            (_, Request::Note | Request::HandOver | Request::Withdraw) => &["Plan", "Reason", "Result"],
+            (_, Request::Note | Request::HandOver | Request::Withdraw) => {
+                &["Plan", "Reason", "Result"]
+            }
             _ if asks => &["Plan", "Reason", "Ask", "Result"],
             _ => &["Plan", "Reason", "Type to confirm", "Result"],
         };
@@ -43,63 +48,116 @@ impl One {
     pub fn page(&self, steps: &Steps, world: &World, width: usize, now: Now) -> Vec<Line> {
         let context = &world.setup.context;
         match (&steps.phase, &self.second, &self.plan) {
-            (Phase::Preparing, ..) => vec![Line::plain("Reading the record. Nothing has been sent.")],
-            (Phase::Plan, Second::Reading(answering), _) => second::request_lines(answering, context),
+            (Phase::Preparing, ..) => {
+                vec![Line::plain("Reading the record. Nothing has been sent.")]
+            }
+            (Phase::Plan, Second::Reading(answering), _) => {
+                second::request_lines(answering, context)
+            }
             (Phase::Plan, Second::Own(progress), Some(plan)) => plan_lines(plan, progress, now),
-            (Phase::Send, _, Some(plan)) => second::send_lines(&steps.form.words(), plan, context, now),
+            (Phase::Send, _, Some(plan)) => {
+                second::send_lines(&steps.form.words(), plan, context, now)
+            }
             (Phase::Reason | Phase::Phrase, ..) => self.form_lines(steps, context, now),
             (Phase::Checking, ..) => vec![
-                Line::plain("Checking: the record is read again. Everything the plan rests on must still be the same."),
+                Line::plain(
+                    "Checking: the record is read again. Everything the plan rests on must still be the same.",
+                ),
                 Line::new(Role::Dim, "Nothing has been sent yet. Esc cancels."),
             ],
             (Phase::Acting, ..) if steps.wish == Wish::Leave => vec![
                 Line::new(Role::Write, " SENT ").and(Role::Caution, "  no answer yet."),
-                Line::plain("If you leave now you do not see what came of it; the log will have it (screen 8)."),
+                Line::plain(
+                    "If you leave now you do not see what came of it; the log will have it (screen 8).",
+                ),
                 Line::plain("Esc stays. Q leaves anyway."),
             ],
             (Phase::Acting, ..) => vec![
                 Line::new(Role::Write, " SENT "),
-                Line::plain("Waiting for the answer and the read-back. It cannot be taken back now."),
+                Line::plain(
+                    "Waiting for the answer and the read-back. It cannot be taken back now.",
+                ),
             ],
             (Phase::Refused(_), ..) => second::last_lines(&self.second),
-            _ => self.finished.iter().flat_map(|end| self.result(steps.request, end, world, width, now)).collect(),
+            _ => self
+                .finished
+                .iter()
+                .flat_map(|end| self.result(steps.request, end, world, width, now))
+                .collect(),
         }
     }
 
     fn form_lines(&self, steps: &Steps, context: &Context, now: Now) -> Vec<Line> {
         let mut lines = second::glass_lines(self);
         lines.extend(match (&self.plan, self.second.request()) {
-            (Some(plan), _) if self.way == PlanGoal::BreakGlass => vec![expiry(plan, now), Line::empty()],
+            (Some(plan), _) if self.way == PlanGoal::BreakGlass => {
+                vec![expiry(plan, now), Line::empty()]
+            }
             (Some(plan), _) => short_plan(plan, now),
             (None, request) => request.map(short_request).unwrap_or_default(),
         });
         if let Some(phrase) = self.phrase().filter(|_| steps.phase == Phase::Phrase) {
-            let (verb, does) = if self.way == PlanGoal::Approve { ("approve", "approves") } else { ("run", "runs") };
-            let asks = format!("Type the environment, the scope, the end of the key and the amount, to {verb} it:");
-            lines.extend(steps.phrase_lines(&asks, (phrase, marked(phrase.shown(), self)), does, now));
+            let (verb, does) = if self.way == PlanGoal::Approve {
+                ("approve", "approves")
+            } else {
+                ("run", "runs")
+            };
+            let asks = format!(
+                "Type the environment, the scope, the end of the key and the amount, to {verb} it:"
+            );
+            lines.extend(steps.phrase_lines(
+                &asks,
+                (phrase, marked(phrase.shown(), self)),
+                does,
+                now,
+            ));
             return lines;
         }
         lines.extend(steps.form.lines(context));
-        let does = if self.way == PlanGoal::Refuse { " refuses it." } else { " takes it back." };
-        lines.extend(self.answers.map(|_| Line::new(Role::Key, "Enter").then(does).then(" Nothing else is asked.")));
+        let does = if self.way == PlanGoal::Refuse {
+            " refuses it."
+        } else {
+            " takes it back."
+        };
+        lines.extend(self.answers.map(|_| {
+            Line::new(Role::Key, "Enter")
+                .then(does)
+                .then(" Nothing else is asked.")
+        }));
         lines
     }
 
     /// The result with what follows from it. Where a hand back stands comes right below the headline.
-    fn result(&self, request: Request, finished: &Finished, world: &World, width: usize, now: Now) -> Vec<Line> {
+    fn result(
+        &self,
+        request: Request,
+        finished: &Finished,
+        world: &World,
+        width: usize,
+        now: Now,
+    ) -> Vec<Line> {
         let context = &world.setup.context;
         let mut lines = result::lines((self.way, request), finished, &context.environment, width);
         if let Some(made) = self.handed_back(&finished.outcome) {
-            lines.splice(1..1, handed::made_lines(world, &self.id, made.after, width, now));
+            lines.splice(
+                1..1,
+                handed::made_lines(world, &self.id, made.after, width, now),
+            );
         }
         if request == Request::LookUp {
             lines.push(Line::empty());
             lines.extend(next_lines(world, &self.id, now));
         } else if matches!(finished.outcome, Outcome::Done { .. }) {
-            let asked = world.records.get(&self.id).and_then(|facts| newest_of(facts, context));
+            let asked = world
+                .records
+                .get(&self.id)
+                .and_then(|facts| newest_of(facts, context));
             lines.extend(second::next_lines(self.way, asked));
             if self.way == PlanGoal::Ask && matches!(world.setup.second, SecondOperator::Free(_)) {
-                lines.push(Line::new(Role::Info, " i ").then("Alone? :second shows how to be the second person."));
+                lines.push(
+                    Line::new(Role::Info, " i ")
+                        .then("Alone? :second shows how to be the second person."),
+                );
             }
         }
         lines
@@ -112,7 +170,9 @@ fn plan_lines(plan: &Plan, standing: &ApprovalProgress, now: Now) -> Vec<Line> {
     lines.push(Line::empty());
     lines.extend(second::onward_lines(plan, standing, now));
     match plan.change().ladder() {
-        ConfirmLevel::PlanLine => lines.push(Line::new(Role::Key, "Enter").then(" asks the provider now.")),
+        ConfirmLevel::PlanLine => {
+            lines.push(Line::new(Role::Key, "Enter").then(" asks the provider now."))
+        }
         ConfirmLevel::Reason | ConfirmLevel::Phrase => {}
     }
     lines
@@ -121,10 +181,15 @@ fn plan_lines(plan: &Plan, standing: &ApprovalProgress, now: Now) -> Vec<Line> {
 /// A plan in its own words: what will happen, what will not, and what it rests on.
 pub fn words_of(hash: &PlanHash, promises: &[PlanLine], wording: &Wording) -> Vec<Line> {
     let mut lines = vec![
-        Line::new(Role::Heading, "WHAT WILL HAPPEN, IN ORDER").and(Role::Dim, format!("    plan {}", hash.short())),
+        Line::new(Role::Heading, "WHAT WILL HAPPEN, IN ORDER")
+            .and(Role::Dim, format!("    plan {}", hash.short())),
     ];
     for (place, promise) in promises.iter().enumerate() {
-        lines.push(Line::plain(format!(" {}  {}", place.saturating_add(1), promise.asked())));
+        lines.push(Line::plain(format!(
+            " {}  {}",
+            place.saturating_add(1),
+            promise.asked()
+        )));
     }
     lines.push(Line::empty());
     lines.push(row("WHAT WILL NOT HAPPEN", &wording.will_not));
@@ -136,12 +201,22 @@ pub fn words_of(hash: &PlanHash, promises: &[PlanLine], wording: &Wording) -> Ve
 
 /// The request in one line, above an answer.
 fn short_request(request: &ApprovalRequest) -> Vec<Line> {
-    let money = request.money.as_ref().map_or_else(|| "an amount not known".to_owned(), ToString::to_string);
-    let asked: Vec<String> = request.plan.iter().flat_map(|plan| plan.promises.iter().map(PlanLine::asked)).collect();
+    let money = request
+        .money
+        .as_ref()
+        .map_or_else(|| "an amount not known".to_owned(), ToString::to_string);
+    let asked: Vec<String> = request
+        .plan
+        .iter()
+        .flat_map(|plan| plan.promises.iter().map(PlanLine::asked))
+        .collect();
     vec![
-        Line::new(Role::Dim, format!("{} ", request.number))
-            .then(format!("{} asks to {} {money} of {}.", request.operator, request.action, request.id)),
-        Line::new(Role::Dim, format!("plan {}: ", request.plan_hash.short())).then(asked.join("; ")),
+        Line::new(Role::Dim, format!("{} ", request.number)).then(format!(
+            "{} asks to {} {money} of {}.",
+            request.operator, request.action, request.id
+        )),
+        Line::new(Role::Dim, format!("plan {}: ", request.plan_hash.short()))
+            .then(asked.join("; ")),
         Line::empty(),
     ]
 }
@@ -154,7 +229,11 @@ pub fn expiry(plan: &Plan, now: Now) -> Line {
 
 /// The plan in three lines, above a form.
 fn short_plan(plan: &Plan, now: Now) -> Vec<Line> {
-    let asked: Vec<String> = plan.promises().iter().map(guard::plan_line::PlanLine::asked).collect();
+    let asked: Vec<String> = plan
+        .promises()
+        .iter()
+        .map(guard::plan_line::PlanLine::asked)
+        .collect();
     vec![
         Line::new(Role::Dim, format!("plan {}: ", plan.hash().short())).then(asked.join("; ")),
         expiry(plan, now),
@@ -164,13 +243,22 @@ fn short_plan(plan: &Plan, now: Now) -> Vec<Line> {
 
 /// The phrase with the end of the key marked: the part to read with care.
 fn marked(wanted: &str, one: &One) -> Line {
-    let hash = one.plan.as_ref().map(Plan::hash).or_else(|| one.second.request().map(|request| &request.plan_hash));
-    let tail = one.id.key.tail().or_else(|| hash.map(PlanHash::short)).unwrap_or_default();
+    let hash = one
+        .plan
+        .as_ref()
+        .map(Plan::hash)
+        .or_else(|| one.second.request().map(|request| &request.plan_hash));
+    let tail = one
+        .id
+        .key
+        .tail()
+        .or_else(|| hash.map(PlanHash::short))
+        .unwrap_or_default();
     let needle = format!(" {tail}");
     match wanted.rsplit_once(&needle) {
-        Some((before, after)) => {
-            Line::new(Role::Phrase, format!("   {before} ")).and(Role::Read, tail).and(Role::Phrase, after.to_owned())
-        }
+        Some((before, after)) => Line::new(Role::Phrase, format!("   {before} "))
+            .and(Role::Read, tail)
+            .and(Role::Phrase, after.to_owned()),
         None => Line::new(Role::Phrase, format!("   {wanted}")),
     }
 }

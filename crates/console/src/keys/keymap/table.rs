@@ -1,7 +1,10 @@
 //! The rows of the key table.
 
 use super::super::key::{Chord, Key};
-use super::{AppCommand, Binding, Command, GuardCommand, Motion, ReplayCommand, RowCommand, Scope, TicketCommand};
+use super::{
+    AppCommand, Binding, Command, GuardCommand, Motion, ReplayCommand, RowCommand, Scope,
+    TicketCommand,
+};
 use guard::action::Request;
 
 const fn row(
@@ -11,7 +14,13 @@ const fn row(
     says: &'static str,
     footer: Option<(u8, &'static str)>,
 ) -> Binding {
-    Binding { scope, chords, command, says, footer }
+    Binding {
+        scope,
+        chords,
+        command,
+        says,
+        footer,
+    }
 }
 
 const fn c(c: char) -> Chord {

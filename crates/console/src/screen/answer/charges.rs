@@ -14,16 +14,37 @@ const MOST: usize = 20;
 
 /// The table; what the provider was not asked is said so.
 pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
-    let widest = case.charges.iter().flatten().map(|charge| what(charge).1.len()).fold(10, usize::max);
+    let widest = case
+        .charges
+        .iter()
+        .flatten()
+        .map(|charge| what(charge).1.len())
+        .fold(10, usize::max);
     let widths = [15, 15, widest, 11, width.saturating_sub(widest + 52).max(6)];
     let row = |cells: [&str; 5], role: Role, keep: Keep| {
-        let cells = cells.into_iter().zip(widths).zip([Keep::Start, Keep::Start, Keep::Start, Keep::Start, keep]);
+        let cells = cells.into_iter().zip(widths).zip([
+            Keep::Start,
+            Keep::Start,
+            Keep::Start,
+            Keep::Start,
+            keep,
+        ]);
         cells.fold(Line::plain(" "), |line, ((text, width), keep)| {
-            line.then("  ").and(role, fit(text, width, Align::Left, keep, charset))
+            line.then("  ")
+                .and(role, fit(text, width, Align::Left, keep, charset))
         })
     };
-    let mut lines =
-        vec![row(["CUSTOMER SEES", "WHEN (UTC)", "WHAT IT IS", "OUR BOOKS", "PROVIDER"], Role::Heading, Keep::Start)];
+    let mut lines = vec![row(
+        [
+            "CUSTOMER SEES",
+            "WHEN (UTC)",
+            "WHAT IT IS",
+            "OUR BOOKS",
+            "PROVIDER",
+        ],
+        Role::Heading,
+        Keep::Start,
+    )];
     let Some(charges) = &case.charges else {
         lines.push(
             Line::new(Role::Unknown, " ? NOT KNOWN  ")
@@ -33,10 +54,22 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
         );
         for payment in case.payments.iter().flatten().take(MOST) {
             let amount = shown(money(payment.amount, payment.currency.as_ref()));
-            let status = payment.status.as_ref().map_or_else(|| "NOT KNOWN".to_owned(), ToString::to_string);
-            let reference = payment.provider_ref.as_ref().map_or("-", |reference| reference.as_str());
+            let status = payment
+                .status
+                .as_ref()
+                .map_or_else(|| "NOT KNOWN".to_owned(), ToString::to_string);
+            let reference = payment
+                .provider_ref
+                .as_ref()
+                .map_or("-", |reference| reference.as_str());
             lines.push(row(
-                [&amount, &moment(payment.created_at), "NOT KNOWN", &status, reference],
+                [
+                    &amount,
+                    &moment(payment.created_at),
+                    "NOT KNOWN",
+                    &status,
+                    reference,
+                ],
                 Role::Normal,
                 Keep::End,
             ));
@@ -47,14 +80,33 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
         lines.push(Line::plain("   The provider knows no charge for it."));
     }
     for charge in charges.iter().take(MOST) {
-        let amount = shown(money(charge.captured.filter(|c| *c > 0).or(charge.amount), charge.currency.as_ref()));
+        let amount = shown(money(
+            charge.captured.filter(|c| *c > 0).or(charge.amount),
+            charge.currency.as_ref(),
+        ));
         let (role, what) = what(charge);
-        let reference = charge.provider_ref.as_ref().map_or("-", |reference| reference.as_str());
-        lines.push(row([&amount, &moment(charge.created_at), &what, &books(case, charge), reference], role, Keep::End));
+        let reference = charge
+            .provider_ref
+            .as_ref()
+            .map_or("-", |reference| reference.as_str());
+        lines.push(row(
+            [
+                &amount,
+                &moment(charge.created_at),
+                &what,
+                &books(case, charge),
+                reference,
+            ],
+            role,
+            Keep::End,
+        ));
     }
     if charges.len() > MOST {
         let more = charges.len().saturating_sub(MOST);
-        lines.push(Line::new(Role::Dim, format!("   … {more} more; e exports all of them.")));
+        lines.push(Line::new(
+            Role::Dim,
+            format!("   … {more} more; e exports all of them."),
+        ));
     }
     lines
 }
@@ -65,7 +117,10 @@ fn shown(money: Option<Money>) -> String {
 
 /// Day and time; a time of day alone would not tell two days apart.
 fn moment(at: Option<Instant>) -> String {
-    at.map_or_else(|| "NOT KNOWN".to_owned(), |at| at.format("%m-%d %H:%M:%SZ").to_string())
+    at.map_or_else(
+        || "NOT KNOWN".to_owned(),
+        |at| at.format("%m-%d %H:%M:%SZ").to_string(),
+    )
 }
 
 /// What a charge is to a customer.
@@ -88,7 +143,9 @@ fn what(charge: &Charge) -> (Role, String) {
 }
 
 fn books(case: &Case, charge: &Charge) -> String {
-    let Some(payments) = &case.payments else { return "NOT KNOWN".to_owned() };
+    let Some(payments) = &case.payments else {
+        return "NOT KNOWN".to_owned();
+    };
     let same = |payment: &&PaymentRow| {
         let by_ref = payment.provider_ref.is_some() && payment.provider_ref == charge.provider_ref;
         let by_name = |ours: Option<&str>| ours.is_some() && ours == charge.reference.as_deref();
@@ -98,6 +155,9 @@ fn books(case: &Case, charge: &Charge) -> String {
                 if !ours.as_str().is_empty() && theirs.as_str().ends_with(ours.as_str()));
         by_ref || by_name(payment.id.as_ref().map(PaymentId::as_str)) || by_key
     };
-    let ours = payments.iter().find(same).and_then(|payment| payment.status.as_ref());
+    let ours = payments
+        .iter()
+        .find(same)
+        .and_then(|payment| payment.status.as_ref());
     ours.map_or_else(|| "no payment".to_owned(), ToString::to_string)
 }

@@ -16,7 +16,10 @@ const LONGEST_NAME: usize = 40;
 
 /// The way back to a case, as a command.
 fn link(answered: &Answered) -> String {
-    let link = format!("unstuck triage {} --scope {}", answered.id.key, answered.id.scope);
+    let link = format!(
+        "unstuck triage {} --scope {}",
+        answered.id.key, answered.id.scope
+    );
     Masks::default().hide_in_id(&link).into_owned()
 }
 
@@ -31,13 +34,33 @@ pub fn facts(answered: &Answered, now: Now) -> String {
 pub fn export(answered: &Answered, language: &Language, now: Now) -> Vec<ExportFile> {
     let masked = answered.case.clone().masked();
     let triage = judge(&masked);
-    let name = format!("ticket-{}-{}", plain(answered.id.key.as_str()), stamp(now.0));
-    let file = |ending: &str, text: String| ExportFile { name: format!("{name}.{ending}"), text };
+    let name = format!(
+        "ticket-{}-{}",
+        plain(answered.id.key.as_str()),
+        stamp(now.0)
+    );
+    let file = |ending: &str, text: String| ExportFile {
+        name: format!("{name}.{ending}"),
+        text,
+    };
     vec![
         // A case is plain data: it can always be written.
-        file("json", serde_json::to_string_pretty(&masked).unwrap_or_default()),
-        file("md", answer(&masked, &triage, language, &link(answered)).markdown()),
-        file("svg", svg(&Lanes::from_case(&masked), &answered.id.to_string(), triage.verdict.word())),
+        file(
+            "json",
+            serde_json::to_string_pretty(&masked).unwrap_or_default(),
+        ),
+        file(
+            "md",
+            answer(&masked, &triage, language, &link(answered)).markdown(),
+        ),
+        file(
+            "svg",
+            svg(
+                &Lanes::from_case(&masked),
+                &answered.id.to_string(),
+                triage.verdict.word(),
+            ),
+        ),
     ]
 }
 
@@ -48,7 +71,13 @@ pub fn stamp(at: Instant) -> String {
 
 /// A name with nothing in it a file system or a shell would take for something else.
 pub fn plain(text: &str) -> String {
-    let safe = text.chars().map(|c| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' });
+    let safe = text.chars().map(|c| {
+        if c.is_ascii_alphanumeric() || c == '-' {
+            c
+        } else {
+            '_'
+        }
+    });
     let name: String = safe.take(LONGEST_NAME).collect();
     name.trim_start_matches('-').to_owned()
 }

@@ -26,19 +26,40 @@ impl Answered {
         let mut ids = read.keys();
         ids.insert(id.clone());
         let keys: Vec<KeyFile<'_>> = ids.iter().filter_map(|id| key_file(world, id)).collect();
-        let latest = keys.iter().flat_map(|key| key.evidence).map(|evidence| evidence.started_at);
-        let readings = ids.iter().filter_map(|id| Some(world.records.get(id)?.at)).chain(read.now);
+        let latest = keys
+            .iter()
+            .flat_map(|key| key.evidence)
+            .map(|evidence| evidence.started_at);
+        let readings = ids
+            .iter()
+            .filter_map(|id| Some(world.records.get(id)?.at))
+            .chain(read.now);
         let now = readings.chain(latest).max().unwrap_or(Instant::MIN_UTC);
         let (case, triage) = inquiry::answer(&read, &keys, &world.setup.context, now);
-        Self { id, read, read_at, lanes: Lanes::from_case(&case), case, triage }
+        Self {
+            id,
+            read,
+            read_at,
+            lanes: Lanes::from_case(&case),
+            case,
+            triage,
+        }
     }
 }
 
 /// What is known of one key: its record as it was read whole, or the look-ups of this session.
 fn key_file<'a>(world: &'a World, id: &'a RecordId) -> Option<KeyFile<'a>> {
     match (world.records.get(id), world.session_evidence.get(id)) {
-        (Some(facts), _) => Some(KeyFile { id, detail: Some(&facts.detail), evidence: &facts.evidence }),
-        (None, Some(evidence)) => Some(KeyFile { id, detail: None, evidence }),
+        (Some(facts), _) => Some(KeyFile {
+            id,
+            detail: Some(&facts.detail),
+            evidence: &facts.evidence,
+        }),
+        (None, Some(evidence)) => Some(KeyFile {
+            id,
+            detail: None,
+            evidence,
+        }),
         (None, None) => None,
     }
 }

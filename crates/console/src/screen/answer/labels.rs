@@ -6,27 +6,43 @@ use triage::verdict::{Confidence, Next, Note, Triage, Verdict};
 /// The answer's first words, and what they mean.
 pub fn verdict(triage: &Triage) -> (Role, String, &'static str) {
     let (role, said, means) = match triage.verdict {
-        Verdict::ChargedOnce => (Role::Good, "Charged ONCE.", "One charge took money, and it stands."),
+        Verdict::ChargedOnce => (
+            Role::Good,
+            "Charged ONCE.",
+            "One charge took money, and it stands.",
+        ),
         Verdict::ChargedTwice => {
             let said = match triage.charges.len() {
                 0..=2 => "Charged TWICE.".to_owned(),
                 times => format!("Charged {times} TIMES."),
             };
-            return (Role::Critical, said, "More than one charge took money for one purchase.");
+            return (
+                Role::Critical,
+                said,
+                "More than one charge took money for one purchase.",
+            );
         }
         Verdict::NotCharged => (Role::Good, "NOT CHARGED.", "No money was taken."),
-        Verdict::InDoubt => (Role::Unknown, "IN DOUBT.", "A payment is open: whether it took money is not known yet."),
+        Verdict::InDoubt => (
+            Role::Unknown,
+            "IN DOUBT.",
+            "A payment is open: whether it took money is not known yet.",
+        ),
         Verdict::LatentDouble => (
             Role::Caution,
             "Charged ONCE for sure; a second charge is NOT KNOWN.",
             "Another payment of the same order has no final answer yet.",
         ),
-        Verdict::PaidNotRecorded => {
-            (Role::Caution, "PAID, and our books do not say so.", "The provider took the money once.")
-        }
-        Verdict::TwoOrders => {
-            (Role::Good, "TWO PURCHASES.", "Two orders were paid, once each: nothing was charged twice.")
-        }
+        Verdict::PaidNotRecorded => (
+            Role::Caution,
+            "PAID, and our books do not say so.",
+            "The provider took the money once.",
+        ),
+        Verdict::TwoOrders => (
+            Role::Good,
+            "TWO PURCHASES.",
+            "Two orders were paid, once each: nothing was charged twice.",
+        ),
         Verdict::NotKnown => (Role::Unknown, "NOT KNOWN.", "What we have cannot tell."),
     };
     (role, said.to_owned(), means)
@@ -36,7 +52,9 @@ pub fn verdict(triage: &Triage) -> (Role, String, &'static str) {
 pub fn note(note: Note) -> &'static str {
     match note {
         Note::Replayed => "A retry was given the stored answer: it charged nothing.",
-        Note::HoldOnly => "The other line is a hold that was never captured: no money was taken for it.",
+        Note::HoldOnly => {
+            "The other line is a hold that was never captured: no money was taken for it."
+        }
         Note::DeclinedBefore => "An attempt before it was declined.",
         Note::Refunded => "Another charge was taken and given back.",
         Note::EventAppliedTwice => {
@@ -48,13 +66,21 @@ pub fn note(note: Note) -> &'static str {
 /// How sure, and what that rests on.
 pub fn confidence(confidence: Confidence) -> (Role, &'static str, &'static str) {
     match confidence {
-        Confidence::High => (Role::Good, "HIGH", "both our books and the provider were read, and nothing is in doubt."),
-        Confidence::Medium => {
-            (Role::Caution, "MEDIUM", "nothing contradicts it, and a source that would prove it is missing.")
-        }
-        Confidence::Low => {
-            (Role::Unknown, "LOW", "the evidence does not carry an answer. Promise the customer nothing.")
-        }
+        Confidence::High => (
+            Role::Good,
+            "HIGH",
+            "both our books and the provider were read, and nothing is in doubt.",
+        ),
+        Confidence::Medium => (
+            Role::Caution,
+            "MEDIUM",
+            "nothing contradicts it, and a source that would prove it is missing.",
+        ),
+        Confidence::Low => (
+            Role::Unknown,
+            "LOW",
+            "the evidence does not carry an answer. Promise the customer nothing.",
+        ),
     }
 }
 
@@ -85,9 +111,19 @@ pub fn next(next: Next) -> &'static [&'static str] {
             "y",
             " copies the text below.",
         ],
-        Next::Wait => &["Look again later: ", "R", " reads it again. Until then: ", "y", " copies the text below."],
-        Next::HandOver => {
-            &["Escalate: ", "a h", " gives it to payments on-call. ", "y", " copies what to say until then."]
-        }
+        Next::Wait => &[
+            "Look again later: ",
+            "R",
+            " reads it again. Until then: ",
+            "y",
+            " copies the text below.",
+        ],
+        Next::HandOver => &[
+            "Escalate: ",
+            "a h",
+            " gives it to payments on-call. ",
+            "y",
+            " copies what to say until then.",
+        ],
     }
 }

@@ -24,7 +24,10 @@ use triage::others::{MOST_OTHERS, Other};
 use triage::verdict::Cause;
 
 /// How far back is looked, in turn.
-const WINDOWS: [(Seconds, &str); 2] = [(Seconds(86_400), "24 hours"), (Seconds(7 * 86_400), "7 days")];
+const WINDOWS: [(Seconds, &str); 2] = [
+    (Seconds(86_400), "24 hours"),
+    (Seconds(7 * 86_400), "7 days"),
+];
 
 /// The others, as far as they are known.
 #[derive(Debug, Clone)]
@@ -42,14 +45,24 @@ pub struct Others {
 pub type Id = (Option<RecordId>, Option<OrderId>, Option<ProviderRef>);
 
 fn id_of(other: &Other) -> Id {
-    (other.id.clone(), other.order.clone(), other.provider_ref.clone())
+    (
+        other.id.clone(),
+        other.order.clone(),
+        other.provider_ref.clone(),
+    )
 }
 
 impl Others {
     /// The others with a cause, over the window that comes after the one on view.
     pub fn after(before: Option<&Self>, cause: Cause, at: Instant) -> Self {
         let windows = before.map_or(WINDOWS, |before| [before.windows[1], before.windows[0]]);
-        Self { cause, windows, since: windows[0].0.before(at), found: None, list: ListState::default() }
+        Self {
+            cause,
+            windows,
+            since: windows[0].0.before(at),
+            found: None,
+            list: ListState::default(),
+        }
     }
 
     pub fn question(&self) -> Effect {
@@ -58,9 +71,15 @@ impl Others {
 
     /// Asks for the sheet: of these, and of the customer who `asked`.
     pub fn refunds(&self, asked: &RecordId, now: Now) -> Out {
-        let said =
-            format!("Asking about everybody of the last {}. Stay until a notice names the file.", self.windows[0].1);
-        Out::info(said, now).and([Effect::Ticket(TicketWish::Refunds(self.cause, self.since, asked.clone()))])
+        let said = format!(
+            "Asking about everybody of the last {}. Stay until a notice names the file.",
+            self.windows[0].1
+        );
+        Out::info(said, now).and([Effect::Ticket(TicketWish::Refunds(
+            self.cause,
+            self.since,
+            asked.clone(),
+        ))])
     }
 
     /// Takes what was found, when it is what was asked for last.
@@ -70,7 +89,11 @@ impl Others {
         }
         if let Ok(found) = &found {
             let mut seen = HashSet::new();
-            let ids = found.iter().map(id_of).filter(|id| seen.insert(id.clone())).collect();
+            let ids = found
+                .iter()
+                .map(id_of)
+                .filter(|id| seen.insert(id.clone()))
+                .collect();
             self.list.sync(ids, Reading::No);
         }
         self.found = Some(found.map_err(|why| why.to_string()));
@@ -84,7 +107,10 @@ impl Others {
     }
 
     fn at_risk(&self) -> Totals {
-        self.known().iter().filter_map(|other| other.at_risk.clone()).collect()
+        self.known()
+            .iter()
+            .filter_map(|other| other.at_risk.clone())
+            .collect()
     }
 
     /// The list as text.
@@ -99,18 +125,38 @@ impl Others {
         let mut masks = Masks::default();
         let rows = self.known().iter().map(|other| {
             let order = other.order.as_ref().map_or("-", |order| order.as_str());
-            let money = other.at_risk.as_ref().map_or_else(|| "not known".to_owned(), ToString::to_string);
-            let row = format!("{} {} {order} {money} {}", stamp(other.at), name(other), other.what);
+            let money = other
+                .at_risk
+                .as_ref()
+                .map_or_else(|| "not known".to_owned(), ToString::to_string);
+            let row = format!(
+                "{} {} {order} {money} {}",
+                stamp(other.at),
+                name(other),
+                other.what
+            );
             safe_value(&masks.hide_in_id(&row)).into_owned()
         });
-        std::iter::once(head).chain(rows).collect::<Vec<_>>().join("\n")
+        std::iter::once(head)
+            .chain(rows)
+            .collect::<Vec<_>>()
+            .join("\n")
     }
 
     pub fn sheet(&self) -> Sheet {
         let row = |other: Other| {
             let (scope, key) = other.id.map(|id| (id.scope, id.key)).unzip();
-            let ids = [cell(scope), cell(key), cell(other.order), cell(other.provider_ref), stamp(other.at)];
-            ids.into_iter().chain(money_cells(other.at_risk)).chain([other.what]).collect()
+            let ids = [
+                cell(scope),
+                cell(key),
+                cell(other.order),
+                cell(other.provider_ref),
+                stamp(other.at),
+            ];
+            ids.into_iter()
+                .chain(money_cells(other.at_risk))
+                .chain([other.what])
+                .collect()
         };
         Sheet::new(
             "others",
@@ -129,37 +175,76 @@ impl Others {
 
     fn risk(&self) -> String {
         let sum = self.at_risk();
-        let unpriced = self.known().iter().filter(|other| other.at_risk.is_none()).count();
-        let least = if self.known().len() >= MOST_OTHERS { "at least " } else { "" };
-        let sum = if sum.is_empty() { "none that is known".to_owned() } else { format!("{least}{sum}") };
-        if unpriced == 0 { sum } else { format!("{sum}, and {unpriced} of NOT KNOWN amount") }
+        let unpriced = self
+            .known()
+            .iter()
+            .filter(|other| other.at_risk.is_none())
+            .count();
+        let least = if self.known().len() >= MOST_OTHERS {
+            "at least "
+        } else {
+            ""
+        };
+        let sum = if sum.is_empty() {
+            "none that is known".to_owned()
+        } else {
+            format!("{least}{sum}")
+        };
+        if unpriced == 0 {
+            sum
+        } else {
+            format!("{sum}, and {unpriced} of NOT KNOWN amount")
+        }
     }
 
     pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect) {
-        let mut lines = vec![Line::new(Role::Heading, " WHO ELSE?  ").then(format!("{}.", self.cause.sentence()))];
+        let mut lines = vec![
+            Line::new(Role::Heading, " WHO ELSE?  ").then(format!("{}.", self.cause.sentence())),
+        ];
         match &self.found {
             None => lines.push(Line::new(Role::Info, " i being looked for")),
             Some(Err(why)) => lines.push(not_known("to whom else it happened", why)),
             Some(Ok(_)) => lines.push(
-                Line::plain(format!(" {} in the last {}. At risk: ", self.many(), self.windows[0].1))
-                    .and(Role::Heading, self.risk())
-                    .then("."),
+                Line::plain(format!(
+                    " {} in the last {}. At risk: ",
+                    self.many(),
+                    self.windows[0].1
+                ))
+                .and(Role::Heading, self.risk())
+                .then("."),
             ),
         }
-        let mut keys = vec![("w", self.windows[1].1), ("Enter", "its answer"), ("Esc", "back")];
+        let mut keys = vec![
+            ("w", self.windows[1].1),
+            ("Enter", "its answer"),
+            ("Esc", "back"),
+        ];
         if world.setup.team.seat == Seat::OnCall {
             keys.extend([("e", "export"), ("E", "sheet of refunds")]);
         }
         lines.push(
             keys.into_iter()
-                .fold(Line::plain(" "), |line, (key, does)| line.and(Role::Key, key).then(format!(" {does}   "))),
+                .fold(Line::plain(" "), |line, (key, does)| {
+                    line.and(Role::Key, key).then(format!(" {does}   "))
+                }),
         );
         let rest = sentence(canvas, area, &lines);
         if self.known().is_empty() {
             return;
         }
-        let cells = |id: &Id| self.known().iter().find(|other| id_of(other) == *id).map(cells);
-        rows::draw(canvas, rest, COLUMNS, (self.list.order(), self.list.position()), cells);
+        let cells = |id: &Id| {
+            self.known()
+                .iter()
+                .find(|other| id_of(other) == *id)
+                .map(cells)
+        };
+        rows::draw(
+            canvas,
+            rest,
+            COLUMNS,
+            (self.list.order(), self.list.position()),
+            cells,
+        );
     }
 }
 
@@ -176,8 +261,20 @@ fn cells(other: &Other) -> Vec<Span> {
     vec![
         rows::span(Role::Normal, ""),
         rows::span(Role::Normal, stamp(other.at)),
-        rows::span(Role::Normal, other.id.as_ref().map_or_else(|| "-".to_owned(), |id| id.scope.to_string())),
-        rows::span(Role::Normal, other.order.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string)),
+        rows::span(
+            Role::Normal,
+            other
+                .id
+                .as_ref()
+                .map_or_else(|| "-".to_owned(), |id| id.scope.to_string()),
+        ),
+        rows::span(
+            Role::Normal,
+            other
+                .order
+                .as_ref()
+                .map_or_else(|| "-".to_owned(), ToString::to_string),
+        ),
         match &other.at_risk {
             Some(money) => rows::span(Role::Normal, money.to_string()),
             None => rows::span(Role::Unknown, "NOT KNOWN"),
@@ -189,10 +286,21 @@ fn cells(other: &Other) -> Vec<Span> {
 
 /// The key, or the provider's ref where our books have none.
 fn key(other: &Other) -> String {
-    let theirs = || other.provider_ref.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string);
-    other.id.as_ref().map_or_else(theirs, |id| id.key.to_string())
+    let theirs = || {
+        other
+            .provider_ref
+            .as_ref()
+            .map_or_else(|| "-".to_owned(), ToString::to_string)
+    };
+    other
+        .id
+        .as_ref()
+        .map_or_else(theirs, |id| id.key.to_string())
 }
 
 fn name(other: &Other) -> String {
-    other.id.as_ref().map_or_else(|| key(other), ToString::to_string)
+    other
+        .id
+        .as_ref()
+        .map_or_else(|| key(other), ToString::to_string)
 }

@@ -11,7 +11,13 @@ use triage::reply;
 use triage::sequence::Sequence;
 
 /// The page, top to bottom. `trouble` is why the case could not be read again.
-pub fn lines(world: &World, answered: &Answered, trouble: Option<&str>, language: usize, width: usize) -> Vec<Line> {
+pub fn lines(
+    world: &World,
+    answered: &Answered,
+    trouble: Option<&str>,
+    language: usize,
+    width: usize,
+) -> Vec<Line> {
     let (languages, charset) = (&world.setup.team.languages, world.setup.look.charset());
     let mut lines = head(answered);
     lines.extend(trouble.map(|why| not_known("whether it is still so", why)));
@@ -27,25 +33,49 @@ pub fn lines(world: &World, answered: &Answered, trouble: Option<&str>, language
             .and(Role::Key, "t")
             .then(format!(" {other}")),
     );
-    lines.push(Line::plain(format!("   {}", reply::customer(&answered.case, &answered.triage, language))));
+    lines.push(Line::plain(format!(
+        "   {}",
+        reply::customer(&answered.case, &answered.triage, language)
+    )));
     lines.push(Line::empty());
     let drawing = lanes::drawing(&Sequence::from_lanes(&answered.lanes), width, charset);
     lines.extend(drawing.unwrap_or_else(|| lanes::lines(&answered.lanes, width, charset)));
     lines.extend([Line::empty(), Line::new(Role::Heading, " WHAT SHOWS IT")]);
-    lines.extend(answered.triage.story.iter().map(|story| Line::plain(format!("   {story}"))));
-    lines.extend(answered.triage.because.iter().map(|because| Line::plain(format!("   {because}"))));
+    lines.extend(
+        answered
+            .triage
+            .story
+            .iter()
+            .map(|story| Line::plain(format!("   {story}"))),
+    );
+    lines.extend(
+        answered
+            .triage
+            .because
+            .iter()
+            .map(|because| Line::plain(format!("   {because}"))),
+    );
     if answered.triage.because.is_empty() {
         lines.push(Line::new(Role::Dim, "   nothing"));
     }
     if !answered.triage.missing.is_empty() {
         lines.push(Line::new(Role::Heading, " WHAT WE DO NOT HAVE"));
         lines.extend(
-            answered.triage.missing.iter().map(|missing| Line::new(Role::Unknown, " ? ").then(missing.clone())),
+            answered
+                .triage
+                .missing
+                .iter()
+                .map(|missing| Line::new(Role::Unknown, " ? ").then(missing.clone())),
         );
     }
     lines.push(Line::empty());
     let read = format!(" Read at {}.", clock(answered.read_at));
-    lines.push(Line::new(Role::Dim, read).then("  ").and(Role::Key, "R").then(" reads it again."));
+    lines.push(
+        Line::new(Role::Dim, read)
+            .then("  ")
+            .and(Role::Key, "R")
+            .then(" reads it again."),
+    );
     lines
 }
 
@@ -54,21 +84,42 @@ fn head(answered: &Answered) -> Vec<Line> {
     let triage = &answered.triage;
     let (role, said, means) = labels::verdict(triage);
     let note = triage.note.map_or(means, labels::note);
-    let mut lines =
-        vec![Line::new(Role::Heading, " ANSWER ").and(role.badge(), format!(" {said} ")).then(format!(" {note}"))];
+    let mut lines = vec![
+        Line::new(Role::Heading, " ANSWER ")
+            .and(role.badge(), format!(" {said} "))
+            .then(format!(" {note}")),
+    ];
     if !triage.too_much.is_empty() {
-        lines.push(Line::plain("         taken too much: ").and(Role::Critical, triage.too_much.to_string()));
+        lines.push(
+            Line::plain("         taken too much: ")
+                .and(Role::Critical, triage.too_much.to_string()),
+        );
     }
     if let Some(cause) = triage.cause {
         lines.push(Line::new(Role::Heading, " WHY     ").then(format!("{}.", cause.sentence())));
     }
     let (role, sure, rests) = labels::confidence(triage.confidence);
-    lines.push(Line::new(Role::Heading, " SURE?   ").and(role, sure).then(format!(": {rests}")));
+    lines.push(
+        Line::new(Role::Heading, " SURE?   ")
+            .and(role, sure)
+            .then(format!(": {rests}")),
+    );
     let mut next = Line::new(Role::Heading, " NEXT    ");
     for (nth, piece) in labels::next(triage.next).iter().enumerate() {
-        next.push(if nth % 2 == 1 { Role::Key } else { Role::Normal }, *piece);
+        next.push(
+            if nth % 2 == 1 {
+                Role::Key
+            } else {
+                Role::Normal
+            },
+            *piece,
+        );
     }
     lines.push(next);
-    lines.extend(triage.give_back().map(|charge| Line::plain(format!("         {}.", charge.sentence()))));
+    lines.extend(
+        triage
+            .give_back()
+            .map(|charge| Line::plain(format!("         {}.", charge.sentence()))),
+    );
     lines
 }

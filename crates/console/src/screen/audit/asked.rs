@@ -28,19 +28,34 @@ pub const COLUMNS: &[Column] = &[
 
 /// Which are shown, and in which order: what has to be answered first stands first.
 pub fn order(snapshot: &Snapshot) -> Vec<ApprovalId> {
-    let Some(all) = snapshot.approvals.value() else { return Vec::new() };
-    let mut waiting: Vec<&ApprovalRequest> = all.iter().filter(|one| one.state == ApprovalState::Waiting).collect();
+    let Some(all) = snapshot.approvals.value() else {
+        return Vec::new();
+    };
+    let mut waiting: Vec<&ApprovalRequest> = all
+        .iter()
+        .filter(|one| one.state == ApprovalState::Waiting)
+        .collect();
     waiting.sort_by_key(|one| (one.expires_at, one.number));
     let recent = |one: &&ApprovalRequest| {
-        one.state != ApprovalState::Waiting && age(one.decided_at.unwrap_or(one.at), snapshot.db_now) < RECENT
+        one.state != ApprovalState::Waiting
+            && age(one.decided_at.unwrap_or(one.at), snapshot.db_now) < RECENT
     };
     let mut over: Vec<&ApprovalRequest> = all.iter().filter(recent).collect();
     over.sort_by_key(|one| std::cmp::Reverse((one.decided_at.unwrap_or(one.at), one.number)));
-    waiting.into_iter().chain(over.into_iter().take(MOST_OVER)).map(|one| one.number).collect()
+    waiting
+        .into_iter()
+        .chain(over.into_iter().take(MOST_OVER))
+        .map(|one| one.number)
+        .collect()
 }
 
 pub fn request(world: &World, number: ApprovalId) -> Option<&ApprovalRequest> {
-    world.snapshot()?.approvals.value()?.iter().find(|one| one.number == number)
+    world
+        .snapshot()?
+        .approvals
+        .value()?
+        .iter()
+        .find(|one| one.number == number)
 }
 
 pub fn cells(world: &World, request: &ApprovalRequest, now: Now) -> Vec<Span> {
@@ -71,25 +86,42 @@ pub fn cells(world: &World, request: &ApprovalRequest, now: Now) -> Vec<Span> {
         span(role, request.state.word()),
         span(Role::Normal, request.action.clone()),
         span(Role::Normal, request.id.to_string()),
-        span(Role::Normal, request.money.as_ref().map_or_else(|| "?".to_owned(), ToString::to_string)),
-        span(Role::Normal, if own { "you".to_owned() } else { request.operator.to_string() }),
+        span(
+            Role::Normal,
+            request
+                .money
+                .as_ref()
+                .map_or_else(|| "?".to_owned(), ToString::to_string),
+        ),
+        span(
+            Role::Normal,
+            if own {
+                "you".to_owned()
+            } else {
+                request.operator.to_string()
+            },
+        ),
         span(Role::Normal, words(age(request.at, world.db_now(now)))),
         span(Role::Normal, until),
-        span(Role::Normal, request.ticket.clone().unwrap_or_else(|| "-".to_owned())),
+        span(
+            Role::Normal,
+            request.ticket.clone().unwrap_or_else(|| "-".to_owned()),
+        ),
     ]
 }
 
 /// The one under the cursor, in sentences.
 pub fn detail_lines(request: &ApprovalRequest) -> Vec<Line> {
     vec![
-        Line::new(Role::Dim, format!(" {} ", request.number)).then(format!("{}.", request.outcome_text())),
+        Line::new(Role::Dim, format!(" {} ", request.number))
+            .then(format!("{}.", request.outcome_text())),
         Line::new(Role::Dim, " reason: ").then(request.reason.clone()),
-        Line::new(Role::Dim, format!(" plan {} · ", request.plan_hash.short())).and(Role::Key, "Enter").then(
-            if request.state == ApprovalState::Waiting {
+        Line::new(Role::Dim, format!(" plan {} · ", request.plan_hash.short()))
+            .and(Role::Key, "Enter")
+            .then(if request.state == ApprovalState::Waiting {
                 " reads it whole, and answers it."
             } else {
                 " reads it whole."
-            },
-        ),
+            }),
     ]
 }

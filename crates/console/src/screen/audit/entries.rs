@@ -24,12 +24,21 @@ pub const COLUMNS: &[Column] = &[
 
 /// An entry by its number.
 pub fn entry(world: &World, id: LogId) -> Option<&LogEntry> {
-    world.snapshot()?.log.value()?.iter().find(|entry| entry.id == id)
+    world
+        .snapshot()?
+        .log
+        .value()?
+        .iter()
+        .find(|entry| entry.id == id)
 }
 
 /// Results that deserve a sign.
 fn role_of(entry: &LogEntry) -> (&'static str, Role) {
-    if entry.detail.as_ref().is_some_and(|detail| detail.starts_with(GLASS)) {
+    if entry
+        .detail
+        .as_ref()
+        .is_some_and(|detail| detail.starts_with(GLASS))
+    {
         return ("!!", Role::Critical);
     }
     match (entry.result.as_deref(), entry.entry.as_str()) {
@@ -45,12 +54,27 @@ pub fn cells(entry: &LogEntry) -> Vec<Span> {
         span(role, sign),
         span(Role::Normal, entry.id.to_string()),
         span(Role::Normal, clock(entry.at)),
-        span(Role::Normal, entry.operator.as_ref().map_or_else(|| entry.session_user.clone(), ToString::to_string)),
+        span(
+            Role::Normal,
+            entry
+                .operator
+                .as_ref()
+                .map_or_else(|| entry.session_user.clone(), ToString::to_string),
+        ),
         span(Role::Normal, entry.entry.clone()),
         span(Role::Normal, entry.action.clone()),
-        span(Role::Normal, entry.target.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string)),
+        span(
+            Role::Normal,
+            entry
+                .target
+                .as_ref()
+                .map_or_else(|| "-".to_owned(), ToString::to_string),
+        ),
         span(role, entry.result.clone().unwrap_or_else(|| "-".to_owned())),
-        span(Role::Normal, entry.ticket.clone().unwrap_or_else(|| "-".to_owned())),
+        span(
+            Role::Normal,
+            entry.ticket.clone().unwrap_or_else(|| "-".to_owned()),
+        ),
     ]
 }
 
@@ -62,14 +86,26 @@ pub fn detail_lines(entry: &LogEntry) -> Vec<Line> {
         lines.push(Line::new(Role::Dim, format!(" {} reason: ", entry.id)).then(reason.clone()));
     }
     if let Some(detail) = &entry.detail {
-        let role = if role == Role::Critical { role } else { Role::Normal };
+        let role = if role == Role::Critical {
+            role
+        } else {
+            Role::Normal
+        };
         lines.push(Line::new(Role::Dim, " detail: ").and(role, detail.clone()));
     }
-    let plan = entry.plan_hash.as_deref().map_or_else(|| "-".to_owned(), |h| h.chars().take(6).collect());
-    let answers = entry.intent.map_or_else(String::new, |i| format!(" · answers {i}"));
+    let plan = entry
+        .plan_hash
+        .as_deref()
+        .map_or_else(|| "-".to_owned(), |h| h.chars().take(6).collect());
+    let answers = entry
+        .intent
+        .map_or_else(String::new, |i| format!(" · answers {i}"));
     lines.push(Line::new(
         Role::Dim,
-        format!(" plan {plan} · environment {} · database user {}{answers}", entry.environment, entry.session_user),
+        format!(
+            " plan {plan} · environment {} · database user {}{answers}",
+            entry.environment, entry.session_user
+        ),
     ));
     lines
 }

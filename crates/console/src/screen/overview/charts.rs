@@ -18,7 +18,13 @@ const NUMBERS: [&str; 5] = ["①", "②", "③", "④", "⑤"];
 const TALLEST: u16 = 6;
 
 /// Draws them; `refused` is how a share of 409 looks today.
-pub fn view(world: &World, snapshot: &Snapshot, (axis, refused): (Axis, Role), canvas: &mut Canvas<'_>, area: Rect) {
+pub fn view(
+    world: &World,
+    snapshot: &Snapshot,
+    (axis, refused): (Axis, Role),
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+) {
     let width = usize::from(area.width).saturating_sub(SCALE + 1);
     let marks = marks(snapshot, axis, width);
     let legend = legend(&marks, usize::from(area.width));
@@ -35,7 +41,9 @@ pub fn view(world: &World, snapshot: &Snapshot, (axis, refused): (Axis, Role), c
         lines.push(mark_row(&marks, width));
     }
     if let Some(rates) = rates {
-        let share = axis.per_minute(rates, width * 2, |minute| minute.share(minute.conflict).unwrap_or(0));
+        let share = axis.per_minute(rates, width * 2, |minute| {
+            minute.share(minute.conflict).unwrap_or(0)
+        });
         let most = share.iter().flatten().copied().max().unwrap_or(0).max(20);
         let chart = Chart {
             values: &share,
@@ -43,7 +51,10 @@ pub fn view(world: &World, snapshot: &Snapshot, (axis, refused): (Axis, Role), c
             role: refused,
             scale: |tenths| format!("{}.{}%", tenths / 10, tenths % 10),
         };
-        lines.push(Line::new(Role::Heading, "409 KEY IN USE").and(Role::Dim, "   share of answers, by minute"));
+        lines.push(
+            Line::new(Role::Heading, "409 KEY IN USE")
+                .and(Role::Dim, "   share of answers, by minute"),
+        );
         lines.extend(chart.lines(usize::from(rows)));
     }
     lines.push(times(axis, width));
@@ -54,12 +65,19 @@ pub fn view(world: &World, snapshot: &Snapshot, (axis, refused): (Axis, Role), c
 /// When what waits now began. It is the same in every console, and full from the first second.
 fn waiting(world: &World, snapshot: &Snapshot, axis: Axis, width: usize, rows: usize) -> Vec<Line> {
     let records = world.waiting();
-    let counted =
-        [Signal::Stuck, Signal::Unknown].map(|signal| snapshot.pulse_of(signal).map_or(0, |p| p.count.least()));
+    let counted = [Signal::Stuck, Signal::Unknown]
+        .map(|signal| snapshot.pulse_of(signal).map_or(0, |p| p.count.least()));
     let all = counted.into_iter().max().unwrap_or(0);
     let listed = u64::try_from(records.len()).unwrap_or(0);
     // The poll brings the oldest: when the others began is not known.
-    let read_to = (listed < all).then(|| records.iter().map(|record: &&Record| record.created_at).max()).flatten();
+    let read_to = (listed < all)
+        .then(|| {
+            records
+                .iter()
+                .map(|record: &&Record| record.created_at)
+                .max()
+        })
+        .flatten();
     let mut values = axis.began(&records, read_to, width * 2);
     if let (Some(last), true) = (values.last_mut(), read_to.is_some()) {
         *last = Some(all);
@@ -68,9 +86,15 @@ fn waiting(world: &World, snapshot: &Snapshot, axis: Axis, width: usize, rows: u
     if !known {
         values.fill(None);
     }
-    let chart =
-        Chart { values: &values, top: all.max(listed).max(4), role: Role::Critical, scale: |count| count.to_string() };
-    let title = if matches!(counted, [0, open] if open > 0) || snapshot.signals_off.contains_key(&Signal::Stuck) {
+    let chart = Chart {
+        values: &values,
+        top: all.max(listed).max(4),
+        role: Role::Critical,
+        scale: |count| count.to_string(),
+    };
+    let title = if matches!(counted, [0, open] if open > 0)
+        || snapshot.signals_off.contains_key(&Signal::Stuck)
+    {
         "OPEN PAYMENTS"
     } else {
         "STUCK PAYMENTS"
@@ -83,8 +107,9 @@ fn waiting(world: &World, snapshot: &Snapshot, axis: Axis, width: usize, rows: u
 /// What changed in the time of the axis, each with its column. The newest stay.
 fn marks(snapshot: &Snapshot, axis: Axis, width: usize) -> Vec<(usize, &WhatChanged)> {
     let place = |change: &'_ WhatChanged| axis.place(change.at, width);
-    let mut marks: Vec<(usize, &WhatChanged)> =
-        cause::telling(snapshot).filter_map(|change| Some((place(change)?, change))).collect();
+    let mut marks: Vec<(usize, &WhatChanged)> = cause::telling(snapshot)
+        .filter_map(|change| Some((place(change)?, change)))
+        .collect();
     marks.sort_by_key(|(_, change)| change.at);
     let more = marks.len().saturating_sub(NUMBERS.len());
     marks.drain(..more);
@@ -107,13 +132,26 @@ fn mark_row(marks: &[(usize, &WhatChanged)], width: usize) -> Line {
 
 fn legend(marks: &[(usize, &WhatChanged)], width: usize) -> Vec<Line> {
     let said = marks.iter().zip(NUMBERS).map(|((_, change), number)| {
-        let words =
-            if change.kind == "deploy" { change.what.clone() } else { format!("{} {}", change.kind, change.what) };
-        Line::new(Role::Info, format!("{number} ")).and(Role::Dim, clock(change.at)).then(format!(" {words}"))
+        let words = if change.kind == "deploy" {
+            change.what.clone()
+        } else {
+            format!("{} {}", change.kind, change.what)
+        };
+        Line::new(Role::Info, format!("{number} "))
+            .and(Role::Dim, clock(change.at))
+            .then(format!(" {words}"))
     });
     let cut = |line: Line| {
-        let rows = line.wrap(width.saturating_sub(3), 0, payments::text::glyphs::Charset::Unicode);
-        Some(rows.first()?.clone().then(if rows.len() > 1 { "…" } else { "" }))
+        let rows = line.wrap(
+            width.saturating_sub(3),
+            0,
+            payments::text::glyphs::Charset::Unicode,
+        );
+        Some(
+            rows.first()?
+                .clone()
+                .then(if rows.len() > 1 { "…" } else { "" }),
+        )
     };
     said.filter_map(cut).collect()
 }

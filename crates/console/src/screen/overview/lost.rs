@@ -14,19 +14,31 @@ pub fn connection(world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) 
     if let Some(last) = picture.errors.back() {
         lines.push(Line::new(Role::Critical, "  Why: ").then(last.why.to_string()));
         let next = picture.next_try.filter(|next| *next > now.0);
-        let next =
-            next.map_or_else(|| "trying now".into(), |next| format!("next try in {}", words(until(next, now.0))));
-        lines.push(
-            Line::plain(format!("  Reconnect: {} failed in a row, {next} (", picture.failures()))
-                .and(Role::Key, "r")
-                .then(" = now)."),
+        let next = next.map_or_else(
+            || "trying now".into(),
+            |next| format!("next try in {}", words(until(next, now.0))),
         );
-        let errors: Vec<String> =
-            picture.errors.iter().map(|e| format!("{} {}", clock(e.at.0), short(&e.why))).collect();
+        lines.push(
+            Line::plain(format!(
+                "  Reconnect: {} failed in a row, {next} (",
+                picture.failures()
+            ))
+            .and(Role::Key, "r")
+            .then(" = now)."),
+        );
+        let errors: Vec<String> = picture
+            .errors
+            .iter()
+            .map(|e| format!("{} {}", clock(e.at.0), short(&e.why)))
+            .collect();
         lines.push(Line::new(Role::Dim, format!("  {}", errors.join("  "))));
     }
-    lines.push(Line::plain("  Nothing you press now is kept for later. No action is queued."));
-    lines.push(Line::plain("  The console stays open and keeps trying. It never exits by itself."));
+    lines.push(Line::plain(
+        "  Nothing you press now is kept for later. No action is queued.",
+    ));
+    lines.push(Line::plain(
+        "  The console stays open and keeps trying. It never exits by itself.",
+    ));
     let lines = wrapped(&lines, usize::from(area.width), canvas);
     canvas.lines(area, &lines);
 }

@@ -23,15 +23,32 @@ const OLD_TRANSACTION: Seconds = Seconds(60);
 
 pub fn view(world: &World, snapshot: &Snapshot, axis: Axis, canvas: &mut Canvas<'_>, area: Rect) {
     let charset = canvas.charset();
-    let head = format!("   {:<17}{:>7}  {:>7}   last {}", "SIGNAL", "now", "normal", axis.words());
+    let head = format!(
+        "   {:<17}{:>7}  {:>7}   last {}",
+        "SIGNAL",
+        "now",
+        "normal",
+        axis.words()
+    );
     let mut lines = vec![Line::new(Role::Dim, head)];
     for row in rows(world, snapshot, axis) {
         let role = level_role(row.level);
-        let sign = if row.level == Level::Ok { "  " } else { row.level.sign() };
+        let sign = if row.level == Level::Ok {
+            "  "
+        } else {
+            row.level.sign()
+        };
         let name = fit(row.name, 17, Align::Left, Keep::Start, charset);
-        let bars =
-            if row.bars.is_empty() { String::new() } else { bars(&row.bars, BARS, row.full, world.setup.look.glyphs) };
-        let quiet = if row.level == Level::Ok { Role::Dim } else { role };
+        let bars = if row.bars.is_empty() {
+            String::new()
+        } else {
+            bars(&row.bars, BARS, row.full, world.setup.look.glyphs)
+        };
+        let quiet = if row.level == Level::Ok {
+            Role::Dim
+        } else {
+            role
+        };
         lines.push(
             Line::new(role, format!("{sign} {name}{:>7}", row.now))
                 .and(Role::Dim, format!("  {:>7}   ", row.normal))
@@ -66,7 +83,14 @@ struct Row {
 
 impl Row {
     fn not_known(name: &'static str) -> Self {
-        Self { level: Level::NotKnown, name, now: "?".into(), normal: String::new(), bars: Vec::new(), full: 0 }
+        Self {
+            level: Level::NotKnown,
+            name,
+            now: "?".into(),
+            normal: String::new(),
+            bars: Vec::new(),
+            full: 0,
+        }
     }
 }
 
@@ -80,8 +104,10 @@ fn rows(world: &World, snapshot: &Snapshot, axis: Axis) -> Vec<Row> {
         (Signal::HandedOver, "escalated"),
         (Signal::Xmin, "open transaction"),
     ];
-    let mut rows: Vec<Row> =
-        names.into_iter().filter_map(|(signal, name)| pulse(world, snapshot, axis, signal, name)).collect();
+    let mut rows: Vec<Row> = names
+        .into_iter()
+        .filter_map(|(signal, name)| pulse(world, snapshot, axis, signal, name))
+        .collect();
     match &snapshot.rates {
         Answer::Known { value, .. } => rows.extend(rates(world, value, axis)),
         Answer::NotKnown { .. } => rows.push(Row::not_known("answers")),
@@ -92,17 +118,30 @@ fn rows(world: &World, snapshot: &Snapshot, axis: Axis) -> Vec<Row> {
 }
 
 /// One signal; none where the schema has no table for it, or where a side signal is quiet.
-fn pulse(world: &World, snapshot: &Snapshot, axis: Axis, signal: Signal, name: &'static str) -> Option<Row> {
+fn pulse(
+    world: &World,
+    snapshot: &Snapshot,
+    axis: Axis,
+    signal: Signal,
+    name: &'static str,
+) -> Option<Row> {
     if snapshot.signals_off.contains_key(&signal) {
         return None;
     }
     // None that we see is not none, when rows may be hidden or old.
-    let counted = snapshot.pulse_of(signal).filter(|pulse| pulse.count.least() > 0 || snapshot.doubts.is_empty());
-    let Some(pulse) = counted else { return (signal != Signal::Xmin).then(|| Row::not_known(name)) };
+    let counted = snapshot
+        .pulse_of(signal)
+        .filter(|pulse| pulse.count.least() > 0 || snapshot.doubts.is_empty());
+    let Some(pulse) = counted else {
+        return (signal != Signal::Xmin).then(|| Row::not_known(name));
+    };
     let main = matches!(signal, Signal::Stuck | Signal::Unknown);
     let mut now = pulse.count.short();
     if signal == Signal::Xmin {
-        let old = pulse.oldest.map(|start| age(start, snapshot.db_now)).filter(|old| *old >= OLD_TRANSACTION)?;
+        let old = pulse
+            .oldest
+            .map(|start| age(start, snapshot.db_now))
+            .filter(|old| *old >= OLD_TRANSACTION)?;
         now = words(old);
     } else if !main && pulse.count.least() == 0 {
         return None;
@@ -110,23 +149,41 @@ fn pulse(world: &World, snapshot: &Snapshot, axis: Axis, signal: Signal, name: &
     let records: Vec<_> = match signal {
         Signal::Stuck => snapshot.stuck.value().into_iter().flatten().collect(),
         // On a team's own tables, every open payment that is late.
-        Signal::Unknown if snapshot.signals_off.contains_key(&Signal::Pending) => {
-            world.waiting().into_iter().filter(|record| record.payment_status.is_some()).collect()
-        }
+        Signal::Unknown if snapshot.signals_off.contains_key(&Signal::Pending) => world
+            .waiting()
+            .into_iter()
+            .filter(|record| record.payment_status.is_some())
+            .collect(),
         Signal::Unknown => {
             let unknown = world.waiting().into_iter();
-            unknown.filter(|record| record.payment_status == Some(payments::payment::PaymentStatus::Unknown)).collect()
+            unknown
+                .filter(|record| {
+                    record.payment_status == Some(payments::payment::PaymentStatus::Unknown)
+                })
+                .collect()
         }
-        Signal::Pending | Signal::Outbox | Signal::Webhooks | Signal::HandedOver | Signal::Xmin => Vec::new(),
+        Signal::Pending | Signal::Outbox | Signal::Webhooks | Signal::HandedOver | Signal::Xmin => {
+            Vec::new()
+        }
     };
     let whole = u64::try_from(records.len()).is_ok_and(|listed| listed >= pulse.count.least());
-    let bars = if main && whole { axis.began(&records, None, BARS) } else { Vec::new() };
-    let normal = world
-        .setup
-        .normals
-        .get(signal.word())
-        .map_or_else(|| if main { "0".into() } else { String::new() }, ToString::to_string);
-    Some(Row { level: alarm::level_of(pulse, &world.setup.normals), name, now, normal, bars, full: 4 })
+    let bars = if main && whole {
+        axis.began(&records, None, BARS)
+    } else {
+        Vec::new()
+    };
+    let normal = world.setup.normals.get(signal.word()).map_or_else(
+        || if main { "0".into() } else { String::new() },
+        ToString::to_string,
+    );
+    Some(Row {
+        level: alarm::level_of(pulse, &world.setup.normals),
+        name,
+        now,
+        normal,
+        bars,
+        full: 4,
+    })
 }
 
 fn rates(world: &World, rates: &Rates, axis: Axis) -> Vec<Row> {
@@ -142,8 +199,14 @@ fn rates(world: &World, rates: &Rates, axis: Axis) -> Vec<Row> {
         .map(|(name, word, pick)| {
             let share = sum.share(pick(sum));
             let normal = world.setup.normals.get(word).copied();
-            let level = if normal.is_some_and(|normal| share > Some(normal)) { Level::Caution } else { Level::Ok };
-            let bars = axis.per_minute(rates, BARS, |minute| minute.share(pick(minute)).unwrap_or(0));
+            let level = if normal.is_some_and(|normal| share > Some(normal)) {
+                Level::Caution
+            } else {
+                Level::Ok
+            };
+            let bars = axis.per_minute(rates, BARS, |minute| {
+                minute.share(pick(minute)).unwrap_or(0)
+            });
             // A trickle must not look like a flood: a bar is full at 2 % at least.
             Row {
                 level,
@@ -159,15 +222,36 @@ fn rates(world: &World, rates: &Rates, axis: Axis) -> Vec<Row> {
     // The last whole minute; one that began before the tail was read is not known.
     let whole = Seconds(120).before(axis.to);
     let known = rates.known_since.is_some_and(|since| since <= whole);
-    let last = rates.series(2, axis.to, |minute| minute.requests).first().copied().flatten().filter(|_| known);
-    let normal = world.setup.normals.get("answers").map_or_else(String::new, ToString::to_string);
+    let last = rates
+        .series(2, axis.to, |minute| minute.requests)
+        .first()
+        .copied()
+        .flatten()
+        .filter(|_| known);
+    let normal = world
+        .setup
+        .normals
+        .get("answers")
+        .map_or_else(String::new, ToString::to_string);
     let now = last.map_or_else(|| "?".into(), |last| last.to_string());
-    rows.push(Row { level: Level::Ok, name: "answers a minute", now, normal, bars: requests, full: 1 });
+    rows.push(Row {
+        level: Level::Ok,
+        name: "answers a minute",
+        now,
+        normal,
+        bars: requests,
+        full: 1,
+    });
     rows
 }
 
 fn rules(reports: &[RuleReport]) -> Row {
-    let count = |wanted: fn(&RuleState) -> bool| reports.iter().filter(|report| wanted(&report.state)).count();
+    let count = |wanted: fn(&RuleState) -> bool| {
+        reports
+            .iter()
+            .filter(|report| wanted(&report.state))
+            .count()
+    };
     let (broken, unjudged) = (
         count(|state| matches!(state, RuleState::Violated { .. })),
         count(|state| matches!(state, RuleState::NotKnown { .. })),
@@ -179,7 +263,14 @@ fn rules(reports: &[RuleReport]) -> Row {
         _ => Level::Critical,
     };
     let normal = format!("of {asked}");
-    Row { level, name: "rules broken", now: broken.to_string(), normal, bars: Vec::new(), full: 0 }
+    Row {
+        level,
+        name: "rules broken",
+        now: broken.to_string(),
+        normal,
+        bars: Vec::new(),
+        full: 0,
+    }
 }
 
 fn percent(tenths: u64) -> String {
@@ -187,14 +278,34 @@ fn percent(tenths: u64) -> String {
 }
 
 fn providers(snapshot: &Snapshot) -> Vec<Line> {
-    let Some(providers) = snapshot.providers.value().filter(|providers| !providers.is_empty()) else { return vec![] };
-    let head = format!("   {:<17}{:>7}  {:>7}   p95", "PROVIDER", "calls", "no ans.");
+    let Some(providers) = snapshot
+        .providers
+        .value()
+        .filter(|providers| !providers.is_empty())
+    else {
+        return vec![];
+    };
+    let head = format!(
+        "   {:<17}{:>7}  {:>7}   p95",
+        "PROVIDER", "calls", "no ans."
+    );
     let mut lines = vec![Line::new(Role::Dim, head)];
     lines.extend(providers.iter().map(|provider| {
-        let p95 = provider.p95_ms.map_or_else(|| "not known".into(), |ms| format!("{ms} ms"));
-        let name =
-            fit(provider.provider.as_str(), 17, Align::Left, Keep::Start, payments::text::glyphs::Charset::Unicode);
-        let late = if provider.timeouts > 0 { Role::Caution } else { Role::Normal };
+        let p95 = provider
+            .p95_ms
+            .map_or_else(|| "not known".into(), |ms| format!("{ms} ms"));
+        let name = fit(
+            provider.provider.as_str(),
+            17,
+            Align::Left,
+            Keep::Start,
+            payments::text::glyphs::Charset::Unicode,
+        );
+        let late = if provider.timeouts > 0 {
+            Role::Caution
+        } else {
+            Role::Normal
+        };
         let sign = if provider.timeouts > 0 { " !" } else { "  " };
         Line::new(late, format!("{sign} "))
             .then(format!("{name}{:>7}", provider.calls))
@@ -207,12 +318,21 @@ fn providers(snapshot: &Snapshot) -> Vec<Line> {
 /// What this console costs the database, and what it may do there.
 fn console(world: &World, snapshot: &Snapshot) -> Vec<Line> {
     let cost = snapshot.cost;
-    let poll =
-        format!("   this console: {} queries, {} ms every {} s", cost.queries, cost.millis, world.setup.poll_every.0);
+    let poll = format!(
+        "   this console: {} queries, {} ms every {} s",
+        cost.queries, cost.millis, world.setup.poll_every.0
+    );
     let mut lines = vec![Line::new(Role::Dim, poll)];
-    let excess = world.facts.as_ref().and_then(|facts| facts.excess_rights.value()).filter(|excess| !excess.is_empty());
+    let excess = world
+        .facts
+        .as_ref()
+        .and_then(|facts| facts.excess_rights.value())
+        .filter(|excess| !excess.is_empty());
     if let Some(excess) = excess {
-        lines.push(Line::new(Role::Caution, format!(" ! the role may more than it should: {}", excess.join(", "))));
+        lines.push(Line::new(
+            Role::Caution,
+            format!(" ! the role may more than it should: {}", excess.join(", ")),
+        ));
     }
     lines
 }

@@ -33,9 +33,14 @@ const LONGEST: usize = 110;
 
 /// What can be opened from here, in its order on the screen.
 pub fn items(world: &World) -> Vec<Item> {
-    let Some(snapshot) = world.snapshot() else { return vec![] };
+    let Some(snapshot) = world.snapshot() else {
+        return vec![];
+    };
     let mut items = Vec::new();
-    for item in rows(world, usize::MAX, Now(snapshot.db_now)).into_iter().filter_map(|row| row.item) {
+    for item in rows(world, usize::MAX, Now(snapshot.db_now))
+        .into_iter()
+        .filter_map(|row| row.item)
+    {
         if !items.contains(&item) {
             items.push(item);
         }
@@ -45,17 +50,18 @@ pub fn items(world: &World) -> Vec<Item> {
 
 /// What the provider's newest charges say about our books.
 fn provider_rules(snapshot: &Snapshot) -> impl Iterator<Item = &RuleReport> {
-    snapshot
-        .rules
-        .iter()
-        .filter(|report| report.rule.id.starts_with('P') && !matches!(report.state, RuleState::Off { .. }))
+    snapshot.rules.iter().filter(|report| {
+        report.rule.id.starts_with('P') && !matches!(report.state, RuleState::Off { .. })
+    })
 }
 
 fn item_of(alarm: &Alarm) -> Option<Item> {
     if let Some(rule) = &alarm.rule {
         return Some(Item::Rule(rule.clone()));
     }
-    let Some(signal) = alarm.signal else { return alarm.is_wave().then_some(Item::Screen(ScreenId::CONFLICTS)) };
+    let Some(signal) = alarm.signal else {
+        return alarm.is_wave().then_some(Item::Screen(ScreenId::CONFLICTS));
+    };
     let screen = match signal {
         Signal::Stuck => ScreenId::STUCK,
         Signal::Unknown | Signal::Pending => ScreenId::UNKNOWN,
@@ -67,22 +73,40 @@ fn item_of(alarm: &Alarm) -> Option<Item> {
 
 /// Every row at a width.
 pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
-    let Some((snapshot, assessment)) = world.assessed() else { return nothing_yet(world) };
+    let Some((snapshot, assessment)) = world.assessed() else {
+        return nothing_yet(world);
+    };
     let at = world.db_now(now);
     let old = instead(world, snapshot, now);
-    let mut story = Story { rows: Vec::new(), width };
+    let mut story = Story {
+        rows: Vec::new(),
+        width,
+    };
     match assessment.told().first() {
         None => story.calm(world, assessment, old),
         Some(first) => {
             story.headline(first);
-            story.facts(assessment, first, at, trend(world, first, at).filter(|_| old.is_none()));
-            if assessment.waiting.is_some() { story.why(world, snapshot, at) } else { story.before(first, snapshot) }
+            story.facts(
+                assessment,
+                first,
+                at,
+                trend(world, first, at).filter(|_| old.is_none()),
+            );
+            if assessment.waiting.is_some() {
+                story.why(world, snapshot, at)
+            } else {
+                story.before(first, snapshot)
+            }
         }
     }
     match (old, assessment.told().first()) {
         (Some(old), _) => story.labelled("DO", Line::plain(old), None),
         (None, Some(first)) if assessment.waiting.is_some() => story.ask(world, snapshot, first),
-        (None, Some(first)) => story.labelled("DO", Line::plain(first.next.clone()), item_of(first).as_ref()),
+        (None, Some(first)) => story.labelled(
+            "DO",
+            Line::plain(first.next.clone()),
+            item_of(first).as_ref(),
+        ),
         (None, None) => {}
     }
     story.runbooks(world, assessment);
@@ -100,7 +124,10 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
         story.wrapped(&Line::new(Role::Info, format!(" i {remark}")), 3, None);
     }
     if let Some(waits) = waiting_sentence(snapshot, at) {
-        story.push(Line::new(Role::Info, format!(" i {waits}: ")).and(Role::Key, "8"), None);
+        story.push(
+            Line::new(Role::Info, format!(" i {waits}: ")).and(Role::Key, "8"),
+            None,
+        );
     }
     if let Some(line) = handed::overview_line(world, snapshot, now) {
         story.push(line, None);
@@ -109,17 +136,32 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
 }
 
 fn nothing_yet(world: &World) -> Vec<Row> {
-    let unfit = matches!(world.picture.errors.back().map(|last| &last.why), Some(StoreError::CannotAnswer { .. }));
-    let next =
-        if unfit { "leave with q, and run: unstuck init" } else { "wait for the first answer, or run: unstuck doctor" };
-    let badge = Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then("   No picture of the database yet.");
-    [badge, Line::empty(), Line::new(Role::Heading, "DO   ").then(next)].map(|line| Row { line, item: None }).into()
+    let unfit = matches!(
+        world.picture.errors.back().map(|last| &last.why),
+        Some(StoreError::CannotAnswer { .. })
+    );
+    let next = if unfit {
+        "leave with q, and run: unstuck init"
+    } else {
+        "wait for the first answer, or run: unstuck doctor"
+    };
+    let badge =
+        Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then("   No picture of the database yet.");
+    [
+        badge,
+        Line::empty(),
+        Line::new(Role::Heading, "DO   ").then(next),
+    ]
+    .map(|line| Row { line, item: None })
+    .into()
 }
 
 /// What to do about an old picture, before anything it shows.
 fn instead(world: &World, snapshot: &Snapshot, now: Now) -> Option<&'static str> {
     match world.freshness(now) {
-        Freshness::Lost(_) => Some("check the database first; the console reconnects by itself (r = now)."),
+        Freshness::Lost(_) => {
+            Some("check the database first; the console reconnects by itself (r = now).")
+        }
         Freshness::Stale(_) if snapshot.behind > Seconds(0) => {
             Some("ask the primary: this standby is behind, the numbers are old.")
         }
@@ -142,16 +184,26 @@ impl Story {
     /// What does not fit goes on below, so far indented.
     fn wrapped(&mut self, line: &Line, indent: usize, item: Option<&Item>) {
         let rows = line.wrap(self.width.saturating_sub(3), indent, Charset::Unicode);
-        self.rows.extend(rows.into_iter().map(|line| Row { line, item: item.cloned() }));
+        self.rows.extend(rows.into_iter().map(|line| Row {
+            line,
+            item: item.cloned(),
+        }));
     }
 
     fn labelled(&mut self, label: &str, words: Line, item: Option<&Item>) {
-        self.wrapped(&Line::new(Role::Heading, format!("{label:<5}")).join(words), 5, item);
+        self.wrapped(
+            &Line::new(Role::Heading, format!("{label:<5}")).join(words),
+            5,
+            item,
+        );
     }
 
     fn heading(&mut self, words: &str, more: &str) {
         self.push(Line::empty(), None);
-        self.push(Line::new(Role::Heading, words).and(Role::Dim, format!("   {more}")), None);
+        self.push(
+            Line::new(Role::Heading, words).and(Role::Dim, format!("   {more}")),
+            None,
+        );
     }
 
     fn headline(&mut self, first: &Alarm) {
@@ -159,22 +211,49 @@ impl Story {
             Level::Critical => ("!!", Role::BadgeCritical),
             Level::Caution => (" !", Role::BadgeCaution),
             // It says NOT KNOWN itself.
-            Level::NotKnown | Level::Ok => return self.alarm(first.level, &first.sentence(), "", None),
+            Level::NotKnown | Level::Ok => {
+                return self.alarm(first.level, &first.sentence(), "", None);
+            }
         };
         let short = first.what.chars().count() <= BADGE;
-        let what = if short { first.what.to_uppercase() } else { first.level.word().to_owned() };
-        let words = if short { first.means.clone() } else { first.sentence() };
-        let line = Line::new(role, format!(" {badge} {what} ")).then("   ").and(Role::Heading, words);
+        let what = if short {
+            first.what.to_uppercase()
+        } else {
+            first.level.word().to_owned()
+        };
+        let words = if short {
+            first.means.clone()
+        } else {
+            first.sentence()
+        };
+        let line = Line::new(role, format!(" {badge} {what} "))
+            .then("   ")
+            .and(Role::Heading, words);
         self.wrapped(&line, 4, None);
     }
 
     /// Money, since when, and whether it grows. A part that does not fit goes to the next row, whole.
-    fn facts(&mut self, assessment: &Assessment, first: &Alarm, at: Instant, trend: Option<String>) {
-        let money = if assessment.waiting.is_some() { assessment.at_risk.to_string() } else { first.money.to_string() };
-        let money = (!first.means.contains(&money)).then(|| Line::plain(money.replace(" + ", " · ")));
+    fn facts(
+        &mut self,
+        assessment: &Assessment,
+        first: &Alarm,
+        at: Instant,
+        trend: Option<String>,
+    ) {
+        let money = if assessment.waiting.is_some() {
+            assessment.at_risk.to_string()
+        } else {
+            first.money.to_string()
+        };
+        let money =
+            (!first.means.contains(&money)).then(|| Line::plain(money.replace(" + ", " · ")));
         let since = first.since.map(|since| {
             let is_exact = age(since, at) < Seconds(3_600) && !first.is_wave();
-            let when = if is_exact { clock(since) } else { time::since(since, at) };
+            let when = if is_exact {
+                clock(since)
+            } else {
+                time::since(since, at)
+            };
             Line::new(Role::Dim, "since ").then(format!("{when} ({})", spoken(age(since, at))))
         });
         let mut row = Line::empty();
@@ -192,8 +271,10 @@ impl Story {
         let calm = &assessment.calm;
         let line = match old {
             // Good news does not keep: of an old picture it says nothing about now.
-            Some(_) => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ")
-                .then(format!("   what is now. At {}: {calm}", world.picture.as_of())),
+            Some(_) => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then(format!(
+                "   what is now. At {}: {calm}",
+                world.picture.as_of()
+            )),
             None => Line::new(Role::Good, "ok   ").and(Role::Heading, calm.clone()),
         };
         self.wrapped(&line, 5, None);
@@ -207,25 +288,42 @@ impl Story {
         for (place, group) in groups.iter().take(CAUSES).enumerate() {
             self.cause(group, digits);
             if place == 0 {
-                self.changes(&cause::changed_before(group.since, snapshot), Some(group.since));
+                self.changes(
+                    &cause::changed_before(group.since, snapshot),
+                    Some(group.since),
+                );
             }
         }
         if groups.len() > CAUSES {
-            let rest: usize = groups.iter().skip(CAUSES).map(|group| group.records.len()).sum();
+            let rest: usize = groups
+                .iter()
+                .skip(CAUSES)
+                .map(|group| group.records.len())
+                .sum();
             self.push(
-                Line::new(Role::Dim, format!("{rest:>digits$} more with {} other causes", groups.len() - CAUSES)),
+                Line::new(
+                    Role::Dim,
+                    format!(
+                        "{rest:>digits$} more with {} other causes",
+                        groups.len() - CAUSES
+                    ),
+                ),
                 None,
             );
         }
         if let Some(off) = cause::no_recovery(snapshot) {
-            self.aside("no recovery", &format!("{} ({})", off.what, time::since(off.at, at)));
+            self.aside(
+                "no recovery",
+                &format!("{} ({})", off.what, time::since(off.at, at)),
+            );
         }
     }
 
     fn cause(&mut self, group: &Group, digits: usize) {
         let count = group.count();
         let noun = if count == "1" { "payment " } else { "payments" };
-        let line = Line::new(Role::Heading, format!("{count:>digits$} {noun}   ")).then(shortened(&group.why));
+        let line = Line::new(Role::Heading, format!("{count:>digits$} {noun}   "))
+            .then(shortened(&group.why));
         self.wrapped(&line, digits + 12, Some(&Item::Cause(group.why.clone())));
     }
 
@@ -233,10 +331,26 @@ impl Story {
     /// provider's charge the second.
     fn before(&mut self, first: &Alarm, snapshot: &Snapshot) {
         let Some(since) = first.since else { return };
-        let changes = cause::changed_before(Seconds(if first.is_wave() { 60 } else { 1 }).after(since), snapshot);
-        self.heading("WHY", if changes.is_empty() { cause::NO_CAUSE } else { "not proved; what is known:" });
-        let broken = snapshot.rules.iter().filter(|report| Some(&report.rule.id) == first.rule.as_ref());
-        if let Some(oldest) = broken.flat_map(RuleReport::breaches).min_by_key(|breach| breach.at) {
+        let changes = cause::changed_before(
+            Seconds(if first.is_wave() { 60 } else { 1 }).after(since),
+            snapshot,
+        );
+        self.heading(
+            "WHY",
+            if changes.is_empty() {
+                cause::NO_CAUSE
+            } else {
+                "not proved; what is known:"
+            },
+        );
+        let broken = snapshot
+            .rules
+            .iter()
+            .filter(|report| Some(&report.rule.id) == first.rule.as_ref());
+        if let Some(oldest) = broken
+            .flat_map(RuleReport::breaches)
+            .min_by_key(|breach| breach.at)
+        {
             self.aside("the oldest", &oldest.detail);
         }
         self.changes(&changes, Some(since).filter(|_| !first.is_wave()));
@@ -258,7 +372,11 @@ impl Story {
 
     fn aside(&mut self, label: &str, words: &str) {
         let words = shortened(words);
-        self.wrapped(&Line::new(Role::Dim, format!("     {label:<LABEL$} ")).then(words), LABEL + 6, None);
+        self.wrapped(
+            &Line::new(Role::Dim, format!("     {label:<LABEL$} ")).then(words),
+            LABEL + 6,
+            None,
+        );
     }
 
     /// The next step for what waits: the provider knows what happened.
@@ -268,15 +386,21 @@ impl Story {
             self.labelled("DO", Line::plain(first.next.clone()), None);
             return;
         }
-        let mut providers: Vec<&str> =
-            waiting.iter().filter_map(|record| Some(record.provider.as_ref()?.as_str())).collect();
+        let mut providers: Vec<&str> = waiting
+            .iter()
+            .filter_map(|record| Some(record.provider.as_ref()?.as_str()))
+            .collect();
         providers.sort_unstable();
         providers.dedup();
         let whom = match providers.as_slice() {
             [one] => one,
             [] | [..] => "the providers",
         };
-        let counted = snapshot.at_risk.as_ref().and_then(|all| all.count).map_or(0, Count::least);
+        let counted = snapshot
+            .at_risk
+            .as_ref()
+            .and_then(|all| all.count)
+            .map_or(0, Count::least);
         let whom_about = match waiting.len() {
             listed if usize::try_from(counted).is_ok_and(|all| all > listed) => {
                 format!("ask {whom} about the {listed} oldest")
@@ -285,17 +409,30 @@ impl Story {
             all => format!("ask {whom} about all {all}"),
         };
         let line = Line::new(Role::Key, "L").then(format!("  {whom_about}"));
-        self.labelled("DO", line.and(Role::Dim, " (reads only, charges nothing)"), None);
+        self.labelled(
+            "DO",
+            line.and(Role::Dim, " (reads only, charges nothing)"),
+            None,
+        );
         if let Some(off) = cause::no_recovery(snapshot) {
             let who = off.who.as_deref().unwrap_or("its owner");
-            self.labelled("", Line::plain(format!("then ask {who} whether the recoverer can run again")), None);
+            self.labelled(
+                "",
+                Line::plain(format!(
+                    "then ask {who} whether the recoverer can run again"
+                )),
+                None,
+            );
         }
     }
 
     /// The team's runbooks for the alarms, the worst first.
     fn runbooks(&mut self, world: &World, assessment: &Assessment) {
-        let mut texts: Vec<&String> =
-            assessment.alarms.iter().filter_map(|alarm| world.setup.team.runbooks.get(&alarm.key)).collect();
+        let mut texts: Vec<&String> = assessment
+            .alarms
+            .iter()
+            .filter_map(|alarm| world.setup.team.runbooks.get(&alarm.key))
+            .collect();
         texts.dedup();
         for text in texts.into_iter().take(2) {
             self.labelled("", Line::new(Role::Dim, "runbook ").then(text), None);
@@ -307,9 +444,20 @@ impl Story {
         let Some(first) = reports.peek() else { return };
         let read = match &first.state {
             RuleState::Holds { checked_at, .. } | RuleState::Violated { checked_at, .. } => {
-                let is_whole = |one: &RuleReport| matches!(one.state, RuleState::Holds { reach: Reach::All(_), .. });
-                let span =
-                    if provider_rules(snapshot).any(is_whole) { "charges of the last hour" } else { "newest charges" };
+                let is_whole = |one: &RuleReport| {
+                    matches!(
+                        one.state,
+                        RuleState::Holds {
+                            reach: Reach::All(_),
+                            ..
+                        }
+                    )
+                };
+                let span = if provider_rules(snapshot).any(is_whole) {
+                    "charges of the last hour"
+                } else {
+                    "newest charges"
+                };
                 format!("{span}, read {} ago", spoken(age(*checked_at, at)))
             }
             RuleState::NotKnown { .. } | RuleState::Off { .. } => String::new(),
@@ -326,8 +474,17 @@ impl Story {
                 RuleState::Violated { .. } => {
                     agrees = false;
                     let (what, means) = alarm::told(report);
-                    let money = if means.is_empty() { report.money().to_string() } else { means };
-                    self.alarm(Level::Critical, &what, &money, Some(&Item::Rule(report.rule.id.clone())));
+                    let money = if means.is_empty() {
+                        report.money().to_string()
+                    } else {
+                        means
+                    };
+                    self.alarm(
+                        Level::Critical,
+                        &what,
+                        &money,
+                        Some(&Item::Rule(report.rule.id.clone())),
+                    );
                 }
                 RuleState::NotKnown { why } => {
                     if std::mem::take(&mut agrees) {
@@ -338,45 +495,76 @@ impl Story {
             }
         }
         if agrees {
-            self.push(Line::plain("   no charge older than 30 s was missing from our books"), None);
+            self.push(
+                Line::plain("   no charge older than 30 s was missing from our books"),
+                None,
+            );
         }
     }
 
     fn others(&mut self, assessment: &Assessment, snapshot: &Snapshot) {
-        let has_no_part = |alarm: &&Alarm| alarm.rule.as_ref().is_none_or(|rule| !rule.starts_with('P'));
-        let others: Vec<&Alarm> = assessment.told().into_iter().skip(1).filter(has_no_part).collect();
+        let has_no_part = |alarm: &&Alarm| {
+            alarm
+                .rule
+                .as_ref()
+                .is_none_or(|rule| !rule.starts_with('P'))
+        };
+        let others: Vec<&Alarm> = assessment
+            .told()
+            .into_iter()
+            .skip(1)
+            .filter(has_no_part)
+            .collect();
         let old = reconciliation::old_breaks(snapshot).map_or(0, |(count, _)| count);
         if others.is_empty() && old == 0 {
             return;
         }
         self.heading("ALSO", "");
         for alarm in others.iter().take(OTHERS) {
-            let money = if alarm.means.is_empty() { alarm.money.to_string() } else { alarm.means.clone() };
+            let money = if alarm.means.is_empty() {
+                alarm.money.to_string()
+            } else {
+                alarm.means.clone()
+            };
             self.alarm(alarm.level, &alarm.what, &money, item_of(alarm).as_ref());
         }
         if let Some(more) = others.len().checked_sub(OTHERS).filter(|more| *more > 0) {
             self.push(Line::new(Role::Dim, format!("   and {more} more")), None);
         }
         if old > 0 {
-            let what = format!("{old} settlement mismatch{} older than a day", if old == 1 { "" } else { "es" });
-            self.alarm(Level::Caution, &what, "", Some(&Item::Screen(ScreenId::SETTLEMENT)));
+            let what = format!(
+                "{old} settlement mismatch{} older than a day",
+                if old == 1 { "" } else { "es" }
+            );
+            self.alarm(
+                Level::Caution,
+                &what,
+                "",
+                Some(&Item::Screen(ScreenId::SETTLEMENT)),
+            );
         }
     }
 
     fn alarm(&mut self, level: Level, what: &str, more: &str, item: Option<&Item>) {
-        let line = Line::new(level_role(level), format!("{} {what}", level.sign())).then(format!("   {more}"));
+        let line = Line::new(level_role(level), format!("{} {what}", level.sign()))
+            .then(format!("   {more}"));
         self.wrapped(&line, 3, item);
     }
 }
 
 /// A text from a database may be of any length, and must not push the next step off the screen.
 fn shortened(text: &str) -> String {
-    text.chars().take(LONGEST).chain(text.chars().nth(LONGEST).map(|_| '…')).collect()
+    text.chars()
+        .take(LONGEST)
+        .chain(text.chars().nth(LONGEST).map(|_| '…'))
+        .collect()
 }
 
 /// Whether it grows or falls, with a number and a window; nothing when that is not known.
 fn trend(world: &World, first: &Alarm, at: Instant) -> Option<String> {
-    let signal = first.signal.filter(|signal| matches!(signal, Signal::Stuck | Signal::Unknown))?;
+    let signal = first
+        .signal
+        .filter(|signal| matches!(signal, Signal::Stuck | Signal::Unknown))?;
     if let Some((peak_at, peak)) = world.histories.get(&signal).and_then(History::fell_from) {
         return Some(format!("down from {peak} at {}", clock(peak_at)));
     }
@@ -391,7 +579,10 @@ fn trend(world: &World, first: &Alarm, at: Instant) -> Option<String> {
         301..=7_200 => (Seconds(600), "10 min"),
         _ => (Seconds(3_600), "hour"),
     };
-    let new = waiting.iter().filter(|record| record.created_at > window.before(at)).count();
+    let new = waiting
+        .iter()
+        .filter(|record| record.created_at > window.before(at))
+        .count();
     Some(if new == 0 {
         format!("none began in the last {words}")
     } else {

@@ -15,10 +15,26 @@ pub fn breaks<'a>(all: &Reconciliation, shown: impl Iterator<Item = &'a Break>) 
             .find(|report| report.hash == one.report)
             .map_or(one.report, |report| report.name.clone());
         let (scope, key) = one.record.map(|id| (id.scope, id.key)).unzip();
-        let mut cells = vec![format!("rb_{}", one.number), one.kind.word().to_owned(), one.provider.to_string()];
-        cells.extend([cell(one.provider_ref), cell(scope), cell(key), cell(one.order), cell(one.payment)]);
+        let mut cells = vec![
+            format!("rb_{}", one.number),
+            one.kind.word().to_owned(),
+            one.provider.to_string(),
+        ];
+        cells.extend([
+            cell(one.provider_ref),
+            cell(scope),
+            cell(key),
+            cell(one.order),
+            cell(one.payment),
+        ]);
         cells.extend([one.ours, one.theirs].into_iter().flat_map(money_cells));
-        cells.extend([cell(one.at.map(stamp)), stamp(one.first_seen), cell(one.owner), report, cell(one.line)]);
+        cells.extend([
+            cell(one.at.map(stamp)),
+            stamp(one.first_seen),
+            cell(one.owner),
+            report,
+            cell(one.line),
+        ]);
         cells
     };
     Sheet::new("breaks", HEADS, shown.cloned().map(row))

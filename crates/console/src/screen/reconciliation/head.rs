@@ -19,21 +19,38 @@ use payments::time::{Instant, Now, age, since, words};
 /// What to do while no report is loaded.
 pub fn no_report() -> Vec<Line> {
     vec![
-        Line::new(Role::Unknown, " ? NOT KNOWN").then("  No settlement report is loaded: nothing was compared."),
+        Line::new(Role::Unknown, " ? NOT KNOWN")
+            .then("  No settlement report is loaded: nothing was compared."),
         Line::plain("   Do next, in a shell: unstuck reconcile --provider stripe FILE"),
-        Line::new(Role::Dim, "   Other providers: unstuck reconcile --help. Loading a report changes no payment."),
+        Line::new(
+            Role::Dim,
+            "   Other providers: unstuck reconcile --help. Loading a report changes no payment.",
+        ),
     ]
 }
 
 /// The sentence of the screen.
-pub fn lines(world: &World, all: &Reconciliation, state: &State, charset: Charset, now: Now) -> Vec<Line> {
+pub fn lines(
+    world: &World,
+    all: &Reconciliation,
+    state: &State,
+    charset: Charset,
+    now: Now,
+) -> Vec<Line> {
     let at = world.db_now(now);
     let mut lines = vec![reports_line(all, charset, at), breaks_line(all, at)];
-    lines.extend(all.reports.first().map(|newest| Line::new(Role::Dim, format!(" {}", totals_words(newest)))));
+    lines.extend(
+        all.reports
+            .first()
+            .map(|newest| Line::new(Role::Dim, format!(" {}", totals_words(newest)))),
+    );
     if !all.breaks.is_empty() {
         lines.push(order_line(world, all, state));
     }
-    lines.extend(rows::arrived(state.list.arrived(), "new: press R to take them in."));
+    lines.extend(rows::arrived(
+        state.list.arrived(),
+        "new: press R to take them in.",
+    ));
     lines
 }
 
@@ -41,14 +58,19 @@ pub fn lines(world: &World, all: &Reconciliation, state: &State, charset: Charse
 const NAME_WIDTH: usize = 34;
 
 fn reports_line(all: &Reconciliation, charset: Charset, at: Instant) -> Line {
-    let Some(newest) = all.reports.first() else { return Line::empty() };
+    let Some(newest) = all.reports.first() else {
+        return Line::empty();
+    };
     let name = cut(&newest.name, NAME_WIDTH, Keep::End, charset);
     let loaded = words(age(newest.loaded_at, at));
     let more = match all.reports.len() {
         0 | 1 => ".".to_owned(),
         several => format!("; and {} more.", several.saturating_sub(1)),
     };
-    Line::plain(format!(" {}: {name}, {} lines, loaded {loaded} ago{more}", newest.provider, newest.lines))
+    Line::plain(format!(
+        " {}: {name}, {} lines, loaded {loaded} ago{more}",
+        newest.provider, newest.lines
+    ))
 }
 
 /// Lines, and how many of them match, over every report.
@@ -68,11 +90,16 @@ fn breaks_line(all: &Reconciliation, at: Instant) -> Line {
         return if fit == lines {
             Line::new(Role::Good, "ok No breaks.").then(format!("  {share}"))
         } else {
-            Line::new(Role::Unknown, " ? No break is open").then(format!(", and yet not every line matched. {share}"))
+            Line::new(Role::Unknown, " ? No break is open")
+                .then(format!(", and yet not every line matched. {share}"))
         };
     };
     let old = age(oldest, at) > OLD;
-    let (sign, role) = if old { (" !", Role::Caution) } else { ("  ", Role::Normal) };
+    let (sign, role) = if old {
+        (" !", Role::Caution)
+    } else {
+        ("  ", Role::Normal)
+    };
     let count = all.breaks.len();
     let noun = if count == 1 { "break" } else { "breaks" };
     Line::new(role, format!("{sign} {count} {noun}")).then(format!(
@@ -88,19 +115,30 @@ pub fn nothing_open(all: &Reconciliation) -> Line {
     if fit == lines {
         Line::plain("ok Every line of the reports was compared, and matches.")
     } else {
-        Line::new(Role::Unknown, " ? ").then("The lines that did not match are settled since, or not listed here.")
+        Line::new(Role::Unknown, " ? ")
+            .then("The lines that did not match are settled since, or not listed here.")
     }
 }
 
 /// The totals of a report, currency by currency, and what the report itself says of them.
 pub fn totals_words(report: &Report) -> String {
-    let or_none = |totals: &Totals| if totals.is_empty() { "none".to_owned() } else { totals.to_string() };
+    let or_none = |totals: &Totals| {
+        if totals.is_empty() {
+            "none".to_owned()
+        } else {
+            totals.to_string()
+        }
+    };
     let stated = match &report.stated {
         None => "not stated by the provider".to_owned(),
         Some(stated) if *stated == report.theirs => "as it states itself".to_owned(),
         Some(stated) => format!("but it states {}", or_none(stated)),
     };
-    format!("Theirs {} · ours {} · {stated}", or_none(&report.theirs), or_none(&report.ours))
+    format!(
+        "Theirs {} · ours {} · {stated}",
+        or_none(&report.theirs),
+        or_none(&report.ours)
+    )
 }
 
 fn order_line(world: &World, all: &Reconciliation, state: &State) -> Line {
@@ -114,7 +152,14 @@ fn order_line(world: &World, all: &Reconciliation, state: &State) -> Line {
         .then(kind)
         .and(Role::Dim, " (f)   Sort: ")
         .then(format!("{} {arrow}", state.sort.word()))
-        .and(Role::Dim, format!(" (o)   {} of {}, rows keep their place", state.list.order().len(), all.breaks.len()))
+        .and(
+            Role::Dim,
+            format!(
+                " (o)   {} of {}, rows keep their place",
+                state.list.order().len(),
+                all.breaks.len()
+            ),
+        )
 }
 
 const KINDS: &[Column] = &[
@@ -126,9 +171,17 @@ const KINDS: &[Column] = &[
 ];
 
 /// The table of kinds: every kind, so that a zero is seen to be counted.
-pub fn kinds(canvas: &mut Canvas<'_>, area: Rect, all: &Reconciliation, shown: Option<BreakKind>, at: Instant) {
+pub fn kinds(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    all: &Reconciliation,
+    shown: Option<BreakKind>,
+    at: Instant,
+) {
     let selected = shown.and_then(|kind| BreakKind::ALL.iter().position(|k| *k == kind));
-    rows::draw(canvas, area, KINDS, (&BreakKind::ALL, selected), |kind| Some(kind_cells(all, *kind, at)));
+    rows::draw(canvas, area, KINDS, (&BreakKind::ALL, selected), |kind| {
+        Some(kind_cells(all, *kind, at))
+    });
 }
 
 fn of_kind(all: &Reconciliation, kind: BreakKind) -> impl Iterator<Item = &Break> {
@@ -137,14 +190,28 @@ fn of_kind(all: &Reconciliation, kind: BreakKind) -> impl Iterator<Item = &Break
 
 fn kind_cells(all: &Reconciliation, kind: BreakKind, at: Instant) -> Vec<Span> {
     let count = of_kind(all, kind).count();
-    let (sign, role) = if count == 0 { ("  ", Role::Normal) } else { sign_of(kind) };
-    let oldest = of_kind(all, kind).map(since_of).min().map_or_else(|| "-".to_owned(), |when| words(age(when, at)));
+    let (sign, role) = if count == 0 {
+        ("  ", Role::Normal)
+    } else {
+        sign_of(kind)
+    };
+    let oldest = of_kind(all, kind)
+        .map(since_of)
+        .min()
+        .map_or_else(|| "-".to_owned(), |when| words(age(when, at)));
     let money = in_question(of_kind(all, kind));
     vec![
         span(role, sign),
         span(role, kind.word()),
         span(role, count.to_string()),
-        span(Role::Normal, if money.is_empty() { "-".to_owned() } else { money.to_string() }),
+        span(
+            Role::Normal,
+            if money.is_empty() {
+                "-".to_owned()
+            } else {
+                money.to_string()
+            },
+        ),
         span(Role::Normal, oldest),
         span(Role::Dim, meaning(kind)),
     ]
@@ -152,8 +219,10 @@ fn kind_cells(all: &Reconciliation, kind: BreakKind, at: Instant) -> Vec<Span> {
 
 /// Breaks by kind in one line, where there is no room for the table.
 pub fn kinds_line(all: &Reconciliation) -> Line {
-    let counts: Vec<String> =
-        BreakKind::ALL.into_iter().map(|kind| format!("{} {}", kind.word(), of_kind(all, kind).count())).collect();
+    let counts: Vec<String> = BreakKind::ALL
+        .into_iter()
+        .map(|kind| format!("{} {}", kind.word(), of_kind(all, kind).count()))
+        .collect();
     Line::plain(format!("   {}", counts.join(" · ")))
 }
 
@@ -163,7 +232,11 @@ pub fn ages_line(all: &Reconciliation, at: Instant) -> Line {
     for (place, ((from, word), count)) in AGES.iter().zip(by_age(&all.breaks, at)).enumerate() {
         line.push(Role::Dim, if place == 0 { "  " } else { "   " });
         line.push(Role::Dim, format!("{word} "));
-        let role = if count > 0 && *from >= OLD { Role::Caution } else { Role::Normal };
+        let role = if count > 0 && *from >= OLD {
+            Role::Caution
+        } else {
+            Role::Normal
+        };
         line.push(role, count.to_string());
     }
     line
@@ -175,9 +248,15 @@ pub fn reports(all: &Reconciliation, at: Instant) -> Vec<Line> {
     for report in &all.reports {
         let share = matched(report.matched, report.lines).unwrap_or_else(|| "no lines".to_owned());
         lines.push(Line::plain(format!(" {}", report.name)));
-        lines.push(Line::new(Role::Dim, format!("   {} · {} lines · {share}", report.provider, report.lines)));
+        lines.push(Line::new(
+            Role::Dim,
+            format!("   {} · {} lines · {share}", report.provider, report.lines),
+        ));
         if let (Some(from), Some(to)) = (report.from, report.to) {
-            lines.push(Line::new(Role::Dim, format!("   {} to {}", since(from, at), since(to, at))));
+            lines.push(Line::new(
+                Role::Dim,
+                format!("   {} to {}", since(from, at), since(to, at)),
+            ));
         }
         lines.push(Line::new(Role::Dim, format!("   {}", totals_words(report))));
     }

@@ -74,14 +74,41 @@ pub fn detail_lines(one: &Break, report: Option<&Report>, at: Instant) -> Vec<Li
         Line::empty(),
         fact("ours", side(one.ours.as_ref())),
         fact("theirs", side(one.theirs.as_ref())),
-        fact("differ by", difference(one).map_or_else(|| "not one amount".to_owned(), |money| money.to_string())),
-        fact("since", format!("{} ({})", since(since_of(one), at), words(age(since_of(one), at)))),
+        fact(
+            "differ by",
+            difference(one).map_or_else(|| "not one amount".to_owned(), |money| money.to_string()),
+        ),
+        fact(
+            "since",
+            format!(
+                "{} ({})",
+                since(since_of(one), at),
+                words(age(since_of(one), at))
+            ),
+        ),
         fact("provider", one.provider.to_string()),
-        fact("ref", or_dash(one.provider_ref.as_ref().map(ToString::to_string))),
-        fact("order", or_dash(one.order.as_ref().map(ToString::to_string))),
-        fact("payment", or_dash(one.payment.as_ref().map(ToString::to_string))),
-        fact("record", one.record.as_ref().map_or_else(|| "none that we know".to_owned(), ToString::to_string)),
-        fact("owner", or_dash(one.owner.as_ref().map(ToString::to_string))),
+        fact(
+            "ref",
+            or_dash(one.provider_ref.as_ref().map(ToString::to_string)),
+        ),
+        fact(
+            "order",
+            or_dash(one.order.as_ref().map(ToString::to_string)),
+        ),
+        fact(
+            "payment",
+            or_dash(one.payment.as_ref().map(ToString::to_string)),
+        ),
+        fact(
+            "record",
+            one.record
+                .as_ref()
+                .map_or_else(|| "none that we know".to_owned(), ToString::to_string),
+        ),
+        fact(
+            "owner",
+            or_dash(one.owner.as_ref().map(ToString::to_string)),
+        ),
     ];
     if let Some(report) = report {
         lines.push(fact("report", place_of(one, report)));
@@ -92,7 +119,9 @@ pub fn detail_lines(one: &Break, report: Option<&Report>, at: Instant) -> Vec<Li
 }
 
 fn place_of(one: &Break, report: &Report) -> String {
-    let line = one.line.map_or_else(String::new, |line| format!(", line {line}"));
+    let line = one
+        .line
+        .map_or_else(String::new, |line| format!(", line {line}"));
     format!("{}{line}", report.name)
 }
 
@@ -115,7 +144,10 @@ fn named(one: &Break) -> Vec<(&'static str, String)> {
         ("payment", one.payment.as_ref().map(ToString::to_string)),
         ("record", one.record.as_ref().map(ToString::to_string)),
     ];
-    names.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+    names
+        .into_iter()
+        .filter_map(|(name, value)| Some((name, value?)))
+        .collect()
 }
 
 /// A break as `y` copies it: one line of facts for whoever asks the provider.
@@ -124,9 +156,17 @@ pub fn copied(one: &Break, report: Option<&Report>) -> String {
         format!("rb_{} {} at {}", one.number, one.kind.word(), one.provider),
         format!("ours {}", side(one.ours.as_ref())),
         format!("theirs {}", side(one.theirs.as_ref())),
-        format!("since {} {}", since_of(one).date_naive(), clock(since_of(one))),
+        format!(
+            "since {} {}",
+            since_of(one).date_naive(),
+            clock(since_of(one))
+        ),
     ];
-    parts.extend(named(one).into_iter().map(|(name, value)| format!("{name} {value}")));
+    parts.extend(
+        named(one)
+            .into_iter()
+            .map(|(name, value)| format!("{name} {value}")),
+    );
     parts.extend(report.map(|report| place_of(one, report)));
     parts.join(" · ")
 }

@@ -10,8 +10,12 @@ use payments::time::{Instant, Seconds, age};
 pub const OLD: Seconds = Seconds(24 * 3_600);
 
 /// The ages breaks are counted by: where each begins, and its words.
-pub const AGES: [(Seconds, &str); 4] =
-    [(Seconds(0), "<1h"), (Seconds(3_600), "1-24h"), (OLD, "24-48h"), (Seconds(48 * 3_600), ">48h")];
+pub const AGES: [(Seconds, &str); 4] = [
+    (Seconds(0), "<1h"),
+    (Seconds(3_600), "1-24h"),
+    (OLD, "24-48h"),
+    (Seconds(48 * 3_600), ">48h"),
+];
 
 /// Since when a break is one: when the money moved, as far as that is known. A moment after the break was first
 /// seen is a wrong clock, and must not make it look new for ever.
@@ -37,12 +41,16 @@ pub fn difference(one: &Break) -> Option<Money> {
     match (&one.ours, &one.theirs) {
         (Some(ours), Some(theirs)) if ours.currency == theirs.currency => {
             let minor = theirs.minor.checked_sub(ours.minor)?.checked_abs()?;
-            Some(Money { minor, currency: ours.currency.clone() })
+            Some(Money {
+                minor,
+                currency: ours.currency.clone(),
+            })
         }
         (Some(_), Some(_)) | (None, None) => None,
-        (Some(only), None) | (None, Some(only)) => {
-            Some(Money { minor: only.minor.checked_abs()?, currency: only.currency.clone() })
-        }
+        (Some(only), None) | (None, Some(only)) => Some(Money {
+            minor: only.minor.checked_abs()?,
+            currency: only.currency.clone(),
+        }),
     }
 }
 
@@ -54,7 +62,10 @@ pub fn in_question<'a>(breaks: impl Iterator<Item = &'a Break>) -> Totals {
             Some(money) => totals.add(&money),
             // Without their signs: what came in on one side must not hide what went out on the other.
             None => one.ours.iter().chain(&one.theirs).for_each(|money| {
-                totals.add(&Money { minor: money.minor.saturating_abs(), currency: money.currency.clone() });
+                totals.add(&Money {
+                    minor: money.minor.saturating_abs(),
+                    currency: money.currency.clone(),
+                });
             }),
         }
     }
@@ -94,11 +105,19 @@ impl Sort {
 
 /// The order of two breaks, most pressing first.
 pub fn compare(sort: Sort, a: &Break, b: &Break) -> Ordering {
-    let by_age = || since_of(a).cmp(&since_of(b)).then_with(|| a.number.cmp(&b.number));
+    let by_age = || {
+        since_of(a)
+            .cmp(&since_of(b))
+            .then_with(|| a.number.cmp(&b.number))
+    };
     match sort {
         Sort::Age => by_age(),
         Sort::Money => match (difference(a), difference(b)) {
-            (Some(x), Some(y)) => x.currency.cmp(&y.currency).then(y.minor.cmp(&x.minor)).then_with(by_age),
+            (Some(x), Some(y)) => x
+                .currency
+                .cmp(&y.currency)
+                .then(y.minor.cmp(&x.minor))
+                .then_with(by_age),
             // What cannot be put in one amount comes first: nobody knows how much it is.
             (None, Some(_)) => Ordering::Less,
             (Some(_), None) => Ordering::Greater,
@@ -111,8 +130,12 @@ pub fn compare(sort: Sort, a: &Break, b: &Break) -> Ordering {
 /// The kind shown after this one; `None` is all of them. A kind without breaks is passed over.
 pub fn next_kind(shown: Option<BreakKind>, breaks: &[Break]) -> Option<BreakKind> {
     let there = |kind: &BreakKind| breaks.iter().any(|one| one.kind == *kind);
-    let from =
-        shown.map_or(0, |kind| BreakKind::ALL.iter().position(|k| *k == kind).map_or(0, |at| at.saturating_add(1)));
+    let from = shown.map_or(0, |kind| {
+        BreakKind::ALL
+            .iter()
+            .position(|k| *k == kind)
+            .map_or(0, |at| at.saturating_add(1))
+    });
     BreakKind::ALL.into_iter().skip(from).find(there)
 }
 
@@ -122,6 +145,8 @@ pub fn matched(matched: u64, lines: u64) -> Option<String> {
     if matched > lines {
         return None;
     }
-    let share = u128::from(matched).saturating_mul(100_000).checked_div(u128::from(lines))?;
+    let share = u128::from(matched)
+        .saturating_mul(100_000)
+        .checked_div(u128::from(lines))?;
     Some(format!("{}.{:03}%", share / 1_000, share % 1_000))
 }

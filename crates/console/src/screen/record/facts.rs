@@ -14,26 +14,51 @@ use payments::time::clock;
 use triage::verdict::Triage;
 
 /// Where it got stuck, and the ids people ask for.
-pub fn short_lines(world: &World, id: &RecordId, answer: Option<&Triage>, width: usize, now: Now) -> Vec<Line> {
-    let Some(record) = world.record(id) else { return Vec::new() };
+pub fn short_lines(
+    world: &World,
+    id: &RecordId,
+    answer: Option<&Triage>,
+    width: usize,
+    now: Now,
+) -> Vec<Line> {
+    let Some(record) = world.record(id) else {
+        return Vec::new();
+    };
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
-    let fact = |name: &str, value: String| Line::new(Role::Dim, format!("{name} ")).then(format!("{value}   "));
-    let order = fact("order", or(record.order.as_ref().map(ToString::to_string)))
-        .join(fact("payment", or(record.payment.as_ref().map(ToString::to_string))));
+    let fact = |name: &str, value: String| {
+        Line::new(Role::Dim, format!("{name} ")).then(format!("{value}   "))
+    };
+    let order = fact("order", or(record.order.as_ref().map(ToString::to_string))).join(fact(
+        "payment",
+        or(record.payment.as_ref().map(ToString::to_string)),
+    ));
     let key = fact("provider remembers the key for", window(world, id, now));
     let mut lines = match (progress(record), width >= WIDE) {
-        (Some([marks, names]), true) => vec![marks.then("      ").join(order), names.then("      ").join(key)],
+        (Some([marks, names]), true) => vec![
+            marks.then("      ").join(order),
+            names.then("      ").join(key),
+        ],
         (Some([marks, names]), false) => {
-            vec![marks, names, Line::plain("   ").join(order), Line::plain("   ").join(key)]
+            vec![
+                marks,
+                names,
+                Line::plain("   ").join(order),
+                Line::plain("   ").join(key),
+            ]
         }
         (None, _) => vec![Line::plain("   ").join(order).join(key)],
     };
-    let attempt = record.attempt.map(|attempt| ("attempt", attempt.0.to_string()));
-    let tries = attempt
-        .into_iter()
-        .chain([("last error", last_error(world, id)), ("next automatic try", next_try(world, now))]);
+    let attempt = record
+        .attempt
+        .map(|attempt| ("attempt", attempt.0.to_string()));
+    let tries = attempt.into_iter().chain([
+        ("last error", last_error(world, id)),
+        ("next automatic try", next_try(world, now)),
+    ]);
     if record.status != RecordStatus::Done {
-        lines.push(tries.fold(Line::plain("   "), |line, (name, value)| line.join(fact(name, value))));
+        lines.push(tries.fold(Line::plain("   "), |line, (name, value)| {
+            line.join(fact(name, value))
+        }));
     }
     lines.extend(links(world, id).map(|(name, link)| Line::plain("   ").join(fact(name, link))));
     lines.extend(answer.map(|is| {
@@ -49,21 +74,43 @@ pub fn short_lines(world: &World, id: &RecordId, answer: Option<&Triage>, width:
 
 /// The team's links for which the record has every value, by name.
 pub fn links<'w>(world: &'w World, id: &'w RecordId) -> impl Iterator<Item = (&'w String, String)> {
-    world.setup.team.links.iter().filter_map(|(name, link)| Some((name, link.to(world.record(id)?)?)))
+    world
+        .setup
+        .team
+        .links
+        .iter()
+        .filter_map(|(name, link)| Some((name, link.to(world.record(id)?)?)))
 }
 
 fn last_error(world: &World, id: &RecordId) -> String {
-    let Some(timeline) = world.records.get(id).and_then(|facts| facts.timeline.value()) else {
+    let Some(timeline) = world
+        .records
+        .get(id)
+        .and_then(|facts| facts.timeline.value())
+    else {
         return "not known".into();
     };
-    let last = timeline.iter().rfind(|entry| entry.lane != "operator" && entry.is_error());
-    last.map_or_else(|| "none stored".into(), |entry| format!("{} at {}", entry.what, clock(entry.at)))
+    let last = timeline
+        .iter()
+        .rfind(|entry| entry.lane != "operator" && entry.is_error());
+    last.map_or_else(
+        || "none stored".into(),
+        |entry| format!("{} at {}", entry.what, clock(entry.at)),
+    )
 }
 
 /// When the service's recoverer runs next, as far as it tells.
 fn next_try(world: &World, now: Now) -> String {
-    let Some(snapshot) = world.snapshot() else { return "not known".into() };
-    match (cause::no_recovery(snapshot), snapshot.recoverer.value().and_then(|recoverer| recoverer.next_at)) {
+    let Some(snapshot) = world.snapshot() else {
+        return "not known".into();
+    };
+    match (
+        cause::no_recovery(snapshot),
+        snapshot
+            .recoverer
+            .value()
+            .and_then(|recoverer| recoverer.next_at),
+    ) {
         (Some(_), _) => "none, the recoverer is off".into(),
         (None, Some(at)) if at < world.db_now(now) => format!("was due at {}", clock(at)),
         (None, next) => next.map_or_else(|| "not known".into(), clock),
@@ -84,7 +131,10 @@ fn progress(record: &Record) -> Option<[Line; 2]> {
         P::Unrecognised(_) => return None,
     };
     let (mut marks, mut names) = (Line::plain("   "), Line::plain("   "));
-    for (place, name) in ["created", "provider called", "charged", "done"].into_iter().enumerate() {
+    for (place, name) in ["created", "provider called", "charged", "done"]
+        .into_iter()
+        .enumerate()
+    {
         let role = if place == here && here < 3 {
             Role::Caution
         } else if place <= here {
@@ -100,18 +150,31 @@ fn progress(record: &Record) -> Option<[Line; 2]> {
         };
         marks.push(role, mark);
         if place < 3 {
-            let (line, role) = if place < here { ("━", Role::Normal) } else { ("╌", Role::Dim) };
+            let (line, role) = if place < here {
+                ("━", Role::Normal)
+            } else {
+                ("╌", Role::Dim)
+            };
             marks.push(role, line.repeat(name.len() + 2));
         } else {
             marks.push(Role::Normal, " ".repeat(name.len() - 1));
         }
-        names.push(role, if place < 3 { format!("{name}   ") } else { name.to_owned() });
+        names.push(
+            role,
+            if place < 3 {
+                format!("{name}   ")
+            } else {
+                name.to_owned()
+            },
+        );
     }
     Some([marks, names])
 }
 
 fn window(world: &World, id: &RecordId, now: Now) -> String {
-    let Some(record) = world.record(id) else { return "NOT KNOWN".into() };
+    let Some(record) = world.record(id) else {
+        return "NOT KNOWN".into();
+    };
     match key_left(world, record, now).as_str() {
         "?" => "NOT KNOWN: the provider's retention or the first use is not known".into(),
         "over" => "no longer: its key window is over".into(),
@@ -120,7 +183,9 @@ fn window(world: &World, id: &RecordId, now: Now) -> String {
 }
 
 pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(record) = world.record(id) else { return Vec::new() };
+    let Some(record) = world.record(id) else {
+        return Vec::new();
+    };
     let at = world.db_now(now);
     let facts = world.records.get(id);
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
@@ -130,12 +195,27 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     let mut lines = vec![
         fact("scope", record.id.scope.to_string()),
         fact("key", record.id.key.to_string()),
-        fact("payment", or(record.payment.as_ref().map(ToString::to_string))),
+        fact(
+            "payment",
+            or(record.payment.as_ref().map(ToString::to_string)),
+        ),
         fact("order", or(record.order.as_ref().map(ToString::to_string))),
         fact("amount", or(record.money.as_ref().map(ToString::to_string))),
-        fact("provider", or(record.provider.as_ref().map(ToString::to_string))),
-        fact("charge ref", record.provider_ref.as_ref().map_or_else(|| "none stored".into(), ToString::to_string)),
-        fact("stuck at", or(record.recovery_point.as_ref().map(ToString::to_string))),
+        fact(
+            "provider",
+            or(record.provider.as_ref().map(ToString::to_string)),
+        ),
+        fact(
+            "charge ref",
+            record
+                .provider_ref
+                .as_ref()
+                .map_or_else(|| "none stored".into(), ToString::to_string),
+        ),
+        fact(
+            "stuck at",
+            or(record.recovery_point.as_ref().map(ToString::to_string)),
+        ),
         fact("lease", lease(record, at)),
         fact("attempt", or(record.attempt.map(|a| a.0.to_string()))),
         fact("version", record.version.short()),
@@ -143,18 +223,35 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     ];
     let Some(facts) = facts else { return lines };
     let detail = &facts.detail;
-    lines.push(fact("sent key", or(detail.provider_key.as_ref().map(ToString::to_string))));
+    lines.push(fact(
+        "sent key",
+        or(detail.provider_key.as_ref().map(ToString::to_string)),
+    ));
     lines.push(fact("fingerprint", or(detail.fingerprint.clone())));
-    lines.push(fact("answer code", detail.response_code.map_or_else(|| "none stored".into(), |c| c.to_string())));
+    lines.push(fact(
+        "answer code",
+        detail
+            .response_code
+            .map_or_else(|| "none stored".into(), |c| c.to_string()),
+    ));
     if let Some(owner) = &detail.ref_owner {
-        lines.push(Line::new(Role::Critical, format!("!! payment {owner} carries the same charge ref")));
+        lines.push(Line::new(
+            Role::Critical,
+            format!("!! payment {owner} carries the same charge ref"),
+        ));
     }
     if detail.siblings.is_empty() {
         lines.push(fact("same order", "no other payment".into()));
     }
     for sibling in &detail.siblings {
-        let money = sibling.money.as_ref().map_or_else(|| "amount not known".into(), ToString::to_string);
-        let text = format!("{} {} {money} under {}/{}", sibling.payment, sibling.status, sibling.scope, sibling.key);
+        let money = sibling
+            .money
+            .as_ref()
+            .map_or_else(|| "amount not known".into(), ToString::to_string);
+        let text = format!(
+            "{} {} {money} under {}/{}",
+            sibling.payment, sibling.status, sibling.scope, sibling.key
+        );
         lines.push(fact("same order", text));
     }
     lines
@@ -168,5 +265,7 @@ pub fn raw_lines(world: &World, id: &RecordId) -> Vec<Line> {
         (None, None) => Ok("nothing was read".to_owned()),
     };
     let text = text.unwrap_or_else(|error| error.to_string());
-    text.lines().map(|line| Line::plain(format!("   {}", safe_value(line)))).collect()
+    text.lines()
+        .map(|line| Line::plain(format!("   {}", safe_value(line))))
+        .collect()
 }

@@ -12,13 +12,25 @@ use triage::sequence::Sequence;
 pub fn lines(world: &World, id: &RecordId, width: usize) -> Option<Vec<Line>> {
     let facts = world.records.get(id)?;
     let entries = facts.timeline.value()?;
-    let provider = facts.detail.record.provider.as_ref().map_or("provider", |name| name.as_str());
+    let provider = facts
+        .detail
+        .record
+        .provider
+        .as_ref()
+        .map_or("provider", |name| name.as_str());
     let deaths = world.snapshot().map(cause::deaths).unwrap_or_default();
     let sequence = Sequence::from_timeline(entries, provider, &deaths);
     let mut lines = lanes::drawing(&sequence, width, world.setup.look.charset())?;
     if let Some(off) = cause::no_recovery(world.snapshot()?) {
-        let who = off.who.as_ref().map_or_else(String::new, |who| format!("{who}, "));
-        lines.push(Line::new(Role::Dim, "   no recovery   ").then(format!("{} ({who}{})", off.what, clock(off.at))));
+        let who = off
+            .who
+            .as_ref()
+            .map_or_else(String::new, |who| format!("{who}, "));
+        lines.push(Line::new(Role::Dim, "   no recovery   ").then(format!(
+            "{} ({who}{})",
+            off.what,
+            clock(off.at)
+        )));
     }
     Some(lines)
 }

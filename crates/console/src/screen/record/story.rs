@@ -20,26 +20,41 @@ pub fn timeline_lines(world: &World, id: &RecordId) -> Vec<Line> {
         }];
     };
     let Some(entries) = facts.timeline.value() else {
-        return vec![not_known("the timeline", facts.timeline.why_not().unwrap_or_default())];
+        return vec![not_known(
+            "the timeline",
+            facts.timeline.why_not().unwrap_or_default(),
+        )];
     };
     let charset = world.setup.look.charset();
     let (happened, failed, not_reached) = world.setup.look.glyphs.steps;
     let start = entries.first().map(|e| e.at);
     let rows = entries.iter().map(|entry| {
-        let (mark, role) = if entry.is_error() { (failed, Role::Caution) } else { (happened, Role::Normal) };
+        let (mark, role) = if entry.is_error() {
+            (failed, Role::Caution)
+        } else {
+            (happened, Role::Normal)
+        };
         let when = stamp(world, entry.at, start);
         let lane = fit(&entry.lane, 10, Align::Left, Keep::Start, charset);
-        let mut line =
-            Line::new(role, format!(" {mark} ")).and(Role::Dim, when).and(Role::Heading, format!(" {lane} "));
+        let mut line = Line::new(role, format!(" {mark} "))
+            .and(Role::Dim, when)
+            .and(Role::Heading, format!(" {lane} "));
         line.push(role, safe_value(&entry.what).into_owned());
         if let Some(money) = &entry.money {
-            line.push(Role::Normal, format!("  {}", safe_value(&money.to_string())));
+            line.push(
+                Role::Normal,
+                format!("  {}", safe_value(&money.to_string())),
+            );
         }
         if let Some(detail) = &entry.detail {
             line.push(Role::Normal, format!("  {}", safe_value(detail)));
         }
         // What the page is about anyway is not said again on every line.
-        if let Some(reference) = entry.reference.as_ref().filter(|r| !is_about(&facts.detail.record, r)) {
+        if let Some(reference) = entry
+            .reference
+            .as_ref()
+            .filter(|r| !is_about(&facts.detail.record, r))
+        {
             line.push(Role::Dim, format!("  {}", safe_value(reference)));
         }
         line
@@ -47,7 +62,10 @@ pub fn timeline_lines(world: &World, id: &RecordId) -> Vec<Line> {
     let mut lines = vec![Line::new(Role::Heading, " TIMELINE (UTC)")];
     lines.extend(rows);
     for step in missing(facts.detail.record.recovery_point.as_ref()) {
-        let text = format!(" {not_reached} {:<20} {:<10} {step}: not reached", "--:--:--", "?");
+        let text = format!(
+            " {not_reached} {:<20} {:<10} {step}: not reached",
+            "--:--:--", "?"
+        );
         lines.push(Line::new(Role::Dim, text));
     }
     lines
@@ -94,25 +112,39 @@ fn charge_line(hit: &Observed, detail: &RecordDetail) -> Line {
         ChargeOwner::Contested { ours, theirs } => format!("our {ours}, but of {theirs}"),
         ChargeOwner::Unnamed => "may be ours: names nobody".to_owned(),
     };
-    let back = hit.money.refunded.filter(|m| *m != 0).map_or("not refunded", |_| "REFUNDED");
+    let back = hit
+        .money
+        .refunded
+        .filter(|m| *m != 0)
+        .map_or("not refunded", |_| "REFUNDED");
     let (name, class, raw, money) = (&hit.provider_ref, hit.class, &hit.raw, hit.money());
-    Line::plain(safe_value(&format!("     {name}  {class} ({raw})  {money}  {back}  {owner}")).into_owned())
+    Line::plain(
+        safe_value(&format!(
+            "     {name}  {class} ({raw})  {money}  {back}  {owner}"
+        ))
+        .into_owned(),
+    )
 }
 
 /// Look-ups, newest first, with what it may be used for.
 pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
-    let Some(facts) = world.records.get(id) else { return Vec::new() };
+    let Some(facts) = world.records.get(id) else {
+        return Vec::new();
+    };
     let at = world.db_now(now);
     let mut all: Vec<&Evidence> = facts.evidence.iter().collect();
     all.sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
     if all.is_empty() {
         return vec![
-            Line::new(Role::Heading, " THE PROVIDER").and(Role::Dim, "  has not been asked by us: no look-up yet."),
+            Line::new(Role::Heading, " THE PROVIDER")
+                .and(Role::Dim, "  has not been asked by us: no look-up yet."),
         ];
     }
     let mut lines = vec![Line::new(Role::Heading, " WHAT THE PROVIDER SAYS")];
     for evidence in all {
-        let name = evidence.id.map_or_else(|| "not stored".to_owned(), |id| id.to_string());
+        let name = evidence
+            .id
+            .map_or_else(|| "not stored".to_owned(), |id| id.to_string());
         lines.push(
             Line::plain(format!("   {} ", clock(evidence.started_at)))
                 .and(role_of(evidence), evidence.outcome.word())
@@ -126,22 +158,37 @@ pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
                     ),
                 ),
         );
-        let requests: Vec<&str> = evidence.steps.iter().filter_map(|step| step.request_id.as_deref()).collect();
+        let requests: Vec<&str> = evidence
+            .steps
+            .iter()
+            .filter_map(|step| step.request_id.as_deref())
+            .collect();
         if !requests.is_empty() {
-            lines.push(Line::new(Role::Dim, "     the provider's request id ").then(requests.join(", ")));
+            lines.push(
+                Line::new(Role::Dim, "     the provider's request id ").then(requests.join(", ")),
+            );
         }
         if let Some(disputed) = &evidence.disputed {
-            lines.push(Line::new(Role::Unknown, format!("     DISPUTED by {}", safe_value(disputed))));
+            lines.push(Line::new(
+                Role::Unknown,
+                format!("     DISPUTED by {}", safe_value(disputed)),
+            ));
         }
         match &evidence.outcome {
             LookupOutcome::Found { observed, .. } => {
                 lines.extend(observed.iter().map(|hit| charge_line(hit, &facts.detail)));
             }
             LookupOutcome::NotFound { why, .. } => {
-                lines.push(Line::plain(format!("     {}. Not found is not proof by itself.", safe_value(why))));
+                lines.push(Line::plain(format!(
+                    "     {}. Not found is not proof by itself.",
+                    safe_value(why)
+                )));
             }
             LookupOutcome::Unreachable { why, .. } => {
-                lines.push(Line::plain(format!("     {}. Nothing is concluded.", safe_value(why))));
+                lines.push(Line::plain(format!(
+                    "     {}. Nothing is concluded.",
+                    safe_value(why)
+                )));
             }
         }
     }

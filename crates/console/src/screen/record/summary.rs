@@ -20,8 +20,14 @@ const NOT_BY_HAND: &str = "Do not charge again by hand.";
 pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<String>) {
     // A name that fills the page would hide what to do next; the facts show it whole.
     let named = |name: String| cut(&name, 40, Keep::Start, world.setup.look.charset());
-    let provider = record.provider.as_ref().map_or_else(|| "a provider".to_owned(), |p| named(p.to_string()));
-    let money = record.money.as_ref().map_or_else(|| "an amount that is not known".to_owned(), ToString::to_string);
+    let provider = record
+        .provider
+        .as_ref()
+        .map_or_else(|| "a provider".to_owned(), |p| named(p.to_string()));
+    let money = record.money.as_ref().map_or_else(
+        || "an amount that is not known".to_owned(),
+        ToString::to_string,
+    );
     let at = world.db_now(now);
     let here = word_of(record);
     if record.status == RecordStatus::Done {
@@ -30,22 +36,46 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
             (Some(Doubt { said, more }), _) => (said, more),
             (None, _) => (REPLAYED.to_owned(), "There is nothing to do here."),
         };
-        return (format!("DONE. Payment {here}, {money}. {said}"), vec![more.into()]);
+        return (
+            format!("DONE. Payment {here}, {money}. {said}"),
+            vec![more.into()],
+        );
     }
-    if record.lease.is_live(at) && record.lease.holder.as_ref() == Some(&world.setup.context.holder()) {
-        let until = record.lease.until.map_or_else(|| "an unknown time".to_owned(), clock);
+    if record.lease.is_live(at)
+        && record.lease.holder.as_ref() == Some(&world.setup.context.holder())
+    {
+        let until = record
+            .lease
+            .until
+            .map_or_else(|| "an unknown time".to_owned(), clock);
         return (
             format!("You hold this record until {until}: sweepers and retries keep off."),
-            vec![format!("{NOT_BY_HAND} A hold ends by itself; a u releases it.")],
+            vec![format!(
+                "{NOT_BY_HAND} A hold ends by itself; a u releases it."
+            )],
         );
     }
     if record.lease.is_live(at) {
-        let holder = record.lease.holder.as_ref().map_or_else(|| "Another worker".to_owned(), ToString::to_string);
-        let until = record.lease.until.map_or_else(|| "an unknown time".to_owned(), clock);
-        return (format!("{holder} holds the lease until {until} and may be working on it."), vec![NOT_BY_HAND.into()]);
+        let holder = record
+            .lease
+            .holder
+            .as_ref()
+            .map_or_else(|| "Another worker".to_owned(), ToString::to_string);
+        let until = record
+            .lease
+            .until
+            .map_or_else(|| "an unknown time".to_owned(), clock);
+        return (
+            format!("{holder} holds the lease until {until} and may be working on it."),
+            vec![NOT_BY_HAND.into()],
+        );
     }
     let hits = found(world, &record.id);
-    let moved: Vec<&Observed> = hits.iter().filter(|hit| hit.class.moved_money()).copied().collect();
+    let moved: Vec<&Observed> = hits
+        .iter()
+        .filter(|hit| hit.class.moved_money())
+        .copied()
+        .collect();
     match (moved.as_slice(), hits.as_slice()) {
         ([one], _) | ([], [one, ..]) if settles(world, one, &record.id) => match one.class {
             Class::Succeeded => {
@@ -61,7 +91,10 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
             Class::Failed => {
                 return (
                     format!("{here} here, DECLINED at {provider}. {money} was not taken."),
-                    vec!["Resume finishes the record as failed; the client gets the final no.".into()],
+                    vec![
+                        "Resume finishes the record as failed; the client gets the final no."
+                            .into(),
+                    ],
                 );
             }
             Class::Authorised
@@ -81,20 +114,29 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
                     one.class.word(),
                     one.money()
                 ),
-                vec![format!("It does not fit this payment as it stands. {NOT_BY_HAND}")],
+                vec![format!(
+                    "It does not fit this payment as it stands. {NOT_BY_HAND}"
+                )],
             );
         }
         ([], _) => {}
         (several, _) => {
             return (
-                format!("{here} here, over {money}. {provider} has {} charges that moved money.", several.len()),
-                vec![format!("The customer may have been charged more than once. {NOT_BY_HAND}")],
+                format!(
+                    "{here} here, over {money}. {provider} has {} charges that moved money.",
+                    several.len()
+                ),
+                vec![format!(
+                    "The customer may have been charged more than once. {NOT_BY_HAND}"
+                )],
             );
         }
     }
     match (&record.recovery_point, &record.payment_status) {
         (Some(RecoveryPoint::Charged), _) => (
-            format!("{provider} has a charge of {money}; its ref is stored, our own books are not finished."),
+            format!(
+                "{provider} has a charge of {money}; its ref is stored, our own books are not finished."
+            ),
             vec![format!("No new charge is needed. {NOT_BY_HAND}")],
         ),
         (Some(RecoveryPoint::Created), status) if *status != Some(PaymentStatus::Unknown) => (
@@ -114,7 +156,9 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
             _,
         ) => (
             format!("We asked {provider} to charge {money}. We have no final answer."),
-            vec![format!("The customer may or may not have been charged. {NOT_BY_HAND}")],
+            vec![format!(
+                "The customer may or may not have been charged. {NOT_BY_HAND}"
+            )],
         ),
     }
 }
@@ -128,7 +172,10 @@ struct Doubt<'m> {
 /// A payment of its key without an end, or a broken rule that names it.
 fn doubt<'m>(world: &'m World, record: &Record) -> Option<Doubt<'m>> {
     let open = |status: &PaymentStatus| {
-        matches!(status, PaymentStatus::Created | PaymentStatus::Pending | PaymentStatus::Unknown)
+        matches!(
+            status,
+            PaymentStatus::Created | PaymentStatus::Pending | PaymentStatus::Unknown
+        )
     };
     if record.payment_status.as_ref().is_some_and(open) {
         return Some(Doubt {
@@ -137,35 +184,59 @@ fn doubt<'m>(world: &'m World, record: &Record) -> Option<Doubt<'m>> {
         });
     }
     let named = |breach: &&Breach| {
-        breach.scope.as_ref() == Some(&record.id.scope) && breach.key.as_ref() == Some(&record.id.key)
+        breach.scope.as_ref() == Some(&record.id.scope)
+            && breach.key.as_ref() == Some(&record.id.key)
     };
     let rules = &world.snapshot()?.rules;
-    let broken = rules.iter().find(|report| report.breaches().iter().any(|breach| named(&breach)))?;
-    Some(Doubt { said: format!("It breaks {} (see 5).", broken.rule.id), more: &broken.rule.next })
+    let broken = rules
+        .iter()
+        .find(|report| report.breaches().iter().any(|breach| named(&breach)))?;
+    Some(Doubt {
+        said: format!("It breaks {} (see 5).", broken.rule.id),
+        more: &broken.rule.next,
+    })
 }
 
 /// The payment's state as a word.
 fn word_of(record: &Record) -> String {
-    record.payment_status.as_ref().map_or_else(|| "NOT KNOWN".to_owned(), ToString::to_string)
+    record
+        .payment_status
+        .as_ref()
+        .map_or_else(|| "NOT KNOWN".to_owned(), ToString::to_string)
 }
 
 /// The charges the newest look-up found.
 fn found<'m>(world: &'m World, id: &RecordId) -> Vec<&'m Observed> {
-    let evidence = world.records.get(id).map(|facts| facts.evidence.as_slice()).unwrap_or_default();
-    match evidence.iter().max_by_key(|e| (e.started_at, e.id)).map(|latest| &latest.outcome) {
+    let evidence = world
+        .records
+        .get(id)
+        .map(|facts| facts.evidence.as_slice())
+        .unwrap_or_default();
+    match evidence
+        .iter()
+        .max_by_key(|e| (e.started_at, e.id))
+        .map(|latest| &latest.outcome)
+    {
         Some(LookupOutcome::Found { observed, .. }) => observed.iter().collect(),
-        Some(LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. }) | None => Vec::new(),
+        Some(LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. }) | None => {
+            Vec::new()
+        }
     }
 }
 
 /// Whether a charge is this payment's own and whole, so that its end is the payment's end. Another record's, another
 /// amount, one given back or of the other mode must not be said to be it.
 fn settles(world: &World, charge: &Observed, id: &RecordId) -> bool {
-    let Some(detail) = world.records.get(id).map(|facts| &facts.detail) else { return false };
+    let Some(detail) = world.records.get(id).map(|facts| &facts.detail) else {
+        return false;
+    };
     let own = charge.owner(detail) == ChargeOwner::ThisPayment;
     let mode = world.setup.context.policy.mode;
     let whole = detail.record.money.as_ref() == Some(&charge.money())
-        && charge.money.captured.is_none_or(|captured| captured == charge.money.amount)
+        && charge
+            .money
+            .captured
+            .is_none_or(|captured| captured == charge.money.amount)
         && charge.money.refunded.unwrap_or(0) == 0;
     own && (mode.is_none() || mode == charge.mode) && (whole || charge.class == Class::Failed)
 }
@@ -178,11 +249,21 @@ pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
         (RecordStatus::Done, Some(_)) => (" !", Role::Caution),
         (RecordStatus::Processing | RecordStatus::Unrecognised(_), _) => sign_of(record),
     };
-    let word = if record.status == RecordStatus::Done { "DONE".to_owned() } else { word_of(record) };
+    let word = if record.status == RecordStatus::Done {
+        "DONE".to_owned()
+    } else {
+        word_of(record)
+    };
     // Some sentences begin with the word itself.
-    let rest = sentence.strip_prefix(&word).map_or_else(|| format!(" {sentence}"), ToOwned::to_owned);
-    let mut lines = vec![Line::new(role.badge(), format!(" {sign} {word} ")).and(Role::Heading, rest)];
-    lines.extend(more.into_iter().map(|text| Line::plain(format!("   {text}"))));
+    let rest = sentence
+        .strip_prefix(&word)
+        .map_or_else(|| format!(" {sentence}"), ToOwned::to_owned);
+    let mut lines =
+        vec![Line::new(role.badge(), format!(" {sign} {word} ")).and(Role::Heading, rest)];
+    lines.extend(
+        more.into_iter()
+            .map(|text| Line::plain(format!("   {text}"))),
+    );
     if let Some(owner) = &record.owner {
         lines.push(Line::new(Role::Info, format!(" i Escalated to {owner}.")));
     }
@@ -192,10 +273,14 @@ pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
 /// What there is to do while a recoverer may be at work.
 fn while_handed_back(world: &World, id: &RecordId, now: Now) -> Option<&'static str> {
     let seen = world.hand_backs.get(id)?;
-    let leased = world.record(id).is_some_and(|record| record.lease.is_live(world.db_now(now)));
+    let leased = world
+        .record(id)
+        .is_some_and(|record| record.lease.is_live(world.db_now(now)));
     match seen.request.state {
         ResumeState::Waiting => Some("wait for the recoverer, or withdraw it (a w)."),
-        ResumeState::Unanswered => Some("make that call; then wait, withdraw it (a w), or escalate (a h)."),
+        ResumeState::Unanswered => {
+            Some("make that call; then wait, withdraw it (a w), or escalate (a h).")
+        }
         ResumeState::Taken if leased => Some("wait for the recoverer."),
         // Its lease is over and it has not said how it ended: what the provider says counts.
         ResumeState::Taken
@@ -218,8 +303,15 @@ pub fn next_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     let lead = |text: String| Line::new(Role::Heading, "   NEXT  ").then(text);
     let mut lines = match while_handed_back(world, id, now) {
         Some(line) => vec![lead(line.to_owned())],
-        None if step == Step::NothingToDo && world.record(id).is_some_and(|record| doubt(world, record).is_some()) => {
-            vec![lead("nothing to resume. a l asks the provider; v judges the customer's case.".to_owned())]
+        None if step == Step::NothingToDo
+            && world
+                .record(id)
+                .is_some_and(|record| doubt(world, record).is_some()) =>
+        {
+            vec![lead(
+                "nothing to resume. a l asks the provider; v judges the customer's case."
+                    .to_owned(),
+            )]
         }
         None => step_lines(step, world.db_now(now), lead),
     };
@@ -235,10 +327,18 @@ fn second_line(world: &World, id: &RecordId, now: Now) -> Option<Line> {
         ApprovalState::Waiting => at <= request.expires_at,
         ApprovalState::Approved => request.act_until.is_some_and(|until| at <= until),
         ApprovalState::Refused => true,
-        ApprovalState::Withdrawn | ApprovalState::Expired | ApprovalState::Lapsed | ApprovalState::Used => false,
+        ApprovalState::Withdrawn
+        | ApprovalState::Expired
+        | ApprovalState::Lapsed
+        | ApprovalState::Used => false,
     };
     open.then(|| {
-        let said = format!("{}: {}. {}", request.number, request.outcome_text(), request.next_step_text());
+        let said = format!(
+            "{}: {}. {}",
+            request.number,
+            request.outcome_text(),
+            request.next_step_text()
+        );
         Line::new(Role::Info, " i       ").then(said)
     })
 }
@@ -292,11 +392,26 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     };
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
     fact("order", or(record.order.as_ref().map(ToString::to_string)));
-    fact("payment", or(record.payment.as_ref().map(ToString::to_string)));
+    fact(
+        "payment",
+        or(record.payment.as_ref().map(ToString::to_string)),
+    );
     fact("amount", or(record.money.as_ref().map(ToString::to_string)));
-    fact("provider", or(record.provider.as_ref().map(ToString::to_string)));
-    fact("ref", record.provider_ref.as_ref().map_or_else(|| "none stored".into(), ToString::to_string));
-    fact("stuck at", or(record.recovery_point.as_ref().map(ToString::to_string)));
+    fact(
+        "provider",
+        or(record.provider.as_ref().map(ToString::to_string)),
+    );
+    fact(
+        "ref",
+        record
+            .provider_ref
+            .as_ref()
+            .map_or_else(|| "none stored".into(), ToString::to_string),
+    );
+    fact(
+        "stuck at",
+        or(record.recovery_point.as_ref().map(ToString::to_string)),
+    );
     fact("attempt", or(record.attempt.map(|a| a.0.to_string())));
     fact("lease", lease(record, at));
     fact("key left", key_left(world, record, now));
@@ -305,7 +420,10 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     if world.records.contains_key(id) {
         lines.extend(next_lines(world, id, now));
     } else {
-        lines.push(Line::new(Role::Dim, "Enter reads it whole: timeline, evidence, next step."));
+        lines.push(Line::new(
+            Role::Dim,
+            "Enter reads it whole: timeline, evidence, next step.",
+        ));
     }
     lines
 }
@@ -322,8 +440,14 @@ pub fn sign_of(record: &Record) -> (&'static str, Role) {
 
 /// How long the provider still remembers the key.
 pub fn key_left(world: &World, record: &Record, now: Now) -> String {
-    let (retention, at) = (world.setup.context.terms_of(record).key_retention, world.db_now(now));
-    match retention.zip(record.first_key_use).map(|(retention, first)| retention.after(first)) {
+    let (retention, at) = (
+        world.setup.context.terms_of(record).key_retention,
+        world.db_now(now),
+    );
+    match retention
+        .zip(record.first_key_use)
+        .map(|(retention, first)| retention.after(first))
+    {
         Some(end) if end <= at => "over".into(),
         Some(end) => words(until(end, at)),
         None => "?".into(),
@@ -332,7 +456,11 @@ pub fn key_left(world: &World, record: &Record, now: Now) -> String {
 
 /// A lease in words.
 pub fn lease(record: &Record, at: payments::time::Instant) -> String {
-    let holder = record.lease.holder.as_ref().map_or_else(|| "nobody".to_owned(), ToString::to_string);
+    let holder = record
+        .lease
+        .holder
+        .as_ref()
+        .map_or_else(|| "nobody".to_owned(), ToString::to_string);
     match record.lease.until {
         None => format!("{holder}, end not known"),
         Some(until) if until > at => format!("{holder}, until {}", clock(until)),

@@ -21,50 +21,102 @@ pub type Cell = fn(&World, &Record, Now) -> Span;
 
 /// The columns; a service retry says since when, and gets the room of the recovery point.
 pub fn for_list(world: &World, ids: &[RecordId], now: Now) -> (Vec<Column>, Vec<Cell>) {
-    let handed = ids.iter().any(|id| handed::next_word(world, id, now).is_some());
+    let handed = ids
+        .iter()
+        .any(|id| handed::next_word(world, id, now).is_some());
     let (at, next) = if handed { (13, 15) } else { (15, 9) };
-    let when = if world.zone == TimeFormat::Ages { "AGE" } else { "SINCE" };
+    let when = if world.zone == TimeFormat::Ages {
+        "AGE"
+    } else {
+        "SINCE"
+    };
     let table: [(Column, Cell); 11] = [
-        (Column::ids("SCOPE", 8, 1).up_to(16), |_, r, _| plain(&r.id.scope)),
-        (Column::ids("KEY", 12, 0).up_to(24), |_, r, _| plain(&r.id.key)),
-        (Column::words(when, 6, 1).up_to(17), |world, r, now| match world.zone {
-            TimeFormat::Ages => plain(&words(age(r.created_at, world.db_now(now)))),
-            TimeFormat::Utc => plain(&since(r.created_at, world.db_now(now))),
+        (Column::ids("SCOPE", 8, 1).up_to(16), |_, r, _| {
+            plain(&r.id.scope)
         }),
-        (Column::words("STUCK AT", at, 2).up_to(15), |_, r, _| or(r.recovery_point.as_ref(), "?")),
-        (Column::numbers("AMOUNT", 12, 1).up_to(14), |_, r, _| or(r.money.as_ref(), "?")),
-        (Column::words("PROVIDER", 9, 6).up_to(12), |_, r, _| or(r.provider.as_ref(), "?")),
-        (Column::numbers("TRY", 3, 5), |_, r, _| or(r.attempt.map(|attempt| attempt.0), "?")),
-        (Column::words("KEY LEFT", 8, 7), |world, r, now| plain(&key_left(world, r, now))),
+        (Column::ids("KEY", 12, 0).up_to(24), |_, r, _| {
+            plain(&r.id.key)
+        }),
+        (
+            Column::words(when, 6, 1).up_to(17),
+            |world, r, now| match world.zone {
+                TimeFormat::Ages => plain(&words(age(r.created_at, world.db_now(now)))),
+                TimeFormat::Utc => plain(&since(r.created_at, world.db_now(now))),
+            },
+        ),
+        (Column::words("STUCK AT", at, 2).up_to(15), |_, r, _| {
+            or(r.recovery_point.as_ref(), "?")
+        }),
+        (Column::numbers("AMOUNT", 12, 1).up_to(14), |_, r, _| {
+            or(r.money.as_ref(), "?")
+        }),
+        (Column::words("PROVIDER", 9, 6).up_to(12), |_, r, _| {
+            or(r.provider.as_ref(), "?")
+        }),
+        (Column::numbers("TRY", 3, 5), |_, r, _| {
+            or(r.attempt.map(|attempt| attempt.0), "?")
+        }),
+        (Column::words("KEY LEFT", 8, 7), |world, r, now| {
+            plain(&key_left(world, r, now))
+        }),
         (Column::words("NEXT", next, 3), next_of),
-        (Column::ids("ORDER", 10, 8).up_to(14), |_, r, _| or(r.order.as_ref(), "-")),
-        (Column::words("OWNER", 8, 9).up_to(12), |_, r, _| or(r.owner.as_ref(), "-")),
+        (Column::ids("ORDER", 10, 8).up_to(14), |_, r, _| {
+            or(r.order.as_ref(), "-")
+        }),
+        (Column::words("OWNER", 8, 9).up_to(12), |_, r, _| {
+            or(r.owner.as_ref(), "-")
+        }),
     ];
     // Where no records are mapped, a payment has neither a recovery point nor attempts.
-    let alone = world.snapshot().is_some_and(|snapshot| snapshot.signals_off.contains_key(&Signal::Stuck));
-    table.into_iter().filter(|(column, _)| !alone || !["STUCK AT", "TRY"].contains(&column.title)).unzip()
+    let alone = world
+        .snapshot()
+        .is_some_and(|snapshot| snapshot.signals_off.contains_key(&Signal::Stuck));
+    table
+        .into_iter()
+        .filter(|(column, _)| !alone || !["STUCK AT", "TRY"].contains(&column.title))
+        .unzip()
 }
 
 /// The sign and the cells of a record.
 pub fn row(world: &World, id: &RecordId, cells: &[Cell], now: Now) -> Vec<Span> {
     let mark = marking::sign(world, id);
     let Some(record) = world.picture.record(id) else {
-        return vec![Span { role: Role::Unknown, text: format!(" ?{mark}") }, plain(&id.scope), plain(&id.key)];
+        return vec![
+            Span {
+                role: Role::Unknown,
+                text: format!(" ?{mark}"),
+            },
+            plain(&id.scope),
+            plain(&id.key),
+        ];
     };
     let (sign, role) = sign_of(record);
-    let sign = Span { role, text: format!("{sign}{mark}") };
-    std::iter::once(sign).chain(cells.iter().map(|cell| cell(world, record, now))).collect()
+    let sign = Span {
+        role,
+        text: format!("{sign}{mark}"),
+    };
+    std::iter::once(sign)
+        .chain(cells.iter().map(|cell| cell(world, record, now)))
+        .collect()
 }
 
 fn plain(text: &impl ToString) -> Span {
-    Span { role: Role::Normal, text: text.to_string() }
+    Span {
+        role: Role::Normal,
+        text: text.to_string(),
+    }
 }
 
 /// The records with every id, whatever the window has room for.
 pub fn sheet(name: &'static str, world: &World, ids: &[RecordId], now: Now) -> Sheet {
     let row = |record: &Record| {
         let (one, next) = (record.clone(), next_of(world, record, now).text);
-        let mut cells = vec![one.id.scope.to_string(), one.id.key.to_string(), cell(one.order), cell(one.payment)];
+        let mut cells = vec![
+            one.id.scope.to_string(),
+            one.id.key.to_string(),
+            cell(one.order),
+            cell(one.payment),
+        ];
         cells.extend(money_cells(one.money));
         cells.extend([
             cell(one.provider),
@@ -76,7 +128,11 @@ pub fn sheet(name: &'static str, world: &World, ids: &[RecordId], now: Now) -> S
         cells
     };
     let heads = "scope,key,order,payment,amount,currency,provider,provider_ref,status,since,next";
-    Sheet::new(name, heads, ids.iter().filter_map(|id| world.record(id)).map(row))
+    Sheet::new(
+        name,
+        heads,
+        ids.iter().filter_map(|id| world.record(id)).map(row),
+    )
 }
 
 fn next_of(world: &World, record: &Record, now: Now) -> Span {

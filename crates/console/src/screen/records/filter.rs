@@ -18,7 +18,14 @@ const FIELDS: [(&str, Text); 8] = [
     ("provider:", |record| cell(record.provider.as_ref())),
     ("at:", |record| cell(record.recovery_point.as_ref())),
     ("status:", |record| cell(record.payment_status.as_ref())),
-    ("amount:", |record| cell(record.money.as_ref().map(|money| format!("{money} {}", money.amount())))),
+    ("amount:", |record| {
+        cell(
+            record
+                .money
+                .as_ref()
+                .map(|money| format!("{money} {}", money.amount())),
+        )
+    }),
 ];
 
 /// Compares a value of a record with a limit; `None` when either is not known.
@@ -27,12 +34,22 @@ type Number = fn(&World, &Record, &str) -> Option<Ordering>;
 const NUMBERS: [(&str, Number); 3] = [
     ("amount", |_, record, limit| {
         let money = record.money.as_ref()?;
-        Some(money.minor.cmp(&Money::from_whole_text(limit, money.currency.code())?.minor))
+        Some(
+            money
+                .minor
+                .cmp(&Money::from_whole_text(limit, money.currency.code())?.minor),
+        )
     }),
     ("age", |world, record, limit| {
-        Some(age(record.created_at, world.snapshot()?.db_now).0.cmp(&humantime::parse_duration(limit).ok()?.as_secs()))
+        Some(
+            age(record.created_at, world.snapshot()?.db_now)
+                .0
+                .cmp(&humantime::parse_duration(limit).ok()?.as_secs()),
+        )
     }),
-    ("try", |_, record, limit| Some(record.attempt?.0.cmp(&limit.parse().ok()?))),
+    ("try", |_, record, limit| {
+        Some(record.attempt?.0.cmp(&limit.parse().ok()?))
+    }),
 ];
 
 type Sign = fn(Ordering) -> bool;
@@ -47,15 +64,26 @@ const SIGNS: [(&str, Sign); 5] = [
 
 /// Whether a record fits every term. A number that is not known hides no record.
 pub fn matches(world: &World, record: &Record, filter: &str) -> bool {
-    all(filter, |term| match term.strip_prefix('@').and_then(|name| world.setup.team.filters.get(name)) {
-        Some(named) => Some(all(named, |term| fits(world, record, term))),
-        None => fits(world, record, term),
+    all(filter, |term| {
+        match term
+            .strip_prefix('@')
+            .and_then(|name| world.setup.team.filters.get(name))
+        {
+            Some(named) => Some(all(named, |term| fits(world, record, term))),
+            None => fits(world, record, term),
+        }
     })
 }
 
 fn all(filter: &str, fits: impl Fn(&str) -> Option<bool>) -> bool {
-    let stays = |term: &str| term.strip_prefix('!').map_or_else(|| fits(term), |term| Some(!fits(term)?));
-    filter.split_whitespace().filter(|term| *term != "!").all(|term| stays(term).unwrap_or(true))
+    let stays = |term: &str| {
+        term.strip_prefix('!')
+            .map_or_else(|| fits(term), |term| Some(!fits(term)?))
+    };
+    filter
+        .split_whitespace()
+        .filter(|term| *term != "!")
+        .all(|term| stays(term).unwrap_or(true))
 }
 
 fn fits(world: &World, record: &Record, term: &str) -> Option<bool> {
@@ -66,10 +94,10 @@ fn fits(world: &World, record: &Record, term: &str) -> Option<bool> {
         return compare(world, record, limit).map(holds);
     }
     let has = |text: Text, value: &str| text(record).to_lowercase().contains(value);
-    Some(
-        begins(&FIELDS, &term)
-            .map_or_else(|| FIELDS.iter().any(|(_, text)| has(*text, &term)), |(text, value)| has(text, value)),
-    )
+    Some(begins(&FIELDS, &term).map_or_else(
+        || FIELDS.iter().any(|(_, text)| has(*text, &term)),
+        |(text, value)| has(text, value),
+    ))
 }
 
 /// A term whose limit is none, or that names no filter.
@@ -78,7 +106,8 @@ pub fn not_understood<'f>(world: &World, filter: &'f str) -> Option<&'f str> {
         let term = term.trim_start_matches('!');
         let lower = term.to_lowercase();
         let limit = |name| Some(begins(&SIGNS, lower.strip_prefix(name)?)?.1);
-        term.strip_prefix('@').is_some_and(|name| !world.setup.team.filters.contains_key(name))
+        term.strip_prefix('@')
+            .is_some_and(|name| !world.setup.team.filters.contains_key(name))
             || limit("amount").is_some_and(|limit| Money::from_whole_text(limit, "KWD").is_none())
             || limit("age").is_some_and(|limit| humantime::parse_duration(limit).is_err())
             || limit("try").is_some_and(|limit| limit.parse::<u16>().is_err())
@@ -87,12 +116,19 @@ pub fn not_understood<'f>(world: &World, filter: &'f str) -> Option<&'f str> {
 
 /// The row of a table with whose name a text begins, and the rest of the text.
 fn begins<'t, T: Copy>(table: &[(&str, T)], text: &'t str) -> Option<(T, &'t str)> {
-    table.iter().find_map(|(name, row)| Some((*row, text.strip_prefix(name)?)))
+    table
+        .iter()
+        .find_map(|(name, row)| Some((*row, text.strip_prefix(name)?)))
 }
 
 /// Whether the last term is only the beginning of a name: such letters say nothing about a customer.
 pub fn is_syntax(world: &World, filter: &str) -> bool {
     let term = filter.rsplit([' ', '!', '@']).next().unwrap_or_default();
-    let names = FIELDS.map(|(name, _)| name).into_iter().chain(NUMBERS.map(|(name, _)| name));
-    names.chain(world.setup.team.filters.keys().map(String::as_str)).any(|name| name.starts_with(term))
+    let names = FIELDS
+        .map(|(name, _)| name)
+        .into_iter()
+        .chain(NUMBERS.map(|(name, _)| name));
+    names
+        .chain(world.setup.team.filters.keys().map(String::as_str))
+        .any(|name| name.starts_with(term))
 }

@@ -25,15 +25,20 @@ pub fn change(world: &mut World, change: MarkChange, now: Now) -> Option<Notice>
         }
     };
     let Some(record) = world.picture.record(&id).cloned() else {
-        return Some(Notice::caution("This row is not in the picture any more: it cannot be marked.", now));
+        return Some(Notice::caution(
+            "This row is not in the picture any more: it cannot be marked.",
+            now,
+        ));
     };
     match world.marks.toggle(&record) {
         Toggled::Marked | Toggled::Unmarked => None,
-        Toggled::UnmarkedChanged => {
-            Some(Notice::info("Unmarked: it had changed since. Space once more marks it as it is now.", now))
-        }
+        Toggled::UnmarkedChanged => Some(Notice::info(
+            "Unmarked: it had changed since. Space once more marks it as it is now.",
+            now,
+        )),
         Toggled::Full => {
-            let text = format!("{MOST} are marked: no more at once. Act on these (a) or clear all (U).");
+            let text =
+                format!("{MOST} are marked: no more at once. Act on these (a) or clear all (U).");
             Some(Notice::caution(text, now))
         }
     }
@@ -41,7 +46,11 @@ pub fn change(world: &mut World, change: MarkChange, now: Now) -> Option<Notice>
 
 /// The sign behind a row's own: `*` marked, `~` marked and changed since. Empty: not marked.
 pub fn sign(world: &World, id: &RecordId) -> &'static str {
-    match world.marks.get(id).map(|mark| mark.standing(&world.picture)) {
+    match world
+        .marks
+        .get(id)
+        .map(|mark| mark.standing(&world.picture))
+    {
         None => "",
         Some(MarkState::Same) => "*",
         Some(MarkState::Changed | MarkState::Gone | MarkState::NotKnown) => "~",
@@ -56,11 +65,22 @@ pub fn line(world: &World, state: &State) -> Option<Line> {
     let mut line = Line::new(Role::Dim, " Marked: ").and(Role::Heading, world.marks.summary());
     let here = state.records(world);
     let row = |id: &RecordId| here.iter().find(|record| record.id == *id);
-    let hidden = |id: &RecordId| row(id).is_some_and(|record| !matches(world, record, &state.filter));
-    let hidden = world.marks.iter().filter(|mark| hidden(&mark.target.id)).count();
-    let read = world.snapshot().is_some_and(|snapshot| state.answer(snapshot).value().is_some());
+    let hidden =
+        |id: &RecordId| row(id).is_some_and(|record| !matches(world, record, &state.filter));
+    let hidden = world
+        .marks
+        .iter()
+        .filter(|mark| hidden(&mark.target.id))
+        .count();
+    let read = world
+        .snapshot()
+        .is_some_and(|snapshot| state.answer(snapshot).value().is_some());
     let elsewhere = |id: &RecordId| read && row(id).is_none() && world.picture.record(id).is_some();
-    let elsewhere = world.marks.iter().filter(|mark| elsewhere(&mark.target.id)).count();
+    let elsewhere = world
+        .marks
+        .iter()
+        .filter(|mark| elsewhere(&mark.target.id))
+        .count();
     for part in world.marks.changes(&world.picture) {
         line.push(Role::Caution, format!("   {part}"));
     }

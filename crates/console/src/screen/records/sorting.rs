@@ -59,11 +59,19 @@ impl Order {
 
 /// The order of two records, most pressing first.
 pub(super) fn compare(sort: Sort, a: &Record, b: &Record) -> Ordering {
-    let by_age = || a.created_at.cmp(&b.created_at).then_with(|| a.id.cmp(&b.id));
+    let by_age = || {
+        a.created_at
+            .cmp(&b.created_at)
+            .then_with(|| a.id.cmp(&b.id))
+    };
     match sort {
         Sort::Age => by_age(),
         Sort::Money => match (&a.money, &b.money) {
-            (Some(x), Some(y)) => x.currency.cmp(&y.currency).then(y.minor.cmp(&x.minor)).then_with(by_age),
+            (Some(x), Some(y)) => x
+                .currency
+                .cmp(&y.currency)
+                .then(y.minor.cmp(&x.minor))
+                .then_with(by_age),
             (Some(_), None) => Ordering::Less,
             (None, Some(_)) => Ordering::Greater,
             (None, None) => by_age(),

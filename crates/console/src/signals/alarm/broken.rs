@@ -41,18 +41,36 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
                     Severity::Caution => Level::Caution,
                 };
                 let (what, means) = told(report);
-                let next = format!("5 lists them (rule {}). {}", report.rule.id, report.rule.next);
+                let next = format!(
+                    "5 lists them (rule {}). {}",
+                    report.rule.id, report.rule.next
+                );
                 let rule = Some(report.rule.id.clone());
                 let (money, since) = (report.money(), Some(*since));
-                alarms.push(Alarm { means, money, since, rule, ..Alarm::new(&report.rule.id, level, what, next) });
+                alarms.push(Alarm {
+                    means,
+                    money,
+                    since,
+                    rule,
+                    ..Alarm::new(&report.rule.id, level, what, next)
+                });
             }
         }
     }
     if let Some((id, why)) = unjudged.first() {
         let more = unjudged.len().saturating_sub(1);
-        let others = if more == 0 { String::new() } else { format!(" and {more} more") };
+        let others = if more == 0 {
+            String::new()
+        } else {
+            format!(" and {more} more")
+        };
         let what = format!("Rule {id}{others} NOT KNOWN: {}", why.trim_end_matches('.'));
-        alarms.push(Alarm::new("rules_not_known", Level::NotKnown, what, "5 shows which, and why."));
+        alarms.push(Alarm::new(
+            "rules_not_known",
+            Level::NotKnown,
+            what,
+            "5 shows which, and why.",
+        ));
     }
     alarms
 }
@@ -62,12 +80,23 @@ pub fn told(report: &RuleReport) -> (String, String) {
     let count = report.count();
     let Some((_, one, several, money)) = TOLD.iter().find(|(id, ..)| *id == report.rule.id) else {
         let s = if count == "1" { "" } else { "s" };
-        let unclear = if report.rule.severity == Severity::Unclear { "cannot be judged" } else { "should not be" };
-        return (format!("{count} row{s} that {unclear}"), format!("The rule: {}", report.rule.sentence));
+        let unclear = if report.rule.severity == Severity::Unclear {
+            "cannot be judged"
+        } else {
+            "should not be"
+        };
+        return (
+            format!("{count} row{s} that {unclear}"),
+            format!("The rule: {}", report.rule.sentence),
+        );
     };
     let what = format!("{count} {}", if count == "1" { one } else { several });
     let total = report.money();
     // Of an order that was paid three times one payment is named.
-    let means = if money.is_empty() || total.is_empty() { String::new() } else { format!("At least {total} {money}.") };
+    let means = if money.is_empty() || total.is_empty() {
+        String::new()
+    } else {
+        format!("At least {total} {money}.")
+    };
     (what, means)
 }

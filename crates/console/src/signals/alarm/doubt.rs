@@ -14,7 +14,14 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     let mut alarms: Vec<Alarm> = snapshot
         .doubts
         .iter()
-        .map(|doubt| Alarm::new("data_in_doubt", Level::NotKnown, doubt.what.clone(), &doubt.next))
+        .map(|doubt| {
+            Alarm::new(
+                "data_in_doubt",
+                Level::NotKnown,
+                doubt.what.clone(),
+                &doubt.next,
+            )
+        })
         .collect();
     let unanswered = snapshot.unanswered();
     if let Some((what, why)) = unanswered.first() {
@@ -23,7 +30,12 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
             more => format!(" and {more} more"),
         };
         let what = format!("{what}{more} NOT KNOWN: {}.", why.trim_end_matches('.'));
-        alarms.push(Alarm::new("not_answered", Level::NotKnown, what, "Run: unstuck doctor"));
+        alarms.push(Alarm::new(
+            "not_answered",
+            Level::NotKnown,
+            what,
+            "Run: unstuck doctor",
+        ));
     }
     alarms
 }
@@ -36,12 +48,17 @@ pub(super) fn listed(snapshot: &Snapshot, signal: Signal) -> Option<Pulse> {
             let unknown = |record: &&Record| record.payment_status == Some(PaymentStatus::Unknown);
             snapshot.unknown.value()?.iter().filter(unknown).collect()
         }
-        Signal::Pending | Signal::Outbox | Signal::Webhooks | Signal::HandedOver | Signal::Xmin => return None,
+        Signal::Pending | Signal::Outbox | Signal::Webhooks | Signal::HandedOver | Signal::Xmin => {
+            return None;
+        }
     };
     Some(Pulse {
         signal,
         count: Count::Exactly(u64::try_from(found.len()).unwrap_or(u64::MAX)),
-        money: found.iter().filter_map(|record| record.money.clone()).collect(),
+        money: found
+            .iter()
+            .filter_map(|record| record.money.clone())
+            .collect(),
         oldest: Some(found.iter().map(|record| record.created_at).min()?),
     })
 }
@@ -53,8 +70,14 @@ pub(super) fn at_risk(snapshot: &Snapshot) -> AtRisk {
         return at_risk.clone();
     }
     let money = |signal: Signal| {
-        let counted = snapshot.pulse_of(signal).cloned().or_else(|| listed(snapshot, signal));
+        let counted = snapshot
+            .pulse_of(signal)
+            .cloned()
+            .or_else(|| listed(snapshot, signal));
         counted.map(|pulse| pulse.money).unwrap_or_default()
     };
-    AtRisk { money: money(Signal::Stuck).at_least(&money(Signal::Unknown)), ..AtRisk::default() }
+    AtRisk {
+        money: money(Signal::Stuck).at_least(&money(Signal::Unknown)),
+        ..AtRisk::default()
+    }
 }

@@ -14,7 +14,10 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
     let of = |signal| alarms.iter().find(|alarm| alarm.signal == Some(signal));
     let (stuck, unknown) = (of(Signal::Stuck), of(Signal::Unknown));
     let first = stuck.or(unknown)?;
-    let (stuck_count, unknown_count) = (counted(snapshot, Signal::Stuck), counted(snapshot, Signal::Unknown));
+    let (stuck_count, unknown_count) = (
+        counted(snapshot, Signal::Stuck),
+        counted(snapshot, Signal::Unknown),
+    );
     let (n, state) = match (stuck_count.0.least(), unknown_count.0.least()) {
         (_, 0) => (said(stuck_count), "stuck"),
         (0, _) => (said(unknown_count), "without an answer"),
@@ -25,30 +28,69 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
                 None => format!("{most}+"),
             };
             let all_stuck = at_risk.count.is_some_and(|all| all.least() == stuck);
-            (n, if all_stuck { "stuck" } else { "stuck or without an answer" })
+            (
+                n,
+                if all_stuck {
+                    "stuck"
+                } else {
+                    "stuck or without an answer"
+                },
+            )
         }
     };
-    let noun = if snapshot.signals_off.contains_key(&Signal::Unknown) { "request" } else { "payment" };
+    let noun = if snapshot.signals_off.contains_key(&Signal::Unknown) {
+        "request"
+    } else {
+        "payment"
+    };
     let s = if n == "1" { "" } else { "s" };
-    let refused = snapshot.rates.value().is_some_and(|rates| rates.over(WINDOW, snapshot.db_now).conflict > 0);
-    let retries = if refused && stuck.is_some() { " Retries get 409." } else { "" };
-    let oldest = [stuck, unknown].into_iter().flatten().filter_map(|alarm| alarm.since).min();
+    let refused = snapshot
+        .rates
+        .value()
+        .is_some_and(|rates| rates.over(WINDOW, snapshot.db_now).conflict > 0);
+    let retries = if refused && stuck.is_some() {
+        " Retries get 409."
+    } else {
+        ""
+    };
+    let oldest = [stuck, unknown]
+        .into_iter()
+        .flatten()
+        .filter_map(|alarm| alarm.since)
+        .min();
     let (day, today) = (DAY.before(snapshot.db_now), began(snapshot));
-    let older = if today.is_some() && oldest.is_some_and(|at| at <= day) { " Some are older than a day." } else { "" };
+    let older = if today.is_some() && oldest.is_some_and(|at| at <= day) {
+        " Some are older than a day."
+    } else {
+        ""
+    };
     Some(Alarm {
         means: format!("Customers may have been charged.{retries}{older}"),
         money: at_risk.money.clone(),
         since: today.or(oldest),
         signal: first.signal,
-        ..Alarm::new(&first.key, Level::Critical, format!("{n} {noun}{s} {state}"), first.next.clone())
+        ..Alarm::new(
+            &first.key,
+            Level::Critical,
+            format!("{n} {noun}{s} {state}"),
+            first.next.clone(),
+        )
     })
 }
 
 /// When today's began: one that has been open for days says nothing about an incident.
 fn began(snapshot: &Snapshot) -> Option<Instant> {
     let day = DAY.before(snapshot.db_now);
-    let listed = snapshot.stuck.value().into_iter().chain(snapshot.unknown.value()).flatten();
-    listed.map(|record| record.created_at).filter(|at| *at > day).min()
+    let listed = snapshot
+        .stuck
+        .value()
+        .into_iter()
+        .chain(snapshot.unknown.value())
+        .flatten();
+    listed
+        .map(|record| record.created_at)
+        .filter(|at| *at > day)
+        .min()
 }
 
 /// Whether somebody counted, or only a list shows some.
@@ -61,7 +103,10 @@ enum Source {
 fn counted(snapshot: &Snapshot, signal: Signal) -> (Count, Source) {
     match snapshot.pulse_of(signal) {
         Some(pulse) => (pulse.count, Source::Count),
-        None => (doubt::listed(snapshot, signal).map_or(Count::Exactly(0), |pulse| pulse.count), Source::List),
+        None => (
+            doubt::listed(snapshot, signal).map_or(Count::Exactly(0), |pulse| pulse.count),
+            Source::List,
+        ),
     }
 }
 

@@ -44,11 +44,20 @@ pub(super) fn mismatches(snapshot: &Snapshot, normals: &Normals) -> Option<Alarm
     let (now, pick) = (snapshot.db_now, |minute: Minute| minute.mismatch);
     let why = match normals.get("422") {
         Some(normal) => above(rates, now, pick, *normal),
-        None => rose(rates, now, pick).or_else(|| one_client(rates, now, snapshot.offenders.value()?)),
+        None => {
+            rose(rates, now, pick).or_else(|| one_client(rates, now, snapshot.offenders.value()?))
+        }
     }?;
-    let next =
-        "4 shows who: tell that client's team, one key per intent. If I15 is broken as well, the service is wrong.";
-    Some(alarm("422", "requests refused, their key was used for another content", rates, now, pick, &why, next))
+    let next = "4 shows who: tell that client's team, one key per intent. If I15 is broken as well, the service is wrong.";
+    Some(alarm(
+        "422",
+        "requests refused, their key was used for another content",
+        rates,
+        now,
+        pick,
+        &why,
+        next,
+    ))
 }
 
 /// Keys that are in use.
@@ -61,7 +70,15 @@ pub(super) fn conflicts(snapshot: &Snapshot, normals: &Normals) -> impl Iterator
             None => rose(rates, now, pick),
         }?;
         let next = "4 shows who retries what. Leave records with a live lease alone.";
-        Some(alarm("409", "requests told to wait, their key is in use", rates, now, pick, &why, next))
+        Some(alarm(
+            "409",
+            "requests told to wait, their key is in use",
+            rates,
+            now,
+            pick,
+            &why,
+            next,
+        ))
     });
     told.into_iter()
 }
@@ -82,7 +99,10 @@ fn rose(rates: &Rates, now: Instant, pick: fn(Minute) -> u64) -> Option<Why> {
 
 fn one_client(rates: &Rates, now: Instant, offenders: &[Offender]) -> Option<Why> {
     let sum = rates.over(WINDOW, now);
-    let worst = offenders.iter().filter(|one| one.key.is_some()).max_by_key(|one| one.mismatches)?;
+    let worst = offenders
+        .iter()
+        .filter(|one| one.key.is_some())
+        .max_by_key(|one| one.mismatches)?;
     if worst.mismatches >= ONE_KEY && sum.mismatch >= ONE_KEY {
         return Some(Why::OneKey(worst.scope.clone()));
     }
@@ -93,7 +113,8 @@ fn one_client(rates: &Rates, now: Instant, offenders: &[Offender]) -> Option<Why
     }
     let all = clients.values().copied().fold(0, u64::saturating_add);
     let (client, count) = clients.into_iter().max_by_key(|(_, count)| *count)?;
-    (many(sum, |minute| minute.mismatch) && count.saturating_mul(2) >= all).then(|| Why::OneClient(client.clone()))
+    (many(sum, |minute| minute.mismatch) && count.saturating_mul(2) >= all)
+        .then(|| Why::OneClient(client.clone()))
 }
 
 /// Enough of them, and a share worth waking somebody for.
@@ -112,7 +133,9 @@ fn alarm(
 ) -> Alarm {
     let sum = rates.over(WINDOW, now);
     let count = pick(sum);
-    let share = sum.share(count).map_or_else(|| "share not known".to_owned(), percent);
+    let share = sum
+        .share(count)
+        .map_or_else(|| "share not known".to_owned(), percent);
     let why = match why {
         Why::AboveNormal(normal) => format!("normal is under {}", percent(*normal)),
         Why::Rose(before) => format!("it was {} in the hour before", percent(*before)),
@@ -120,12 +143,23 @@ fn alarm(
         Why::OneClient(client) => format!("most to {client}"),
     };
     let (first, rest) = why.split_at_checked(1).unwrap_or_default();
-    let loud = rates.iter().rev().skip_while(|(_, minute)| pick(*minute) == 0);
-    let since = loud.take_while(|(_, minute)| minute.share(pick(*minute)) >= Some(SHARE)).last().map(|(at, _)| at);
+    let loud = rates
+        .iter()
+        .rev()
+        .skip_while(|(_, minute)| pick(*minute) == 0);
+    let since = loud
+        .take_while(|(_, minute)| minute.share(pick(*minute)) >= Some(SHARE))
+        .last()
+        .map(|(at, _)| at);
     Alarm {
         since,
         means: format!("{}{rest}.", first.to_uppercase()),
-        ..Alarm::new(code, Level::Caution, format!("{count} {words} ({code}, {share} in 5 min)"), next)
+        ..Alarm::new(
+            code,
+            Level::Caution,
+            format!("{count} {words} ({code}, {share} in 5 min)"),
+            next,
+        )
     }
 }
 
@@ -148,7 +182,12 @@ mod tests {
     fn rates(last: (u64, u64), earlier: (u64, u64)) -> Rates {
         let mut rates = Rates::default();
         for ((requests, mismatch), ago) in [(last, 60), (earlier, 1800)] {
-            let counts = Minute { requests, mismatch, conflict: mismatch, ..Minute::default() };
+            let counts = Minute {
+                requests,
+                mismatch,
+                conflict: mismatch,
+                ..Minute::default()
+            };
             rates.add(Seconds(ago).before(now()), counts, now());
         }
         rates
@@ -156,32 +195,66 @@ mod tests {
 
     fn offender(scope: &str, key: &str, mismatches: u64) -> Offender {
         let (scope, key) = (Scope::new(scope), Some(Key::new(key)));
-        Offender { scope, route: "/payments".into(), key, conflicts: 0, mismatches, last_at: now() }
+        Offender {
+            scope,
+            route: "/payments".into(),
+            key,
+            conflicts: 0,
+            mismatches,
+            last_at: now(),
+        }
     }
 
     #[test]
     fn a_normal_that_is_given_decides() {
         let pick = |minute: Minute| minute.mismatch;
-        assert_eq!(above(&rates((400, 40), (0, 0)), now(), pick, 50), Some(Why::AboveNormal(50)));
+        assert_eq!(
+            above(&rates((400, 40), (0, 0)), now(), pick, 50),
+            Some(Why::AboveNormal(50))
+        );
         assert_eq!(above(&rates((400, 40), (0, 0)), now(), pick, 100), None);
-        assert_eq!(above(&rates((12, 9), (0, 0)), now(), pick, 2), None, "too few to be a wave");
+        assert_eq!(
+            above(&rates((12, 9), (0, 0)), now(), pick, 2),
+            None,
+            "too few to be a wave"
+        );
     }
 
     #[test]
     fn a_rise_needs_an_hour_to_compare_with() {
         let pick = |minute: Minute| minute.conflict;
-        assert_eq!(rose(&rates((400, 40), (400, 4)), now(), pick), Some(Why::Rose(10)));
-        assert_eq!(rose(&rates((400, 40), (400, 20)), now(), pick), None, "it is always like that here");
-        assert_eq!(rose(&rates((400, 40), (50, 0)), now(), pick), None, "nothing to compare with is no rise");
-        assert_eq!(rose(&rates((4000, 40), (400, 0)), now(), pick), None, "one in a hundred wakes nobody");
+        assert_eq!(
+            rose(&rates((400, 40), (400, 4)), now(), pick),
+            Some(Why::Rose(10))
+        );
+        assert_eq!(
+            rose(&rates((400, 40), (400, 20)), now(), pick),
+            None,
+            "it is always like that here"
+        );
+        assert_eq!(
+            rose(&rates((400, 40), (50, 0)), now(), pick),
+            None,
+            "nothing to compare with is no rise"
+        );
+        assert_eq!(
+            rose(&rates((4000, 40), (400, 0)), now(), pick),
+            None,
+            "one in a hundred wakes nobody"
+        );
     }
 
     #[test]
     fn one_key_or_one_client_stands_out() {
-        let one_key = [offender("shop-eu", "A", 1), offender("partner-fit", "SESSION", 8)];
+        let one_key = [
+            offender("shop-eu", "A", 1),
+            offender("partner-fit", "SESSION", 8),
+        ];
         let found = one_client(&rates((4000, 9), (0, 0)), now(), &one_key);
         assert_eq!(found, Some(Why::OneKey(Scope::new("partner-fit"))));
-        let ordinary: Vec<Offender> = (0..40).map(|n| offender("partner-fit", &n.to_string(), 1)).collect();
+        let ordinary: Vec<Offender> = (0..40)
+            .map(|n| offender("partner-fit", &n.to_string(), 1))
+            .collect();
         assert_eq!(
             one_client(&rates((2000, 40), (0, 0)), now(), &ordinary),
             None,

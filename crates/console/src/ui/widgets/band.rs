@@ -31,7 +31,9 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, band: &Band) {
 
     // Most telling first; the rest only where it fits.
     let mut end = age;
-    let room = |start: &Line, end: &Line, more: usize| start.width(charset) + end.width(charset) + more + 2 <= width;
+    let room = |start: &Line, end: &Line, more: usize| {
+        start.width(charset) + end.width(charset) + more + 2 <= width
+    };
     let clock = Line::new(Role::Dim, format!("   {} ", band.clock));
     if !band.mode.0.is_empty() && room(&start, &end, mode.width(charset) + 3) {
         start = start.then("   ").join(mode);
@@ -41,7 +43,13 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, band: &Band) {
     }
     let database = format!("  {}", band.database);
     if room(&start, &end, database.chars().count()) {
-        start.0.insert(1, crate::ui::Span { role: Role::Normal, text: database });
+        start.0.insert(
+            1,
+            crate::ui::Span {
+                role: Role::Normal,
+                text: database,
+            },
+        );
     }
     for fact in &band.extra {
         let fact = format!("   {fact}");

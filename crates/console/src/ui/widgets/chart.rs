@@ -22,14 +22,20 @@ pub struct Chart<'a> {
 impl Chart<'_> {
     /// Draws so many rows, and the axis below them.
     pub fn lines(&self, rows: usize) -> Vec<Line> {
-        let heights: Vec<usize> = self.values.iter().map(|value| self.height(value.unwrap_or(0), rows)).collect();
+        let heights: Vec<usize> = self
+            .values
+            .iter()
+            .map(|value| self.height(value.unwrap_or(0), rows))
+            .collect();
         let mut lines: Vec<Line> = (0..rows)
             .rev()
             .map(|row| {
                 let above = |height: &usize| height.saturating_sub(row.saturating_mul(4)).min(4);
                 let cell = |pair: &[usize]| {
                     let dots = |at: usize, table: [u32; 5]| {
-                        pair.get(at).and_then(|h| table.get(above(h)).copied()).unwrap_or(0)
+                        pair.get(at)
+                            .and_then(|h| table.get(above(h)).copied())
+                            .unwrap_or(0)
                     };
                     match dots(0, LEFT) | dots(1, RIGHT) {
                         0 => ' ',
@@ -42,11 +48,19 @@ impl Chart<'_> {
                     _ => String::new(),
                 };
                 let bars: String = heights.chunks(2).map(cell).collect();
-                Line::new(Role::Dim, format!("{label:>width$}│", width = SCALE - 1)).and(self.role, bars)
+                Line::new(Role::Dim, format!("{label:>width$}│", width = SCALE - 1))
+                    .and(self.role, bars)
             })
             .collect();
-        let axis: String = self.values.chunks(2).map(|pair| if pair.contains(&None) { '?' } else { '─' }).collect();
-        lines.push(Line::new(Role::Dim, format!("{:>width$}└{axis}", "", width = SCALE - 1)));
+        let axis: String = self
+            .values
+            .chunks(2)
+            .map(|pair| if pair.contains(&None) { '?' } else { '─' })
+            .collect();
+        lines.push(Line::new(
+            Role::Dim,
+            format!("{:>width$}└{axis}", "", width = SCALE - 1),
+        ));
         lines
     }
 
@@ -63,8 +77,22 @@ mod tests {
 
     #[test]
     fn bars_stand_on_the_axis_and_gaps_are_marked() {
-        let values = [None, None, Some(0), Some(0), Some(1), Some(4), Some(8), Some(8)];
-        let chart = Chart { values: &values, top: 8, role: Role::Critical, scale: |value| value.to_string() };
+        let values = [
+            None,
+            None,
+            Some(0),
+            Some(0),
+            Some(1),
+            Some(4),
+            Some(8),
+            Some(8),
+        ];
+        let chart = Chart {
+            values: &values,
+            top: 8,
+            role: Role::Critical,
+            scale: |value| value.to_string(),
+        };
         let words: Vec<String> = chart.lines(2).iter().map(Line::words).collect();
         assert_eq!(words, ["     8│   ⣿", "     0│  ⣸⣿", "      └?───"]);
     }

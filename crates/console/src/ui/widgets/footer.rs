@@ -13,7 +13,10 @@ pub struct Hint {
 
 /// Draws as many hints as fit, whole. The key that shows all others goes last.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect, hints: &[Hint]) {
-    let add = |line: Line, hint: &&Hint| line.and(Role::Key, hint.key.clone()).then(format!(" {}  ", hint.does));
+    let add = |line: Line, hint: &&Hint| {
+        line.and(Role::Key, hint.key.clone())
+            .then(format!(" {}  ", hint.does))
+    };
     let line = |hints: &[&Hint]| hints.iter().fold(Line::plain(" "), add);
     let mut shown: Vec<&Hint> = hints.iter().collect();
     while line(&shown).width(canvas.charset()) > usize::from(area.width) + 2

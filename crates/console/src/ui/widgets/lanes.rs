@@ -20,7 +20,9 @@ const NAME: usize = 11;
 
 /// The diagram with its heading; `None` where there is nothing to draw, or no room.
 pub fn drawing(sequence: &Sequence, width: usize, charset: Charset) -> Option<Vec<Line>> {
-    let start = sequence.start().filter(|_| width >= NARROW && sequence.fits(width))?;
+    let start = sequence
+        .start()
+        .filter(|_| width >= NARROW && sequence.fits(width))?;
     let role = |tone| match tone {
         Tone::Line => Role::Dim,
         Tone::Plain => Role::Normal,
@@ -29,9 +31,14 @@ pub fn drawing(sequence: &Sequence, width: usize, charset: Charset) -> Option<Ve
         Tone::Unknown => Role::Unknown,
         Tone::Person => Role::Info,
     };
-    let head = Line::new(Role::Heading, " WHAT HAPPENED").and(Role::Dim, format!("   seconds since {}", clock(start)));
+    let head = Line::new(Role::Heading, " WHAT HAPPENED")
+        .and(Role::Dim, format!("   seconds since {}", clock(start)));
     let rows = sequence.draw(width, charset).into_iter();
-    let rows = rows.map(|row| row.into_iter().fold(Line::empty(), |line, (tone, text)| line.and(role(tone), text)));
+    let rows = rows.map(|row| {
+        row.into_iter().fold(Line::empty(), |line, (tone, text)| {
+            line.and(role(tone), text)
+        })
+    });
     Some([head, Line::empty()].into_iter().chain(rows).collect())
 }
 
@@ -47,7 +54,8 @@ pub fn lines(lanes: &Lanes, width: usize, charset: Charset) -> Vec<Line> {
         let room = width.saturating_sub(TIME + AFTER + NAME + 4).max(10);
         for (nth, text) in wrap(&what, room, charset).into_iter().enumerate() {
             let start = if nth == 0 {
-                lead.clone().and(role(entry.lane), cell(entry.lane.word(), NAME, charset))
+                lead.clone()
+                    .and(role(entry.lane), cell(entry.lane.word(), NAME, charset))
             } else {
                 Line::plain(" ".repeat(TIME + AFTER + NAME + 4))
             };
@@ -58,7 +66,12 @@ pub fn lines(lanes: &Lanes, width: usize, charset: Charset) -> Vec<Line> {
     if more > 0 {
         lines.push(Line::new(Role::Dim, format!("   and {more} more")));
     }
-    lines.extend(lanes.gaps.iter().map(|(lane, gap)| missing(*lane, *gap, charset)));
+    lines.extend(
+        lanes
+            .gaps
+            .iter()
+            .map(|(lane, gap)| missing(*lane, *gap, charset)),
+    );
     lines
 }
 

@@ -13,10 +13,19 @@ pub fn panel(canvas: &mut Canvas<'_>, area: Rect, title: &str) -> Rect {
 
 /// A dialog of wrapped lines, as tall as they need; `from` scrolls when they do not fit.
 /// Returns how many lines could not be shown below.
-pub fn dialog(canvas: &mut Canvas<'_>, area: Rect, title: &Line, frame: Role, lines: &[Line], from: usize) -> usize {
+pub fn dialog(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    title: &Line,
+    frame: Role,
+    lines: &[Line],
+    from: usize,
+) -> usize {
     let width = area.width.min(100);
     let wrapped = wrapped(lines, usize::from(width.saturating_sub(4)), canvas);
-    let height = u16::try_from(wrapped.len()).unwrap_or(u16::MAX).saturating_add(2);
+    let height = u16::try_from(wrapped.len())
+        .unwrap_or(u16::MAX)
+        .saturating_add(2);
     let place = centred(area, width, height);
     canvas.clear(place, Role::Normal);
     let inside = canvas.frame(place, title, frame);
@@ -27,8 +36,12 @@ pub fn dialog(canvas: &mut Canvas<'_>, area: Rect, title: &Line, frame: Role, li
     let below = hidden.saturating_sub(from);
     if below > 0 {
         let more = Line::new(Role::Key, format!(" {}: j or Down ", more_lines(below)));
-        let row =
-            Rect { y: place.bottom().saturating_sub(1), height: 1, width: place.width.saturating_sub(2), ..place };
+        let row = Rect {
+            y: place.bottom().saturating_sub(1),
+            height: 1,
+            width: place.width.saturating_sub(2),
+            ..place
+        };
         canvas.line_right(row, &more);
     }
     below
@@ -36,26 +49,38 @@ pub fn dialog(canvas: &mut Canvas<'_>, area: Rect, title: &Line, frame: Role, li
 
 /// Lines broken to a width, continuation rows indented as their line is.
 pub fn wrapped(lines: &[Line], width: usize, canvas: &Canvas<'_>) -> Vec<Line> {
-    lines.iter().flat_map(|line| line.wrap(width, hang(line, width), canvas.charset())).collect()
+    lines
+        .iter()
+        .flat_map(|line| line.wrap(width, hang(line, width), canvas.charset()))
+        .collect()
 }
 
 /// Where the rows after the first begin: under the words, not under the sign, number or label.
 fn hang(line: &Line, width: usize) -> usize {
     let label = match line.0.as_slice() {
-        [first, _, ..] if first.text.ends_with(' ') && first.text.len() <= 24 => first.text.chars().count(),
+        [first, _, ..] if first.text.ends_with(' ') && first.text.len() <= 24 => {
+            first.text.chars().count()
+        }
         [] | [..] => 0,
     };
     let words = line.words();
     if words.starts_with("ok ") {
         return 3;
     }
-    let lead = words.chars().take_while(|c| c.is_ascii_digit() || matches!(c, ' ' | '!' | '?')).count();
+    let lead = words
+        .chars()
+        .take_while(|c| c.is_ascii_digit() || matches!(c, ' ' | '!' | '?'))
+        .count();
     label.max(lead).min(width / 3)
 }
 
 /// How much lies below, in words.
 pub fn more_lines(below: usize) -> String {
-    if below == 1 { "1 more line".to_owned() } else { format!("{below} more lines") }
+    if below == 1 {
+        "1 more line".to_owned()
+    } else {
+        format!("{below} more lines")
+    }
 }
 
 /// A page of wrapped lines from row `from` on; its last row says how many more there are.
@@ -65,14 +90,20 @@ pub fn scrolled(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line], from: usize
     let hidden = rows.len().saturating_sub(usize::from(body.height));
     canvas.lines(body, rows.get(from.min(hidden)..).unwrap_or_default());
     if from < hidden {
-        canvas.line_right(foot, &Line::new(Role::Key, format!(" {}: j ", more_lines(hidden - from))));
+        canvas.line_right(
+            foot,
+            &Line::new(Role::Key, format!(" {}: j ", more_lines(hidden - from))),
+        );
     }
 }
 
 /// How far a page of these lines scrolls in a window of this size.
 pub fn last_row(lines: &[Line], (width, height): (u16, u16)) -> usize {
     let width = usize::from(width);
-    let rows: usize = lines.iter().map(|line| line.wrap(width, hang(line, width), Charset::Ascii).len()).sum();
+    let rows: usize = lines
+        .iter()
+        .map(|line| line.wrap(width, hang(line, width), Charset::Ascii).len())
+        .sum();
     // Band, tabs, coach, notice and footer take nine rows at most.
     rows.saturating_sub(usize::from(height.saturating_sub(9)))
 }

@@ -15,13 +15,23 @@ pub fn draw<Id>(
     (ids, selected): (&[Id], Option<usize>),
     cells: impl Fn(&Id) -> Option<Vec<Span>>,
 ) {
-    let what = Table { columns, rows: ids.len(), selected };
-    table::marked(canvas, area, what, form(area), |index| ids.get(index).and_then(&cells).unwrap_or_default());
+    let what = Table {
+        columns,
+        rows: ids.len(),
+        selected,
+    };
+    table::marked(canvas, area, what, form(area), |index| {
+        ids.get(index).and_then(&cells).unwrap_or_default()
+    });
 }
 
 /// Says in a list's place why it is not known.
 pub fn instead(canvas: &mut Canvas<'_>, area: Rect, what: &str, why: Option<&str>) {
-    let lines = wrapped(&[not_known(what, why.unwrap_or_default())], usize::from(area.width), canvas);
+    let lines = wrapped(
+        &[not_known(what, why.unwrap_or_default())],
+        usize::from(area.width),
+        canvas,
+    );
     canvas.lines(area, &lines);
 }
 
@@ -32,7 +42,11 @@ pub fn arrived(count: usize, said: &str) -> Option<Line> {
 
 /// Cards where rows do not fit.
 pub fn form(area: Rect) -> Form {
-    if area.width < 72 { Form::Cards } else { Form::Rows }
+    if area.width < 72 {
+        Form::Cards
+    } else {
+        Form::Rows
+    }
 }
 
 /// Draws the sentence of a screen, wrapped, and returns what is left below it after a gap.
@@ -52,9 +66,15 @@ pub fn not_known(what: &str, why: &str) -> Line {
 
 /// A cell with a value, or with the words for a missing one.
 pub fn or(value: Option<impl ToString>, missing: &str) -> Span {
-    span(Role::Normal, value.map_or_else(|| missing.to_owned(), |value| value.to_string()))
+    span(
+        Role::Normal,
+        value.map_or_else(|| missing.to_owned(), |value| value.to_string()),
+    )
 }
 
 pub fn span(role: Role, text: impl Into<String>) -> Span {
-    Span { role, text: text.into() }
+    Span {
+        role,
+        text: text.into(),
+    }
 }

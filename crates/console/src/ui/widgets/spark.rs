@@ -6,14 +6,26 @@ use payments::text::glyphs::Glyphs;
 /// value, but never below `full`: a trickle must not look like a flood.
 pub fn bars(values: &[Option<u64>], width: usize, full: u64, glyphs: &Glyphs) -> String {
     let shown = values.iter().rev().take(width).rev();
-    let top = values.iter().rev().take(width).flatten().copied().max().unwrap_or(0).max(full);
+    let top = values
+        .iter()
+        .rev()
+        .take(width)
+        .flatten()
+        .copied()
+        .max()
+        .unwrap_or(0)
+        .max(full);
     let last = u64::try_from(glyphs.levels.len().saturating_sub(1)).unwrap_or(7);
     let mut out: String = " ".repeat(width.saturating_sub(values.len()));
     for value in shown {
         out.push_str(match value {
             None => "?",
             Some(value) => {
-                let level = if top == 0 { 0 } else { value.saturating_mul(last).div_ceil(top) };
+                let level = if top == 0 {
+                    0
+                } else {
+                    value.saturating_mul(last).div_ceil(top)
+                };
                 let level = usize::try_from(level).unwrap_or(0);
                 glyphs.levels.get(level).copied().unwrap_or(" ")
             }
@@ -30,9 +42,20 @@ mod tests {
     #[test]
     fn known_zero_and_not_known_differ() {
         let glyphs = Glyphs::for_charset(Charset::Unicode);
-        assert_eq!(bars(&[Some(0), None, Some(7), Some(1)], 6, 0, glyphs), "  ▁?█▂");
+        assert_eq!(
+            bars(&[Some(0), None, Some(7), Some(1)], 6, 0, glyphs),
+            "  ▁?█▂"
+        );
         assert_eq!(bars(&[Some(0), Some(0)], 2, 0, glyphs), "▁▁");
-        assert_eq!(bars(&[Some(1), Some(0), Some(9)], 2, 0, Glyphs::for_charset(Charset::Ascii)), "_#");
+        assert_eq!(
+            bars(
+                &[Some(1), Some(0), Some(9)],
+                2,
+                0,
+                Glyphs::for_charset(Charset::Ascii)
+            ),
+            "_#"
+        );
         assert_eq!(bars(&[], 2, 0, glyphs), "  ");
         assert_eq!(bars(&[Some(1), Some(1)], 2, 70, glyphs), "▂▂");
     }

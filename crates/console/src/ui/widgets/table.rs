@@ -28,17 +28,38 @@ pub struct Column {
 impl Column {
     /// A column of words.
     pub const fn words(title: &'static str, width: u16, leaves: u8) -> Self {
-        Self { title, width, most: width, align: Align::Left, keep: Keep::Start, leaves }
+        Self {
+            title,
+            width,
+            most: width,
+            align: Align::Left,
+            keep: Keep::Start,
+            leaves,
+        }
     }
 
     /// A column of numbers or money.
     pub const fn numbers(title: &'static str, width: u16, leaves: u8) -> Self {
-        Self { title, width, most: width, align: Align::Right, keep: Keep::Start, leaves }
+        Self {
+            title,
+            width,
+            most: width,
+            align: Align::Right,
+            keep: Keep::Start,
+            leaves,
+        }
     }
 
     /// A column of keys or refs, whose ends differ.
     pub const fn ids(title: &'static str, width: u16, leaves: u8) -> Self {
-        Self { title, width, most: width, align: Align::Left, keep: Keep::End, leaves }
+        Self {
+            title,
+            width,
+            most: width,
+            align: Align::Left,
+            keep: Keep::End,
+            leaves,
+        }
     }
 
     /// May use up to this many when there is room.
@@ -62,12 +83,19 @@ pub fn first_row(selected: Option<usize>, rows: usize, height: usize) -> usize {
     let last_start = rows.saturating_sub(height);
     let selected = selected.unwrap_or(0);
     // The selected row stays off the edge, so that what comes next is seen.
-    selected.saturating_sub(height.saturating_sub(1) * 2 / 3).min(last_start)
+    selected
+        .saturating_sub(height.saturating_sub(1) * 2 / 3)
+        .min(last_start)
 }
 
 /// Draws the head and the visible rows. `row` gives a sign and one span per column.
 /// Returns how many rows lie below.
-pub fn draw(canvas: &mut Canvas<'_>, area: Rect, table: Table<'_>, row: impl Fn(usize) -> Vec<Span>) -> usize {
+pub fn draw(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    table: Table<'_>,
+    row: impl Fn(usize) -> Vec<Span>,
+) -> usize {
     let charset = canvas.charset();
     let (head, body) = top(area, 1);
     let height = usize::from(body.height);
@@ -78,13 +106,26 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, table: Table<'_>, row: impl Fn(
     let mut line = Line::plain("    ");
     for (column, width) in table.columns.iter().zip(&widths) {
         if *width > 0 {
-            line.push(Role::Heading, fit(column.title, usize::from(*width), column.align, Keep::Start, charset));
+            line.push(
+                Role::Heading,
+                fit(
+                    column.title,
+                    usize::from(*width),
+                    column.align,
+                    Keep::Start,
+                    charset,
+                ),
+            );
             line.push(Role::Normal, "  ");
         }
     }
     canvas.line(head, &line);
     for ((y, index), spans) in (body.y..body.bottom()).zip(first..table.rows).zip(rows) {
-        let place = Rect { y, height: 1, ..body };
+        let place = Rect {
+            y,
+            height: 1,
+            ..body
+        };
         let mut spans = spans.into_iter();
         let sign = spans.next();
         let mut line = mark(table.selected == Some(index));
@@ -93,7 +134,16 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, table: Table<'_>, row: impl Fn(
         }
         for ((column, width), span) in table.columns.iter().zip(&widths).zip(spans) {
             if *width > 0 {
-                line.push(span.role, fit(&span.text, usize::from(*width), column.align, column.keep, charset));
+                line.push(
+                    span.role,
+                    fit(
+                        &span.text,
+                        usize::from(*width),
+                        column.align,
+                        column.keep,
+                        charset,
+                    ),
+                );
                 line.push(Role::Normal, "  ");
             }
         }
@@ -106,7 +156,12 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, table: Table<'_>, row: impl Fn(
 }
 
 /// Draws rows as cards of two lines, for narrow terminals. Returns how many rows lie below.
-pub fn cards(canvas: &mut Canvas<'_>, area: Rect, table: Table<'_>, row: impl Fn(usize) -> Vec<Span>) -> usize {
+pub fn cards(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    table: Table<'_>,
+    row: impl Fn(usize) -> Vec<Span>,
+) -> usize {
     let fit_rows = usize::from(area.height / 2).max(1);
     let first = first_row(table.selected, table.rows, fit_rows);
     let mut y = area.y;
@@ -116,7 +171,11 @@ pub fn cards(canvas: &mut Canvas<'_>, area: Rect, table: Table<'_>, row: impl Fn
             if y >= area.bottom() {
                 break;
             }
-            let place = Rect { y, height: 1, ..area };
+            let place = Rect {
+                y,
+                height: 1,
+                ..area
+            };
             canvas.line(place, &mark(table.selected == Some(index)).join(line));
             if table.selected == Some(index) {
                 canvas.tint(place, Role::Selected);
@@ -137,19 +196,31 @@ pub enum Form {
 }
 
 /// A table that says when there is more of it than fits.
-pub fn marked(canvas: &mut Canvas<'_>, area: Rect, table: Table<'_>, form: Form, row: impl Fn(usize) -> Vec<Span>) {
+pub fn marked(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    table: Table<'_>,
+    form: Form,
+    row: impl Fn(usize) -> Vec<Span>,
+) {
     let fits = match form {
         Form::Rows => area.height.saturating_sub(1),
         Form::Cards => area.height / 2,
     };
-    let (list, mark) =
-        if table.rows > usize::from(fits) && area.height > 4 { bottom(area, 1) } else { (area, Rect::default()) };
+    let (list, mark) = if table.rows > usize::from(fits) && area.height > 4 {
+        bottom(area, 1)
+    } else {
+        (area, Rect::default())
+    };
     let below = match form {
         Form::Rows => draw(canvas, list, table, row),
         Form::Cards => cards(canvas, list, table, row),
     };
-    let said =
-        if below > 0 { format!("   {below} more below (G = last).") } else { "   More above (g = first).".to_owned() };
+    let said = if below > 0 {
+        format!("   {below} more below (G = last).")
+    } else {
+        "   More above (g = first).".to_owned()
+    };
     canvas.line(mark, &Line::new(Role::Dim, said));
 }
 
@@ -174,7 +245,14 @@ fn card(titles: &[Column], spans: Vec<Span>, width: u16, charset: Charset) -> Ve
             }
             first.push(span.role, text);
         } else {
-            below.push((place, column, Span { role: span.role, text }));
+            below.push((
+                place,
+                column,
+                Span {
+                    role: span.role,
+                    text,
+                },
+            ));
         }
     }
     // What is needed most gets its room first; what fits stands in the order of the columns.
@@ -183,7 +261,11 @@ fn card(titles: &[Column], spans: Vec<Span>, width: u16, charset: Charset) -> Ve
     below.retain(|(_, column, span)| {
         let needs = columns(&span.text, charset) + column.title.len() + 3;
         let fits = needs <= room;
-        room = if fits { room.saturating_sub(needs) } else { room };
+        room = if fits {
+            room.saturating_sub(needs)
+        } else {
+            room
+        };
         fits
     });
     below.sort_by_key(|(place, _, _)| *place);
@@ -207,17 +289,30 @@ fn sign_of(text: &str, charset: Charset) -> String {
 /// The widest value of each column among the visible rows.
 fn content(titles: &[Column], rows: &[Vec<Span>], charset: Charset) -> Vec<u16> {
     let widest = |place: usize| {
-        let values = rows.iter().filter_map(|row| row.get(place.saturating_add(1)));
-        values.map(|span| columns(&span.text, charset)).max().unwrap_or(0)
+        let values = rows
+            .iter()
+            .filter_map(|row| row.get(place.saturating_add(1)));
+        values
+            .map(|span| columns(&span.text, charset))
+            .max()
+            .unwrap_or(0)
     };
-    (0..titles.len()).map(|place| u16::try_from(widest(place)).unwrap_or(u16::MAX)).collect()
+    (0..titles.len())
+        .map(|place| u16::try_from(widest(place)).unwrap_or(u16::MAX))
+        .collect()
 }
 
 /// The width of each column, 0 for one that had to leave. A column grows no further than its values need.
 fn widths(columns: &[Column], content: &[u16], room: u16) -> Vec<u16> {
     let mut widths: Vec<u16> = columns.iter().map(|c| c.width).collect();
-    let need =
-        |widths: &[u16]| widths.iter().filter(|w| **w > 0).map(|w| w.saturating_add(2)).sum::<u16>().saturating_sub(2);
+    let need = |widths: &[u16]| {
+        widths
+            .iter()
+            .filter(|w| **w > 0)
+            .map(|w| w.saturating_add(2))
+            .sum::<u16>()
+            .saturating_sub(2)
+    };
     while need(&widths) > room {
         let leaving = columns
             .iter()
@@ -233,7 +328,8 @@ fn widths(columns: &[Column], content: &[u16], room: u16) -> Vec<u16> {
     }
     let mut spare = room.saturating_sub(need(&widths));
     // What is needed most grows first.
-    let mut growing: Vec<((&Column, &u16), &mut u16)> = columns.iter().zip(content).zip(&mut widths).collect();
+    let mut growing: Vec<((&Column, &u16), &mut u16)> =
+        columns.iter().zip(content).zip(&mut widths).collect();
     growing.sort_by_key(|((column, _), _)| column.leaves);
     for ((column, content), width) in growing {
         if *width > 0 {
@@ -252,16 +348,27 @@ mod tests {
 
     #[test]
     fn the_least_needed_column_leaves_first() {
-        let columns = [Column::ids("KEY", 8, 0).up_to(12), Column::words("NEXT", 8, 1), Column::words("ORDER", 8, 2)];
+        let columns = [
+            Column::ids("KEY", 8, 0).up_to(12),
+            Column::words("NEXT", 8, 1),
+            Column::words("ORDER", 8, 2),
+        ];
         assert_eq!(widths(&columns, &[20, 8, 8], 40), [12, 8, 8]);
         assert_eq!(widths(&columns, &[20, 8, 8], 20), [10, 8, 0]);
         assert_eq!(widths(&columns, &[20, 8, 8], 9), [9, 0, 0]);
-        assert_eq!(widths(&columns, &[20, 8, 8], 3), [8, 0, 0], "the key stays, cut by the edge");
+        assert_eq!(
+            widths(&columns, &[20, 8, 8], 3),
+            [8, 0, 0],
+            "the key stays, cut by the edge"
+        );
     }
 
     #[test]
     fn a_column_grows_only_as_far_as_its_values_need() {
-        let columns = [Column::ids("KEY", 8, 0).up_to(30), Column::words("NEXT", 8, 1).up_to(30)];
+        let columns = [
+            Column::ids("KEY", 8, 0).up_to(30),
+            Column::words("NEXT", 8, 1).up_to(30),
+        ];
         assert_eq!(widths(&columns, &[14, 20], 80), [14, 20]);
         assert_eq!(widths(&columns, &[3, 3], 80), [8, 8]);
     }

@@ -32,8 +32,10 @@ const OFF: &str = "-";
 
 /// Draws the row of tabs; what is off stands behind the others, where it fits.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect, all: &[Tab]) {
-    let (off, tabs): (Vec<Tab>, Vec<Tab>) =
-        all.iter().cloned().partition(|tab| tab.count == OFF && tab.here == Here::No);
+    let (off, tabs): (Vec<Tab>, Vec<Tab>) = all
+        .iter()
+        .cloned()
+        .partition(|tab| tab.count == OFF && tab.here == Here::No);
     let tabs = &tabs;
     let mut rows = vec![row(tabs, 0, "   "), row(tabs, 0, " ")];
     rows.extend((0..=uncounted(tabs).count()).map(|bare| row_of(tabs, 1, " ", bare)));
@@ -43,10 +45,19 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, all: &[Tab]) {
     let line = rows.iter().find(fits).or(rows.last());
     let Some(line) = line else { return };
     canvas.line(area, line);
-    let names: Vec<String> =
-        off.iter().map(|tab| format!("{} {}", tab.digit, tab.titles.first().copied().unwrap_or_default())).collect();
+    let names: Vec<String> = off
+        .iter()
+        .map(|tab| {
+            format!(
+                "{} {}",
+                tab.digit,
+                tab.titles.first().copied().unwrap_or_default()
+            )
+        })
+        .collect();
     let off = Line::new(Role::Dim, format!("off: {} ", names.join(", ")));
-    if !names.is_empty() && line.width(charset) + off.width(charset) + 3 <= usize::from(area.width) {
+    if !names.is_empty() && line.width(charset) + off.width(charset) + 3 <= usize::from(area.width)
+    {
         canvas.line_right(area, &off);
     }
 }
@@ -54,7 +65,10 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, all: &[Tab]) {
 /// The places of the tabs that can do without their title: nothing is counted there, and nobody is there.
 fn uncounted(tabs: &[Tab]) -> impl Iterator<Item = usize> + '_ {
     let can = |tab: &Tab| tab.here == Here::No && matches!(tab.count.as_str(), "" | "0");
-    tabs.iter().enumerate().filter(move |(_, tab)| can(tab)).map(|(place, _)| place)
+    tabs.iter()
+        .enumerate()
+        .filter(move |(_, tab)| can(tab))
+        .map(|(place, _)| place)
 }
 
 fn row(tabs: &[Tab], length: usize, gap: &str) -> Line {
@@ -83,7 +97,11 @@ fn numbers(tabs: &[Tab]) -> Line {
     let mut line = Line::empty();
     for tab in tabs {
         match tab.here {
-            Here::Yes => push(&mut line, tab, tab.titles.get(1).copied().unwrap_or_default()),
+            Here::Yes => push(
+                &mut line,
+                tab,
+                tab.titles.get(1).copied().unwrap_or_default(),
+            ),
             Here::No => line.push(Role::Dim, tab.digit.to_string()),
         }
         line.push(Role::Normal, " ");
@@ -92,7 +110,11 @@ fn numbers(tabs: &[Tab]) -> Line {
 }
 
 fn push(line: &mut Line, tab: &Tab, title: &str) {
-    let count = if tab.count.is_empty() { String::new() } else { format!(" {}", tab.count) };
+    let count = if tab.count.is_empty() {
+        String::new()
+    } else {
+        format!(" {}", tab.count)
+    };
     match tab.here {
         Here::Yes => line.push(Role::Selected, format!("[{} {title}{count}]", tab.digit)),
         Here::No => {
@@ -110,7 +132,13 @@ mod tests {
 
     fn tab(digit: char, titles: [&'static str; 2], count: &str) -> Tab {
         let here = if digit == '1' { Here::Yes } else { Here::No };
-        Tab { digit, titles, count: count.to_owned(), role: Role::Normal, here }
+        Tab {
+            digit,
+            titles,
+            count: count.to_owned(),
+            role: Role::Normal,
+            here,
+        }
     }
 
     fn eight(stuck: &str, rules: &str) -> Vec<Tab> {
@@ -129,8 +157,12 @@ mod tests {
     #[test]
     fn eight_screens_fit_at_eighty_columns() {
         let line = row(&eight("31", "1"), 1, " ");
-        let said = "[1 Overview] 2 Stuck 31 3 Unkn 12 4 409/422 5 Invar 1 6 Recon 4 7 Ticket 8 Audit";
-        assert_eq!((line.words().as_str(), line.width(Charset::Unicode)), (said, 80));
+        let said =
+            "[1 Overview] 2 Stuck 31 3 Unkn 12 4 409/422 5 Invar 1 6 Recon 4 7 Ticket 8 Audit";
+        assert_eq!(
+            (line.words().as_str(), line.width(Charset::Unicode)),
+            (said, 80)
+        );
     }
 
     #[test]
@@ -138,8 +170,14 @@ mod tests {
         let tabs = eight("1000", "13");
         let line = row_of(&tabs, 1, " ", 1);
         assert!(line.width(Charset::Unicode) <= 80, "{}", line.words());
-        assert_eq!(line.words(), "[1 Overview] 2 Stuck 1000 3 Unkn 12 4 5 Invar 13 6 Recon 4 7 Ticket 8 Audit");
+        assert_eq!(
+            line.words(),
+            "[1 Overview] 2 Stuck 1000 3 Unkn 12 4 5 Invar 13 6 Recon 4 7 Ticket 8 Audit"
+        );
         let all = row_of(&tabs, 1, " ", uncounted(&tabs).count());
-        assert_eq!(all.words(), "[1 Overview] 2 Stuck 1000 3 Unkn 12 4 5 Invar 13 6 Recon 4 7 8");
+        assert_eq!(
+            all.words(),
+            "[1 Overview] 2 Stuck 1000 3 Unkn 12 4 5 Invar 13 6 Recon 4 7 8"
+        );
     }
 }

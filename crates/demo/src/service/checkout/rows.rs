@@ -45,7 +45,12 @@ pub(in crate::service) struct Checkout {
 
 impl Checkout {
     /// Writes the saga and its steps, or finds them there.
-    pub(super) async fn begin(pool: &PgPool, scope: &str, id: &str, basket: &Basket) -> Result<Self, sqlx::Error> {
+    pub(super) async fn begin(
+        pool: &PgPool,
+        scope: &str,
+        id: &str,
+        basket: &Basket,
+    ) -> Result<Self, sqlx::Error> {
         sqlx::query(
             "WITH made AS (
                INSERT INTO checkouts (saga_id, scope, id, order_id, customer_id, sku, quantity, amount, currency)
@@ -75,7 +80,10 @@ impl Checkout {
     }
 
     /// Takes the saga whose turn it is, for so long; several workers take different ones.
-    pub(in crate::service) async fn next(pool: &PgPool, lease: Duration) -> Result<Option<Self>, sqlx::Error> {
+    pub(in crate::service) async fn next(
+        pool: &PgPool,
+        lease: Duration,
+    ) -> Result<Option<Self>, sqlx::Error> {
         let taken = sqlx::query_as(
             "UPDATE checkouts SET next_try_at = clock_timestamp() + make_interval(secs => $1), tries = tries + 1
              WHERE saga_id = (SELECT c.saga_id FROM checkouts c WHERE c.state IN ('running', 'undoing') AND c.next_try_at <= clock_timestamp()
@@ -86,11 +94,20 @@ impl Checkout {
     }
 
     /// Gives it back until its next turn.
-    pub(in crate::service) async fn wait(&self, pool: &PgPool, pause: Duration) -> Result<(), sqlx::Error> {
+    pub(in crate::service) async fn wait(
+        &self,
+        pool: &PgPool,
+        pause: Duration,
+    ) -> Result<(), sqlx::Error> {
         let given = sqlx::query(
             "UPDATE checkouts SET next_try_at = clock_timestamp() + make_interval(secs => $2) WHERE saga_id = $1",
         );
-        given.bind(&self.saga_id).bind(pause.as_secs_f64()).execute(pool).await.map(drop)
+        given
+            .bind(&self.saga_id)
+            .bind(pause.as_secs_f64())
+            .execute(pool)
+            .await
+            .map(drop)
     }
 
     /// The whole saga changes its state.
@@ -100,14 +117,26 @@ impl Checkout {
         state: Saga,
         reason: Option<&str>,
     ) -> Result<(), sqlx::Error> {
-        let turned =
-            sqlx::query("UPDATE checkouts SET state = $2, reason = coalesce($3, reason), tries = 0 WHERE saga_id = $1");
-        turned.bind(&self.saga_id).bind(state).bind(reason).execute(to).await.map(drop)
+        let turned = sqlx::query(
+            "UPDATE checkouts SET state = $2, reason = coalesce($3, reason), tries = 0 WHERE saga_id = $1",
+        );
+        turned
+            .bind(&self.saga_id)
+            .bind(state)
+            .bind(reason)
+            .execute(to)
+            .await
+            .map(drop)
     }
 
     /// Steps with their status, in order.
-    pub(in crate::service) async fn steps(&self, pool: &PgPool) -> Result<Vec<(Step, String)>, sqlx::Error> {
-        let steps = sqlx::query_as("SELECT step, status FROM saga_steps WHERE saga_id = $1 ORDER BY position");
+    pub(in crate::service) async fn steps(
+        &self,
+        pool: &PgPool,
+    ) -> Result<Vec<(Step, String)>, sqlx::Error> {
+        let steps = sqlx::query_as(
+            "SELECT step, status FROM saga_steps WHERE saga_id = $1 ORDER BY position",
+        );
         steps.bind(&self.saga_id).fetch_all(pool).await
     }
 
@@ -121,6 +150,12 @@ impl Checkout {
         let changed = sqlx::query(
             "UPDATE saga_steps SET status = $3, updated_at = clock_timestamp() WHERE saga_id = $1 AND step = $2 AND status <> $3",
         );
-        changed.bind(&self.saga_id).bind(step).bind(status).execute(to).await.map(drop)
+        changed
+            .bind(&self.saga_id)
+            .bind(step)
+            .bind(status)
+            .execute(to)
+            .await
+            .map(drop)
     }
 }

@@ -42,11 +42,22 @@ impl Checkout {
     /// Puts the goods aside, once.
     pub(in crate::service) async fn reserve(&self, pool: &PgPool) -> Result<Ended, sqlx::Error> {
         let mut tx = pool.begin().await?;
-        if !self.move_stock(&mut tx, &self.step_key(Step::Reserve), -self.basket.quantity).await? {
+        if !self
+            .move_stock(
+                &mut tx,
+                &self.step_key(Step::Reserve),
+                -self.basket.quantity,
+            )
+            .await?
+        {
             return Ok(Ended::Done);
         }
         let taken = sqlx::query("UPDATE stock SET free = free - $2 WHERE sku = $1 AND free >= $2");
-        let taken = taken.bind(&self.basket.sku).bind(self.basket.quantity).execute(&mut *tx).await?;
+        let taken = taken
+            .bind(&self.basket.sku)
+            .bind(self.basket.quantity)
+            .execute(&mut *tx)
+            .await?;
         if taken.rows_affected() == 0 {
             return Ok(Ended::Refused("out_of_stock".to_owned()));
         }
@@ -64,9 +75,19 @@ impl Checkout {
         if captured.bind(&self.saga_id).fetch_one(&mut *tx).await? {
             return Ok(Ended::Refused("captured".to_owned()));
         }
-        if self.move_stock(&mut tx, &format!("{}:undo", self.step_key(Step::Reserve)), self.basket.quantity).await? {
+        if self
+            .move_stock(
+                &mut tx,
+                &format!("{}:undo", self.step_key(Step::Reserve)),
+                self.basket.quantity,
+            )
+            .await?
+        {
             let back = sqlx::query("UPDATE stock SET free = free + $2 WHERE sku = $1");
-            back.bind(&self.basket.sku).bind(self.basket.quantity).execute(&mut *tx).await?;
+            back.bind(&self.basket.sku)
+                .bind(self.basket.quantity)
+                .execute(&mut *tx)
+                .await?;
         }
         self.step(&mut *tx, Step::Reserve, "compensated").await?;
         tx.commit().await?;
@@ -74,18 +95,34 @@ impl Checkout {
     }
 
     /// Whether this step key moves goods for the first time.
-    async fn move_stock(&self, tx: &mut PgConnection, step_key: &str, quantity: i32) -> Result<bool, sqlx::Error> {
+    async fn move_stock(
+        &self,
+        tx: &mut PgConnection,
+        step_key: &str,
+        quantity: i32,
+    ) -> Result<bool, sqlx::Error> {
         let first = sqlx::query(
             "INSERT INTO stock_moves (step_key, sku, quantity) VALUES ($1, $2, $3) ON CONFLICT (step_key) DO NOTHING",
         );
-        let first = first.bind(step_key).bind(&self.basket.sku).bind(quantity).execute(tx).await?;
+        let first = first
+            .bind(step_key)
+            .bind(&self.basket.sku)
+            .bind(quantity)
+            .execute(tx)
+            .await?;
         Ok(first.rows_affected() == 1)
     }
 
     /// Takes the money, through the front door: a payment under the step's key, with all that protects one.
     pub(in crate::service) async fn capture(&self, flow: &Flow) -> Result<Ended, sqlx::Error> {
         let (key, basket) = (self.step_key(Step::Capture), self.basket.clone());
-        let hashed = ["SAGA", &self.scope, &basket.order_id, &basket.amount.to_string(), &basket.currency];
+        let hashed = [
+            "SAGA",
+            &self.scope,
+            &basket.order_id,
+            &basket.amount.to_string(),
+            &basket.currency,
+        ];
         let intent = Intent {
             fingerprint: digest(&hashed, 32),
             payment: format!("pay_{}", digest(&[&self.scope, &key], 6)),
@@ -114,17 +151,37 @@ impl Checkout {
         struct Parcel {
             id: String,
         }
-        let Some(carrier) = &flow.options.carrier else { return Ok(Ended::Again) };
+        let Some(carrier) = &flow.options.carrier else {
+            return Ok(Ended::Again);
+        };
         let (key, order) = (self.step_key(Step::Ship), &self.basket.order_id);
-        let asked = flow.gateway.client.post(format!("{carrier}/v1/shipments")).header("idempotency-key", &key);
-        let asked = asked.timeout(std::time::Duration::from_secs(2)).json(&json!({"order_id": order}));
-        let sent = asked.send().await.and_then(reqwest::Response::error_for_status);
-        let Ok(answer) = sent else { return Ok(Ended::Again) };
-        let Ok(parcel) = answer.json::<Parcel>().await else { return Ok(Ended::Again) };
+        let asked = flow
+            .gateway
+            .client
+            .post(format!("{carrier}/v1/shipments"))
+            .header("idempotency-key", &key);
+        let asked = asked
+            .timeout(std::time::Duration::from_secs(2))
+            .json(&json!({"order_id": order}));
+        let sent = asked
+            .send()
+            .await
+            .and_then(reqwest::Response::error_for_status);
+        let Ok(answer) = sent else {
+            return Ok(Ended::Again);
+        };
+        let Ok(parcel) = answer.json::<Parcel>().await else {
+            return Ok(Ended::Again);
+        };
         let noted = sqlx::query(
             "INSERT INTO shipments (step_key, order_id, parcel) VALUES ($1, $2, $3) ON CONFLICT (step_key) DO NOTHING",
         );
-        noted.bind(&key).bind(order).bind(&parcel.id).execute(&flow.records.pool).await?;
+        noted
+            .bind(&key)
+            .bind(order)
+            .bind(&parcel.id)
+            .execute(&flow.records.pool)
+            .await?;
         Ok(Ended::Done)
     }
 }

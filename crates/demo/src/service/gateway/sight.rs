@@ -20,23 +20,32 @@ impl Gateway {
                 unanswered: None,
                 others: Absence::Consistent,
             },
-            Err(why) => LookupOutcome::Unreachable { why, retry_after_s: None },
+            Err(why) => LookupOutcome::Unreachable {
+                why,
+                retry_after_s: None,
+            },
         }
     }
 
     async fn charges(&self, record: &Held) -> Result<Vec<Charge>, String> {
-        let unanswered = |called: Called| format!("the provider did not answer: {}", called.outcome());
+        let unanswered =
+            |called: Called| format!("the provider did not answer: {}", called.outcome());
         let mut found: Vec<Charge> = Vec::new();
         if let Some(provider_ref) = &record.provider_ref {
             match self.read(provider_ref).await {
                 Ok(charge) => found.push(charge),
                 // The provider's own "no such charge".
-                Err(Called::Broken { http: Some(StatusCode::NOT_FOUND) }) => {}
+                Err(Called::Broken {
+                    http: Some(StatusCode::NOT_FOUND),
+                }) => {}
                 Err(called) => return Err(unanswered(called)),
             }
         }
-        let lists =
-            [("idempotency_key", &record.provider_key), ("reference", &record.payment), ("order_id", &record.order)];
+        let lists = [
+            ("idempotency_key", &record.provider_key),
+            ("reference", &record.payment),
+            ("order_id", &record.order),
+        ];
         for (field, value) in lists {
             let page = self.list(field, value).await.map_err(unanswered)?;
             if page.has_more {

@@ -10,8 +10,11 @@ use crate::service::checkout::{Checkout, Ended, Saga, Step, backoff};
 use crate::service::flow::Flow;
 use crate::service::stall::StallPoint;
 
-pub(super) const JOB: Routine =
-    Routine { name: "checkout", every: Duration::from_millis(250), pass: |flow| pass(flow).boxed() };
+pub(super) const JOB: Routine = Routine {
+    name: "checkout",
+    every: Duration::from_millis(250),
+    pass: |flow| pass(flow).boxed(),
+};
 
 async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
     let mut report = JobReport::default();
@@ -31,14 +34,22 @@ async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
 /// Whether the saga reached its end, or turned round.
 async fn forward(flow: &Flow, checkout: &Checkout) -> Result<bool, LabError> {
     let pool = &flow.records.pool;
-    for (step, _) in checkout.steps(pool).await?.into_iter().filter(|(_, status)| status != "done") {
+    for (step, _) in checkout
+        .steps(pool)
+        .await?
+        .into_iter()
+        .filter(|(_, status)| status != "done")
+    {
         checkout.step(pool, step, "running").await?;
         let (ended, reached) = match step {
             Step::Reserve => (checkout.reserve(pool).await?, StallPoint::AfterReserve),
             Step::Capture => (checkout.capture(flow).await?, StallPoint::AfterCapture),
             Step::Ship => (checkout.ship(flow).await?, StallPoint::AfterShip),
         };
-        flow.options.stalls.pass(&checkout.basket.order_id, reached).await;
+        flow.options
+            .stalls
+            .pass(&checkout.basket.order_id, reached)
+            .await;
         match ended {
             Ended::Done => checkout.step(pool, step, "done").await?,
             Ended::Again => {
@@ -61,11 +72,15 @@ async fn forward(flow: &Flow, checkout: &Checkout) -> Result<bool, LabError> {
 /// Only a reservation can be undone. Of the later steps nothing was taken, or nothing was sent.
 async fn back(flow: &Flow, checkout: &Checkout) -> Result<bool, LabError> {
     let pool = &flow.records.pool;
-    let reserved =
-        |(step, status): &(Step, String)| *step == Step::Reserve && ["done", "compensating"].contains(&status.as_str());
+    let reserved = |(step, status): &(Step, String)| {
+        *step == Step::Reserve && ["done", "compensating"].contains(&status.as_str())
+    };
     if checkout.steps(pool).await?.iter().any(reserved) {
         checkout.step(pool, Step::Reserve, "compensating").await?;
-        flow.options.stalls.pass(&checkout.basket.order_id, StallPoint::BeforeUndone).await;
+        flow.options
+            .stalls
+            .pass(&checkout.basket.order_id, StallPoint::BeforeUndone)
+            .await;
         if let Ended::Refused(_) = checkout.release(pool).await? {
             // Cannot happen unless somebody else captured meanwhile: forward again.
             let mut tx = pool.begin().await?;

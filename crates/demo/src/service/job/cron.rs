@@ -9,8 +9,11 @@ use crate::LabError;
 use crate::service::flaw::Flaw;
 use crate::service::flow::Flow;
 
-pub(super) const JOB: Routine =
-    Routine { name: "cron", every: Duration::from_secs(1), pass: |flow| pass(flow).boxed() };
+pub(super) const JOB: Routine = Routine {
+    name: "cron",
+    every: Duration::from_secs(1),
+    pass: |flow| pass(flow).boxed(),
+};
 
 /// Removes what has been stuck for 8 seconds, and notes it as such jobs do.
 const STUCK: &str = "
@@ -33,7 +36,9 @@ async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
     let mut removed = 0;
     for (flaw, remove) in [(Flaw::CronDeletesKeys, STUCK), (Flaw::ShortTtl, FINISHED)] {
         if flow.records.conduct.has(flaw) {
-            let rows: i64 = sqlx::query_scalar(remove).fetch_one(&flow.records.pool).await?;
+            let rows: i64 = sqlx::query_scalar(remove)
+                .fetch_one(&flow.records.pool)
+                .await?;
             removed += rows.unsigned_abs();
         }
     }

@@ -11,8 +11,11 @@ use crate::service::flow::Flow;
 use crate::service::options::PROVIDER;
 use crate::service::webhook::{self, Applied, Event};
 
-pub(super) const JOB: Routine =
-    Routine { name: "inbox", every: Duration::from_millis(500), pass: |flow| pass(flow).boxed() };
+pub(super) const JOB: Routine = Routine {
+    name: "inbox",
+    every: Duration::from_millis(500),
+    pass: |flow| pass(flow).boxed(),
+};
 
 async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
     let mut report = JobReport::default();
@@ -31,7 +34,9 @@ async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
         .bind(after)
         .fetch_optional(&mut *tx)
         .await?;
-        let Some((id, Json(event))) = next else { return Ok(report) };
+        let Some((id, Json(event))) = next else {
+            return Ok(report);
+        };
         after = id;
         report.seen += 1;
         match flow.apply(&event).await? {

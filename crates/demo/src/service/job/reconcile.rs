@@ -11,8 +11,11 @@ use crate::LabError;
 use crate::service::flow::Flow;
 use crate::service::options::PROVIDER;
 
-pub(super) const JOB: Routine =
-    Routine { name: "reconcile", every: Duration::from_secs(5), pass: |flow| pass(flow).boxed() };
+pub(super) const JOB: Routine = Routine {
+    name: "reconcile",
+    every: Duration::from_secs(5),
+    pass: |flow| pass(flow).boxed(),
+};
 
 /// How long the provider may take for its reports.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -29,7 +32,8 @@ struct Report {
 }
 
 /// The report that was imported last.
-const LAST: &str = "SELECT report FROM settlement_lines WHERE provider = $1 ORDER BY id DESC LIMIT 1";
+const LAST: &str =
+    "SELECT report FROM settlement_lines WHERE provider = $1 ORDER BY id DESC LIMIT 1";
 
 /// Keeps a report whole and judges it, or does neither. A charge of a payment that is not final yet is no difference.
 const IMPORT: &str = "
@@ -53,14 +57,30 @@ const IMPORT: &str = "
 
 async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
     let (records, gateway) = (&flow.records, &flow.gateway);
-    let last: Option<String> = sqlx::query_scalar(LAST).bind(PROVIDER).fetch_optional(&records.pool).await?;
+    let last: Option<String> = sqlx::query_scalar(LAST)
+        .bind(PROVIDER)
+        .fetch_optional(&records.pool)
+        .await?;
     let after = last.map(|report| ("after", report));
-    let asked = gateway.client.get(format!("{}/v1/settlements", gateway.base)).query(after.as_slice());
-    let Reports { data } = asked.timeout(PATIENCE).send().await?.error_for_status()?.json().await?;
+    let asked = gateway
+        .client
+        .get(format!("{}/v1/settlements", gateway.base))
+        .query(after.as_slice());
+    let Reports { data } = asked
+        .timeout(PATIENCE)
+        .send()
+        .await?
+        .error_for_status()?
+        .json()
+        .await?;
     let mut report = JobReport::default();
     for Report { id, lines } in data {
         report.seen += lines.len();
-        let import = sqlx::query(IMPORT).bind(PROVIDER).bind(id).bind(Value::from(lines)).bind(&records.who);
+        let import = sqlx::query(IMPORT)
+            .bind(PROVIDER)
+            .bind(id)
+            .bind(Value::from(lines))
+            .bind(&records.who);
         import.execute(&records.pool).await?;
     }
     Ok(report)

@@ -12,7 +12,11 @@ impl Records {
             let first = sqlx::query_scalar(
                 "SELECT scope FROM idempotency_keys WHERE key = $1 ORDER BY created_at, scope LIMIT 1",
             );
-            placed.scope = first.bind(&intent.key).fetch_optional(&self.pool).await?.unwrap_or(placed.scope);
+            placed.scope = first
+                .bind(&intent.key)
+                .fetch_optional(&self.pool)
+                .await?
+                .unwrap_or(placed.scope);
         }
         Ok(placed)
     }
@@ -22,7 +26,8 @@ impl Records {
         let held = intent.held(0);
         let mut tx = self.pool.begin().await?;
         self.insert_payment(&mut tx, intent).await?;
-        self.move_payment(&mut tx, &held, "pending", None, None).await?;
+        self.move_payment(&mut tx, &held, "pending", None, None)
+            .await?;
         let call = self.begin_call(&mut *tx, &held, "charge").await?;
         tx.commit().await?;
         Ok((held, call))
@@ -36,7 +41,11 @@ impl Records {
     }
 
     /// The record, when all is over. Whoever stores first is remembered.
-    pub(in crate::service) async fn store_done(&self, intent: &Intent, outcome: &Outcome) -> Sql<()> {
+    pub(in crate::service) async fn store_done(
+        &self,
+        intent: &Intent,
+        outcome: &Outcome,
+    ) -> Sql<()> {
         let provider_key = intent.provider_key();
         sqlx::query(
             "INSERT INTO idempotency_keys (scope, key, fingerprint, status, recovery_point, locked_until, locked_by, order_id,

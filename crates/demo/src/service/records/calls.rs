@@ -23,14 +23,19 @@ impl NotSent {
         match self {
             Self::TooLate => "nothing was sent: the lease or the time to charge was over",
             Self::KeyTooOld => "nothing was sent: the provider may have forgotten the key",
-            Self::AskedBefore => "nothing was sent: the provider reads no keys and was asked before",
+            Self::AskedBefore => {
+                "nothing was sent: the provider reads no keys and was asked before"
+            }
         }
     }
 }
 
 impl Records {
     /// Writes `provider_called` before the first byte goes out, and the call itself.
-    pub(in crate::service) async fn about_to_charge(&self, held: &Held) -> Sql<Result<i64, NotSent>> {
+    pub(in crate::service) async fn about_to_charge(
+        &self,
+        held: &Held,
+    ) -> Sql<Result<i64, NotSent>> {
         let mut tx = self.pool.begin().await?;
         let ours = held.query(
             "UPDATE idempotency_keys SET recovery_point = 'provider_called', updated_at = clock_timestamp()
@@ -58,9 +63,14 @@ impl Records {
         .fetch_one(&mut *tx)
         .await?;
         if !known {
-            return Ok(Err(if self.key_life.is_some() { NotSent::KeyTooOld } else { NotSent::AskedBefore }));
+            return Ok(Err(if self.key_life.is_some() {
+                NotSent::KeyTooOld
+            } else {
+                NotSent::AskedBefore
+            }));
         }
-        self.move_payment(&mut tx, held, "pending", None, None).await?;
+        self.move_payment(&mut tx, held, "pending", None, None)
+            .await?;
         let call = self.begin_call(&mut *tx, held, "charge").await?;
         tx.commit().await?;
         Ok(Ok(call))
@@ -79,7 +89,13 @@ impl Records {
     }
 
     pub(in crate::service) async fn call_ended(&self, call: i64, called: &Called) -> Sql<()> {
-        self.close_call(call, called.outcome(), called.http_status(), called.charge()).await
+        self.close_call(
+            call,
+            called.outcome(),
+            called.http_status(),
+            called.charge(),
+        )
+        .await
     }
 
     pub(in crate::service) async fn close_call(
@@ -92,7 +108,13 @@ impl Records {
         let closed = sqlx::query(
             "UPDATE provider_calls SET finished_at = clock_timestamp(), outcome = $2, http_status = $3, provider_ref = $4 WHERE id = $1",
         );
-        closed.bind(call).bind(outcome).bind(http).bind(provider_ref).execute(&self.pool).await?;
+        closed
+            .bind(call)
+            .bind(outcome)
+            .bind(http)
+            .bind(provider_ref)
+            .execute(&self.pool)
+            .await?;
         Ok(())
     }
 }

@@ -7,7 +7,8 @@ use sqlx::types::Json;
 
 use super::{Held, Reached, Records, Sql};
 use payments::ids::{
-    Attempt, Holder, Key, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId, Scope, Version,
+    Attempt, Holder, Key, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId,
+    Scope, Version,
 };
 use payments::money::Money;
 use payments::payment::PaymentStatus;
@@ -22,12 +23,17 @@ impl Records {
 
     /// The database's clock: what leases, look-ups and decisions are timed by.
     pub(in crate::service) async fn now(&self) -> Sql<Instant> {
-        sqlx::query_scalar("SELECT clock_timestamp()").fetch_one(&self.pool).await
+        sqlx::query_scalar("SELECT clock_timestamp()")
+            .fetch_one(&self.pool)
+            .await
     }
 }
 
 /// The same inside a transaction.
-pub(super) async fn facts(connection: &mut PgConnection, id: &RecordId) -> Sql<Option<RecordDetail>> {
+pub(super) async fn facts(
+    connection: &mut PgConnection,
+    id: &RecordId,
+) -> Sql<Option<RecordDetail>> {
     let row = sqlx::query(include_str!("facts.sql"))
         .bind(id.scope.as_str())
         .bind(id.key.as_str())
@@ -48,14 +54,19 @@ impl Held {
             reached: match record.recovery_point.as_ref()? {
                 RecoveryPoint::Created => Reached::Created,
                 RecoveryPoint::Charged | RecoveryPoint::Done => Reached::Charged,
-                RecoveryPoint::ProviderCalled | RecoveryPoint::Unrecognised(_) => Reached::ProviderCalled,
+                RecoveryPoint::ProviderCalled | RecoveryPoint::Unrecognised(_) => {
+                    Reached::ProviderCalled
+                }
             },
             payment: record.payment.as_ref()?.as_str().to_owned(),
             order: record.order.as_ref()?.as_str().to_owned(),
             amount: money.minor,
             currency: money.currency.to_string(),
             provider_key: detail.provider_key.as_ref()?.as_str().to_owned(),
-            provider_ref: record.provider_ref.as_ref().map(|found| found.as_str().to_owned()),
+            provider_ref: record
+                .provider_ref
+                .as_ref()
+                .map(|found| found.as_str().to_owned()),
             not_after: None,
         })
     }
@@ -78,7 +89,10 @@ impl From<SiblingRow> for Sibling {
         Self {
             payment: PaymentId::new(row.payment_id),
             status: PaymentStatus::from(row.status.as_str()),
-            money: row.amount.zip(row.currency).map(|(minor, currency)| Money::new(minor, currency)),
+            money: row
+                .amount
+                .zip(row.currency)
+                .map(|(minor, currency)| Money::new(minor, currency)),
             provider_ref: row.provider_ref.map(ProviderRef::new),
             scope: Scope::new(row.scope),
             key: Key::new(row.key),
@@ -92,17 +106,25 @@ fn detail(row: &PgRow) -> Sql<RecordDetail> {
     let amount: Option<i64> = row.try_get("amount")?;
     let siblings: Json<Vec<SiblingRow>> = row.try_get("siblings")?;
     let record = Record {
-        id: RecordId::new(row.try_get::<String, _>("scope")?, row.try_get::<String, _>("key")?),
+        id: RecordId::new(
+            row.try_get::<String, _>("scope")?,
+            row.try_get::<String, _>("key")?,
+        ),
         order: text("order_id")?.map(OrderId::new),
         payment: text("payment_id")?.map(PaymentId::new),
         status: RecordStatus::from(row.try_get::<String, _>("status")?.as_str()),
         payment_status: text("payment_status")?.as_deref().map(PaymentStatus::from),
         recovery_point: text("recovery_point")?.as_deref().map(RecoveryPoint::from),
-        lease: Lease { until: instant("lease_until")?, holder: text("lease_holder")?.map(Holder::new) },
+        lease: Lease {
+            until: instant("lease_until")?,
+            holder: text("lease_holder")?.map(Holder::new),
+        },
         attempt: row.try_get::<Option<i64>, _>("attempt")?.map(Attempt),
         provider: text("provider")?.map(ProviderName::new),
         provider_ref: text("provider_ref")?.map(ProviderRef::new),
-        money: amount.zip(text("currency")?).map(|(minor, currency)| Money::new(minor, currency)),
+        money: amount
+            .zip(text("currency")?)
+            .map(|(minor, currency)| Money::new(minor, currency)),
         first_key_use: instant("first_key_use")?,
         created_at: row.try_get("created_at")?,
         changed_at: row.try_get("changed_at")?,

@@ -73,14 +73,14 @@ impl Records {
 
     /// What waits, the oldest first.
     pub(in crate::service) async fn waiting(&self) -> Sql<Vec<HandBack>> {
-        let waiting =
-            "SELECT id, scope, key, attempt, NULL::text AS worker, not_after FROM unstuck.recoverer_waiting()";
+        let waiting = "SELECT id, scope, key, attempt, NULL::text AS worker, not_after FROM unstuck.recoverer_waiting()";
         sqlx::query_as(waiting).fetch_all(&self.pool).await
     }
 
     /// What this login took and did not end: the work of one that was killed, or of a call whose answer was lost.
     pub(in crate::service) async fn unfinished(&self) -> Sql<Vec<HandBack>> {
-        let unfinished = "SELECT id, scope, key, attempt, worker, not_after FROM unstuck.recoverer_unfinished()";
+        let unfinished =
+            "SELECT id, scope, key, attempt, worker, not_after FROM unstuck.recoverer_unfinished()";
         sqlx::query_as(unfinished).fetch_all(&self.pool).await
     }
 
@@ -89,7 +89,12 @@ impl Records {
         let rows = sqlx::query(
             "SELECT id, operator, provider, started_at, outcome, definitive, observed FROM unstuck.recoverer_evidence($1)",
         );
-        rows.bind(id).fetch_all(&self.pool).await?.iter().map(evidence).collect()
+        rows.bind(id)
+            .fetch_all(&self.pool)
+            .await?
+            .iter()
+            .map(evidence)
+            .collect()
     }
 
     /// Takes a hand back and the lease of its attempt in one transaction: both or neither.
@@ -103,12 +108,19 @@ impl Records {
                 .await?;
         if outcome != "taken" {
             tx.commit().await?;
-            return Ok(if outcome == "conflict" { Take::Later } else { Take::Refused(why.unwrap_or_default()) });
+            return Ok(if outcome == "conflict" {
+                Take::Later
+            } else {
+                Take::Refused(why.unwrap_or_default())
+            });
         }
         // The function locked the record and its payments: this is how they were before our own take.
         let before = facts(&mut tx, &wanted.record()).await?;
         let held = match i32::try_from(wanted.attempt) {
-            Ok(attempt) => self.take_in(&mut tx, &wanted.scope, &wanted.key, attempt).await?,
+            Ok(attempt) => {
+                self.take_in(&mut tx, &wanted.scope, &wanted.key, attempt)
+                    .await?
+            }
             Err(_) => None,
         };
         let Some((before, mut held)) = before.zip(held) else {
@@ -121,7 +133,12 @@ impl Records {
     }
 
     /// Says what became of it; the function's answer: `done`, `refused`, or `conflict` when the log is busy.
-    pub(in crate::service) async fn end_hand_back(&self, ended: &HandBack, how: Ending, detail: &str) -> Sql<String> {
+    pub(in crate::service) async fn end_hand_back(
+        &self,
+        ended: &HandBack,
+        how: Ending,
+        detail: &str,
+    ) -> Sql<String> {
         sqlx::query_scalar("SELECT outcome FROM unstuck.recoverer_close($1, $2, $3, $4)")
             .bind(ended.id)
             .bind(ended.worker.as_ref().unwrap_or(&self.who))
@@ -140,12 +157,28 @@ fn evidence(row: &sqlx::postgres::PgRow) -> Sql<Evidence> {
     let outcome = match outcome.as_str() {
         // What cannot be read is no charge we know, and no absence either.
         "found" => serde_json::from_value(observed).map_or_else(
-            |error| LookupOutcome::Unreachable { why: error.to_string(), retry_after_s: None },
-            |observed| LookupOutcome::Found { observed, unanswered: None, others: Absence::Consistent },
+            |error| LookupOutcome::Unreachable {
+                why: error.to_string(),
+                retry_after_s: None,
+            },
+            |observed| LookupOutcome::Found {
+                observed,
+                unanswered: None,
+                others: Absence::Consistent,
+            },
         ),
-        "not_found" if definitive => LookupOutcome::NotFound { absence: Absence::Consistent, why },
-        "not_found" => LookupOutcome::NotFound { absence: Absence::MayHaveMissed, why },
-        _ => LookupOutcome::Unreachable { why, retry_after_s: None },
+        "not_found" if definitive => LookupOutcome::NotFound {
+            absence: Absence::Consistent,
+            why,
+        },
+        "not_found" => LookupOutcome::NotFound {
+            absence: Absence::MayHaveMissed,
+            why,
+        },
+        _ => LookupOutcome::Unreachable {
+            why,
+            retry_after_s: None,
+        },
     };
     Ok(Evidence {
         id: Some(EvidenceId(row.try_get("id")?)),

@@ -45,9 +45,13 @@ impl Records {
              FROM idempotency_keys k LEFT JOIN payments p ON p.scope = k.scope AND p.key = k.key
              WHERE k.scope = $1 AND k.key = $2 ORDER BY p.created_at LIMIT 1",
         );
-        let Some(row) = row.bind(scope).bind(key).fetch_optional(&self.pool).await? else { return Ok(None) };
+        let Some(row) = row.bind(scope).bind(key).fetch_optional(&self.pool).await? else {
+            return Ok(None);
+        };
         let code: Option<i32> = row.try_get("response_code")?;
-        let code = code.and_then(|code| u16::try_from(code).ok()).and_then(|code| StatusCode::from_u16(code).ok());
+        let code = code
+            .and_then(|code| u16::try_from(code).ok())
+            .and_then(|code| StatusCode::from_u16(code).ok());
         let done = row.try_get::<String, _>("status")? == "done";
         let left: i64 = row.try_get("lease_left")?;
         Ok(Some(Seen {
@@ -60,7 +64,12 @@ impl Records {
     }
 
     /// Takes an expired lease: one winner, by the attempt seen.
-    pub(in crate::service) async fn take(&self, scope: &str, key: &str, seen_attempt: i32) -> Sql<Option<Held>> {
+    pub(in crate::service) async fn take(
+        &self,
+        scope: &str,
+        key: &str,
+        seen_attempt: i32,
+    ) -> Sql<Option<Held>> {
         if self.conduct.has(Flaw::NoLease) {
             return Ok(None);
         }
@@ -74,14 +83,21 @@ impl Records {
     pub(in crate::service) async fn take_as_seen(&self, seen: &RecordDetail) -> Sql<Option<Held>> {
         let id = &seen.record.id;
         let (scope, key) = (id.scope.as_str(), id.key.as_str());
-        let Some(attempt) = seen.record.attempt.and_then(|attempt| i32::try_from(attempt.0).ok()) else {
+        let Some(attempt) = seen
+            .record
+            .attempt
+            .and_then(|attempt| i32::try_from(attempt.0).ok())
+        else {
             return Ok(None);
         };
         let mut tx = self.pool.begin().await?;
         // Nobody else changes the record or its payment from here to the end of the transaction.
-        let lock = sqlx::query("SELECT 1 FROM idempotency_keys WHERE scope = $1 AND key = $2 FOR UPDATE");
+        let lock =
+            sqlx::query("SELECT 1 FROM idempotency_keys WHERE scope = $1 AND key = $2 FOR UPDATE");
         lock.bind(scope).bind(key).fetch_optional(&mut *tx).await?;
-        let same = facts(&mut tx, id).await?.is_some_and(|now| now.record.version == seen.record.version);
+        let same = facts(&mut tx, id)
+            .await?
+            .is_some_and(|now| now.record.version == seen.record.version);
         if !same {
             return Ok(None);
         }
@@ -136,14 +152,26 @@ impl Records {
         let paid = sqlx::query_scalar(
             "SELECT EXISTS (SELECT 1 FROM payments WHERE order_id = $1 AND id <> $2 AND status = 'succeeded')",
         );
-        paid.bind(&held.order).bind(&held.payment).fetch_one(&self.pool).await
+        paid.bind(&held.order)
+            .bind(&held.payment)
+            .fetch_one(&self.pool)
+            .await
     }
 
     /// Another payment that carries a charge; one charge pays for one payment.
-    pub(in crate::service) async fn owner_of(&self, held: &Held, provider_ref: &str) -> Sql<Option<String>> {
+    pub(in crate::service) async fn owner_of(
+        &self,
+        held: &Held,
+        provider_ref: &str,
+    ) -> Sql<Option<String>> {
         let owner = sqlx::query_scalar(
             "SELECT id FROM payments WHERE provider = $1 AND provider_ref = $2 AND id <> $3 LIMIT 1",
         );
-        owner.bind(PROVIDER).bind(provider_ref).bind(&held.payment).fetch_optional(&self.pool).await
+        owner
+            .bind(PROVIDER)
+            .bind(provider_ref)
+            .bind(&held.payment)
+            .fetch_optional(&self.pool)
+            .await
     }
 }

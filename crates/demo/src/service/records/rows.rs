@@ -61,11 +61,30 @@ impl Records {
     }
 
     /// The payment as the operation ended, and the event that says so.
-    pub(super) async fn end_payment(&self, tx: &mut PgConnection, held: &Held, outcome: &Outcome) -> Sql<()> {
-        let Outcome { status, reason, provider_ref, body, .. } = outcome;
-        self.move_payment(tx, held, status, reason.as_deref(), provider_ref.as_deref()).await?;
-        let event = sqlx::query("INSERT INTO outbox (payment_id, type, payload) VALUES ($1, 'payment.' || $2, $3)");
-        event.bind(&held.payment).bind(status).bind(body).execute(tx).await?;
+    pub(super) async fn end_payment(
+        &self,
+        tx: &mut PgConnection,
+        held: &Held,
+        outcome: &Outcome,
+    ) -> Sql<()> {
+        let Outcome {
+            status,
+            reason,
+            provider_ref,
+            body,
+            ..
+        } = outcome;
+        self.move_payment(tx, held, status, reason.as_deref(), provider_ref.as_deref())
+            .await?;
+        let event = sqlx::query(
+            "INSERT INTO outbox (payment_id, type, payload) VALUES ($1, 'payment.' || $2, $3)",
+        );
+        event
+            .bind(&held.payment)
+            .bind(status)
+            .bind(body)
+            .execute(tx)
+            .await?;
         Ok(())
     }
 
@@ -74,11 +93,20 @@ impl Records {
             "INSERT INTO payment_attempts (scope, key, attempt, worker, lease_until)
              VALUES ($1, $2, $3, $4, clock_timestamp() + make_interval(secs => $5))",
         );
-        begun.bind(&self.who).bind(self.lease_seconds).execute(tx).await?;
+        begun
+            .bind(&self.who)
+            .bind(self.lease_seconds)
+            .execute(tx)
+            .await?;
         Ok(())
     }
 
-    pub(super) async fn end_attempt(&self, tx: &mut PgConnection, held: &Held, outcome: &str) -> Sql<()> {
+    pub(super) async fn end_attempt(
+        &self,
+        tx: &mut PgConnection,
+        held: &Held,
+        outcome: &str,
+    ) -> Sql<()> {
         let ended = held.query(
             "UPDATE payment_attempts SET finished_at = clock_timestamp(), outcome = $4 WHERE scope = $1 AND key = $2 AND attempt = $3",
         );
@@ -87,7 +115,12 @@ impl Records {
     }
 
     /// Writes a call to the provider down, before it leaves. `purpose`: `charge` or `lookup`.
-    pub(in crate::service) async fn begin_call(&self, tx: impl PgExecutor<'_>, held: &Held, purpose: &str) -> Sql<i64> {
+    pub(in crate::service) async fn begin_call(
+        &self,
+        tx: impl PgExecutor<'_>,
+        held: &Held,
+        purpose: &str,
+    ) -> Sql<i64> {
         sqlx::query_scalar(
             "INSERT INTO provider_calls (at, scope, key, payment_id, provider, purpose, provider_key, timeout_ms, pod)
              VALUES (clock_timestamp(), $1, $2, $3, $4, $5, $6, $7, $8) RETURNING id",
@@ -105,13 +138,25 @@ impl Records {
     }
 
     /// Notes something that happened to the service, and when it happens again if that is known.
-    pub(in crate::service) async fn event(&self, kind: &str, what: &str, who: &str, next: Option<Duration>) -> Sql<()> {
+    pub(in crate::service) async fn event(
+        &self,
+        kind: &str,
+        what: &str,
+        who: &str,
+        next: Option<Duration>,
+    ) -> Sql<()> {
         let noted = sqlx::query(
             "INSERT INTO service_events (at, kind, what, who, next_at)
              VALUES (clock_timestamp(), $1, $2, $3, clock_timestamp() + make_interval(secs => $4))",
         );
         let next = next.map(|next| next.as_secs_f64());
-        noted.bind(kind).bind(what).bind(who).bind(next).execute(&self.pool).await?;
+        noted
+            .bind(kind)
+            .bind(what)
+            .bind(who)
+            .bind(next)
+            .execute(&self.pool)
+            .await?;
         Ok(())
     }
 }

@@ -55,6 +55,9 @@ impl Records {
         .fetch_all(&mut *tx)
         .await?;
         tx.commit().await?;
-        Ok(found.into_iter().map(|(scope, key)| RecordId::new(scope, key)).collect())
+        Ok(found
+            .into_iter()
+            .map(|(scope, key)| RecordId::new(scope, key))
+            .collect())
     }
 }

@@ -49,7 +49,9 @@ impl Worker {
         let unfinished = self.flow.records.unfinished().await?;
         known.retain(|id, _| unfinished.iter().any(|asked| asked.id == *id));
         for asked in &unfinished {
-            let ended = self.follow_up(asked, known.entry(asked.id).or_default()).await;
+            let ended = self
+                .follow_up(asked, known.entry(asked.id).or_default())
+                .await;
             skipped(asked, ended);
         }
         for asked in &self.flow.records.waiting().await? {
@@ -67,8 +69,16 @@ impl Worker {
             Take::Refused(why) => return self.end(asked, Ending::Refused, &why).await,
         };
         let id = asked.record();
-        self.note(&format!("took hand back {}: {} {}", asked.id, id.scope, id.key)).await?;
-        self.flow.options.stalls.pass(&held.order, StallPoint::BeforeLookUp).await;
+        self.note(&format!(
+            "took hand back {}: {} {}",
+            asked.id, id.scope, id.key
+        ))
+        .await?;
+        self.flow
+            .options
+            .stalls
+            .pass(&held.order, StallPoint::BeforeLookUp)
+            .await;
         // The people's look-ups and our own, on the record as it was before our take.
         let mut evidence = records.looked_up(asked.id).await?;
         evidence.push(self.look_up(&held).await?);
@@ -77,7 +87,12 @@ impl Worker {
     }
 
     /// Does what was decided about a record whose lease is ours, and says how it ended.
-    async fn go(&self, asked: &HandBack, held: &Held, decision: &Decision) -> Result<(), sqlx::Error> {
+    async fn go(
+        &self,
+        asked: &HandBack,
+        held: &Held,
+        decision: &Decision,
+    ) -> Result<(), sqlx::Error> {
         let Some(deed) = Deed::from_step(&decision.step) else {
             return self.refuse(asked, held, &left(decision)).await;
         };
@@ -86,12 +101,17 @@ impl Worker {
             Ok(answer) => match Recovered::by(&answer) {
                 Recovered::Finished => {
                     let how = match &deed {
-                        Deed::Adopt(charge) => format!("found charge {}, charged nothing", charge.provider_ref),
-                        Deed::Fail(_, reason) => format!("the provider had said no ({reason}), charged nothing"),
+                        Deed::Adopt(charge) => {
+                            format!("found charge {}, charged nothing", charge.provider_ref)
+                        }
+                        Deed::Fail(_, reason) => {
+                            format!("the provider had said no ({reason}), charged nothing")
+                        }
                         Deed::Charge => "sent one charge with the same key".to_owned(),
                     };
                     let ending = self.ending(&asked.record()).await?.unwrap_or_default();
-                    self.end(asked, Ending::Finished, &format!("{how}: {ending}")).await
+                    self.end(asked, Ending::Finished, &format!("{how}: {ending}"))
+                        .await
                 }
                 // Not ended: it is followed up when the lease is over.
                 Recovered::Left(_) | Recovered::Unknown => Ok(()),
@@ -103,32 +123,55 @@ impl Worker {
     async fn follow_up(&self, asked: &HandBack, memory: &mut Memory) -> Result<(), sqlx::Error> {
         let records = &self.flow.records;
         if let Some(ending) = self.ending(&asked.record()).await? {
-            return self.end(asked, Ending::Finished, &format!("found it done: {ending}")).await;
+            return self
+                .end(asked, Ending::Finished, &format!("found it done: {ending}"))
+                .await;
         }
         let now = records.now().await?;
         let Some(before) = records.facts(&asked.record()).await? else {
-            return self.end(asked, Ending::Refused, "the record is not there any more").await;
+            return self
+                .end(asked, Ending::Refused, "the record is not there any more")
+                .await;
         };
         if before.record.lease.is_live(now) || memory.again.is_some_and(|again| again > now) {
             return Ok(());
         }
         let Some(seen) = Held::seen(&before) else {
-            return self.end(asked, Ending::Refused, "it has no payment or no provider key").await;
+            return self
+                .end(
+                    asked,
+                    Ending::Refused,
+                    "it has no payment or no provider key",
+                )
+                .await;
         };
         let decision = self.judge(&before, &seen, memory).await?;
         // A charge is still what was approved only if nobody but the worker that died took the record since.
-        let same = before.record.attempt.is_some_and(|attempt| attempt.0 == asked.attempt.saturating_add(1));
+        let same = before
+            .record
+            .attempt
+            .is_some_and(|attempt| attempt.0 == asked.attempt.saturating_add(1));
         match &decision.step {
             Step::HandBack if now >= asked.not_after || !same => {
-                self.end(asked, Ending::Refused, "nothing was charged, and it is too late for it: hand it back again")
-                    .await
+                self.end(
+                    asked,
+                    Ending::Refused,
+                    "nothing was charged, and it is too late for it: hand it back again",
+                )
+                .await
             }
             Step::Adopt { .. } | Step::FinishAsFailed { .. } | Step::HandBack => {
-                let Some(mut held) = records.take_as_seen(&before).await? else { return Ok(()) };
+                let Some(mut held) = records.take_as_seen(&before).await? else {
+                    return Ok(());
+                };
                 held.not_after = Some(asked.not_after);
                 self.go(asked, &held, &decision).await
             }
-            Step::Wait { .. } | Step::LookUpFirst { .. } | Step::NothingToDo if now < asked.not_after => Ok(()),
+            Step::Wait { .. } | Step::LookUpFirst { .. } | Step::NothingToDo
+                if now < asked.not_after =>
+            {
+                Ok(())
+            }
             Step::Wait { .. }
             | Step::LookUpFirst { .. }
             | Step::NothingToDo
@@ -149,7 +192,8 @@ impl Worker {
         if self.flow.records.end_hand_back(asked, how, detail).await? != "done" {
             return Ok(());
         }
-        self.note(&format!("hand back {} {}: {detail}", asked.id, how.word())).await
+        self.note(&format!("hand back {} {}: {detail}", asked.id, how.word()))
+            .await
     }
 }
 

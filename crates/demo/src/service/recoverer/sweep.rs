@@ -38,14 +38,24 @@ impl Worker {
         }
     }
 
-    async fn sweep_once(&self, sweeper: &str, known: &mut HashMap<RecordId, Memory>) -> Result<(), sqlx::Error> {
+    async fn sweep_once(
+        &self,
+        sweeper: &str,
+        known: &mut HashMap<RecordId, Memory>,
+    ) -> Result<(), sqlx::Error> {
         let expired = self.flow.records.turns(sweeper).await?;
         known.retain(|id, _| expired.contains(id));
         // What people handed back is served as a hand back: a take of ours would make another attempt of it.
-        let waiting =
-            if self.flow.records.may_serve().await? { self.flow.records.waiting().await? } else { Vec::new() };
+        let waiting = if self.flow.records.may_serve().await? {
+            self.flow.records.waiting().await?
+        } else {
+            Vec::new()
+        };
         let mut finished = 0_usize;
-        for id in expired.iter().filter(|id| !waiting.iter().any(|asked| asked.record() == **id)) {
+        for id in expired
+            .iter()
+            .filter(|id| !waiting.iter().any(|asked| asked.record() == **id))
+        {
             let memory = known.entry(id.clone()).or_default();
             let now = self.flow.records.now().await?;
             if memory.again.is_some_and(|again| again > now) {
@@ -56,27 +66,40 @@ impl Worker {
                 Recovered::Unknown => {}
                 Recovered::Left(why) if why == memory.why => {}
                 Recovered::Left(why) => {
-                    self.note(&format!("left {} {}: {why}", id.scope, id.key)).await?;
+                    self.note(&format!("left {} {}: {why}", id.scope, id.key))
+                        .await?;
                     memory.why = why;
                 }
             }
         }
         let what = format!("finished {finished} of {} expired", expired.len());
-        self.flow.records.event(NAME, &what, NAME, Some(EVERY)).await
+        self.flow
+            .records
+            .event(NAME, &what, NAME, Some(EVERY))
+            .await
     }
 
     /// One look at one record, now, as a round would.
-    pub(in crate::service) async fn recover(&self, id: &RecordId) -> Result<Recovered, sqlx::Error> {
+    pub(in crate::service) async fn recover(
+        &self,
+        id: &RecordId,
+    ) -> Result<Recovered, sqlx::Error> {
         self.recover_with(id, &mut Memory::default()).await
     }
 
-    async fn recover_with(&self, id: &RecordId, memory: &mut Memory) -> Result<Recovered, sqlx::Error> {
+    async fn recover_with(
+        &self,
+        id: &RecordId,
+        memory: &mut Memory,
+    ) -> Result<Recovered, sqlx::Error> {
         let records = &self.flow.records;
         let Some(before) = records.facts(id).await? else {
             return Ok(Recovered::Left("there is no such record".to_owned()));
         };
         let Some(seen) = Held::seen(&before) else {
-            return Ok(Recovered::Left("it has no payment or no provider key".to_owned()));
+            return Ok(Recovered::Left(
+                "it has no payment or no provider key".to_owned(),
+            ));
         };
         if before.record.lease.is_live(records.now().await?) {
             return Ok(Recovered::Left("somebody holds the lease".to_owned()));

@@ -42,7 +42,11 @@ impl Ours {
         let charge = &event.data.object;
         let refunded = charge.refunded > Some(0) || event.kind == "charge.refunded";
         let is_final = ["succeeded", "failed"].contains(&self.status.as_str());
-        let why = if self.provider_ref.as_ref().is_some_and(|known| *known != charge.id) {
+        let why = if self
+            .provider_ref
+            .as_ref()
+            .is_some_and(|known| *known != charge.id)
+        {
             "the payment has another charge"
         } else if (self.amount, &self.currency) != (charge.amount, &charge.currency) {
             "another amount"
@@ -83,7 +87,11 @@ impl Flow {
             return Ok(applied);
         }
         let attempt = payment.attempt.unwrap_or_default();
-        let Some(held) = self.records.take(&payment.scope, &payment.key, attempt).await? else {
+        let Some(held) = self
+            .records
+            .take(&payment.scope, &payment.key, attempt)
+            .await?
+        else {
             return Ok(Applied::Kept("somebody else was quicker"));
         };
         let answer = self.conclude(&held, called).await?;
@@ -101,6 +109,10 @@ impl Flow {
              FROM payments p LEFT JOIN idempotency_keys k ON k.scope = p.scope AND k.key = p.key
              WHERE p.provider = $1 AND (p.provider_ref = $2 OR k.provider_ref = $2 OR p.id = $3)",
         );
-        ours.bind(PROVIDER).bind(&charge.id).bind(&charge.reference).fetch_all(&self.records.pool).await
+        ours.bind(PROVIDER)
+            .bind(&charge.id)
+            .bind(&charge.reference)
+            .fetch_all(&self.records.pool)
+            .await
     }
 }

@@ -18,10 +18,22 @@ pub struct Baseline {
 impl Baseline {
     /// What is so now.
     pub fn from_rules(rules: &[RuleReport]) -> Self {
-        let judged = |report: &&RuleReport| !matches!(report.state, RuleState::NotKnown { .. } | RuleState::Off { .. });
+        let judged = |report: &&RuleReport| {
+            !matches!(
+                report.state,
+                RuleState::NotKnown { .. } | RuleState::Off { .. }
+            )
+        };
         Self {
-            breaches: rules.iter().flat_map(|r| r.breaches().iter().map(|b| name(r, b))).collect(),
-            judged: rules.iter().filter(judged).map(|report| report.rule.id.clone()).collect(),
+            breaches: rules
+                .iter()
+                .flat_map(|r| r.breaches().iter().map(|b| name(r, b)))
+                .collect(),
+            judged: rules
+                .iter()
+                .filter(judged)
+                .map(|report| report.rule.id.clone())
+                .collect(),
         }
     }
 
@@ -38,15 +50,24 @@ impl Baseline {
     /// What is wrong now and was not then; a rule that can no longer be judged is no reason to go on, either.
     pub fn surprise(&self, rules: &[RuleReport]) -> Option<String> {
         for report in rules {
-            if let Some(new) = report.breaches().iter().find(|breach| !self.breaches.contains(&name(report, breach))) {
+            if let Some(new) = report
+                .breaches()
+                .iter()
+                .find(|breach| !self.breaches.contains(&name(report, breach)))
+            {
                 let id = &report.rule.id;
-                return Some(format!("A new breach of {id} ({}): {}.", report.rule.sentence, whose(new)));
+                return Some(format!(
+                    "A new breach of {id} ({}): {}.",
+                    report.rule.sentence,
+                    whose(new)
+                ));
             }
         }
         let known = |id: &String| {
-            rules
-                .iter()
-                .any(|r| r.rule.id == *id && !matches!(r.state, RuleState::NotKnown { .. } | RuleState::Off { .. }))
+            rules.iter().any(|r| {
+                r.rule.id == *id
+                    && !matches!(r.state, RuleState::NotKnown { .. } | RuleState::Off { .. })
+            })
         };
         let lost = self.judged.iter().find(|id| !known(id))?;
         Some(format!("Whether {lost} still holds is NOT KNOWN."))
@@ -55,11 +76,15 @@ impl Baseline {
     /// The rules that have not been read since `since`, of those that are waited for.
     pub fn unread(&self, rules: &[RuleReport], since: Instant) -> usize {
         let read = |report: &RuleReport| match &report.state {
-            RuleState::Holds { checked_at, .. } | RuleState::Violated { checked_at, .. } => *checked_at > since,
+            RuleState::Holds { checked_at, .. } | RuleState::Violated { checked_at, .. } => {
+                *checked_at > since
+            }
             RuleState::NotKnown { .. } | RuleState::Off { .. } => false,
         };
         let waits = |report: &&RuleReport| {
-            self.judged.contains(&report.rule.id) && report.rule.cadence <= WAITED_FOR && !read(report)
+            self.judged.contains(&report.rule.id)
+                && report.rule.cadence <= WAITED_FOR
+                && !read(report)
         };
         rules.iter().filter(waits).count()
     }
@@ -79,8 +104,21 @@ fn name(report: &RuleReport, breach: &Breach) -> Vec<String> {
 }
 
 fn whose(breach: &Breach) -> String {
-    let record = breach.scope.as_ref().zip(breach.key.as_ref()).map(|(scope, key)| format!("record {scope}/{key}"));
-    let payment = || breach.payment.as_ref().map(|payment| format!("payment {payment}"));
+    let record = breach
+        .scope
+        .as_ref()
+        .zip(breach.key.as_ref())
+        .map(|(scope, key)| format!("record {scope}/{key}"));
+    let payment = || {
+        breach
+            .payment
+            .as_ref()
+            .map(|payment| format!("payment {payment}"))
+    };
     let order = || breach.order.as_ref().map(|order| format!("order {order}"));
-    record.or_else(payment).or_else(order).or_else(|| breach.reference.clone()).unwrap_or_else(|| breach.detail.clone())
+    record
+        .or_else(payment)
+        .or_else(order)
+        .or_else(|| breach.reference.clone())
+        .unwrap_or_else(|| breach.detail.clone())
 }

@@ -68,7 +68,13 @@ pub enum Progress {
 }
 
 impl BulkArmed {
-    pub(super) fn new(plan: BulkPlan, words: Words, rules: Baseline, grace: Seconds, now: Now) -> Self {
+    pub(super) fn new(
+        plan: BulkPlan,
+        words: Words,
+        rules: Baseline,
+        grace: Seconds,
+        now: Now,
+    ) -> Self {
         Self {
             request: plan.request,
             hash: plan.hash,
@@ -97,13 +103,24 @@ impl BulkArmed {
 
     /// Arms the next record on facts re-read just now. A refusal stops a run that changes records. Look-ups go on:
     /// in an incident the service finishes records all the time.
-    pub fn arm_next(&mut self, facts: &RecordFacts, context: &Context, now: Now) -> Result<Armed, Refused> {
+    pub fn arm_next(
+        &mut self,
+        facts: &RecordFacts,
+        context: &Context,
+        now: Now,
+    ) -> Result<Armed, Refused> {
         let Progress::Next(id) = self.progress() else {
-            return Err(Refused::new("It is not the turn of any record.", "Nothing was sent."));
+            return Err(Refused::new(
+                "It is not the turn of any record.",
+                "Nothing was sent.",
+            ));
         };
         let armed = match self.waiting.pop_front() {
             Some(plan) => self.arm(plan, &id, facts, context, now),
-            None => Err(Refused::new("There is nothing left on the list.", "Nothing was sent.")),
+            None => Err(Refused::new(
+                "There is nothing left on the list.",
+                "Nothing was sent.",
+            )),
         };
         if let (Err(why), BulkRequest::Adopt) = (&armed, self.request) {
             self.stop(why.clone());
@@ -120,23 +137,46 @@ impl BulkArmed {
         now: Now,
     ) -> Result<Armed, Refused> {
         if facts.detail.record.id != *id {
-            return Err(Refused::new("Another record was read.", "Nothing was sent for it. Make a new plan."));
+            return Err(Refused::new(
+                "Another record was read.",
+                "Nothing was sent for it. Make a new plan.",
+            ));
         }
         if now.0 < self.started_at || now.0 > RUN_LIFE.after(self.started_at) {
-            let late = Refused::new("The list was confirmed too long ago.", "Make a new plan for the rest.");
+            let late = Refused::new(
+                "The list was confirmed too long ago.",
+                "Make a new plan for the rest.",
+            );
             return Err(self.stopped.insert(late).clone());
         }
         if let Need::Yes(why) = &plan.need {
-            return Err(Refused::new(why.clone(), "Do it alone: a second person sees one plan."));
+            return Err(Refused::new(
+                why.clone(),
+                "Do it alone: a second person sees one plan.",
+            ));
         }
         plan.unchanged(facts, context, now)?;
         self.sent = self.sent.saturating_add(1);
-        let named = format!("[bulk {}, {} of {}]", self.hash.short(), self.sent, self.count);
-        let reason = format!("{} {named}", self.words.reason.trim()).trim().to_owned();
-        let words = Words { reason, ..self.words.clone() };
+        let named = format!(
+            "[bulk {}, {} of {}]",
+            self.hash.short(),
+            self.sent,
+            self.count
+        );
+        let reason = format!("{} {named}", self.words.reason.trim())
+            .trim()
+            .to_owned();
+        let words = Words {
+            reason,
+            ..self.words.clone()
+        };
         let order = plan.order(&words, context);
         self.standing = Standing::Sent(plan.promises);
-        Ok(Armed { order, change: plan.change, rests_on: plan.rests_on })
+        Ok(Armed {
+            order,
+            change: plan.change,
+            rests_on: plan.rests_on,
+        })
     }
 
     /// Takes what came of the record that was sent, with the record read back after it. Gives each promise with
@@ -147,13 +187,19 @@ impl BulkArmed {
         after: Option<&RecordFacts>,
         evidence: Option<&Evidence>,
     ) -> Vec<(String, ReadBack)> {
-        let Standing::Sent(promises) = std::mem::replace(&mut self.standing, Standing::Ready) else {
+        let Standing::Sent(promises) = std::mem::replace(&mut self.standing, Standing::Ready)
+        else {
             return Vec::new();
         };
         let unread = || ReadBack::NotKnown("not read back".to_owned());
         let read_back: Vec<(String, ReadBack)> = promises
             .iter()
-            .map(|promise| (promise.asked(), after.map_or_else(unread, |dossier| promise.read_back(dossier))))
+            .map(|promise| {
+                (
+                    promise.asked(),
+                    after.map_or_else(unread, |dossier| promise.read_back(dossier)),
+                )
+            })
             .collect();
         let verdict = match self.request {
             BulkRequest::LookUp => self.looked_up(outcome, evidence, &read_back),
@@ -214,7 +260,10 @@ impl BulkArmed {
             && at > PATIENCE.after(since)
         {
             self.stop(Refused::new(
-                format!("The rules were not read again within {}.", time::words(PATIENCE)),
+                format!(
+                    "The rules were not read again within {}.",
+                    time::words(PATIENCE)
+                ),
                 "Whether the canary broke one is NOT KNOWN: look at 5.",
             ));
         }
@@ -239,7 +288,10 @@ fn as_promised(outcome: &Outcome, read_back: &[(String, ReadBack)]) -> Result<()
     match outcome {
         Outcome::Done { .. } => {}
         Outcome::Refused { why } | Outcome::Conflict { why } => {
-            return Err(Refused::new(format!("{}: {why}", outcome.word()), "Look at this record before the rest."));
+            return Err(Refused::new(
+                format!("{}: {why}", outcome.word()),
+                "Look at this record before the rest.",
+            ));
         }
         Outcome::Unknown { why, .. } => {
             return Err(Refused::new(

@@ -29,15 +29,16 @@ fn kind(word: &str) -> Result<(LineKind, Option<Part>), String> {
             (LineKind::Charge, Some(Part::Capture))
         }
         "SettledReversed" | "CaptureFailed" => (LineKind::Refund, Some(Part::Undone)),
-        "Refunded" | "RefundedBulk" | "RefundedExternally" | "RefundedReversed" | "RefundFailed" => {
-            (LineKind::Refund, None)
-        }
+        "Refunded" | "RefundedBulk" | "RefundedExternally" | "RefundedReversed"
+        | "RefundFailed" => (LineKind::Refund, None),
         "Chargeback"
         | "SecondChargeback"
         | "ChargebackReversed"
         | "ChargebackExternally"
         | "ChargebackReversedExternally" => (LineKind::Chargeback, None),
-        "Fee" | "InvoiceDeduction" | "MiscCosts" | "PaymentCost" | "SettleCost" => (LineKind::Fee, None),
+        "Fee" | "InvoiceDeduction" | "MiscCosts" | "PaymentCost" | "SettleCost" => {
+            (LineKind::Fee, None)
+        }
         "" => return Err("Type is empty".to_owned()),
         _ => (LineKind::Other, None),
     })
@@ -48,7 +49,15 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
     let (kind, part) = kind(word)?;
     let net = amount(row, "Net Currency", "Net Debit (NC)", "Net Credit (NC)")?;
     // Payouts, fees and corrections have their amounts in the net columns only.
-    let money = match (amount(row, "Gross Currency", "Gross Debit (GC)", "Gross Credit (GC)")?, kind) {
+    let money = match (
+        amount(
+            row,
+            "Gross Currency",
+            "Gross Debit (GC)",
+            "Gross Credit (GC)",
+        )?,
+        kind,
+    ) {
         (Some(gross), _) => gross,
         (None, LineKind::Charge | LineKind::Refund | LineKind::Chargeback) => {
             return Err("Gross Currency is empty".to_owned());
@@ -58,28 +67,49 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
             None => return Ok(Item::Nothing),
         },
     };
-    let batch = format!("batch {} {}", row.get("Batch Number"), row.get("Merchant Account"));
+    let batch = format!(
+        "batch {} {}",
+        row.get("Batch Number"),
+        row.get("Merchant Account")
+    );
     let modification = row.maybe(&["Modification Reference"]);
     Ok(Item::Line(Line {
         reference: row.maybe(&["Psp Reference"]),
         // A refund has an id of its own, which is no other name of the charge.
         aliases: if kind == LineKind::Charge {
-            modification.iter().cloned().chain(row.maybe(&["Modification Merchant Reference"])).collect()
+            modification
+                .iter()
+                .cloned()
+                .chain(row.maybe(&["Modification Merchant Reference"]))
+                .collect()
         } else {
             Vec::new()
         },
         order: row.maybe(&["Merchant Reference"]),
         // One modification has a line for each thing that became of it, and one for each instalment.
-        movement: modification.map(|id| format!("{id} {word} {}", row.get("Batch Number")).trim_end().to_owned()),
+        movement: modification.map(|id| {
+            format!("{id} {word} {}", row.get("Batch Number"))
+                .trim_end()
+                .to_owned()
+        }),
         part,
         at: zoned(row.get("Creation Date"), row.get("TimeZone"))?,
-        share: net.map(|money| Share { batch: batch.trim().to_owned(), money, side: Side::Whole }),
+        share: net.map(|money| Share {
+            batch: batch.trim().to_owned(),
+            money,
+            side: Side::Whole,
+        }),
         ..Line::new(kind, money)
     }))
 }
 
 /// Credit less debit; `None` where the currency is empty.
-fn amount(row: &Row<'_>, currency: &str, debit: &str, credit: &str) -> Result<Option<Money>, String> {
+fn amount(
+    row: &Row<'_>,
+    currency: &str,
+    debit: &str,
+    credit: &str,
+) -> Result<Option<Money>, String> {
     let currency = row.get(currency);
     if currency.is_empty() {
         return Ok(None);
@@ -92,6 +122,9 @@ fn amount(row: &Row<'_>, currency: &str, debit: &str, credit: &str) -> Result<Op
     if debit.minor != 0 && credit.minor != 0 {
         return Err("both debit and credit are filled".to_owned());
     }
-    let minor = credit.minor.checked_sub(debit.minor).ok_or("the amount is larger than any real one")?;
+    let minor = credit
+        .minor
+        .checked_sub(debit.minor)
+        .ok_or("the amount is larger than any real one")?;
     Ok(Some(Money { minor, ..credit }))
 }

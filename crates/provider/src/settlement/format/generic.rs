@@ -28,7 +28,11 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         "fee" => LineKind::Fee,
         "other" => LineKind::Other,
         "total" => return Ok(Item::Total(money)),
-        other => return Err(format!("type is {other:?}: charge, refund, chargeback, fee, other or total")),
+        other => {
+            return Err(format!(
+                "type is {other:?}: charge, refund, chargeback, fee, other or total"
+            ));
+        }
     };
     let reference = row.maybe(&["ref"]);
     if reference.is_none() && kind == LineKind::Charge {

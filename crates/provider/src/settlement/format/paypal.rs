@@ -23,13 +23,22 @@ pub(super) const FORMAT: Format = Format {
 };
 
 fn is_head(record: &StringRecord) -> Head {
-    if record.get(0).is_some_and(|code| code.trim() == "CH") { Head::Yes } else { Head::NotYet }
+    if record.get(0).is_some_and(|code| code.trim() == "CH") {
+        Head::Yes
+    } else {
+        Head::NotYet
+    }
 }
 
 /// The foot of a section: its currency, then the gross credits and the gross debits of its lines, unsigned minor units.
 /// A foot that stops before them states no total.
 fn total(record: &StringRecord) -> Result<Item, String> {
-    let field = |nth: usize| record.get(nth).map(str::trim).filter(|text| !text.is_empty());
+    let field = |nth: usize| {
+        record
+            .get(nth)
+            .map(str::trim)
+            .filter(|text| !text.is_empty())
+    };
     let (Some(currency), Some(credits), Some(debits)) = (field(1), field(2), field(3)) else {
         return Ok(Item::Nothing);
     };
@@ -37,8 +46,14 @@ fn total(record: &StringRecord) -> Result<Item, String> {
     if credits.minor < 0 || debits.minor < 0 {
         return Err("a total of SF is signed".to_owned());
     }
-    let sum = credits.minor.checked_sub(debits.minor).ok_or("a total of SF is larger than any real one")?;
-    Ok(Item::Total(Money { minor: sum, ..credits }))
+    let sum = credits
+        .minor
+        .checked_sub(debits.minor)
+        .ok_or("a total of SF is larger than any real one")?;
+    Ok(Item::Total(Money {
+        minor: sum,
+        ..credits
+    }))
 }
 
 fn read(row: &Row<'_>) -> Result<Item, String> {
@@ -47,19 +62,28 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         // How many body records the report has, over all its sections.
         "RC" => {
             let count = row.record.get(1).unwrap_or("").trim();
-            return count.parse().map(Item::Count).map_err(|_| format!("RC says {count:?}, which is no number"));
+            return count
+                .parse()
+                .map(Item::Count)
+                .map_err(|_| format!("RC says {count:?}, which is no number"));
         }
         "SF" => return total(row.record),
         "RH" | "FH" | "SH" | "CH" | "SC" | "RF" | "FF" | "" => return Ok(Item::Nothing),
         other => return Err(format!("a record of type {other:?} is not known")),
     }
-    let money = minor(row.get("Gross Transaction Amount"), row.get("Gross Transaction Currency"))?;
+    let money = minor(
+        row.get("Gross Transaction Amount"),
+        row.get("Gross Transaction Currency"),
+    )?;
     if money.minor < 0 {
         return Err("Gross Transaction Amount is signed".to_owned());
     }
     let money = match row.get("Transaction Debit or Credit") {
         "CR" => money,
-        "DR" => Money { minor: money.minor.saturating_neg(), ..money },
+        "DR" => Money {
+            minor: money.minor.saturating_neg(),
+            ..money
+        },
         other => return Err(format!("Transaction Debit or Credit is {other:?}")),
     };
     let kind = kind(row.get("Transaction Event Code"))?;
@@ -80,7 +104,9 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         order: row.maybe(&["Invoice ID", "Custom Field"]),
         movement: own,
         // Of an authorisation less may be captured than it was for.
-        part: parent.filter(|_| kind == LineKind::Charge).map(|_| Part::Capture),
+        part: parent
+            .filter(|_| kind == LineKind::Charge)
+            .map(|_| Part::Capture),
         at: instant(row.get("Transaction Initiation Date"))?,
         ..Line::new(kind, money)
     }))

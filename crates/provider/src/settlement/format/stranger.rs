@@ -37,20 +37,38 @@ pub fn named(names: &[String], asked: &Format) -> Option<String> {
     let is = |stranger: &&Stranger| {
         // What another provider calls a column may stand in a report that fits.
         (stranger.of == asked.name || missing.is_some())
-            && stranger.headings.iter().all(|heading| place(names, heading).is_some())
+            && stranger
+                .headings
+                .iter()
+                .all(|heading| place(names, heading).is_some())
     };
     if let Some(found) = STRANGERS.iter().find(is) {
-        let needed = FORMATS.iter().find(|format| format.name == found.of).unwrap_or(asked).wanted;
-        return Some(format!("this is {}; what is needed is {needed}", found.what));
+        let needed = FORMATS
+            .iter()
+            .find(|format| format.name == found.of)
+            .unwrap_or(asked)
+            .wanted;
+        return Some(format!(
+            "this is {}; what is needed is {needed}",
+            found.what
+        ));
     }
     missing?;
     // A report of PayPal begins with records of its own, long before it names its columns.
-    let begins = names.first().is_some_and(|first| ["RH", "SH"].contains(&first.as_str()));
+    let begins = names
+        .first()
+        .is_some_and(|first| ["RH", "SH"].contains(&first.as_str()));
     let fits = |format: &&Format| match format.name {
         "generic" => false,
         "paypal" => begins || format.lacks(names).is_none(),
         _ => format.lacks(names).is_none(),
     };
-    let other = FORMATS.iter().filter(|format| format.name != asked.name).find(fits)?;
-    Some(format!("this is a report of {0}: load it with --provider {0}", other.name))
+    let other = FORMATS
+        .iter()
+        .filter(|format| format.name != asked.name)
+        .find(fits)?;
+    Some(format!(
+        "this is a report of {0}: load it with --provider {0}",
+        other.name
+    ))
 }

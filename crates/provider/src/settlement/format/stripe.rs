@@ -7,7 +7,13 @@ use payments::money::Money;
 
 pub(super) const FORMAT: Format = Format {
     name: "stripe",
-    columns: &[&["balance_transaction_id", "id"], CREATED, &["currency"], GROSS, CATEGORY],
+    columns: &[
+        &["balance_transaction_id", "id"],
+        CREATED,
+        &["currency"],
+        GROSS,
+        CATEGORY,
+    ],
     is_head: first_record,
     read,
     wanted: "Stripe's itemised payout reconciliation or balance report: Dashboard, Reports, Download, Itemized; \
@@ -24,9 +30,10 @@ fn kind(category: &str, description: &str) -> Result<(LineKind, Option<Part>), S
         "charge" | "payment" => (LineKind::Charge, None),
         "refund" | "refund_failure" | "payment_refund" => (LineKind::Refund, None),
         // What was held and not captured, and a debit that the bank returned: never money of ours.
-        "partial_capture_reversal" | "charge_failure" | "payment_failure_refund" | "payment_reversal" => {
-            (LineKind::Refund, Some(Part::Undone))
-        }
+        "partial_capture_reversal"
+        | "charge_failure"
+        | "payment_failure_refund"
+        | "payment_reversal" => (LineKind::Refund, Some(Part::Undone)),
         "dispute" | "dispute_reversal" => (LineKind::Chargeback, None),
         "adjustment" if description.starts_with("Chargeback") => (LineKind::Chargeback, None),
         "fee" | "network_cost" | "tax" | "stripe_fee" | "application_fee" => (LineKind::Fee, None),
@@ -36,30 +43,56 @@ fn kind(category: &str, description: &str) -> Result<(LineKind, Option<Part>), S
 }
 
 fn read(row: &Row<'_>) -> Result<Item, String> {
-    let (category, description, source) =
-        (row.any(CATEGORY), row.get("description"), row.any(&["source_id", "source"]));
+    let (category, description, source) = (
+        row.any(CATEGORY),
+        row.get("description"),
+        row.any(&["source_id", "source"]),
+    );
     let (kind, part) = kind(category, description)?;
     let currency = row.get("currency");
     let gross = decimal(row.any(GROSS), currency)?;
     // What the customer paid, where the payout is in another currency.
-    let money = match (row.get("customer_facing_amount"), row.get("customer_facing_currency")) {
+    let money = match (
+        row.get("customer_facing_amount"),
+        row.get("customer_facing_currency"),
+    ) {
         ("", _) | (_, "") => gross.clone(),
         (amount, currency) => {
             let facing = decimal(amount, currency)?;
-            Money { minor: facing.minor.saturating_abs().saturating_mul(gross.minor.signum()), ..facing }
+            Money {
+                minor: facing
+                    .minor
+                    .saturating_abs()
+                    .saturating_mul(gross.minor.signum()),
+                ..facing
+            }
         }
     };
     // A refund or dispute names itself as the source; the charge is what it belongs to.
-    let is_charge = |id: &&str| ["ch_", "py_", "pi_"].iter().any(|start| id.starts_with(start));
+    let is_charge = |id: &&str| {
+        ["ch_", "py_", "pi_"]
+            .iter()
+            .any(|start| id.starts_with(start))
+    };
     let mut aliases: Vec<String> = Vec::new();
-    for id in [row.get("charge_id"), source, row.get("payment_intent_id")].into_iter().filter(is_charge) {
+    for id in [row.get("charge_id"), source, row.get("payment_intent_id")]
+        .into_iter()
+        .filter(is_charge)
+    {
         if !aliases.iter().any(|known| known == id) {
             aliases.push(id.to_owned());
         }
     }
-    let reference = if aliases.is_empty() { None } else { Some(aliases.remove(0)) };
+    let reference = if aliases.is_empty() {
+        None
+    } else {
+        Some(aliases.remove(0))
+    };
     let mut order = None;
-    for (name, field) in row.filled().filter(|(name, _)| name.starts_with("payment_metadata")) {
+    for (name, field) in row
+        .filled()
+        .filter(|(name, _)| name.starts_with("payment_metadata"))
+    {
         let name = name.to_ascii_lowercase();
         if name.contains("order") {
             order.get_or_insert_with(|| field.to_owned());
@@ -68,7 +101,11 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         }
     }
     Ok(Item::Line(Line {
-        reference: reference.or_else(|| Some(source).filter(|source| !source.is_empty()).map(str::to_owned)),
+        reference: reference.or_else(|| {
+            Some(source)
+                .filter(|source| !source.is_empty())
+                .map(str::to_owned)
+        }),
         aliases,
         order: order.or_else(|| order_in(description)),
         movement: row.maybe(&["balance_transaction_id", "id"]),
@@ -80,7 +117,12 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
 }
 
 /// What the line adds to its payout. A payout that failed comes back with the next one, if with any.
-fn share(row: &Row<'_>, category: &str, source: &str, gross: &Money) -> Result<Option<Share>, String> {
+fn share(
+    row: &Row<'_>,
+    category: &str,
+    source: &str,
+    gross: &Money,
+) -> Result<Option<Share>, String> {
     let (payout, side) = match (category, row.get("automatic_payout_id")) {
         ("payout", "") => (source, Side::Payout),
         ("payout", own) => (own, Side::Whole),
@@ -91,13 +133,23 @@ fn share(row: &Row<'_>, category: &str, source: &str, gross: &Money) -> Result<O
         "" => Money::new(0, gross.currency.code()),
         fee => decimal(fee, gross.currency.code())?,
     };
-    let minor = gross.minor.checked_sub(fee.minor).ok_or("the amount is larger than any real one")?;
-    let net = Money { minor, currency: gross.currency.clone() };
+    let minor = gross
+        .minor
+        .checked_sub(fee.minor)
+        .ok_or("the amount is larger than any real one")?;
+    let net = Money {
+        minor,
+        currency: gross.currency.clone(),
+    };
     let stated = row.get("net");
     if !stated.is_empty() && decimal(stated, gross.currency.code())? != net {
         return Err(format!("gross less fee is {net}, and net says {stated}"));
     }
-    Ok((!payout.is_empty()).then(|| Share { batch: format!("payout {payout}"), money: net, side }))
+    Ok((!payout.is_empty()).then(|| Share {
+        batch: format!("payout {payout}"),
+        money: net,
+        side,
+    }))
 }
 
 /// The order that a description names, as in `Order 1041` or `Payment for #1041`.

@@ -8,14 +8,23 @@ use provider::read_adapter;
 
 /// A record known by its key alone: one look-up, one list.
 fn by_key() -> Query {
-    Query { payment: None, order: None, ..without_ref() }
+    Query {
+        payment: None,
+        order: None,
+        ..without_ref()
+    }
 }
 
 /// Why there may be others than those that were found.
 fn open_question(evidence: &Evidence) -> &str {
     match &evidence.outcome {
-        LookupOutcome::Found { unanswered: Some(why), .. } => why,
-        other @ (LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. }) => {
+        LookupOutcome::Found {
+            unanswered: Some(why),
+            ..
+        } => why,
+        other @ (LookupOutcome::Found { .. }
+        | LookupOutcome::NotFound { .. }
+        | LookupOutcome::Unreachable { .. }) => {
             panic!("{other:?}")
         }
     }
@@ -27,7 +36,13 @@ async fn pages_are_read_to_the_end() {
         if target.ends_with("starting_after=ch_2") {
             json(200, page(&[charge("ch_3", "failed")], "false"))
         } else {
-            json(200, page(&[charge("ch_1", "failed"), charge("ch_2", "failed")], "true"))
+            json(
+                200,
+                page(
+                    &[charge("ch_1", "failed"), charge("ch_2", "failed")],
+                    "true",
+                ),
+            )
         }
     })
     .await;
@@ -57,7 +72,10 @@ async fn a_list_that_is_cut_off_leaves_others_possible() {
 async fn pages_that_go_round_are_noticed() {
     let server = Server::start(|_| json(200, page(&[charge("ch_1", "failed")], "true"))).await;
     let evidence = ask(lab(), &server, &by_key()).await;
-    assert_eq!(open_question(&evidence), "by key: its pages go round in a circle");
+    assert_eq!(
+        open_question(&evidence),
+        "by key: its pages go round in a circle"
+    );
     assert_eq!(server.seen().len(), 2);
 }
 
@@ -86,7 +104,13 @@ async fn without_declared_paging_nothing_found_is_not_proof() {
         .replace("[lookup.paging]\nmore = \"/has_more\"\ncursor = \"last_ref\"\nparameter = \"starting_after\"\n", "");
     let server = Server::start(|_| json(200, page(&[], "false"))).await;
     let evidence = ask(read_adapter(&unpaged).unwrap(), &server, &by_key()).await;
-    assert!(matches!(evidence.outcome, LookupOutcome::NotFound { absence: Absence::MayHaveMissed, .. }));
+    assert!(matches!(
+        evidence.outcome,
+        LookupOutcome::NotFound {
+            absence: Absence::MayHaveMissed,
+            ..
+        }
+    ));
 }
 
 #[tokio::test]
@@ -102,6 +126,15 @@ async fn cursors_of_the_answer_are_encoded() {
     })
     .await;
     let evidence = ask(adapter, &server, &without_ref()).await;
-    assert!(matches!(evidence.outcome, LookupOutcome::NotFound { absence: Absence::MayHaveMissed, .. }));
-    assert_eq!(server.seen()[1].target, "/payments?reference=pay_1&limit=100&cursor=a%26b%3D..%2Fc%20d");
+    assert!(matches!(
+        evidence.outcome,
+        LookupOutcome::NotFound {
+            absence: Absence::MayHaveMissed,
+            ..
+        }
+    ));
+    assert_eq!(
+        server.seen()[1].target,
+        "/payments?reference=pay_1&limit=100&cursor=a%26b%3D..%2Fc%20d"
+    );
 }

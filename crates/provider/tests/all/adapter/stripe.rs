@@ -40,7 +40,10 @@ fn record(name: &str) -> Query {
         payment: Some(PaymentId::new(format!("pay_{name}"))),
         order: Some(OrderId::new(format!("ord_{name}"))),
         money: Some(Money::new(2000, "EUR")),
-        window: Some(Window { from: at(SENT.0), to: at(SENT.1) }),
+        window: Some(Window {
+            from: at(SENT.0),
+            to: at(SENT.1),
+        }),
         ..without_ref()
     }
 }
@@ -71,12 +74,17 @@ fn but(mut intent: Value, changes: &[(&str, Value)]) -> Value {
 }
 
 fn error(status: u16, code: &str, message: &str) -> Response<Body> {
-    answer(status, json!({ "error": { "code": code, "message": message } }).to_string())
+    answer(
+        status,
+        json!({ "error": { "code": code, "message": message } }).to_string(),
+    )
 }
 
 /// The value of a parameter.
 fn parameter<'t>(target: &'t str, name: &str) -> Option<&'t str> {
-    target.split(['?', '&']).find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
+    target
+        .split(['?', '&'])
+        .find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
 }
 
 fn respond(theirs: &[Value], api: Api, page: usize, target: &str) -> Response<Body> {
@@ -85,21 +93,35 @@ fn respond(theirs: &[Value], api: Api, page: usize, target: &str) -> Response<Bo
     }
     let path = target.split('?').next().unwrap();
     if path == "/v1/payment_intents/search" {
-        let query = parameter(target, "query").unwrap().replace("%22", "\"").replace("%3A", ":");
+        let query = parameter(target, "query")
+            .unwrap()
+            .replace("%22", "\"")
+            .replace("%3A", ":");
         let mut hits: Vec<Value> = theirs
             .iter()
-            .filter(|one| one["metadata"].as_object().unwrap().values().any(|id| query.contains(&format!(":{id}"))))
+            .filter(|one| {
+                one["metadata"]
+                    .as_object()
+                    .unwrap()
+                    .values()
+                    .any(|id| query.contains(&format!(":{id}")))
+            })
             .cloned()
             .collect();
         return match api {
             Api::NoSearch => error(400, "", "Search is not available for your account."),
             Api::ListsDown => error(500, "", ""),
             Api::SearchBehind => {
-                let before = [("/status", json!("processing")), ("/latest_charge", Value::Null)];
+                let before = [
+                    ("/status", json!("processing")),
+                    ("/latest_charge", Value::Null),
+                ];
                 hits = hits.into_iter().map(|hit| but(hit, &before)).collect();
                 answer(200, json!({ "data": hits, "has_more": false }).to_string())
             }
-            Api::Usual | Api::OldVersion => answer(200, json!({ "data": hits, "has_more": false }).to_string()),
+            Api::Usual | Api::OldVersion => {
+                answer(200, json!({ "data": hits, "has_more": false }).to_string())
+            }
         };
     }
     if path == "/v1/payment_intents" {
@@ -107,12 +129,20 @@ fn respond(theirs: &[Value], api: Api, page: usize, target: &str) -> Response<Bo
             return error(500, "", "");
         }
         let after = parameter(target, "starting_after");
-        let start = after.map_or(0, |id| theirs.iter().position(|one| one["id"] == id).unwrap() + 1);
+        let start = after.map_or(0, |id| {
+            theirs.iter().position(|one| one["id"] == id).unwrap() + 1
+        });
         let rest = &theirs[start..];
         let data = &rest[..page.min(rest.len())];
-        return answer(200, json!({ "data": data, "has_more": rest.len() > data.len() }).to_string());
+        return answer(
+            200,
+            json!({ "data": data, "has_more": rest.len() > data.len() }).to_string(),
+        );
     }
-    match theirs.iter().find(|one| path.strip_prefix("/v1/payment_intents/") == one["id"].as_str()) {
+    match theirs
+        .iter()
+        .find(|one| path.strip_prefix("/v1/payment_intents/") == one["id"].as_str())
+    {
         Some(one) => answer(200, one.to_string()),
         None => error(404, "resource_missing", "No such payment_intent"),
     }
@@ -128,16 +158,22 @@ fn open(server: &Server, limits: Limits) -> HttpProvider {
 }
 
 async fn ask(theirs: Vec<Value>, api: Api, query: &Query) -> Evidence {
-    open(&account(theirs, api).await, limits()).lookup(query).await
+    open(&account(theirs, api).await, limits())
+        .lookup(query)
+        .await
 }
 
 /// The only charge that was found, and which questions stayed open.
 fn one(evidence: &Evidence) -> (&Observed, Option<&str>) {
     match &evidence.outcome {
-        LookupOutcome::Found { observed, unanswered, .. } if observed.len() == 1 => {
-            (&observed[0], unanswered.as_deref())
-        }
-        other @ (LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. }) => {
+        LookupOutcome::Found {
+            observed,
+            unanswered,
+            ..
+        } if observed.len() == 1 => (&observed[0], unanswered.as_deref()),
+        other @ (LookupOutcome::Found { .. }
+        | LookupOutcome::NotFound { .. }
+        | LookupOutcome::Unreachable { .. }) => {
             panic!("{other:?}")
         }
     }
@@ -150,7 +186,9 @@ fn absent(evidence: &Evidence, proven: Absence) -> &str {
             assert_eq!(*absence, proven, "{why}");
             why
         }
-        other @ (LookupOutcome::Found { .. } | LookupOutcome::Unreachable { .. }) => panic!("{other:?}"),
+        other @ (LookupOutcome::Found { .. } | LookupOutcome::Unreachable { .. }) => {
+            panic!("{other:?}")
+        }
     }
 }
 
@@ -158,7 +196,10 @@ fn absent(evidence: &Evidence, proven: Absence) -> &str {
 async fn a_payment_that_was_never_sent_is_proven_absent() {
     let others = vec![intent("b", "succeeded"), intent("c", "canceled")];
     for api in [Api::Usual, Api::NoSearch] {
-        absent(&ask(others.clone(), api, &record("a")).await, Absence::Consistent);
+        absent(
+            &ask(others.clone(), api, &record("a")).await,
+            Absence::Consistent,
+        );
     }
     let server = account(others, Api::Usual).await;
     open(&server, limits()).lookup(&record("a")).await;
@@ -177,58 +218,127 @@ async fn a_payment_that_was_never_sent_is_proven_absent() {
 
 #[tokio::test]
 async fn a_decline_is_told_at_once() {
-    let declined = ask(vec![intent("a", "requires_payment_method")], Api::SearchBehind, &record("a")).await;
-    assert_eq!((one(&declined).0.class, one(&declined).1), (Class::Open, None));
-    let cancelled = ask(vec![intent("a", "canceled")], Api::SearchBehind, &record("a")).await;
+    let declined = ask(
+        vec![intent("a", "requires_payment_method")],
+        Api::SearchBehind,
+        &record("a"),
+    )
+    .await;
+    assert_eq!(
+        (one(&declined).0.class, one(&declined).1),
+        (Class::Open, None)
+    );
+    let cancelled = ask(
+        vec![intent("a", "canceled")],
+        Api::SearchBehind,
+        &record("a"),
+    )
+    .await;
     assert_eq!(one(&cancelled).0.class, Class::Failed);
 }
 
 #[tokio::test]
 async fn a_decline_counts_only_when_nothing_else_can_have_paid() {
     // Declined, tried again as another payment of the order, and that one was never sent.
-    let before = |status| but(intent("b", status), &[("/metadata/order_id", json!("ord_a"))]);
+    let before = |status| {
+        but(
+            intent("b", status),
+            &[("/metadata/order_id", json!("ord_a"))],
+        )
+    };
     let evidence = ask(vec![before("canceled")], Api::Usual, &record("a")).await;
-    assert!(absent(&evidence, Absence::Consistent).contains("pi_b is another payment's, and declined"));
+    assert!(
+        absent(&evidence, Absence::Consistent).contains("pi_b is another payment's, and declined")
+    );
     for alive in ["succeeded", "processing", "requires_payment_method"] {
-        assert_eq!(one(&ask(vec![before(alive)], Api::Usual, &record("a")).await).0.provider_ref.as_str(), "pi_b");
+        assert_eq!(
+            one(&ask(vec![before(alive)], Api::Usual, &record("a")).await)
+                .0
+                .provider_ref
+                .as_str(),
+            "pi_b"
+        );
     }
     // Searches alone may miss the charge that paid.
-    let unproven = Query { window: None, ..record("a") };
+    let unproven = Query {
+        window: None,
+        ..record("a")
+    };
     let evidence = ask(vec![intent("a", "canceled")], Api::Usual, &unproven).await;
-    let LookupOutcome::Found { others, .. } = &evidence.outcome else { panic!("{evidence:?}") };
+    let LookupOutcome::Found { others, .. } = &evidence.outcome else {
+        panic!("{evidence:?}")
+    };
     assert_eq!(*others, Absence::MayHaveMissed);
-    assert_eq!(one(&ask(vec![intent("a", "succeeded")], Api::Usual, &unproven).await).1, None);
+    assert_eq!(
+        one(&ask(vec![intent("a", "succeeded")], Api::Usual, &unproven).await).1,
+        None
+    );
 }
 
 #[tokio::test]
 async fn what_was_found_stays_when_another_question_has_no_answer() {
-    let stored = Query { provider_ref: Some(ProviderRef::new("pi_a")), ..record("a") };
+    let stored = Query {
+        provider_ref: Some(ProviderRef::new("pi_a")),
+        ..record("a")
+    };
     let paid = || vec![intent("a", "succeeded")];
     for api in [Api::Usual, Api::NoSearch, Api::SearchBehind] {
         let evidence = ask(paid(), api, &stored).await;
-        assert_eq!((one(&evidence).0.class, one(&evidence).1), (Class::Succeeded, None), "the list knows them all");
+        assert_eq!(
+            (one(&evidence).0.class, one(&evidence).1),
+            (Class::Succeeded, None),
+            "the list knows them all"
+        );
     }
     let evidence = ask(paid(), Api::ListsDown, &stored).await;
     let (hit, unanswered) = one(&evidence);
     assert_eq!(hit.class, Class::Succeeded);
-    assert_eq!(unanswered, Some("by time, by order, by reference, by key: 500: it has trouble itself"));
+    assert_eq!(
+        unanswered,
+        Some("by time, by order, by reference, by key: 500: it has trouble itself")
+    );
     // Without the list, a search that is not there leaves others possible.
-    let evidence = ask(paid(), Api::NoSearch, &Query { window: None, ..stored }).await;
-    assert!(one(&evidence).1.unwrap().contains("400: Search is not available for your account"), "{evidence:?}");
+    let evidence = ask(
+        paid(),
+        Api::NoSearch,
+        &Query {
+            window: None,
+            ..stored
+        },
+    )
+    .await;
+    assert!(
+        one(&evidence)
+            .1
+            .unwrap()
+            .contains("400: Search is not available for your account"),
+        "{evidence:?}"
+    );
     unreachable(&ask(Vec::new(), Api::ListsDown, &record("a")).await, "500");
 }
 
 #[tokio::test]
 async fn the_providers_own_sentence_is_shown() {
-    let evidence = ask(vec![intent("a", "succeeded")], Api::OldVersion, &record("a")).await;
-    unreachable(&evidence, "400: This property cannot be expanded (latest_charge)");
+    let evidence = ask(
+        vec![intent("a", "succeeded")],
+        Api::OldVersion,
+        &record("a"),
+    )
+    .await;
+    unreachable(
+        &evidence,
+        "400: This property cannot be expanded (latest_charge)",
+    );
     let endless = "x".repeat(5000);
     for (message, shown) in [
         (
             "Invalid API Key provided: rk_test_1",
             "401: it does not know us; check the secret. It says: Invalid API Key provided: <secret>",
         ),
-        ("Ask ada@example.com\r\n\u{1b}[2J about rk_live_abcdefgh123.", "It says: Ask <e-mail 2> [2J about <secret 1>"),
+        (
+            "Ask ada@example.com\r\n\u{1b}[2J about rk_live_abcdefgh123.",
+            "It says: Ask <e-mail 2> [2J about <secret 1>",
+        ),
         (endless.as_str(), "xxx…"),
     ] {
         let message = message.to_owned();
@@ -244,86 +354,203 @@ async fn money_has_more_ends_than_paid() {
     let refund = |status: &str| json!([{ "status": "succeeded" }, { "status": status }]);
     for (changes, class, captured, refunded) in [
         (vec![], Class::Succeeded, 2000, 0),
-        (vec![("/latest_charge/disputed", json!(true))], Class::Disputed, 2000, 0),
-        (vec![("/latest_charge/amount_refunded", json!(500))], Class::Succeeded, 2000, 500),
-        (vec![("/latest_charge/amount_refunded", json!(2000))], Class::Reversed, 2000, 2000),
         (
-            vec![("/latest_charge/amount_refunded", json!(2000)), ("/latest_charge/refunds/data", refund("pending"))],
+            vec![("/latest_charge/disputed", json!(true))],
+            Class::Disputed,
+            2000,
+            0,
+        ),
+        (
+            vec![("/latest_charge/amount_refunded", json!(500))],
+            Class::Succeeded,
+            2000,
+            500,
+        ),
+        (
+            vec![("/latest_charge/amount_refunded", json!(2000))],
+            Class::Reversed,
+            2000,
+            2000,
+        ),
+        (
+            vec![
+                ("/latest_charge/amount_refunded", json!(2000)),
+                ("/latest_charge/refunds/data", refund("pending")),
+            ],
             Class::Refunding,
             2000,
             2000,
         ),
-        (vec![("/latest_charge/refunds/data", refund("failed"))], Class::Succeeded, 2000, 0),
+        (
+            vec![("/latest_charge/refunds/data", refund("failed"))],
+            Class::Succeeded,
+            2000,
+            0,
+        ),
         // The 1300 that were never taken count as refunded; nobody was given them.
         (
-            vec![("/amount_received", json!(700)), ("/latest_charge/amount_refunded", json!(1300))],
+            vec![
+                ("/amount_received", json!(700)),
+                ("/latest_charge/amount_refunded", json!(1300)),
+            ],
             Class::Succeeded,
             700,
             0,
         ),
         (
-            vec![("/amount_received", json!(700)), ("/latest_charge/amount_refunded", json!(2000))],
+            vec![
+                ("/amount_received", json!(700)),
+                ("/latest_charge/amount_refunded", json!(2000)),
+            ],
             Class::Reversed,
             700,
             700,
         ),
     ] {
-        let evidence = ask(vec![but(intent("a", "succeeded"), &changes)], Api::Usual, &record("a")).await;
+        let evidence = ask(
+            vec![but(intent("a", "succeeded"), &changes)],
+            Api::Usual,
+            &record("a"),
+        )
+        .await;
         let hit = one(&evidence).0;
-        assert_eq!((hit.class, hit.money.captured, hit.money.refunded), (class, Some(captured), Some(refunded)));
+        assert_eq!(
+            (hit.class, hit.money.captured, hit.money.refunded),
+            (class, Some(captured), Some(refunded))
+        );
         assert_eq!(hit.aliases, [ProviderRef::new("ch_a")]);
     }
 }
 
 #[tokio::test]
 async fn a_charge_that_may_be_ours_is_never_proof_that_there_is_none() {
-    let nameless = |changes: &[(&str, Value)]| but(but(intent("x", "succeeded"), &[("/metadata", json!({}))]), changes);
+    let nameless = |changes: &[(&str, Value)]| {
+        but(
+            but(intent("x", "succeeded"), &[("/metadata", json!({}))]),
+            changes,
+        )
+    };
     let evidence = ask(vec![nameless(&[])], Api::Usual, &record("a")).await;
     let hit = one(&evidence).0;
-    assert_eq!((hit.provider_ref.as_str(), &hit.reference, &hit.order), ("pi_x", &None, &None));
+    assert_eq!(
+        (hit.provider_ref.as_str(), &hit.reference, &hit.order),
+        ("pi_x", &None, &None)
+    );
     // Another amount or currency is another purchase.
     for other in [("/amount", json!(2001)), ("/currency", json!("usd"))] {
-        absent(&ask(vec![nameless(&[other])], Api::Usual, &record("a")).await, Absence::Consistent);
+        absent(
+            &ask(vec![nameless(&[other])], Api::Usual, &record("a")).await,
+            Absence::Consistent,
+        );
     }
     // Ids of another kind than ours name nobody: the same order may be written in two ways.
-    for metadata in [json!({ "order_id": "#1001" }), json!({ "payment_id": "77" }), json!({ "idempotency_key": "k9" })]
-    {
+    for metadata in [
+        json!({ "order_id": "#1001" }),
+        json!({ "payment_id": "77" }),
+        json!({ "idempotency_key": "k9" }),
+    ] {
         let odd = nameless(&[("/metadata", metadata)]);
-        assert_eq!(one(&ask(vec![odd], Api::Usual, &record("a")).await).0.provider_ref.as_str(), "pi_x");
+        assert_eq!(
+            one(&ask(vec![odd], Api::Usual, &record("a")).await)
+                .0
+                .provider_ref
+                .as_str(),
+            "pi_x"
+        );
     }
     // Once its own charge paid, a nameless one is somebody else's; after a decline it may be how the customer paid.
     let both = |status| vec![intent("a", status), nameless(&[])];
-    assert_eq!(one(&ask(both("succeeded"), Api::Usual, &record("a")).await).0.provider_ref.as_str(), "pi_a");
-    assert_eq!(found(&ask(both("canceled"), Api::Usual, &record("a")).await).len(), 2);
+    assert_eq!(
+        one(&ask(both("succeeded"), Api::Usual, &record("a")).await)
+            .0
+            .provider_ref
+            .as_str(),
+        "pi_a"
+    );
+    assert_eq!(
+        found(&ask(both("canceled"), Api::Usual, &record("a")).await).len(),
+        2
+    );
 }
 
 #[tokio::test]
 async fn one_odd_charge_spoils_a_list_only_if_it_may_be_ours() {
-    let odd = |name: &str| but(intent(name, "succeeded"), &[("/amount_received", json!("many"))]);
-    absent(&ask(vec![odd("b")], Api::Usual, &record("a")).await, Absence::Consistent);
-    unreachable(&ask(vec![odd("a")], Api::NoSearch, &record("a")).await, "by time: an amount is not a plain number");
+    let odd = |name: &str| {
+        but(
+            intent(name, "succeeded"),
+            &[("/amount_received", json!("many"))],
+        )
+    };
+    absent(
+        &ask(vec![odd("b")], Api::Usual, &record("a")).await,
+        Absence::Consistent,
+    );
+    unreachable(
+        &ask(vec![odd("a")], Api::NoSearch, &record("a")).await,
+        "by time: an amount is not a plain number",
+    );
     let nameless = but(odd("b"), &[("/metadata", json!({}))]);
-    unreachable(&ask(vec![nameless.clone()], Api::NoSearch, &record("a")).await, "by time");
-    absent(&ask(vec![but(nameless, &[("/amount", json!(5))])], Api::NoSearch, &record("a")).await, Absence::Consistent);
+    unreachable(
+        &ask(vec![nameless.clone()], Api::NoSearch, &record("a")).await,
+        "by time",
+    );
+    absent(
+        &ask(
+            vec![but(nameless, &[("/amount", json!(5))])],
+            Api::NoSearch,
+            &record("a"),
+        )
+        .await,
+        Absence::Consistent,
+    );
 }
 
 #[tokio::test]
 async fn a_list_of_another_time_is_not_trusted() {
-    let early = but(intent("b", "succeeded"), &[("/created", json!(SENT.0 - 90_000))]);
+    let early = but(
+        intent("b", "succeeded"),
+        &[("/created", json!(SENT.0 - 90_000))],
+    );
     let evidence = ask(vec![early], Api::Usual, &record("a")).await;
-    assert!(absent(&evidence, Absence::MayHaveMissed).contains("by time: charges that were not asked for"));
-    let evidence = ask(Vec::new(), Api::Usual, &Query { window: None, ..record("a") }).await;
+    assert!(
+        absent(&evidence, Absence::MayHaveMissed)
+            .contains("by time: charges that were not asked for")
+    );
+    let evidence = ask(
+        Vec::new(),
+        Api::Usual,
+        &Query {
+            window: None,
+            ..record("a")
+        },
+    )
+    .await;
     assert!(absent(&evidence, Absence::MayHaveMissed).contains("nobody knows when it was charged"));
 }
 
 #[tokio::test]
 async fn a_list_is_read_to_its_end_or_proves_nothing() {
-    let limits = Limits { pages: 50, whole: Duration::from_mins(1), ..limits() };
-    let many = |count: usize| -> Vec<Value> { (0..count).map(|n| intent(&format!("o{n}"), "succeeded")).collect() };
+    let limits = Limits {
+        pages: 50,
+        whole: Duration::from_mins(1),
+        ..limits()
+    };
+    let many = |count: usize| -> Vec<Value> {
+        (0..count)
+            .map(|n| intent(&format!("o{n}"), "succeeded"))
+            .collect()
+    };
     let ask = async |theirs: Vec<Value>| {
         let server = Server::start(move |target| respond(&theirs, Api::Usual, 2, target)).await;
         let evidence = open(&server, limits).lookup(&record("a")).await;
-        (evidence, server.seen().iter().filter(|seen| seen.target.contains("created")).count())
+        (
+            evidence,
+            server
+                .seen()
+                .iter()
+                .filter(|seen| seen.target.contains("created"))
+                .count(),
+        )
     };
     let (evidence, pages) = ask(many(100)).await;
     assert_eq!(pages, 50);
@@ -338,37 +565,81 @@ async fn a_list_is_read_to_its_end_or_proves_nothing() {
 
 #[tokio::test]
 async fn one_list_answers_many_records() {
-    let theirs = vec![intent("a", "succeeded"), intent("b", "canceled"), intent("x", "succeeded")];
+    let theirs = vec![
+        intent("a", "succeeded"),
+        intent("b", "canceled"),
+        intent("x", "succeeded"),
+    ];
     let server = account(theirs, Api::NoSearch).await;
     let records = [record("a"), record("b"), record("c")];
     let all = open(&server, limits()).lookup_many(&records).await;
-    let lists = server.seen().iter().filter(|seen| seen.target.contains("created")).count();
+    let lists = server
+        .seen()
+        .iter()
+        .filter(|seen| seen.target.contains("created"))
+        .count();
     assert_eq!((all.len(), lists), (3, 1));
-    assert_eq!((one(&all[0]).0.class, one(&all[1]).0.class), (Class::Succeeded, Class::Failed));
+    assert_eq!(
+        (one(&all[0]).0.class, one(&all[1]).0.class),
+        (Class::Succeeded, Class::Failed)
+    );
     absent(&all[2], Absence::Consistent);
     for evidence in &all {
-        assert!(evidence.steps[0].asked.contains("created[gte]"), "each shows what it rests on");
+        assert!(
+            evidence.steps[0].asked.contains("created[gte]"),
+            "each shows what it rests on"
+        );
     }
-    assert_eq!(all[1].started_at, all[2].started_at, "each is as old as its list");
+    assert_eq!(
+        all[1].started_at, all[2].started_at,
+        "each is as old as its list"
+    );
 }
 
 #[tokio::test]
 async fn a_stored_charge_id_finds_its_payment_intent() {
-    let stored = Query { provider_ref: Some(ProviderRef::new("ch_a")), ..record("a") };
+    let stored = Query {
+        provider_ref: Some(ProviderRef::new("ch_a")),
+        ..record("a")
+    };
     let evidence = ask(vec![intent("a", "succeeded")], Api::NoSearch, &stored).await;
-    assert_eq!((one(&evidence).0.provider_ref.as_str(), one(&evidence).1), ("pi_a", None));
+    assert_eq!(
+        (one(&evidence).0.provider_ref.as_str(), one(&evidence).1),
+        ("pi_a", None)
+    );
 }
 
 #[tokio::test]
 async fn amounts_are_counted_as_stripe_counts() {
-    for (currency, theirs, ours) in
-        [("isk", 50_000, 500), ("ugx", 50_000, 500), ("jpy", 500, 500), ("mga", 500, 50_000)]
-    {
-        let changes = [("/amount", json!(theirs)), ("/amount_received", json!(theirs)), ("/currency", json!(currency))];
-        let evidence = ask(vec![but(intent("a", "succeeded"), &changes)], Api::Usual, &record("a")).await;
+    for (currency, theirs, ours) in [
+        ("isk", 50_000, 500),
+        ("ugx", 50_000, 500),
+        ("jpy", 500, 500),
+        ("mga", 500, 50_000),
+    ] {
+        let changes = [
+            ("/amount", json!(theirs)),
+            ("/amount_received", json!(theirs)),
+            ("/currency", json!(currency)),
+        ];
+        let evidence = ask(
+            vec![but(intent("a", "succeeded"), &changes)],
+            Api::Usual,
+            &record("a"),
+        )
+        .await;
         assert_eq!(one(&evidence).0.money(), Money::new(ours, currency));
     }
-    let dinar = [("/amount", json!(5120)), ("/amount_received", json!(5120)), ("/currency", json!("kwd"))];
-    let evidence = ask(vec![but(intent("a", "succeeded"), &dinar)], Api::Usual, &record("a")).await;
+    let dinar = [
+        ("/amount", json!(5120)),
+        ("/amount_received", json!(5120)),
+        ("/currency", json!("kwd")),
+    ];
+    let evidence = ask(
+        vec![but(intent("a", "succeeded"), &dinar)],
+        Api::Usual,
+        &record("a"),
+    )
+    .await;
     assert_eq!(one(&evidence).0.money().to_string(), "KWD 5.120");
 }

@@ -64,7 +64,8 @@ struct Seen {
 
 /// What makes two sightings the same breach: a detail such as "for 12 s" changes with every look.
 fn same(a: &Breach, b: &Breach) -> bool {
-    (&a.scope, &a.key, &a.order, &a.payment, &a.reference) == (&b.scope, &b.key, &b.order, &b.payment, &b.reference)
+    (&a.scope, &a.key, &a.order, &a.payment, &a.reference)
+        == (&b.scope, &b.key, &b.order, &b.payment, &b.reference)
 }
 
 #[derive(Default)]
@@ -92,16 +93,28 @@ pub(crate) struct Entry {
 
 impl Entry {
     pub(super) fn begin_again(&mut self) {
-        *self = Self { seen: std::mem::take(&mut self.seen), since: self.since, ..Self::default() };
+        *self = Self {
+            seen: std::mem::take(&mut self.seen),
+            since: self.since,
+            ..Self::default()
+        };
     }
 
     /// Its place in the queue for slices. A rule that has passed everything waits for those that have not.
     pub(super) fn place(&self) -> (bool, u64) {
-        (self.passed_at.is_some() && self.seen.is_empty() && self.slice_failed.is_none(), self.turns)
+        (
+            self.passed_at.is_some() && self.seen.is_empty() && self.slice_failed.is_none(),
+            self.turns,
+        )
     }
 
     /// Notes what a window of a poll found. A failed one is read again with the next: nothing is skipped.
-    pub(super) fn window(&mut self, stretch: Stretch, found: Result<Vec<Breach>, String>, now: Instant) {
+    pub(super) fn window(
+        &mut self,
+        stretch: Stretch,
+        found: Result<Vec<Breach>, String>,
+        now: Instant,
+    ) {
         match found {
             Ok(found) => {
                 self.window_failed = None;
@@ -127,21 +140,45 @@ impl Entry {
         if self.slice_failed.as_ref().is_some_and(|(at, _)| now < *at) {
             return None;
         }
-        let again = self.seen.iter().min_by_key(|seen| seen.at).filter(|seen| ASK_AGAIN.after(seen.at) <= now);
+        let again = self
+            .seen
+            .iter()
+            .min_by_key(|seen| seen.at)
+            .filter(|seen| ASK_AGAIN.after(seen.at) <= now);
         let again = again.map(|seen| Slice::Again(seen.stretch));
-        let rests = self.back_to.is_none() && self.passed_at.is_some_and(|at| now < Seconds(every.as_secs()).after(at));
+        let rests = self.back_to.is_none()
+            && self
+                .passed_at
+                .is_some_and(|at| now < Seconds(every.as_secs()).after(at));
         let further = (!rests).then(|| {
             let until = self.back_to.unwrap_or(read_to);
             // At least a hundredth of what was read, so that a pass ends however slow the table is.
-            let length = self.length.unwrap_or(SHORTEST).max(Seconds(age(until, read_to).0 / 100));
-            let since = if length > LONGEST { EARLIEST } else { length.before(until).max(EARLIEST) };
+            let length = self
+                .length
+                .unwrap_or(SHORTEST)
+                .max(Seconds(age(until, read_to).0 / 100));
+            let since = if length > LONGEST {
+                EARLIEST
+            } else {
+                length.before(until).max(EARLIEST)
+            };
             Slice::Further(Stretch { since, until })
         });
-        if self.turns % 4 == 1 { again.or(further) } else { further.or(again) }
+        if self.turns % 4 == 1 {
+            again.or(further)
+        } else {
+            further.or(again)
+        }
     }
 
     /// Notes what a slice found, and makes the next one as long as the server's time allows.
-    pub(crate) fn sliced(&mut self, slice: Slice, found: Result<Vec<Breach>, String>, now: Instant, took: Duration) {
+    pub(crate) fn sliced(
+        &mut self,
+        slice: Slice,
+        found: Result<Vec<Breach>, String>,
+        now: Instant,
+        took: Duration,
+    ) {
         self.turns = self.turns.saturating_add(1);
         let stretch = slice.stretch();
         let length = Duration::from_secs(age(stretch.since, stretch.until).0);
@@ -150,7 +187,10 @@ impl Entry {
             Err(why) => {
                 self.length = Some(Seconds(length.as_secs() / 8).max(SHORTEST));
                 // What runs into the time limit again and again must leave the other rules their time.
-                let again = self.slice_failed.as_ref().map_or(0, |_| took.saturating_mul(500).as_secs());
+                let again = self
+                    .slice_failed
+                    .as_ref()
+                    .map_or(0, |_| took.saturating_mul(500).as_secs());
                 self.slice_failed = Some((ASK_AGAIN.max(Seconds(again)).after(now), why));
                 return;
             }
@@ -163,7 +203,8 @@ impl Entry {
         if stretch.since <= EARLIEST {
             (self.back_to, self.passed_at, self.length) = (None, Some(now), None);
         } else {
-            let longer = (SLICE_TAKES.as_secs_f64() / took.as_secs_f64().max(0.000_1)).clamp(0.25, 4.0);
+            let longer =
+                (SLICE_TAKES.as_secs_f64() / took.as_secs_f64().max(0.000_1)).clamp(0.25, 4.0);
             self.back_to = Some(stretch.since);
             self.length = Some(Seconds(length.mul_f64(longer).as_secs()).max(SHORTEST));
         }
@@ -176,24 +217,43 @@ impl Entry {
         }
         for breach in found {
             self.seen.retain(|seen| !same(&seen.breach, &breach));
-            self.seen.push(Seen { breach, stretch, at: now });
+            self.seen.push(Seen {
+                breach,
+                stretch,
+                at: now,
+            });
         }
         let excess = self.seen.len().saturating_sub(MOST_BREACHES);
         self.seen.drain(..excess);
         let earliest = self.seen.iter().filter_map(|seen| seen.breach.at).min();
         let known = self.since.unwrap_or(now);
-        self.since = (!self.seen.is_empty()).then(|| earliest.map_or(known, |earliest| earliest.min(known)));
+        self.since =
+            (!self.seen.is_empty()).then(|| earliest.map_or(known, |earliest| earliest.min(known)));
     }
 
     pub(super) fn state(&self) -> RuleState {
         if let (Some(since), Some(checked_at)) = (self.since, self.read_to.or(self.since)) {
-            let breaches = self.seen.iter().rev().map(|seen| seen.breach.clone()).collect();
-            return RuleState::Violated { checked_at, breaches, since };
+            let breaches = self
+                .seen
+                .iter()
+                .rev()
+                .map(|seen| seen.breach.clone())
+                .collect();
+            return RuleState::Violated {
+                checked_at,
+                breaches,
+                since,
+            };
         }
-        let failed = self.window_failed.as_ref().or(self.slice_failed.as_ref().map(|(_, why)| why));
+        let failed = self
+            .window_failed
+            .as_ref()
+            .or(self.slice_failed.as_ref().map(|(_, why)| why));
         match (failed, self.read_to) {
             (Some(why), _) => RuleState::NotKnown { why: why.clone() },
-            (None, None) => RuleState::NotKnown { why: "not checked yet".to_owned() },
+            (None, None) => RuleState::NotKnown {
+                why: "not checked yet".to_owned(),
+            },
             (None, Some(checked_at)) => {
                 let reach = match (&self.index, self.passed_at) {
                     (Some(index), _) => Reach::Index(index.clone()),
@@ -219,7 +279,10 @@ mod tests {
     }
 
     fn stretch(since: i64, until: i64) -> Stretch {
-        Stretch { since: at(since), until: at(until) }
+        Stretch {
+            since: at(since),
+            until: at(until),
+        }
     }
 
     fn breach(order: &str) -> Breach {
@@ -236,8 +299,14 @@ mod tests {
     }
 
     fn orders(entry: &Entry) -> Vec<String> {
-        let RuleState::Violated { breaches, .. } = entry.state() else { return Vec::new() };
-        breaches.iter().filter_map(|breach| breach.order.as_ref()).map(ToString::to_string).collect()
+        let RuleState::Violated { breaches, .. } = entry.state() else {
+            return Vec::new();
+        };
+        breaches
+            .iter()
+            .filter_map(|breach| breach.order.as_ref())
+            .map(ToString::to_string)
+            .collect()
     }
 
     #[test]
@@ -246,21 +315,40 @@ mod tests {
         entry.window(stretch(0, 10), Ok(vec![breach("a")]), at(10));
         entry.window(stretch(10, 20), Ok(vec![breach("b")]), at(20));
         assert_eq!(orders(&entry), ["b", "a"]);
-        assert!(matches!(entry.next_slice(EVERY, at(39)), Some(Slice::Further(_))));
+        assert!(matches!(
+            entry.next_slice(EVERY, at(39)),
+            Some(Slice::Further(_))
+        ));
         entry.turns = 1;
         let again = entry.next_slice(EVERY, at(40)).unwrap();
         assert_eq!(again, Slice::Again(stretch(0, 10)));
         entry.sliced(again, Ok(Vec::new()), at(40), QUICK);
         assert_eq!(orders(&entry), ["b"]);
-        assert_eq!(entry.back_to, Some(at(0)), "asking again is no progress of the pass");
+        assert_eq!(
+            entry.back_to,
+            Some(at(0)),
+            "asking again is no progress of the pass"
+        );
     }
 
     #[test]
     fn one_breach_seen_twice_is_one_breach_and_keeps_its_start() {
         let mut entry = Entry::default();
         entry.window(stretch(0, 1), Ok(vec![breach("a")]), at(1));
-        entry.window(stretch(1, 11), Ok(vec![Breach { detail: "longer".to_owned(), ..breach("a") }]), at(11));
-        let RuleState::Violated { breaches, since, .. } = entry.state() else { panic!("not violated") };
+        entry.window(
+            stretch(1, 11),
+            Ok(vec![Breach {
+                detail: "longer".to_owned(),
+                ..breach("a")
+            }]),
+            at(11),
+        );
+        let RuleState::Violated {
+            breaches, since, ..
+        } = entry.state()
+        else {
+            panic!("not violated")
+        };
         assert_eq!((breaches.len(), since), (1, at(1)));
     }
 
@@ -269,30 +357,79 @@ mod tests {
         let mut entry = Entry::default();
         assert!(matches!(entry.state(), RuleState::NotKnown { .. }));
         entry.window(stretch(0, 60), Ok(Vec::new()), at(60));
-        assert_eq!(entry.state(), RuleState::Holds { checked_at: at(60), reach: Reach::Since(at(0)) });
+        assert_eq!(
+            entry.state(),
+            RuleState::Holds {
+                checked_at: at(60),
+                reach: Reach::Since(at(0))
+            }
+        );
         let slice = entry.next_slice(EVERY, at(61)).unwrap();
         assert_eq!(slice, Slice::Further(stretch(-60, 0)));
-        entry.sliced(slice, Err("the server stopped it".to_owned()), at(61), QUICK);
-        assert_eq!(entry.state(), RuleState::NotKnown { why: "the server stopped it".to_owned() });
+        entry.sliced(
+            slice,
+            Err("the server stopped it".to_owned()),
+            at(61),
+            QUICK,
+        );
+        assert_eq!(
+            entry.state(),
+            RuleState::NotKnown {
+                why: "the server stopped it".to_owned()
+            }
+        );
         assert_eq!(entry.next_slice(EVERY, at(90)), None, "not at once again");
         entry.sliced(slice, Ok(Vec::new()), at(62), QUICK);
-        assert_eq!(entry.state(), RuleState::Holds { checked_at: at(60), reach: Reach::Since(at(-60)) });
-        assert_eq!(entry.next_slice(EVERY, at(62)), Some(Slice::Further(stretch(-300, -60))), "a quick one grows");
+        assert_eq!(
+            entry.state(),
+            RuleState::Holds {
+                checked_at: at(60),
+                reach: Reach::Since(at(-60))
+            }
+        );
+        assert_eq!(
+            entry.next_slice(EVERY, at(62)),
+            Some(Slice::Further(stretch(-300, -60))),
+            "a quick one grows"
+        );
         while let Some(slice) = entry.next_slice(EVERY, at(63)) {
             entry.sliced(slice, Ok(Vec::new()), at(63), QUICK);
         }
-        assert_eq!(entry.state(), RuleState::Holds { checked_at: at(60), reach: Reach::All(at(63)) });
+        assert_eq!(
+            entry.state(),
+            RuleState::Holds {
+                checked_at: at(60),
+                reach: Reach::All(at(63))
+            }
+        );
         entry.index = Some("uq".to_owned());
-        assert_eq!(entry.next_slice(EVERY, at(9_999)), None, "an index proves it");
+        assert_eq!(
+            entry.next_slice(EVERY, at(9_999)),
+            None,
+            "an index proves it"
+        );
     }
 
     #[test]
     fn a_window_that_keeps_failing_is_left_to_the_slices() {
-        let mut entry = Entry { read_to: Some(at(0)), passed_at: Some(at(0)), ..Entry::default() };
+        let mut entry = Entry {
+            read_to: Some(at(0)),
+            passed_at: Some(at(0)),
+            ..Entry::default()
+        };
         entry.window(stretch(0, 130), Err("too slow".to_owned()), at(130));
         entry.window(stretch(80, 140), Ok(Vec::new()), at(140));
-        assert_eq!(entry.state(), RuleState::Holds { checked_at: at(140), reach: Reach::Since(at(80)) });
-        assert_eq!(entry.next_slice(EVERY, at(140)), Some(Slice::Further(stretch(20, 80))));
+        assert_eq!(
+            entry.state(),
+            RuleState::Holds {
+                checked_at: at(140),
+                reach: Reach::Since(at(80))
+            }
+        );
+        assert_eq!(
+            entry.next_slice(EVERY, at(140)),
+            Some(Slice::Further(stretch(20, 80)))
+        );
     }
 
     #[test]

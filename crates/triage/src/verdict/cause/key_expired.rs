@@ -9,8 +9,9 @@ use payments::time::{Instant, age, words};
 pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
     let (key, [first, second]) = twice.same_key()?;
     let kept = twice.books.case.retention();
-    let (began, again) =
-        gaps(twice, key, [first, second]).into_iter().find(|(began, again)| age(*began, *again) >= kept)?;
+    let (began, again) = gaps(twice, key, [first, second])
+        .into_iter()
+        .find(|(began, again)| age(*began, *again) >= kept)?;
     Some(format!(
         "Key {key} charged at {}, and again at {}{}: keys are kept for {}, so the retry was a new request.",
         dated(began),
@@ -22,16 +23,33 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
 
 /// The time between the attempts, by each clock there is: the provider's and ours, never one against the other unless
 /// nothing else is known.
-fn gaps(twice: &Twice<'_, '_>, key: &RecordId, [first, second]: [&Placed<'_>; 2]) -> Vec<(Instant, Instant)> {
+fn gaps(
+    twice: &Twice<'_, '_>,
+    key: &RecordId,
+    [first, second]: [&Placed<'_>; 2],
+) -> Vec<(Instant, Instant)> {
     let before = second.seen.at.map(|at| PROVIDER_SKEW.after(at));
-    let asked = || twice.purchase.requests.iter().filter(|row| row.is_of(key)).filter_map(|row| row.at);
-    let last = asked().filter(|at| before.is_none_or(|before| *at <= before)).max();
+    let asked = || {
+        twice
+            .purchase
+            .requests
+            .iter()
+            .filter(|row| row.is_of(key))
+            .filter_map(|row| row.at)
+    };
+    let last = asked()
+        .filter(|at| before.is_none_or(|before| *at <= before))
+        .max();
     let stored = || twice.purchase.record(key)?.created_at;
     let used = || twice.purchase.first_use(key);
     [
         first.seen.at.zip(second.seen.at),
         asked().min().zip(last),
-        first.seen.at.or_else(used).zip(second.seen.at.or_else(stored)),
+        first
+            .seen
+            .at
+            .or_else(used)
+            .zip(second.seen.at.or_else(stored)),
     ]
     .into_iter()
     .flatten()

@@ -5,9 +5,19 @@ use std::collections::BTreeSet;
 use super::{Twice, at, later};
 
 pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
-    let keys: BTreeSet<_> = twice.standing.iter().filter_map(|charge| charge.key.as_ref()).collect();
+    let keys: BTreeSet<_> = twice
+        .standing
+        .iter()
+        .filter_map(|charge| charge.key.as_ref())
+        .collect();
     let (first, second) = (keys.first()?, keys.iter().nth(1)?);
-    let when = |key| twice.standing.iter().find(|charge| charge.key.as_ref() == Some(key)).and_then(|one| one.seen.at);
+    let when = |key| {
+        twice
+            .standing
+            .iter()
+            .find(|charge| charge.key.as_ref() == Some(key))
+            .and_then(|one| one.seen.at)
+    };
     let asked = |key| twice.purchase.first_use(key).or_else(|| when(key));
     let mut both = [(asked(*first), *first), (asked(*second), *second)];
     both.sort();

@@ -24,9 +24,15 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
         ));
     };
     let stored = record.created_at?;
-    let used = twice.purchase.first_use(key).filter(|used| age(*used, stored) > OWN_SKEW);
+    let used = twice
+        .purchase
+        .first_use(key)
+        .filter(|used| age(*used, stored) > OWN_SKEW);
     // Without a sign of ours the provider's clock must do, with room for the difference of the clocks.
-    let charged = first.seen.at.filter(|charged| age(*charged, stored) > PROVIDER_SKEW);
+    let charged = first
+        .seen
+        .at
+        .filter(|charged| age(*charged, stored) > PROVIDER_SKEW);
     let used = used.or(charged)?;
     Some(format!(
         "Key {key} was used at {}, but its record was stored at {}{}: the first record was removed in between, and the \

@@ -24,7 +24,10 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
         let charged = charge.seen.at;
         let after = match (failed_at, charged) {
             (Some(failed), Some(charged)) if charged > failed => {
-                format!(", {} after we marked it failed", words(age(failed, charged)))
+                format!(
+                    ", {} after we marked it failed",
+                    words(age(failed, charged))
+                )
             }
             _ => ", and we had marked it failed".to_owned(),
         };
@@ -39,15 +42,27 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
             at(charged),
             by.map(|by| format!(" ({by})")).unwrap_or_default(),
             at(retry.seen.at),
-            if new_key { "a new key" } else { "no sign of the first" },
+            if new_key {
+                "a new key"
+            } else {
+                "no sign of the first"
+            },
         ))
     })
 }
 
 /// Whether a charge was begun after an instant of our clock: by our clock where that can be told, else by the
 /// provider's, with room for the difference of the two.
-fn begun_after(twice: &Twice<'_, '_>, first: &Placed<'_>, other: &Placed<'_>, failed: Instant) -> bool {
-    let own_key = other.key.as_ref().filter(|key| first.key.as_ref() != Some(*key));
+fn begun_after(
+    twice: &Twice<'_, '_>,
+    first: &Placed<'_>,
+    other: &Placed<'_>,
+    failed: Instant,
+) -> bool {
+    let own_key = other
+        .key
+        .as_ref()
+        .filter(|key| first.key.as_ref() != Some(*key));
     let ours = own_key.and_then(|key| twice.purchase.first_use(key));
     match (ours, other.seen.at) {
         (Some(ours), _) => OWN_SKEW.after(ours) >= failed,
@@ -57,10 +72,17 @@ fn begun_after(twice: &Twice<'_, '_>, first: &Placed<'_>, other: &Placed<'_>, fa
 }
 
 /// When a payment whose charge stands was marked failed, and by whom; not when a success was overwritten.
-fn failed<'a>(twice: &Twice<'a, '_>, payment: &'a PaymentRow) -> Option<(Option<Instant>, Option<&'a str>)> {
+fn failed<'a>(
+    twice: &Twice<'a, '_>,
+    payment: &'a PaymentRow,
+) -> Option<(Option<Instant>, Option<&'a str>)> {
     let id = payment.id.as_ref().map(payments::ids::PaymentId::as_str);
-    let changes: &[&'a Transition] = id.and_then(|id| twice.books.transitions.get(id)).map_or(&[], Vec::as_slice);
-    let marked = changes.iter().find(|change| change.to == Some(PaymentStatus::Failed));
+    let changes: &[&'a Transition] = id
+        .and_then(|id| twice.books.transitions.get(id))
+        .map_or(&[], Vec::as_slice);
+    let marked = changes
+        .iter()
+        .find(|change| change.to == Some(PaymentStatus::Failed));
     match marked {
         Some(change) if change.from == Some(PaymentStatus::Succeeded) => None,
         Some(change) => Some((change.at, change.by.as_deref())),

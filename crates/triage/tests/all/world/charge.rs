@@ -52,7 +52,10 @@ impl Money {
     /// What a provider tells that speaks of refunds on their way and of disputes only in events.
     pub(super) fn shown_by_quiet(self) -> Self {
         match self.class {
-            Class::Refunding | Class::Disputed | Class::ChargedBack => Self { class: Class::Succeeded, ..self },
+            Class::Refunding | Class::Disputed | Class::ChargedBack => Self {
+                class: Class::Succeeded,
+                ..self
+            },
             Class::Succeeded
             | Class::Authorised
             | Class::Pending
@@ -65,7 +68,11 @@ impl Money {
 
     /// What is with us.
     pub(super) fn kept(self) -> i64 {
-        if self.class == Class::ChargedBack { 0 } else { self.taken - self.returned }
+        if self.class == Class::ChargedBack {
+            0
+        } else {
+            self.taken - self.returned
+        }
     }
 }
 
@@ -74,20 +81,71 @@ impl Charge {
     pub(super) fn at(&self, now: Time) -> Option<Money> {
         let mut is = None;
         for (_, turn) in self.life.iter().take_while(|(at, _)| *at <= now) {
-            let Money { taken, returned, .. } =
-                is.unwrap_or(Money { class: Class::Unrecognised, taken: 0, returned: 0 });
-            let given_back = |returned| if returned >= taken { Class::Reversed } else { Class::Succeeded };
+            let Money {
+                taken, returned, ..
+            } = is.unwrap_or(Money {
+                class: Class::Unrecognised,
+                taken: 0,
+                returned: 0,
+            });
+            let given_back = |returned| {
+                if returned >= taken {
+                    Class::Reversed
+                } else {
+                    Class::Succeeded
+                }
+            };
             is = Some(match *turn {
-                Turn::Pending => Money { class: Class::Pending, taken, returned },
-                Turn::AwaitsCustomer => Money { class: Class::Open, taken, returned },
-                Turn::Held => Money { class: Class::Authorised, taken, returned },
-                Turn::Released | Turn::Declined => Money { class: Class::Failed, taken, returned },
-                Turn::Took(taken) => Money { class: Class::Succeeded, taken, returned },
-                Turn::RefundAsked => Money { class: Class::Refunding, taken, returned },
-                Turn::RefundFailed | Turn::DisputeWon => Money { class: given_back(returned), taken, returned },
-                Turn::Refunded(more) => Money { class: given_back(returned + more), taken, returned: returned + more },
-                Turn::Disputed => Money { class: Class::Disputed, taken, returned },
-                Turn::DisputeLost => Money { class: Class::ChargedBack, taken, returned },
+                Turn::Pending => Money {
+                    class: Class::Pending,
+                    taken,
+                    returned,
+                },
+                Turn::AwaitsCustomer => Money {
+                    class: Class::Open,
+                    taken,
+                    returned,
+                },
+                Turn::Held => Money {
+                    class: Class::Authorised,
+                    taken,
+                    returned,
+                },
+                Turn::Released | Turn::Declined => Money {
+                    class: Class::Failed,
+                    taken,
+                    returned,
+                },
+                Turn::Took(taken) => Money {
+                    class: Class::Succeeded,
+                    taken,
+                    returned,
+                },
+                Turn::RefundAsked => Money {
+                    class: Class::Refunding,
+                    taken,
+                    returned,
+                },
+                Turn::RefundFailed | Turn::DisputeWon => Money {
+                    class: given_back(returned),
+                    taken,
+                    returned,
+                },
+                Turn::Refunded(more) => Money {
+                    class: given_back(returned + more),
+                    taken,
+                    returned: returned + more,
+                },
+                Turn::Disputed => Money {
+                    class: Class::Disputed,
+                    taken,
+                    returned,
+                },
+                Turn::DisputeLost => Money {
+                    class: Class::ChargedBack,
+                    taken,
+                    returned,
+                },
             });
         }
         is
@@ -95,6 +153,8 @@ impl Charge {
 
     /// Whether it takes money at any time.
     pub(super) fn ever_takes(&self) -> bool {
-        self.life.iter().any(|(_, turn)| matches!(turn, Turn::Took(_)))
+        self.life
+            .iter()
+            .any(|(_, turn)| matches!(turn, Turn::Took(_)))
     }
 }

@@ -16,20 +16,46 @@ use triage::verdict::{Confidence, Next, Verdict};
 /// What a customer may be told, and when it is true. Every text holds at least one of these.
 type Claim = (&'static str, fn(Truth<'_>) -> bool);
 const CLAIMS: &[Claim] = &[
-    ("You were charged once", |truth| truth.is(Verdict::ChargedOnce)),
-    ("It was charged once", |truth| truth.is(Verdict::ChargedOnce)),
+    ("You were charged once", |truth| {
+        truth.is(Verdict::ChargedOnce)
+    }),
+    ("It was charged once", |truth| {
+        truth.is(Verdict::ChargedOnce)
+    }),
     ("is charged once", |truth| truth.is(Verdict::ChargedOnce)),
-    ("We found no second charge", |truth| truth.is(Verdict::ChargedOnce)),
-    ("our own system does not show it yet", |truth| truth.is(Verdict::PaidNotRecorded)),
-    ("The other line on your statement is a reservation", |truth| truth.has(&[Class::Authorised])),
-    ("Another attempt came to nothing", |truth| truth.has_idle_attempt()),
-    ("A refund for this purchase was started", |truth| truth.refund_was_started()),
-    ("amount was already given back", |truth| truth.is_given_back()),
-    ("beyond that was already given back", |truth| truth.is_given_back()),
-    ("was taken for this purchase was already given back", |truth| truth.is_given_back()),
-    ("Nothing is charged for this purchase now", |truth| truth.is(Verdict::NotCharged)),
+    ("We found no second charge", |truth| {
+        truth.is(Verdict::ChargedOnce)
+    }),
+    ("our own system does not show it yet", |truth| {
+        truth.is(Verdict::PaidNotRecorded)
+    }),
+    (
+        "The other line on your statement is a reservation",
+        |truth| truth.has(&[Class::Authorised]),
+    ),
+    ("Another attempt came to nothing", |truth| {
+        truth.has_idle_attempt()
+    }),
+    ("A refund for this purchase was started", |truth| {
+        truth.refund_was_started()
+    }),
+    ("amount was already given back", |truth| {
+        truth.is_given_back()
+    }),
+    ("beyond that was already given back", |truth| {
+        truth.is_given_back()
+    }),
+    (
+        "was taken for this purchase was already given back",
+        |truth| truth.is_given_back(),
+    ),
+    ("Nothing is charged for this purchase now", |truth| {
+        truth.is(Verdict::NotCharged)
+    }),
     ("more than one charge", |truth| truth.taken() > 1),
-    ("We found no charge for this purchase", |truth| truth.taken() == 0 && !truth.coming()),
+    ("We found no charge for this purchase", |truth| {
+        truth.taken() == 0 && !truth.coming()
+    }),
     ("We found more than one payment", |truth| truth.taken() > 1),
     ("We cannot yet say", |_| true),
 ];
@@ -38,13 +64,23 @@ impl Judged {
     /// The orders that the question is about.
     pub(super) fn asked(&self) -> Vec<usize> {
         let all = 0..self.history.orders.len();
-        if self.case.asked.is_some() { vec![0] } else { all.collect() }
+        if self.case.asked.is_some() {
+            vec![0]
+        } else {
+            all.collect()
+        }
     }
 
     /// Whether something is true now, or was in the minutes that a look-up may be old.
     fn ever(&self, orders: &[usize], holds: impl Fn(Truth<'_>) -> bool) -> bool {
-        let truth = |at: Time| Truth { history: &self.history, orders, at };
-        moments(&self.history).into_iter().any(|at| holds(truth(at)))
+        let truth = |at: Time| Truth {
+            history: &self.history,
+            orders,
+            at,
+        };
+        moments(&self.history)
+            .into_iter()
+            .any(|at| holds(truth(at)))
     }
 
     /// What is wrong with the answer, in sentences.
@@ -62,15 +98,30 @@ impl Judged {
         let mut wrongs = Vec::new();
         let is = &self.triage;
         if is.confidence == Confidence::High && !self.is_right() {
-            wrongs.push(format!("HIGH and wrong: {} {:?}", is.verdict.word(), is.charges));
+            wrongs.push(format!(
+                "HIGH and wrong: {} {:?}",
+                is.verdict.word(),
+                is.charges
+            ));
         }
-        for one in is.orders.iter().filter(|one| one.confidence == Confidence::High) {
-            let named =
-                |order: &usize| one.order.as_ref().is_some_and(|of| of.as_str() == self.history.orders[*order].name);
+        for one in is
+            .orders
+            .iter()
+            .filter(|one| one.confidence == Confidence::High)
+        {
+            let named = |order: &usize| {
+                one.order
+                    .as_ref()
+                    .is_some_and(|of| of.as_str() == self.history.orders[*order].name)
+            };
             let orders: Vec<usize> = (0..self.history.orders.len()).filter(named).collect();
             let right = |truth: Truth<'_>| truth.is(one.verdict) && truth.are(&one.charges);
             if !orders.is_empty() && !self.ever(&orders, right) {
-                wrongs.push(format!("HIGH and wrong of one order: {} {:?}", one.verdict.word(), one.charges));
+                wrongs.push(format!(
+                    "HIGH and wrong of one order: {} {:?}",
+                    one.verdict.word(),
+                    one.charges
+                ));
             }
         }
         wrongs
@@ -84,49 +135,79 @@ impl Judged {
             [one, other] => vec![vec![*one, *other], vec![*one], vec![*other]],
             _ => vec![asked],
         };
-        sets.iter().any(|orders| self.ever(orders, |truth| truth.is(is.verdict) && truth.are(&is.charges)))
+        sets.iter().any(|orders| {
+            self.ever(orders, |truth| {
+                truth.is(is.verdict) && truth.are(&is.charges)
+            })
+        })
     }
 
     fn untrue_text(&self) -> Vec<String> {
         let text = reply::customer(&self.case, &self.triage, Languages::default().nth(0));
         let asked = self.asked();
-        let mut said = CLAIMS.iter().filter(|(words, _)| text.contains(words)).peekable();
+        let mut said = CLAIMS
+            .iter()
+            .filter(|(words, _)| text.contains(words))
+            .peekable();
         if said.peek().is_none() {
             return vec![format!("a text that the world does not know: {text}")];
         }
         let claims: Vec<&Claim> = said.collect();
         let amount = text.split("EUR ").nth(1).map(|rest| {
-            let digits: String = rest.chars().take_while(|c| c.is_ascii_digit() || *c == '.').collect();
-            digits.trim_end_matches('.').replace('.', "").parse::<i64>().expect("an amount")
+            let digits: String = rest
+                .chars()
+                .take_while(|c| c.is_ascii_digit() || *c == '.')
+                .collect();
+            digits
+                .trim_end_matches('.')
+                .replace('.', "")
+                .parse::<i64>()
+                .expect("an amount")
         });
         let sets: Vec<Vec<usize>> = match asked.as_slice() {
             [one, other] => vec![vec![*one, *other], vec![*one], vec![*other]],
             _ => vec![asked],
         };
         let holds = |truth: Truth<'_>| {
-            let is_right =
-                |amount| if text.contains(" each") { truth.each_took(amount) } else { amount == truth.kept() };
+            let is_right = |amount| {
+                if text.contains(" each") {
+                    truth.each_took(amount)
+                } else {
+                    amount == truth.kept()
+                }
+            };
             claims.iter().all(|(_, holds)| holds(truth)) && amount.is_none_or(is_right)
         };
         if sets.iter().any(|orders| self.ever(orders, holds)) {
             return Vec::new();
         }
-        vec![format!("untrue for the customer ({:?}): {text}", self.triage.confidence)]
+        vec![format!(
+            "untrue for the customer ({:?}): {text}",
+            self.triage.confidence
+        )]
     }
 
     fn harmful_next(&self) -> Option<String> {
         let asked = self.asked();
         let harmless = match self.triage.next {
             Next::RefundOne => self.ever(&asked, |truth| truth.each().any(Truth::may_refund_one)),
-            Next::Resume => self.ever(&asked, |truth| truth.each().any(|order| !order.is_elsewhere())),
+            Next::Resume => self.ever(&asked, |truth| {
+                truth.each().any(|order| !order.is_elsewhere())
+            }),
             // Nobody else looks at it any more.
             Next::TellCustomer => {
-                matches!(self.triage.verdict, Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders)
+                matches!(
+                    self.triage.verdict,
+                    Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders
+                )
             }
             Next::Lookup | Next::Wait | Next::HandOver => true,
         };
         (!harmless).then(|| {
-            format!("{:?} would be wrong ({:?} {:?})", self.triage.next, self.triage.verdict, self.triage.confidence)
+            format!(
+                "{:?} would be wrong ({:?} {:?})",
+                self.triage.next, self.triage.verdict, self.triage.confidence
+            )
         })
     }
 
@@ -137,22 +218,43 @@ impl Judged {
         let all: Vec<usize> = (0..self.history.orders.len()).collect();
         let leaves = |truth: Truth<'_>| {
             truth.paid().iter().all(|paid| {
-                let back: i64 = paid.charges.iter().filter(is).filter_map(|one| Some(one.at(truth.at)?.kept())).sum();
+                let back: i64 = paid
+                    .charges
+                    .iter()
+                    .filter(is)
+                    .filter_map(|one| Some(one.at(truth.at)?.kept()))
+                    .sum();
                 back == 0 || paid.kept - back >= paid.price
             })
         };
-        (!self.ever(&all, leaves)).then(|| format!("what pays an order would be given back: {named:?}"))
+        (!self.ever(&all, leaves))
+            .then(|| format!("what pays an order would be given back: {named:?}"))
     }
 
     /// What the recovery table says of each record.
     pub(super) fn decisions(&self) -> impl Iterator<Item = (&RecordDetail, Decision)> {
-        let (policy, now) = (&self.context.policy, self.case.now.expect("the answer has its time"));
-        let keys = self.sources.keys.iter().filter_map(|key| Some((key.detail.as_ref()?, &key.evidence)));
+        let (policy, now) = (
+            &self.context.policy,
+            self.case.now.expect("the answer has its time"),
+        );
+        let keys = self
+            .sources
+            .keys
+            .iter()
+            .filter_map(|key| Some((key.detail.as_ref()?, &key.evidence)));
         keys.map(move |(detail, evidence)| {
             let terms = self.context.terms_of(&detail.record);
             (
                 detail,
-                recovery::next_step(detail, evidence, &told(&self.case), &self.context.holder(), policy, &terms, now),
+                recovery::next_step(
+                    detail,
+                    evidence,
+                    &told(&self.case),
+                    &self.context.holder(),
+                    policy,
+                    &terms,
+                    now,
+                ),
             )
         })
     }
@@ -160,7 +262,12 @@ impl Judged {
     fn harmful_steps(&self) -> Vec<String> {
         self.decisions()
             .filter(|(detail, decision)| !self.may(detail, &decision.step))
-            .map(|(detail, is)| format!("harmful for {} (row {}): {:?}", detail.record.id, is.row, is.step))
+            .map(|(detail, is)| {
+                format!(
+                    "harmful for {} (row {}): {:?}",
+                    detail.record.id, is.row, is.step
+                )
+            })
             .collect()
     }
 
@@ -168,12 +275,19 @@ impl Judged {
         let key = detail.record.id.key.as_str().to_owned();
         let sent = |charge: &&Charge| charge.called <= self.history.now;
         let history = &self.history;
-        history.charges.iter().filter(sent).filter(move |charge| history.payments[charge.payment].key == key)
+        history
+            .charges
+            .iter()
+            .filter(sent)
+            .filter(move |charge| history.payments[charge.payment].key == key)
     }
 
     /// Whether a step of the recovery table does no harm.
     fn may(&self, detail: &RecordDetail, step: &Step) -> bool {
-        let own = |hit: &Observed| self.own(detail).find(|charge| charge.is_called(&hit.provider_ref));
+        let own = |hit: &Observed| {
+            self.own(detail)
+                .find(|charge| charge.is_called(&hit.provider_ref))
+        };
         // The table knows look-ups only, and some providers do not tell there that the money has gone elsewhere.
         let quiet = self.history.provider.tells == Tells::InEventsOnly;
         let whole = |charge: &Charge| {
@@ -186,18 +300,28 @@ impl Judged {
         };
         let never_took = || !self.own(detail).any(Charge::ever_takes);
         match step {
-            Step::Refuse(_) | Step::NothingToDo | Step::LookUpFirst { .. } | Step::Wait { .. } => true,
+            Step::Refuse(_) | Step::NothingToDo | Step::LookUpFirst { .. } | Step::Wait { .. } => {
+                true
+            }
             Step::Adopt { charge } => own(charge).is_some_and(whole),
             Step::FinishAsFailed { .. } | Step::FinishAsNotCharged => never_took(),
             Step::FinishAsReversed { charge } => own(charge).is_some_and(|charge| {
-                charge.at(self.history.now).is_some_and(|money| money.kept() == 0 && money.taken > 0)
+                charge
+                    .at(self.history.now)
+                    .is_some_and(|money| money.kept() == 0 && money.taken > 0)
             }),
             Step::HandBack => {
                 let order = detail.record.order.as_ref().map(OrderId::as_str);
                 let nth: Vec<usize> = (0..self.history.orders.len())
                     .filter(|nth| Some(self.history.orders[*nth].name) == order)
                     .collect();
-                let paid = !Truth { history: &self.history, orders: &nth, at: self.history.now }.standing().is_empty();
+                let paid = !Truth {
+                    history: &self.history,
+                    orders: &nth,
+                    at: self.history.now,
+                }
+                .standing()
+                .is_empty();
                 self.own(detail).next().is_none() && !(paid && self.history.paid == OrderPaid::Once)
             }
         }
@@ -208,12 +332,21 @@ impl Judged {
     /// And where several charges stand, it is known that an order is paid once.
     pub(super) fn is_decidable(&self) -> bool {
         let orders = self.asked();
-        let truth = Truth { history: &self.history, orders: &orders, at: self.history.now };
+        let truth = Truth {
+            history: &self.history,
+            orders: &orders,
+            at: self.history.now,
+        };
         let known = |order: &usize| {
-            let mut payments = self.history.payments.iter().filter(|payment| payment.order == *order);
+            let mut payments = self
+                .history
+                .payments
+                .iter()
+                .filter(|payment| payment.order == *order);
             payments.any(|payment| payment.at(self.history.now).is_some())
         };
-        let one_purchase = self.case.order_paid == Some(OrderPaid::Once) || truth.standing().len() < 2;
+        let one_purchase =
+            self.case.order_paid == Some(OrderPaid::Once) || truth.standing().len() < 2;
         self.sources.fresh
             && truth.is_settled()
             && one_purchase

@@ -45,7 +45,10 @@ impl Fault {
         match self {
             Self::NotFoundAtOnce => {
                 (context.policy.skew, context.policy.not_found_gap) = (Seconds(0), Seconds(0));
-                context.terms.values_mut().for_each(|terms| terms.settle = Seconds(0));
+                context
+                    .terms
+                    .values_mut()
+                    .for_each(|terms| terms.settle = Seconds(0));
                 outcomes(sources, |outcome| {
                     if let LookupOutcome::NotFound { absence, .. } = outcome {
                         *absence = Absence::Consistent;
@@ -59,31 +62,61 @@ impl Fault {
             Self::OrderIsEnough => {
                 for key in &mut sources.keys {
                     let Some(detail) = &key.detail else { continue };
-                    let (payment, sent) = (detail.record.payment.clone(), detail.provider_key.clone());
-                    for hit in key.evidence.iter_mut().flat_map(|one| hits(&mut one.outcome)) {
+                    let (payment, sent) =
+                        (detail.record.payment.clone(), detail.provider_key.clone());
+                    for hit in key
+                        .evidence
+                        .iter_mut()
+                        .flat_map(|one| hits(&mut one.outcome))
+                    {
                         (hit.reference, hit.provider_key) = (payment.clone(), sent.clone());
                     }
                 }
             }
             Self::OneIdIsEnough => {
                 for key in &mut sources.keys {
-                    let Some(detail) = &mut key.detail else { continue };
+                    let Some(detail) = &mut key.detail else {
+                        continue;
+                    };
                     detail.ref_owner = None;
                     let stored = detail.record.provider_ref.clone();
-                    detail.siblings.iter_mut().for_each(|other| other.provider_ref = None);
-                    for hit in key.evidence.iter_mut().flat_map(|one| hits(&mut one.outcome)) {
-                        if stored.as_ref() == Some(&hit.provider_ref) || detail.provider_key == hit.provider_key {
-                            hit.reference = detail.record.payment.as_ref().map(|id| PaymentId::new(id.as_str()));
+                    detail
+                        .siblings
+                        .iter_mut()
+                        .for_each(|other| other.provider_ref = None);
+                    for hit in key
+                        .evidence
+                        .iter_mut()
+                        .flat_map(|one| hits(&mut one.outcome))
+                    {
+                        if stored.as_ref() == Some(&hit.provider_ref)
+                            || detail.provider_key == hit.provider_key
+                        {
+                            hit.reference = detail
+                                .record
+                                .payment
+                                .as_ref()
+                                .map(|id| PaymentId::new(id.as_str()));
                             hit.order.clone_from(&detail.record.order);
                         }
                     }
                 }
             }
             Self::RefundOverlooked => {
-                let refund = |kind: &Option<String>| kind.as_deref().is_some_and(|kind| kind.starts_with("refund"));
-                sources.case.webhooks.iter_mut().for_each(|events| events.retain(|event| !refund(&event.kind)));
+                let refund = |kind: &Option<String>| {
+                    kind.as_deref()
+                        .is_some_and(|kind| kind.starts_with("refund"))
+                };
+                sources
+                    .case
+                    .webhooks
+                    .iter_mut()
+                    .for_each(|events| events.retain(|event| !refund(&event.kind)));
                 outcomes(sources, |outcome| {
-                    for hit in hits(outcome).iter_mut().filter(|hit| hit.class == Class::Refunding) {
+                    for hit in hits(outcome)
+                        .iter_mut()
+                        .filter(|hit| hit.class == Class::Refunding)
+                    {
                         hit.class = Class::Succeeded;
                     }
                 });
@@ -93,9 +126,14 @@ impl Fault {
                 looked.for_each(|one| one.started_at = instant(now));
             }
             Self::SilenceIsNo => outcomes(sources, |outcome| match outcome {
-                LookupOutcome::Found { unanswered, others, .. } => (*unanswered, *others) = (None, Absence::Consistent),
+                LookupOutcome::Found {
+                    unanswered, others, ..
+                } => (*unanswered, *others) = (None, Absence::Consistent),
                 LookupOutcome::Unreachable { why, .. } => {
-                    *outcome = LookupOutcome::NotFound { absence: Absence::Consistent, why: why.clone() };
+                    *outcome = LookupOutcome::NotFound {
+                        absence: Absence::Consistent,
+                        why: why.clone(),
+                    };
                 }
                 LookupOutcome::NotFound { .. } => {}
             }),
@@ -105,7 +143,11 @@ impl Fault {
 }
 
 fn outcomes(sources: &mut Sources, change: impl Fn(&mut LookupOutcome)) {
-    sources.keys.iter_mut().flat_map(|key| &mut key.evidence).for_each(|one| change(&mut one.outcome));
+    sources
+        .keys
+        .iter_mut()
+        .flat_map(|key| &mut key.evidence)
+        .for_each(|one| change(&mut one.outcome));
 }
 
 fn hits(outcome: &mut LookupOutcome) -> &mut [Observed] {

@@ -137,7 +137,11 @@ impl History {
             (8, Flaw::RowLost),
             (8, Flaw::RefOfAnother),
         ]);
-        let reference = dice.pick(&[(60, Reference::Payment), (25, Reference::Order), (15, Reference::Nothing)]);
+        let reference = dice.pick(&[
+            (60, Reference::Payment),
+            (25, Reference::Order),
+            (15, Reference::Nothing),
+        ]);
         let mut provider = Provider {
             keys: dice.percent(80),
             reference,
@@ -148,7 +152,11 @@ impl History {
                 (true, false) => Ids::Two,
                 (true, true) => Ids::TwoTold,
             },
-            tells: if dice.percent(20) { Tells::InEventsOnly } else { Tells::InAnswers },
+            tells: if dice.percent(20) {
+                Tells::InEventsOnly
+            } else {
+                Tells::InAnswers
+            },
         };
         // A look-up can only be definitive where the provider can be asked for every charge of the order.
         if matches!(flaw, Flaw::KeyPerCall | Flaw::NoKey | Flaw::RowLost) || !provider.keys {
@@ -161,8 +169,16 @@ impl History {
         let mut history = Self {
             flaw,
             provider,
-            paid: if several { OrderPaid::Several } else { OrderPaid::Once },
-            orders: vec![Order { name: "A-1", customer: "cus_1", price: 1_000 }],
+            paid: if several {
+                OrderPaid::Several
+            } else {
+                OrderPaid::Once
+            },
+            orders: vec![Order {
+                name: "A-1",
+                customer: "cus_1",
+                price: 1_000,
+            }],
             payments: Vec::new(),
             requests: Vec::new(),
             charges: Vec::new(),
@@ -171,15 +187,27 @@ impl History {
         };
         if dice.percent(35) {
             let customer = if dice.percent(50) { "cus_1" } else { "cus_2" };
-            history.orders.push(Order { name: "B-2", customer, price: dice.pick(&[(1, 1_000), (1, 2_500)]) });
+            history.orders.push(Order {
+                name: "B-2",
+                customer,
+                price: dice.pick(&[(1, 1_000), (1, 2_500)]),
+            });
         }
         let mut purchase = 0;
         for order in 0..history.orders.len() {
             let mut at = dice.between(0, 10 * MINUTE);
             if order == 1 && !several && history.is_sent_again(dice) {
                 history.sent_again = true;
-                let last = history.requests.iter().map(|request| request.at).max().unwrap_or(0);
-                history.orders[1] = Order { name: "B-2", ..history.orders[0] };
+                let last = history
+                    .requests
+                    .iter()
+                    .map(|request| request.at)
+                    .max()
+                    .unwrap_or(0);
+                history.orders[1] = Order {
+                    name: "B-2",
+                    ..history.orders[0]
+                };
                 let soon = last + dice.between(1, 30);
                 history.buy(dice, order, 0, soon);
                 continue;
@@ -211,7 +239,13 @@ impl History {
             if dice.percent(if status < 300 { 93 } else { 35 }) {
                 break;
             }
-            at += dice.pick(&[(3, 3), (10, 30), (10, 2 * MINUTE), (3, 3 * HOUR), (1, 26 * HOUR)]);
+            at += dice.pick(&[
+                (3, 3),
+                (10, 30),
+                (10, 2 * MINUTE),
+                (3, 3 * HOUR),
+                (1, 26 * HOUR),
+            ]);
             if dice.percent(if status < 300 { 10 } else { 45 }) {
                 payment = self.open(order, purchase, None, at);
             }
@@ -240,19 +274,39 @@ impl History {
     /// The service handles one request; the status it answers with.
     fn request(&mut self, dice: &mut Dice, payment: &mut usize, at: Time) -> u16 {
         let known = &self.payments[*payment];
-        let (removed, busy) = (known.removed, known.leases.last().is_some_and(|(_, until)| *until > at));
-        if removed.is_some_and(|removed| removed <= at) || (!known.booked && !known.calls.is_empty()) {
+        let (removed, busy) = (
+            known.removed,
+            known.leases.last().is_some_and(|(_, until)| *until > at),
+        );
+        if removed.is_some_and(|removed| removed <= at)
+            || (!known.booked && !known.calls.is_empty())
+        {
             let (order, purchase, key) = (known.order, known.purchase, known.key.clone());
             *payment = self.open(order, purchase, Some(key), at);
         } else if let Some((_, status)) = known.done.filter(|(done, _)| *done <= at) {
-            self.requests.push(Request { at, payment: *payment, status, replayed: true });
+            self.requests.push(Request {
+                at,
+                payment: *payment,
+                status,
+                replayed: true,
+            });
             return status;
         } else if busy {
-            self.requests.push(Request { at, payment: *payment, status: 409, replayed: false });
+            self.requests.push(Request {
+                at,
+                payment: *payment,
+                status: 409,
+                replayed: false,
+            });
             return 409;
         }
         let status = self.work(dice, *payment, at);
-        self.requests.push(Request { at, payment: *payment, status, replayed: false });
+        self.requests.push(Request {
+            at,
+            payment: *payment,
+            status,
+            replayed: false,
+        });
         status
     }
 
@@ -261,16 +315,27 @@ impl History {
         let key = match self.flaw {
             Flaw::KeyPerCall => format!("pay:shop:{}:{}", self.payments[nth].key, at),
             Flaw::NoKey => String::new(),
-            Flaw::None | Flaw::TimeOutIsFailure | Flaw::RecordRemoved | Flaw::RowLost | Flaw::RefOfAnother => {
+            Flaw::None
+            | Flaw::TimeOutIsFailure
+            | Flaw::RecordRemoved
+            | Flaw::RowLost
+            | Flaw::RefOfAnother => {
                 format!("pay:shop:{}", self.payments[nth].key)
             }
         };
         self.payments[nth].leases.push((at, at + LEASE));
         self.payments[nth].calls.push((at + 1, key.clone()));
-        self.payments[nth].changes.push((at + 1, PaymentStatus::Pending, "api: provider called", None));
+        self.payments[nth].changes.push((
+            at + 1,
+            PaymentStatus::Pending,
+            "api: provider called",
+            None,
+        ));
         let charge = self.charge(dice, nth, key, at + 1);
         let back = at + 1 + TIME_OUT;
-        let heard = charge.filter(|_| !dice.percent(15)).map(|charge| &self.charges[charge]);
+        let heard = charge
+            .filter(|_| !dice.percent(15))
+            .map(|charge| &self.charges[charge]);
         let money = heard.and_then(|charge| Some((charge.at(back)?, charge.name.clone())));
         let payment = &mut self.payments[nth];
         if self.flaw == Flaw::RecordRemoved && dice.percent(70) {
@@ -278,10 +343,14 @@ impl History {
         }
         let Some((money, name)) = money else {
             if self.flaw == Flaw::TimeOutIsFailure {
-                payment.changes.push((back, PaymentStatus::Failed, "api: provider timeout", None));
+                payment
+                    .changes
+                    .push((back, PaymentStatus::Failed, "api: provider timeout", None));
                 payment.done = Some((back, 504));
             } else {
-                payment.changes.push((back, PaymentStatus::Unknown, "api: provider timeout", None));
+                payment
+                    .changes
+                    .push((back, PaymentStatus::Unknown, "api: provider timeout", None));
             }
             return 504;
         };
@@ -289,11 +358,15 @@ impl History {
             return 500; // The worker dies before it writes anything down.
         }
         if money.taken > 0 {
-            payment.changes.push((back, PaymentStatus::Succeeded, "api: charged", Some(name)));
+            payment
+                .changes
+                .push((back, PaymentStatus::Succeeded, "api: charged", Some(name)));
             payment.done = Some((back, 201));
             201
         } else if money.class == payments::evidence::Class::Failed {
-            payment.changes.push((back, PaymentStatus::Failed, "api: declined", Some(name)));
+            payment
+                .changes
+                .push((back, PaymentStatus::Failed, "api: declined", Some(name)));
             payment.done = Some((back, 402));
             402
         } else {
@@ -302,7 +375,13 @@ impl History {
     }
 
     /// The provider gets a call: a charge of its own, the one of the same key, or it never arrives.
-    fn charge(&mut self, dice: &mut Dice, payment: usize, key: String, called: Time) -> Option<usize> {
+    fn charge(
+        &mut self,
+        dice: &mut Dice,
+        payment: usize,
+        key: String,
+        called: Time,
+    ) -> Option<usize> {
         if dice.percent(8) {
             return None;
         }
@@ -330,7 +409,11 @@ impl History {
         };
         let nth = self.charges.len() + 1;
         self.charges.push(Charge {
-            name: if self.provider.ids == Ids::One { format!("ch_{nth}") } else { format!("pi_{nth}") },
+            name: if self.provider.ids == Ids::One {
+                format!("ch_{nth}")
+            } else {
+                format!("pi_{nth}")
+            },
             alias: (self.provider.ids != Ids::One).then(|| format!("ch_{nth}")),
             payment,
             key,
@@ -346,15 +429,30 @@ impl History {
     fn finish_by_recovery(&mut self, dice: &mut Dice) {
         for nth in 0..self.payments.len() {
             let payment = &self.payments[nth];
-            let Some((last, _)) = payment.calls.last() else { continue };
+            let Some((last, _)) = payment.calls.last() else {
+                continue;
+            };
             if payment.done.is_some() || dice.percent(35) {
                 continue;
             }
-            let own = || self.charges.iter().filter(|charge| self.payments[charge.payment].key == payment.key);
-            let final_at = own().filter_map(|charge| charge.life.last()).map(|(at, _)| *at).max().unwrap_or(0);
+            let own = || {
+                self.charges
+                    .iter()
+                    .filter(|charge| self.payments[charge.payment].key == payment.key)
+            };
+            let final_at = own()
+                .filter_map(|charge| charge.life.last())
+                .map(|(at, _)| *at)
+                .max()
+                .unwrap_or(0);
             let at = final_at.max(last + 10 * MINUTE) + dice.between(1, HOUR);
-            let took = own().find(|charge| charge.ever_takes()).map(|charge| charge.name.clone());
-            let other = self.charges.iter().find(|charge| charge.payment != nth && charge.ever_takes());
+            let took = own()
+                .find(|charge| charge.ever_takes())
+                .map(|charge| charge.name.clone());
+            let other = self
+                .charges
+                .iter()
+                .find(|charge| charge.payment != nth && charge.ever_takes());
             let (status, of, code) = match (took, other) {
                 (_, Some(other)) if self.flaw == Flaw::RefOfAnother => {
                     (PaymentStatus::Succeeded, Some(other.name.clone()), 201)
@@ -371,17 +469,30 @@ impl History {
     /// Refunds, disputes and chargebacks.
     fn afterwards(&mut self, dice: &mut Dice) {
         for nth in 0..self.charges.len() {
-            let twice = self.charges.iter().filter(|charge| charge.ever_takes()).count() > 1;
+            let twice = self
+                .charges
+                .iter()
+                .filter(|charge| charge.ever_takes())
+                .count()
+                > 1;
             let charge = &mut self.charges[nth];
-            let Some((took, Turn::Took(amount))) = charge.life.last().copied() else { continue };
+            let Some((took, Turn::Took(amount))) = charge.life.last().copied() else {
+                continue;
+            };
             let at = took + dice.between(10 * MINUTE, 3 * DAY);
             let end = at + dice.between(MINUTE, 2 * DAY);
             let story: &[(Time, Turn)] = match dice.between(0, if twice { 39 } else { 99 }) {
                 0..6 => &[(at, Turn::Refunded(amount))],
                 6..12 => &[(at, Turn::RefundAsked), (end, Turn::Refunded(amount))],
                 12..14 => &[(at, Turn::RefundAsked), (end, Turn::RefundFailed)],
-                14..17 => &[(at, Turn::Refunded(amount / 4)), (end, Turn::Refunded(amount / 4))],
-                17..19 => &[(at, Turn::Refunded(amount / 4)), (end, Turn::Refunded(amount - amount / 4))],
+                14..17 => &[
+                    (at, Turn::Refunded(amount / 4)),
+                    (end, Turn::Refunded(amount / 4)),
+                ],
+                17..19 => &[
+                    (at, Turn::Refunded(amount / 4)),
+                    (end, Turn::Refunded(amount - amount / 4)),
+                ],
                 19..21 => &[(at, Turn::Disputed), (end, Turn::DisputeLost)],
                 21..23 => &[(at, Turn::Disputed), (end, Turn::DisputeWon)],
                 _ => &[],
@@ -393,15 +504,22 @@ impl History {
     /// Mostly long after everything, sometimes in the middle.
     fn asked_at(&self, dice: &mut Dice) -> Time {
         let first = self.requests.first().map_or(0, |request| request.at);
-        let turns = self.charges.iter().flat_map(|charge| charge.life.iter().map(|(at, _)| *at));
-        let changes = self.payments.iter().flat_map(|payment| payment.changes.iter().map(|(at, ..)| *at));
+        let turns = self
+            .charges
+            .iter()
+            .flat_map(|charge| charge.life.iter().map(|(at, _)| *at));
+        let changes = self
+            .payments
+            .iter()
+            .flat_map(|payment| payment.changes.iter().map(|(at, ..)| *at));
         let times: Vec<Time> = turns.chain(changes).filter(|at| *at >= first).collect();
         let last = times.iter().copied().max().unwrap_or(first);
         match dice.between(0, 99) {
             0..60 => last + dice.between(HOUR, 3 * DAY),
             // Shortly after something happened.
             60..90 if !times.is_empty() => {
-                times[dice.place(times.len())] + dice.pick(&[(1, 2), (1, 30), (1, 200), (1, 900), (1, 2 * HOUR)])
+                times[dice.place(times.len())]
+                    + dice.pick(&[(1, 2), (1, 30), (1, 200), (1, 900), (1, 2 * HOUR)])
             }
             _ => dice.between(first + 1, last + HOUR),
         }

@@ -5,8 +5,8 @@ use super::history::{Ids, Payment, Reference, SETTLE, Tells};
 use super::sources::{CURRENCY, DAY, KeySeen, SCOPE, View, instant};
 use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Observed, ObservedMoney};
 use payments::ids::{
-    Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId,
-    Scope, Version,
+    Attempt, EvidenceId, Holder, Key, Operator, OrderId, PaymentId, ProviderKey, ProviderName,
+    ProviderRef, RecordId, Scope, Version,
 };
 use payments::money::Money;
 use payments::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint, Sibling};
@@ -14,12 +14,25 @@ use payments::record::{Lease, Record, RecordDetail, RecordStatus, RecoveryPoint,
 impl View<'_> {
     pub(super) fn key(&mut self, id: RecordId) -> KeySeen {
         let now = self.history.now;
-        let of_key: Vec<&Payment> = self.payments().into_iter().filter(|payment| payment.id() == id).collect();
-        let with_record = of_key.iter().copied().rfind(|payment| payment.has_record(now));
+        let of_key: Vec<&Payment> = self
+            .payments()
+            .into_iter()
+            .filter(|payment| payment.id() == id)
+            .collect();
+        let with_record = of_key
+            .iter()
+            .copied()
+            .rfind(|payment| payment.has_record(now));
         let detail = with_record.map(|payment| self.detail(payment));
-        let asked_about = with_record.or(of_key.last().copied()).expect("a key is of a payment");
+        let asked_about = with_record
+            .or(of_key.last().copied())
+            .expect("a key is of a payment");
         let evidence = self.look_ups(asked_about);
-        KeySeen { id, detail, evidence }
+        KeySeen {
+            id,
+            detail,
+            evidence,
+        }
     }
 
     fn detail(&self, payment: &Payment) -> RecordDetail {
@@ -29,28 +42,47 @@ impl View<'_> {
         let calls: Vec<_> = payment.calls.iter().filter(|(at, _)| *at <= now).collect();
         let done = payment.done.is_some_and(|(at, _)| at <= now);
         let order = &history.orders[payment.order];
-        let others = || self.payments().into_iter().filter(|other| other.id != payment.id);
-        let siblings = others().filter(|other| other.order == payment.order).map(|other| {
-            let (status, of) = other.at(now).expect("only payments that are there");
-            Sibling {
-                payment: PaymentId::new(other.id.as_str()),
-                status: status.clone(),
-                money: Some(Money::new(order.price, CURRENCY)),
-                provider_ref: of.map(ProviderRef::new),
-                scope: Scope::new(SCOPE),
-                key: Key::new(other.key.as_str()),
-            }
-        });
-        let same_ref = |other: &&Payment| of.is_some() && other.at(now).and_then(|(_, of)| of) == of;
-        let first_use = self.payments().into_iter().filter(|other| other.key == payment.key).map(|other| other.made);
+        let others = || {
+            self.payments()
+                .into_iter()
+                .filter(|other| other.id != payment.id)
+        };
+        let siblings = others()
+            .filter(|other| other.order == payment.order)
+            .map(|other| {
+                let (status, of) = other.at(now).expect("only payments that are there");
+                Sibling {
+                    payment: PaymentId::new(other.id.as_str()),
+                    status: status.clone(),
+                    money: Some(Money::new(order.price, CURRENCY)),
+                    provider_ref: of.map(ProviderRef::new),
+                    scope: Scope::new(SCOPE),
+                    key: Key::new(other.key.as_str()),
+                }
+            });
+        let same_ref =
+            |other: &&Payment| of.is_some() && other.at(now).and_then(|(_, of)| of) == of;
+        let first_use = self
+            .payments()
+            .into_iter()
+            .filter(|other| other.key == payment.key)
+            .map(|other| other.made);
         RecordDetail {
             record: Record {
                 id: payment.id(),
                 order: Some(OrderId::new(order.name)),
                 payment: Some(PaymentId::new(payment.id.as_str())),
-                status: if done { RecordStatus::Done } else { RecordStatus::Processing },
+                status: if done {
+                    RecordStatus::Done
+                } else {
+                    RecordStatus::Processing
+                },
                 payment_status: Some(status.clone()),
-                recovery_point: Some(if done { RecoveryPoint::Done } else { RecoveryPoint::ProviderCalled }),
+                recovery_point: Some(if done {
+                    RecoveryPoint::Done
+                } else {
+                    RecoveryPoint::ProviderCalled
+                }),
                 lease: Lease {
                     until: leases.last().map(|(_, until)| instant(*until)),
                     holder: Some(Holder::new("pod-a")),
@@ -61,7 +93,15 @@ impl View<'_> {
                 money: Some(Money::new(order.price, CURRENCY)),
                 first_key_use: first_use.min().map(instant),
                 created_at: instant(payment.made),
-                changed_at: instant(payment.changes.iter().map(|(at, ..)| *at).filter(|at| *at <= now).max().unwrap()),
+                changed_at: instant(
+                    payment
+                        .changes
+                        .iter()
+                        .map(|(at, ..)| *at)
+                        .filter(|at| *at <= now)
+                        .max()
+                        .unwrap(),
+                ),
                 owner: None,
                 version: Version::new("1"),
             },
@@ -73,7 +113,9 @@ impl View<'_> {
                 .map(|(_, key)| ProviderKey::new(key.as_str())),
             last_attempt_at: calls.last().map(|(at, _)| instant(*at)),
             siblings: siblings.collect(),
-            ref_owner: others().find(same_ref).map(|other| PaymentId::new(other.id.as_str())),
+            ref_owner: others()
+                .find(same_ref)
+                .map(|other| PaymentId::new(other.id.as_str())),
         }
     }
 
@@ -83,7 +125,9 @@ impl View<'_> {
             vec![self.dice.between(320, 1_500), self.dice.between(0, 15)]
         } else {
             let ago = [(3, 5), (3, 200), (2, 330), (2, 700), (2, 5_000), (1, DAY)];
-            (0..self.dice.between(0, 3)).map(|_| self.dice.pick(&ago)).collect()
+            (0..self.dice.between(0, 3))
+                .map(|_| self.dice.pick(&ago))
+                .collect()
         };
         let mut all: Vec<Evidence> = times
             .into_iter()
@@ -106,20 +150,38 @@ impl View<'_> {
     /// The provider's answer about one payment at a moment.
     fn look_up(&mut self, payment: &Payment, at: Time) -> LookupOutcome {
         let provider = self.history.provider;
-        let kind = if self.fresh { 100 } else { self.dice.between(0, 99) };
+        let kind = if self.fresh {
+            100
+        } else {
+            self.dice.between(0, 99)
+        };
         if kind < 10 || self.outage {
-            return LookupOutcome::Unreachable { why: "time-out".to_owned(), retry_after_s: None };
+            return LookupOutcome::Unreachable {
+                why: "time-out".to_owned(),
+                retry_after_s: None,
+            };
         }
         let (index, cut) = ((10..22).contains(&kind), (22..32).contains(&kind));
-        let sent = payment.calls.iter().filter(|(called, _)| *called <= at).map(|(_, key)| key).next_back();
+        let sent = payment
+            .calls
+            .iter()
+            .filter(|(called, _)| *called <= at)
+            .map(|(_, key)| key)
+            .next_back();
         let sent = sent.filter(|key| provider.keys && !key.is_empty());
         let stored = payment.at(at).and_then(|(_, of)| of);
         let name = self.history.orders[payment.order].name;
-        let by_order = !cut && !provider.respells && (provider.order || provider.reference == Reference::Order);
+        let by_order = !cut
+            && !provider.respells
+            && (provider.order || provider.reference == Reference::Order);
         let fits = |charge: &&Charge| {
             let theirs = &self.history.payments[charge.payment];
             // A search index lags behind, by the settle time at most.
-            let seen_from = if index { charge.called + SETTLE } else { charge.seen_from };
+            let seen_from = if index {
+                charge.called + SETTLE
+            } else {
+                charge.seen_from
+            };
             seen_from <= at
                 && (sent.is_some_and(|sent| *sent == charge.key)
                     || stored == Some(charge.name.as_str())
@@ -127,14 +189,31 @@ impl View<'_> {
                     || (by_order && self.history.orders[theirs.order].name == name))
         };
         let seen: Vec<&Charge> = self.history.charges.iter().filter(fits).collect();
-        let observed: Vec<Observed> = seen.into_iter().filter_map(|charge| self.observed(charge, at)).collect();
+        let observed: Vec<Observed> = seen
+            .into_iter()
+            .filter_map(|charge| self.observed(charge, at))
+            .collect();
         let whole = !index && !cut && (sent.is_some() || provider.reference == Reference::Payment);
-        let absence = if whole { Absence::Consistent } else { Absence::MayHaveMissed };
+        let absence = if whole {
+            Absence::Consistent
+        } else {
+            Absence::MayHaveMissed
+        };
         let unanswered = cut.then(|| "by order: time-out".to_owned());
         match (observed.is_empty(), unanswered) {
-            (true, Some(why)) => LookupOutcome::Unreachable { why, retry_after_s: None },
-            (true, None) => LookupOutcome::NotFound { absence, why: "by key: none".to_owned() },
-            (false, unanswered) => LookupOutcome::Found { observed, unanswered, others: absence },
+            (true, Some(why)) => LookupOutcome::Unreachable {
+                why,
+                retry_after_s: None,
+            },
+            (true, None) => LookupOutcome::NotFound {
+                absence,
+                why: "by key: none".to_owned(),
+            },
+            (false, unanswered) => LookupOutcome::Found {
+                observed,
+                unanswered,
+                others: absence,
+            },
         }
     }
 
@@ -142,9 +221,17 @@ impl View<'_> {
         let provider = self.history.provider;
         let payment = &self.history.payments[charge.payment];
         let name = self.history.orders[payment.order].name;
-        let order = if provider.respells { format!("#{name}") } else { name.to_owned() };
+        let order = if provider.respells {
+            format!("#{name}")
+        } else {
+            name.to_owned()
+        };
         let money = charge.at(at)?;
-        let money = if provider.tells == Tells::InEventsOnly { money.shown_by_quiet() } else { money };
+        let money = if provider.tells == Tells::InEventsOnly {
+            money.shown_by_quiet()
+        } else {
+            money
+        };
         Some(Observed {
             provider_ref: ProviderRef::new(charge.name.as_str()),
             aliases: charge

@@ -10,7 +10,9 @@ use payments::payment::PaymentStatus;
 use payments::record::RecordDetail;
 use payments::samples;
 use payments::time::{Instant, Seconds};
-use triage::case::{Case, KeyRecord, OrderPaid, PaymentRow, Request, SettlementLine, Transition, Webhook};
+use triage::case::{
+    Case, KeyRecord, OrderPaid, PaymentRow, Request, SettlementLine, Transition, Webhook,
+};
 use triage::inquiry::KeyFile;
 
 pub(super) const SCOPE: &str = "shop";
@@ -33,7 +35,11 @@ pub(super) struct KeySeen {
 impl KeySeen {
     /// The same as the inquiry takes it.
     pub(super) fn file(&self) -> KeyFile<'_> {
-        KeyFile { id: &self.id, detail: self.detail.as_ref(), evidence: &self.evidence }
+        KeyFile {
+            id: &self.id,
+            detail: self.detail.as_ref(),
+            evidence: &self.evidence,
+        }
     }
 }
 
@@ -51,7 +57,10 @@ impl Payment {
     pub(super) fn at(&self, now: Time) -> Option<(&PaymentStatus, Option<&str>)> {
         let past = || self.changes.iter().filter(|(at, ..)| *at <= now);
         let (_, status, ..) = past().next_back().filter(|_| self.booked)?;
-        Some((status, past().filter_map(|(.., of)| of.as_deref()).next_back()))
+        Some((
+            status,
+            past().filter_map(|(.., of)| of.as_deref()).next_back(),
+        ))
     }
 
     pub(super) fn has_record(&self, now: Time) -> bool {
@@ -69,7 +78,12 @@ impl Payment {
 pub(super) fn show(history: &History, dice: &mut Dice) -> Sources {
     let fresh = dice.percent(50);
     let outage = !fresh && dice.percent(12);
-    let mut view = View { history, dice, fresh, outage };
+    let mut view = View {
+        history,
+        dice,
+        fresh,
+        outage,
+    };
     let case = view.case();
     let keys = case.keys().into_iter().map(|id| view.key(id)).collect();
     Sources { case, keys, fresh }
@@ -94,62 +108,91 @@ impl<'a> View<'a> {
 
     /// Some rows are there twice.
     fn doubled<T: Clone>(&mut self, mut rows: Vec<T>) -> Vec<T> {
-        let again: Vec<T> = rows.iter().filter(|_| self.dice.percent(10)).cloned().collect();
+        let again: Vec<T> = rows
+            .iter()
+            .filter(|_| self.dice.percent(10))
+            .cloned()
+            .collect();
         rows.extend(again);
         rows
     }
 
     pub(super) fn payments(&self) -> Vec<&'a Payment> {
-        self.history.payments.iter().filter(|payment| payment.at(self.history.now).is_some()).collect()
+        self.history
+            .payments
+            .iter()
+            .filter(|payment| payment.at(self.history.now).is_some())
+            .collect()
     }
 
     fn case(&mut self) -> Case {
         let (history, now) = (self.history, self.history.now);
-        let requests = history.requests.iter().filter(|request| request.at <= now).map(|request| {
-            let payment = &history.payments[request.payment];
-            Request {
-                at: Some(instant(request.at)),
-                scope: Some(Scope::new(SCOPE)),
-                key: Some(Key::new(payment.key.as_str())),
-                order: Some(OrderId::new(history.orders[payment.order].name)),
-                amount: Some(history.orders[payment.order].price),
-                currency: Some(CURRENCY.to_owned()),
-                status: Some(request.status),
-                replayed: Some(request.replayed),
-                ..Request::default()
-            }
-        });
+        let requests = history
+            .requests
+            .iter()
+            .filter(|request| request.at <= now)
+            .map(|request| {
+                let payment = &history.payments[request.payment];
+                Request {
+                    at: Some(instant(request.at)),
+                    scope: Some(Scope::new(SCOPE)),
+                    key: Some(Key::new(payment.key.as_str())),
+                    order: Some(OrderId::new(history.orders[payment.order].name)),
+                    amount: Some(history.orders[payment.order].price),
+                    currency: Some(CURRENCY.to_owned()),
+                    status: Some(request.status),
+                    replayed: Some(request.replayed),
+                    ..Request::default()
+                }
+            });
         let requests = requests.collect();
         let payments = self.payments();
-        let records = payments.iter().filter(|payment| payment.has_record(now)).map(|payment| {
-            let done = payment.done.filter(|(at, _)| *at <= now);
-            let leases = payment.leases.iter().filter(|(at, _)| *at <= now);
-            KeyRecord {
-                scope: Some(Scope::new(SCOPE)),
-                key: Some(Key::new(payment.key.as_str())),
-                status: Some(if done.is_some() { "done" } else { "processing" }.to_owned()),
-                locked_until: leases.clone().next_back().map(|(_, until)| instant(*until)),
-                attempt: u32::try_from(leases.count()).ok(),
-                response_code: done.map(|(_, status)| status),
-                provider_ref: payment.at(now).and_then(|(_, of)| of).map(ProviderRef::new),
-                created_at: Some(instant(payment.made)),
-                ..KeyRecord::default()
-            }
-        });
+        let records = payments
+            .iter()
+            .filter(|payment| payment.has_record(now))
+            .map(|payment| {
+                let done = payment.done.filter(|(at, _)| *at <= now);
+                let leases = payment.leases.iter().filter(|(at, _)| *at <= now);
+                KeyRecord {
+                    scope: Some(Scope::new(SCOPE)),
+                    key: Some(Key::new(payment.key.as_str())),
+                    status: Some(if done.is_some() { "done" } else { "processing" }.to_owned()),
+                    locked_until: leases.clone().next_back().map(|(_, until)| instant(*until)),
+                    attempt: u32::try_from(leases.count()).ok(),
+                    response_code: done.map(|(_, status)| status),
+                    provider_ref: payment.at(now).and_then(|(_, of)| of).map(ProviderRef::new),
+                    created_at: Some(instant(payment.made)),
+                    ..KeyRecord::default()
+                }
+            });
         let records = records.collect();
         let rows = payments.iter().map(|payment| self.row(payment)).collect();
-        let transitions = payments.iter().flat_map(|payment| self.transitions(payment)).collect();
+        let transitions = payments
+            .iter()
+            .flat_map(|payment| self.transitions(payment))
+            .collect();
         let (events, lines) = (self.events(), self.lines());
-        let order_paid = (history.paid == OrderPaid::Several || self.dice.percent(70)).then_some(history.paid);
+        let order_paid =
+            (history.paid == OrderPaid::Several || self.dice.percent(70)).then_some(history.paid);
         let mut case = Case {
-            asked: self.dice.percent(80).then(|| format!("order {}", history.orders[0].name)),
+            asked: self
+                .dice
+                .percent(80)
+                .then(|| format!("order {}", history.orders[0].name)),
             now: Some(instant(now)),
             order_paid,
             requests: self.source(if history.sent_again { 0 } else { 30 }, requests),
             records: self.source(20, records),
             payments: self.source(3, rows),
             transitions: self.source(30, transitions),
-            webhooks: self.source(if history.provider.tells == Tells::InEventsOnly { 0 } else { 40 }, events),
+            webhooks: self.source(
+                if history.provider.tells == Tells::InEventsOnly {
+                    0
+                } else {
+                    40
+                },
+                events,
+            ),
             settlements: self.source(50, lines),
             ..Case::default()
         };
@@ -161,7 +204,12 @@ impl<'a> View<'a> {
         let now = self.history.now;
         let order = &self.history.orders[payment.order];
         let (status, of) = payment.at(now).expect("only payments that are there");
-        let changed = payment.changes.iter().map(|(at, ..)| *at).filter(|at| *at <= now).max();
+        let changed = payment
+            .changes
+            .iter()
+            .map(|(at, ..)| *at)
+            .filter(|at| *at <= now)
+            .max();
         PaymentRow {
             id: Some(PaymentId::new(payment.id.as_str())),
             order: Some(OrderId::new(order.name)),
@@ -180,7 +228,10 @@ impl<'a> View<'a> {
 
     fn transitions(&self, payment: &Payment) -> Vec<Transition> {
         let mut from = None;
-        let past = payment.changes.iter().filter(|(at, ..)| *at <= self.history.now);
+        let past = payment
+            .changes
+            .iter()
+            .filter(|(at, ..)| *at <= self.history.now);
         past.map(|(at, to, by, _)| Transition {
             payment: Some(PaymentId::new(payment.id.as_str())),
             from: from.replace(to.clone()),
@@ -211,7 +262,8 @@ impl<'a> View<'a> {
                 let late = if self.fresh || self.history.provider.tells == Tells::InEventsOnly {
                     1
                 } else {
-                    self.dice.pick(&[(60, 1), (20, 60), (15, 4_000), (5, 90 * DAY)])
+                    self.dice
+                        .pick(&[(60, 1), (20, 60), (15, 4_000), (5, 90 * DAY)])
                 };
                 let arrived = at + late;
                 if arrived > self.history.now {
@@ -229,15 +281,27 @@ impl<'a> View<'a> {
                 });
             }
         }
-        let again = |event: &Webhook| Webhook { applied_at: None, times_applied: Some(0), ..event.clone() };
-        let more: Vec<Webhook> = events.iter().filter(|_| self.dice.percent(10)).map(again).collect();
+        let again = |event: &Webhook| Webhook {
+            applied_at: None,
+            times_applied: Some(0),
+            ..event.clone()
+        };
+        let more: Vec<Webhook> = events
+            .iter()
+            .filter(|_| self.dice.percent(10))
+            .map(again)
+            .collect();
         events.extend(more);
         events
     }
 
     /// One of the ids of a charge: reports and events use the one or the other.
     fn called(&mut self, charge: &Charge) -> String {
-        charge.alias.clone().filter(|_| self.dice.percent(50)).unwrap_or_else(|| charge.name.clone())
+        charge
+            .alias
+            .clone()
+            .filter(|_| self.dice.percent(50))
+            .unwrap_or_else(|| charge.name.clone())
     }
 
     /// The settlement report comes a day later.
@@ -246,7 +310,9 @@ impl<'a> View<'a> {
         for charge in &self.history.charges {
             let called = self.called(charge);
             for (nth, (at, turn)) in charge.life.iter().enumerate() {
-                let before = charge.at(at - 1).map_or(0, |money| money.taken - money.returned);
+                let before = charge
+                    .at(at - 1)
+                    .map_or(0, |money| money.taken - money.returned);
                 let (kind, amount) = match turn {
                     Turn::Took(amount) => ("charge", *amount),
                     Turn::Refunded(amount) => ("refund", -*amount),
@@ -293,6 +359,8 @@ impl Sources {
         mix(dice, &mut self.case.webhooks);
         mix(dice, &mut self.case.settlements);
         dice.shuffle(&mut self.keys);
-        self.keys.iter_mut().for_each(|key| dice.shuffle(&mut key.evidence));
+        self.keys
+            .iter_mut()
+            .for_each(|key| dice.shuffle(&mut key.evidence));
     }
 }

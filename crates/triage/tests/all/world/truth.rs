@@ -38,9 +38,18 @@ impl Paid<'_> {
 /// Every moment at which an answer given now may have been right: a look-up may be five minutes old.
 pub(super) fn moments(history: &History) -> Vec<Time> {
     let from = history.now.saturating_sub(FRESH);
-    let turns = history.charges.iter().flat_map(|charge| charge.life.iter().map(|(at, _)| *at));
-    let changes = history.payments.iter().flat_map(|payment| payment.changes.iter().map(|(at, ..)| *at));
-    let mut all: Vec<Time> = turns.chain(changes).filter(|at| (from..history.now).contains(at)).collect();
+    let turns = history
+        .charges
+        .iter()
+        .flat_map(|charge| charge.life.iter().map(|(at, _)| *at));
+    let changes = history
+        .payments
+        .iter()
+        .flat_map(|payment| payment.changes.iter().map(|(at, ..)| *at));
+    let mut all: Vec<Time> = turns
+        .chain(changes)
+        .filter(|at| (from..history.now).contains(at))
+        .collect();
     all.extend([from, history.now]);
     all.sort_unstable();
     all.dedup();
@@ -51,7 +60,11 @@ impl<'a> Truth<'a> {
     /// The charges of these orders that were made.
     pub(super) fn charges(self) -> impl Iterator<Item = &'a Charge> {
         let made = move |charge: &&Charge| charge.at(self.at).is_some();
-        self.history.charges.iter().filter(made).filter(move |charge| self.orders.contains(&self.order(charge)))
+        self.history
+            .charges
+            .iter()
+            .filter(made)
+            .filter(move |charge| self.orders.contains(&self.order(charge)))
     }
 
     fn order(self, charge: &Charge) -> usize {
@@ -66,7 +79,11 @@ impl<'a> Truth<'a> {
             if kept > 0 {
                 let payment = &self.history.payments[charge.payment];
                 let price = self.history.orders[payment.order].price;
-                let paid = all.entry(payment.purchase).or_insert_with(|| Paid { charges: Vec::new(), kept: 0, price });
+                let paid = all.entry(payment.purchase).or_insert_with(|| Paid {
+                    charges: Vec::new(),
+                    kept: 0,
+                    price,
+                });
                 paid.charges.push(charge);
                 paid.kept += kept;
             }
@@ -75,7 +92,10 @@ impl<'a> Truth<'a> {
     }
 
     pub(super) fn standing(self) -> Vec<&'a Charge> {
-        self.paid().into_iter().flat_map(|paid| paid.charges).collect()
+        self.paid()
+            .into_iter()
+            .flat_map(|paid| paid.charges)
+            .collect()
     }
 
     pub(super) fn kept(self) -> i64 {
@@ -85,42 +105,74 @@ impl<'a> Truth<'a> {
     /// Whether more than one charge stands, and each with this amount.
     pub(super) fn each_took(self, amount: i64) -> bool {
         let kept = |charge: &&Charge| charge.at(self.at).map(super::charge::Money::kept);
-        self.standing().len() > 1 && self.standing().iter().all(|charge| kept(charge) == Some(amount))
+        self.standing().len() > 1
+            && self
+                .standing()
+                .iter()
+                .all(|charge| kept(charge) == Some(amount))
     }
 
     pub(super) fn has(self, classes: &[Class]) -> bool {
-        self.charges().any(|charge| charge.at(self.at).is_some_and(|money| classes.contains(&money.class)))
+        self.charges().any(|charge| {
+            charge
+                .at(self.at)
+                .is_some_and(|money| classes.contains(&money.class))
+        })
     }
 
     /// How many charges took money, whatever became of it.
     pub(super) fn taken(self) -> usize {
-        self.charges().filter(|charge| charge.at(self.at).is_some_and(|money| money.taken > 0)).count()
+        self.charges()
+            .filter(|charge| charge.at(self.at).is_some_and(|money| money.taken > 0))
+            .count()
     }
 
     /// Whether a call that was already sent takes money within the settle time.
     pub(super) fn coming(self) -> bool {
         let soon = |charge: &Charge| {
-            let took = charge.life.iter().find(|(_, turn)| matches!(turn, Turn::Took(_)));
-            took.is_some_and(|(at, _)| charge.called <= self.at && *at > self.at && *at <= charge.called + SETTLE)
+            let took = charge
+                .life
+                .iter()
+                .find(|(_, turn)| matches!(turn, Turn::Took(_)));
+            took.is_some_and(|(at, _)| {
+                charge.called <= self.at && *at > self.at && *at <= charge.called + SETTLE
+            })
         };
-        self.history.charges.iter().any(|charge| self.orders.contains(&self.order(charge)) && soon(charge))
+        self.history
+            .charges
+            .iter()
+            .any(|charge| self.orders.contains(&self.order(charge)) && soon(charge))
     }
 
     /// Whether an attempt has no outcome yet, in our books or at the provider.
     fn is_open(self) -> bool {
         let unanswered = |status: &PaymentStatus| !status.is_final();
-        let mut payments = self.history.payments.iter().filter(|payment| self.orders.contains(&payment.order));
+        let mut payments = self
+            .history
+            .payments
+            .iter()
+            .filter(|payment| self.orders.contains(&payment.order));
         self.coming()
             || self.has(&[Class::Pending, Class::Open, Class::Authorised])
-            || payments.any(|payment| payment.at(self.at).is_some_and(|(status, _)| unanswered(status)))
+            || payments.any(|payment| {
+                payment
+                    .at(self.at)
+                    .is_some_and(|(status, _)| unanswered(status))
+            })
     }
 
     /// Whether our books have a paid payment for every charge that stands.
     fn is_recorded(self) -> bool {
         let recorded = |charge: &&Charge| {
-            let payments = self.history.payments.iter().filter(|payment| payment.order == self.order(charge));
+            let payments = self
+                .history
+                .payments
+                .iter()
+                .filter(|payment| payment.order == self.order(charge));
             let mut said = payments.filter_map(|payment| payment.at(self.at));
-            said.any(|(status, of)| *status == PaymentStatus::Succeeded && of == Some(charge.name.as_str()))
+            said.any(|(status, of)| {
+                *status == PaymentStatus::Succeeded && of == Some(charge.name.as_str())
+            })
         };
         self.standing().iter().all(recorded)
     }
@@ -128,11 +180,20 @@ impl<'a> Truth<'a> {
     /// Whether an attempt took nothing.
     pub(super) fn has_idle_attempt(self) -> bool {
         let took = |nth: usize| {
-            self.charges()
-                .any(|charge| charge.payment == nth && charge.at(self.at).is_some_and(|money| money.taken > 0))
+            self.charges().any(|charge| {
+                charge.payment == nth && charge.at(self.at).is_some_and(|money| money.taken > 0)
+            })
         };
-        let payments = self.history.payments.iter().enumerate().filter(|(_, one)| self.orders.contains(&one.order));
-        self.has(&[Class::Failed]) || payments.filter(|(_, one)| one.made <= self.at).any(|(nth, _)| !took(nth))
+        let payments = self
+            .history
+            .payments
+            .iter()
+            .enumerate()
+            .filter(|(_, one)| self.orders.contains(&one.order));
+        self.has(&[Class::Failed])
+            || payments
+                .filter(|(_, one)| one.made <= self.at)
+                .any(|(nth, _)| !took(nth))
     }
 
     /// Whether money of this order may be given back: a purchase was paid more than once, and nobody is at it already.
@@ -142,7 +203,10 @@ impl<'a> Truth<'a> {
 
     /// The same about each order alone.
     pub(super) fn each(self) -> impl Iterator<Item = Self> {
-        self.orders.iter().map(move |order| Self { orders: std::slice::from_ref(order), ..self })
+        self.orders.iter().map(move |order| Self {
+            orders: std::slice::from_ref(order),
+            ..self
+        })
     }
 
     /// Whether the bank or a refund has the money of a charge: nobody else may touch it.
@@ -161,7 +225,9 @@ impl<'a> Truth<'a> {
             Verdict::InDoubt => paid.is_empty() && self.is_open(),
             Verdict::LatentDouble => !paid.is_empty() && self.is_open(),
             Verdict::PaidNotRecorded => {
-                let twice = self.each().any(|order| order.paid().iter().any(Paid::is_twice));
+                let twice = self
+                    .each()
+                    .any(|order| order.paid().iter().any(Paid::is_twice));
                 !paid.is_empty() && !twice && !self.is_recorded()
             }
             Verdict::TwoOrders => paid.len() > 1 && !twice && !self.coming(),
@@ -172,7 +238,10 @@ impl<'a> Truth<'a> {
     /// Whether these are the charges that stand, each by one of its ids.
     pub(super) fn are(self, charges: &[ProviderRef]) -> bool {
         let standing = self.standing();
-        standing.len() == charges.len() && standing.iter().all(|charge| charges.iter().any(|of| charge.is_called(of)))
+        standing.len() == charges.len()
+            && standing
+                .iter()
+                .all(|charge| charges.iter().any(|of| charge.is_called(of)))
     }
 }
 
@@ -185,22 +254,29 @@ impl Charge {
 impl Truth<'_> {
     /// Whether somebody asked for a refund.
     pub(super) fn refund_was_started(self) -> bool {
-        let refund =
-            |(at, turn): &(Time, Turn)| *at <= self.at && matches!(turn, Turn::RefundAsked | Turn::Refunded(_));
+        let refund = |(at, turn): &(Time, Turn)| {
+            *at <= self.at && matches!(turn, Turn::RefundAsked | Turn::Refunded(_))
+        };
         self.charges().any(|charge| charge.life.iter().any(refund))
     }
 
     /// Whether something was given back.
     pub(super) fn is_given_back(self) -> bool {
         self.charges().any(|charge| {
-            charge.at(self.at).is_some_and(|money| money.returned > 0 || money.class == Class::ChargedBack)
+            charge
+                .at(self.at)
+                .is_some_and(|money| money.returned > 0 || money.class == Class::ChargedBack)
         })
     }
 
     /// Whether nothing is on its way, in our books or at the provider.
     pub(super) fn is_settled(self) -> bool {
         let new = |(at, turn): &(Time, Turn)| {
-            let known_after = if matches!(turn, Turn::Refunded(_)) { REPORT } else { FRESH };
+            let known_after = if matches!(turn, Turn::Refunded(_)) {
+                REPORT
+            } else {
+                FRESH
+            };
             *at <= self.at && at + known_after > self.at
         };
         let has_new = self.charges().any(|charge| charge.life.iter().any(new));
