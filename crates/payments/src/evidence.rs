@@ -109,7 +109,7 @@ pub struct Observed {
     /// The idempotency key the charge was made with.
     pub provider_key: Option<ProviderKey>,
     pub class: Class,
-    /// The provider's own word.
+    /// The provider's own status word or, for a declined charge that has one, its decline code.
     pub raw: String,
     #[serde(flatten)]
     pub money: ObservedMoney,

@@ -198,6 +198,7 @@ pub struct LookUp {
     pub matched: Option<Id>,
     /// Whether a charge that exists is always in the answer.
     pub consistency: Consistency,
+    pub support: Support,
     /// The answer that truly means "no such object"; any other 404 may be a missing route.
     pub absent: Option<NoSuchObject>,
 }
@@ -236,6 +237,15 @@ pub enum Cursor {
     /// The ref of the last charge of this page.
     LastRef,
     At(Pointer),
+}
+
+/// Whether the provider is known to have the filter that a look-up uses.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Support {
+    #[default]
+    Declared,
+    /// The provider may reject or ignore the filter. Such a response is discarded and is not a failure.
+    Optional,
 }
 
 /// Whether a look-up can miss a charge that exists.

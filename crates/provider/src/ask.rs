@@ -10,7 +10,7 @@ use payments::query::{Query, Window};
 use payments::text::hex;
 use payments::time::Instant;
 
-use super::adapter::{Adapter, Cursor, LookUp, Paging, Shape};
+use super::adapter::{Adapter, Cursor, LookUp, Paging, Shape, Support};
 use super::answer::understand;
 use super::clock;
 use super::get_only::{GetOnly, Limits};
@@ -47,6 +47,8 @@ pub enum Rest {
         retry_after_s: Option<u64>,
     },
     NotAsked(NotAsked),
+    /// The provider rejected or ignored the filter of an optional look-up, as the text explains.
+    Unsupported(String),
 }
 
 #[derive(Debug, Clone)]
@@ -67,6 +69,41 @@ impl Listed {
             steps: Vec::new(),
             started_at: clock::now(),
             cursor,
+        }
+    }
+}
+
+/// The condition that every charge of a list has to meet for the reading to go on.
+#[derive(Debug, Clone, Copy)]
+enum Wanted<'q> {
+    Anything,
+    MadeIn(Option<Window>),
+    Carrying(Id, &'q Query),
+}
+
+impl<'q> Wanted<'q> {
+    fn of(look_up: &LookUp, query: &'q Query, window: Option<Window>) -> Self {
+        match (look_up.matched, look_up.support) {
+            (None, _) => Self::MadeIn(window),
+            (Some(id), Support::Optional) => Self::Carrying(id, query),
+            (Some(_), Support::Declared) => Self::Anything,
+        }
+    }
+
+    fn check(self, charge: &Charge) -> Result<(), Rest> {
+        match self {
+            Self::Anything => Ok(()),
+            Self::MadeIn(window) => {
+                // Providers are asked by the second, and list all of the first and the last one.
+                let inside = charge.created_at.zip(window).is_some_and(|(at, span)| {
+                    (span.from.timestamp()..=span.to.timestamp()).contains(&at.timestamp())
+                });
+                if inside { Ok(()) } else { Err(Rest::Foreign) }
+            }
+            Self::Carrying(id, query) if charge.carries(query, id) == Some(true) => Ok(()),
+            Self::Carrying(..) => Err(Rest::Unsupported(
+                "the provider ignores this filter".to_owned(),
+            )),
         }
     }
 }
@@ -181,7 +218,13 @@ impl<'a> Asking<'a> {
                 (Some(_), _) | (_, None) => self.limits.pages,
             };
             list.rest = match self
-                .read(look_up, &target, (items, paging, pages), window, &mut list)
+                .read(
+                    look_up,
+                    &target,
+                    (items, paging, pages),
+                    Wanted::of(look_up, query, window),
+                    &mut list,
+                )
                 .await
             {
                 Ok(rest) | Err(rest) => rest,
@@ -232,7 +275,7 @@ impl<'a> Asking<'a> {
         look_up: &LookUp,
         target: &str,
         (items, paging, pages): (&Pointer, Option<&Paging>, usize),
-        window: Option<Window>,
+        wanted: Wanted<'_>,
         list: &mut Listed,
     ) -> Result<Rest, Rest> {
         let mut seen_cursors: Vec<String> = Vec::new();
@@ -260,14 +303,7 @@ impl<'a> Asking<'a> {
                 let charge = read::charge(self.adapter, item);
                 last = charge.refs.first().map(|id| id.as_str().to_owned());
                 let by_time = look_up.matched.is_none();
-                // Providers are asked by the second, and list all of the first and the last one.
-                if by_time
-                    && !charge.created_at.zip(window).is_some_and(|(at, span)| {
-                        (span.from.timestamp()..=span.to.timestamp()).contains(&at.timestamp())
-                    })
-                {
-                    return Err(Rest::Foreign);
-                }
+                wanted.check(&charge)?;
                 // A busy hour has thousands of charges that are no business of these records. Who asks about none wants all.
                 if !by_time
                     || self.queries.is_empty()
@@ -315,7 +351,13 @@ impl<'a> Asking<'a> {
             (items, paging.as_ref(), PAGES_AT_ONCE),
         );
         let (Ok(rest) | Err(rest)) = self
-            .read(look_up, &target, shape, Some(window), &mut list)
+            .read(
+                look_up,
+                &target,
+                shape,
+                Wanted::MadeIn(Some(window)),
+                &mut list,
+            )
             .await;
         let rest = match rest {
             Rest::None => None,
@@ -328,7 +370,9 @@ impl<'a> Asking<'a> {
                 return Err(why);
             }
             Rest::Foreign => return Err("it listed charges of another time".to_owned()),
-            Rest::Unpaged | Rest::NotAsked(_) => return Err("its list may not be whole".to_owned()),
+            Rest::Unpaged | Rest::NotAsked(_) | Rest::Unsupported(_) => {
+                return Err("its list may not be whole".to_owned());
+            }
         };
         let charges = list
             .charges
@@ -384,7 +428,15 @@ impl<'a> Asking<'a> {
             retry_after_s,
             request_id: reply.request_id,
         });
-        answer.map_err(|why| Rest::Silent { why, retry_after_s })
+        // A wrong secret, a timeout and a rate limit say nothing about the filter.
+        let rejected =
+            matches!(reply.status, 400..=499 | 501) && !matches!(reply.status, 401 | 408 | 429);
+        answer.map_err(|why| match look_up.support {
+            Support::Optional if rejected => {
+                Rest::Unsupported(format!("the provider rejects this filter ({why})"))
+            }
+            Support::Optional | Support::Declared => Rest::Silent { why, retry_after_s },
+        })
     }
 }
 
@@ -394,6 +446,10 @@ fn judge(look_up: &LookUp, list: &Listed, query: &Query) -> Heard {
         hits: Vec::new(),
         rest: list.rest.clone(),
     };
+    if matches!(list.rest, Rest::Unsupported(_)) {
+        // Whether our charge is on the first page of an unfiltered list is chance, and two look-ups must agree.
+        return heard;
+    }
     for charge in &list.charges {
         let worse = match (&charge.whole, charge.may_be_of(query, look_up.matched)) {
             (Ok(hit), true) => {

@@ -7,7 +7,7 @@ use payments::evidence::{Absence, Class, LookupOutcome, Observed};
 use payments::ids::ProviderRef;
 use payments::query::Query;
 
-use super::adapter::{Consistency, LookUp};
+use super::adapter::{Consistency, LookUp, Support};
 use super::ask::{Heard, Rest};
 use super::template::{Id, NotAsked};
 
@@ -45,6 +45,9 @@ pub fn conclude(query: &Query, heard: &[Part<'_>]) -> LookupOutcome {
         .iter()
         .map(|(look_up, part)| in_words(look_up, part))
         .collect();
+    if !heard.iter().any(|(_, part)| was_answered(part)) {
+        return unreachable(&why.join("; "));
+    }
     why.extend(
         observed
             .iter()
@@ -54,6 +57,10 @@ pub fn conclude(query: &Query, heard: &[Part<'_>]) -> LookupOutcome {
         absence: absence(heard),
         why: why.join("; "),
     }
+}
+
+fn was_answered(part: &Heard) -> bool {
+    !matches!(part.rest, Rest::NotAsked(_) | Rest::Unsupported(_))
 }
 
 fn unreachable(why: &str) -> LookupOutcome {
@@ -122,7 +129,12 @@ fn failed(
         let stored = query.provider_ref.as_ref();
         stored.is_some_and(|stored| observed.iter().any(|hit| carries(hit, stored)))
     };
+    // Some providers answer an unknown parameter with a server error. That must not block what the others found.
+    let found_by_declared = heard
+        .iter()
+        .any(|(look_up, part)| look_up.support == Support::Declared && !part.hits.is_empty());
     let needed = |look_up: &LookUp| match (look_up.matched, look_up.consistency) {
+        _ if look_up.support == Support::Optional && found_by_declared => false,
         _ if !complete => true,
         (_, Consistency::Search)
         | (None | Some(Id::ProviderKey | Id::Payment), Consistency::Strong) => false,
@@ -145,7 +157,12 @@ fn failed(
             Rest::TooLong(pages) if !by_id => {
                 format!("its list goes on after {pages} pages: cut off")
             }
-            Rest::TooLong(_) | Rest::None | Rest::Unpaged | Rest::Foreign | Rest::NotAsked(_) => {
+            Rest::TooLong(_)
+            | Rest::None
+            | Rest::Unpaged
+            | Rest::Foreign
+            | Rest::NotAsked(_)
+            | Rest::Unsupported(_) => {
                 continue;
             }
         };
@@ -187,7 +204,7 @@ fn in_words(look_up: &LookUp, part: &Heard) -> String {
         Rest::NotAsked(NotAsked::NoTime) => {
             format!("{name}: not asked, nobody knows when it was charged")
         }
-        Rest::Silent { why, .. } => format!("{name}: {why}"),
+        Rest::Silent { why, .. } | Rest::Unsupported(why) => format!("{name}: {why}"),
         Rest::Foreign => {
             format!("{name}: charges that were not asked for, so its filter cannot be trusted")
         }

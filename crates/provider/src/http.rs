@@ -136,7 +136,7 @@ impl HttpProvider {
                 continue;
             }
             let part = asking.make(look_up, query, trace).await;
-            searched |= lags && !matches!(part.rest, Rest::NotAsked(_));
+            searched |= lags && !matches!(part.rest, Rest::NotAsked(_) | Rest::Unsupported(_));
             heard.push((look_up, part));
         }
         conclude(query, &heard)

@@ -22,6 +22,7 @@ mod file;
 mod get_only;
 mod http;
 mod json;
+mod optional;
 mod pace;
 mod read;
 pub mod settlement;
@@ -34,6 +35,7 @@ pub use ask::{ChargeList, Pages};
 pub use file::read as read_adapter;
 pub use get_only::Limits;
 pub use http::{HttpProvider, OpenError};
+pub use optional::{Filter, Guarantee, NotOptional};
 
 /// The adapters that come with the console, by the name in `adapter = "…"`.
 pub const BUILT_IN: &[(&str, &str)] = &[

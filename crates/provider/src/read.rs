@@ -59,14 +59,12 @@ fn observed(adapter: &Adapter, json: &Json) -> Result<Observed, String> {
     let class = told
         .or_else(|| adapter.words.get(&raw).copied())
         .unwrap_or(Class::Unrecognised);
-    // A status word alone does not tell why.
+    // The decline code is stored unchanged as the payment's failure reason, which clients compare.
     let reason = text(json, fields.reason.as_ref(), "")
         .ok()
         .flatten()
         .filter(|_| class == Class::Failed);
-    let raw = reason
-        .into_iter()
-        .fold(raw, |raw, reason| format!("{raw}, {reason}"));
+    let raw = reason.unwrap_or(raw);
     let taken = money.captured.unwrap_or(money.amount);
     let given_back = taken > 0 && money.refunded.is_some_and(|refunded| refunded >= taken);
     Ok(Observed {
@@ -193,15 +191,7 @@ impl Charge {
     /// Whether it may be a charge of the record that is asked about, checked on our side. `matched` is the id by which
     /// the provider was asked; `None`: it was asked for all charges of a time.
     pub fn may_be_of(&self, query: &Query, matched: Option<Id>) -> bool {
-        let says = |id: Id| match id {
-            Id::ProviderRef => query
-                .provider_ref
-                .as_ref()
-                .map(|wanted| self.refs.contains(wanted)),
-            Id::ProviderKey => both(query.provider_key.as_ref(), self.provider_key.as_ref()),
-            Id::Payment => both(query.payment.as_ref(), self.reference.as_ref()),
-            Id::Order => both(query.order.as_ref(), self.order.as_ref()),
-        };
+        let says = |id: Id| self.carries(query, id);
         if Id::ALL.into_iter().any(|id| says(id) == Some(true)) {
             return true;
         }
@@ -211,6 +201,19 @@ impl Charge {
                 !self.is_anothers(query)
                     && both(query.money.as_ref(), self.money.as_ref()) != Some(false)
             }
+        }
+    }
+
+    /// Whether the charge has the same `id` as the record. Returns `None` if either of them lacks that id.
+    pub fn carries(&self, query: &Query, id: Id) -> Option<bool> {
+        match id {
+            Id::ProviderRef => query
+                .provider_ref
+                .as_ref()
+                .map(|wanted| self.refs.contains(wanted)),
+            Id::ProviderKey => both(query.provider_key.as_ref(), self.provider_key.as_ref()),
+            Id::Payment => both(query.payment.as_ref(), self.reference.as_ref()),
+            Id::Order => both(query.order.as_ref(), self.order.as_ref()),
         }
     }
 

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use super::{ConfigError, Located, secrets};
 use payments::ids::ProviderName;
-use provider::Adapter;
 use provider::declared::{Placed, Section};
+use provider::{Adapter, Filter, Guarantee};
 
 /// A provider's section; without an adapter when it has mistakes.
 pub struct Named {
@@ -46,7 +46,7 @@ fn one(
     let variable = section.parsed("secret_env", secrets::variable);
     let key_retention = section.length("key_retention");
     let settle = section.length("settle");
-    let adapter = match (built_in, file) {
+    let mut adapter = match (built_in, file) {
         (Some(_), Some(file)) => {
             section.wrong(&file.span(), "give either `adapter` or `file`, not both");
             None
@@ -55,6 +55,7 @@ fn one(
         (Some(word), None) => named(&word, &section),
         (None, None) => named(name, &section),
     };
+    declare_look_ups(&mut section, adapter.as_mut());
     section.close();
     let mut adapter = adapter?.named(ProviderName::new(name.get_ref()));
     if let Some(base_url) = base_url {
@@ -70,6 +71,24 @@ fn one(
         adapter.terms.settle = settle.into_inner();
     }
     Some(adapter)
+}
+
+/// Reads `lookup_by_key` and `lookup_by_order`, and applies them to the adapter if there is one.
+fn declare_look_ups(section: &mut Section<'_>, mut adapter: Option<&mut Adapter>) {
+    for (key, filter) in [
+        ("lookup_by_key", Filter::Key),
+        ("lookup_by_order", Filter::Order),
+    ] {
+        let guarantee = section.parsed(key, |word| {
+            word.parse::<Guarantee>()
+                .map_err(|_| "must be one of: strong, search, off".to_owned())
+        });
+        if let (Some(guarantee), Some(adapter)) = (guarantee, adapter.as_deref_mut())
+            && let Err(error) = adapter.declare(filter, *guarantee.get_ref())
+        {
+            section.wrong(&guarantee.span(), format!("`{key}`: {error}"));
+        }
+    }
 }
 
 fn named(word: &Placed<String>, section: &Section<'_>) -> Option<Adapter> {

@@ -1,6 +1,6 @@
 //! Reads one look-up of an adapter: what is asked, the shape of the answer, and what silence is worth.
 
-use super::super::adapter::{Consistency, Cursor, LookUp, NoSuchObject, Paging, Shape};
+use super::super::adapter::{Consistency, Cursor, LookUp, NoSuchObject, Paging, Shape, Support};
 use super::super::declared::Section;
 use super::super::json::Pointer;
 use super::super::template::{Id, Template, Values};
@@ -54,6 +54,9 @@ pub fn read(mut section: Section<'_>, absent: Option<&NoSuchObject>) -> LookUp {
     let shape = shape(&mut section);
     // The file's own "no such object" is what a look-up of one object says. A list says it by being empty.
     let absent = own_absent.or_else(|| absent.filter(|_| shape == Shape::One).cloned());
+    let optional = section
+        .typed("optional", "true or false", toml::de::DeValue::as_bool)
+        .filter(|optional| *optional.get_ref());
     let look_up = LookUp {
         name,
         path: path.map(toml::Spanned::into_inner).unwrap_or_default(),
@@ -71,8 +74,20 @@ pub fn read(mut section: Section<'_>, absent: Option<&NoSuchObject>) -> LookUp {
                 ],
             )
         }),
+        support: optional
+            .as_ref()
+            .map_or(Support::Declared, |_| Support::Optional),
         absent,
     };
+    let may_be_optional = look_up.shape != Shape::One
+        && look_up.consistency == Consistency::Search
+        && matches!(look_up.matched, Some(Id::ProviderKey | Id::Order));
+    if let Some(optional) = optional.filter(|_| !may_be_optional) {
+        section.wrong(
+            &optional.span(),
+            "only a list by \"key\" or \"order\" with consistency = \"search\" can be optional",
+        );
+    }
     section.close();
     look_up
 }

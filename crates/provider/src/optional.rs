@@ -1,0 +1,62 @@
+//! Lets a team declare how its provider answers the optional look-ups of an adapter.
+
+use super::adapter::{Adapter, Consistency, Support};
+use super::template::Id;
+
+/// A filter for which an adapter may have an optional look-up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
+#[strum(serialize_all = "snake_case")]
+pub enum Filter {
+    Key,
+    Order,
+}
+
+/// A team's statement about one filter of its provider.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
+#[strum(serialize_all = "snake_case")]
+pub enum Guarantee {
+    /// Every charge that exists is in the response.
+    Strong,
+    /// The filter works, but its results may lag.
+    Search,
+    /// The request is never sent.
+    Off,
+}
+
+/// The adapter leaves nothing to declare about this filter.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "this adapter has no optional look-up by {0}. Remove the line, or set `consistency` in an adapter file of your own"
+)]
+pub struct NotOptional(Filter);
+
+impl Adapter {
+    /// Applies a team's statement to the optional look-ups that use `filter`.
+    ///
+    /// Other look-ups cannot be changed, so that a search index that is known to lag never becomes proof.
+    pub fn declare(&mut self, filter: Filter, guarantee: Guarantee) -> Result<(), NotOptional> {
+        let id = match filter {
+            Filter::Key => Id::ProviderKey,
+            Filter::Order => Id::Order,
+        };
+        let consistency = match guarantee {
+            Guarantee::Strong => Some(Consistency::Strong),
+            Guarantee::Search => Some(Consistency::Search),
+            Guarantee::Off => None,
+        };
+        let mut result = Err(NotOptional(filter));
+        self.look_ups.retain_mut(|look_up| {
+            if look_up.support != Support::Optional || look_up.matched != Some(id) {
+                return true;
+            }
+            result = Ok(());
+            let Some(consistency) = consistency else {
+                return false;
+            };
+            look_up.consistency = consistency;
+            look_up.support = Support::Declared;
+            true
+        });
+        result
+    }
+}
