@@ -10,10 +10,12 @@ pub mod console;
 pub mod doctor;
 pub mod init;
 pub mod install;
+pub mod list;
 pub mod log;
 pub mod out;
 pub mod reconcile;
 pub mod replay;
+pub mod resume;
 pub mod settings;
 pub mod show;
 pub mod triage;
@@ -66,6 +68,10 @@ pub enum Command {
     Check(CheckArgs),
     /// One record whole, with its evidence, timeline and next step
     Show(ShowArgs),
+    /// Every stuck record, or every payment with an unknown outcome, with its next step
+    List(list::ListArgs),
+    /// Ask the provider and plan how stuck payments are finished; apply or approve such a plan
+    Resume(resume::ResumeArgs),
     /// Was this customer charged twice, and why? The verdict, what proves it, and what to say
     Triage(TriageArgs),
     /// The ticket screen alone, for support: it writes no file and changes no payment
@@ -207,6 +213,8 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         }
         (Some(Command::Audit(args)), [one]) => Box::pin(audit::run(args, one, out)).await,
         (Some(Command::Reconcile(args)), [one]) => Box::pin(reconcile::run(args, one, out)).await,
+        (Some(Command::List(args)), [one]) => Box::pin(list::run(args, one, out)).await,
+        (Some(Command::Resume(args)), [one]) => resume::run(args, one, variable, out).await,
         (Some(Command::Doctor), [one]) => Ok(doctor::run(one, variable, out).await),
         (
             Some(

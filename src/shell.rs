@@ -10,8 +10,10 @@ pub mod export;
 #[cfg(debug_assertions)]
 mod fault;
 pub mod film;
+pub mod guarded;
 pub mod input;
 pub mod inquiry;
+pub mod look_up;
 pub mod open;
 pub mod outside;
 pub mod poll;

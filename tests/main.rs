@@ -45,6 +45,8 @@ mod reconciliation;
 #[cfg(test)]
 mod recording;
 #[cfg(test)]
+mod resume;
+#[cfg(test)]
 mod roles;
 #[cfg(test)]
 mod screens;

@@ -8,11 +8,11 @@ use tokio::task::JoinSet;
 use super::export;
 #[cfg(debug_assertions)]
 use super::fault::{self, Fault};
+use super::guarded::{Executor, not_sent, stored_copy};
 use super::poll::StoreSlot;
 use super::{clock, refunds};
 use console::effect::{Effect, Run, TicketWish};
 use console::msg::{Acted, GuardMsg, Msg, TicketMsg};
-use guard::action::Change;
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
 use guard::plan::Armed;
@@ -22,7 +22,6 @@ use guard::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{LogId, RecordId};
 use payments::policy::Context;
-use payments::query::Query;
 use payments::time::Instant;
 use provider::HttpProvider;
 use store::postgres::PgStore;
@@ -30,14 +29,7 @@ use triage::candidates::Candidate;
 use triage::search_term::SearchTerm;
 use triage::verdict::Cause;
 
-/// Where evidence of a look-up goes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Keeping {
-    /// Into the database, with an intent and an outcome in the log.
-    Stored,
-    /// Nowhere: it is kept by the console for this session, and marked so.
-    ForTheSession,
-}
+pub use super::guarded::Keeping;
 
 /// What carries effects out.
 pub struct EffectRunner {
@@ -121,7 +113,7 @@ impl EffectRunner {
             }),
             Effect::Ticket(wish) => self.answer(move |work| work.ticket(wish)),
             Effect::Export(files) => {
-                self.write(move |_| async move { Msg::Said(export::write(files).await) })
+                self.write(move |_| async move { Msg::Said(export::write(files).await) });
             }
             Effect::Quit | Effect::Redraw | Effect::Copy(_) => {}
         }
@@ -146,7 +138,7 @@ impl EffectRunner {
             None => {}
             Some(fault @ Fault::Ui) => drop(fault.strike()),
             Some(fault @ Fault::Task) => {
-                self.answer(move |_| async move { Msg::Said(fault.strike()) })
+                self.answer(move |_| async move { Msg::Said(fault.strike()) });
             }
         }
     }
@@ -187,7 +179,12 @@ impl EffectRunner {
                 .dossier(&id)
                 .await
                 .map(|read| read.map(|dossier| *dossier));
-            let evidence = evidence.map(|heard| stored_twin(&after, &heard).unwrap_or(heard));
+            let facts = after.as_ref().ok().and_then(Option::as_ref);
+            let evidence = evidence.map(|made| {
+                facts
+                    .and_then(|facts| stored_copy(facts, &made))
+                    .unwrap_or(made)
+            });
             let acted = Acted {
                 outcome,
                 evidence,
@@ -221,25 +218,6 @@ fn watched<F: Future>(work: F) -> impl Future<Output = F::Output> {
 fn watched<F: Future>(work: F) -> F {
     work
 }
-
-/// The stored form of what a look-up just heard: the same words with the id of their row. None: it was not stored.
-fn stored_twin(
-    after: &Result<Option<RecordFacts>, StoreError>,
-    heard: &Evidence,
-) -> Option<Evidence> {
-    let dossier = after.as_ref().ok()?.as_ref()?;
-    let same = |stored: &&Evidence| {
-        stored.id.is_some()
-            && stored.operator == heard.operator
-            // The database rounds to microseconds.
-            && stored.started_at.signed_duration_since(heard.started_at).num_milliseconds() == 0
-            && stored.outcome.word() == heard.outcome.word()
-    };
-    dossier.evidence.iter().find(same).cloned()
-}
-
-/// What came of an action, with the look-up that it made; or why nothing was sent.
-type Sent = Result<(Outcome, Option<Evidence>), String>;
 
 /// What one task needs.
 #[derive(Clone)]
@@ -309,121 +287,22 @@ impl Work {
     }
 
     async fn act(self, armed: Armed, keeping: Keeping) -> (Outcome, Option<Evidence>) {
-        let sent = match self.store() {
-            Ok(store) if armed.change() == &Change::LookUp => {
-                Box::pin(self.look_up(&store, armed, keeping)).await
-            }
-            Ok(store) if armed.change().claim().is_some() => {
-                Box::pin(self.confirm_and_act(&store, armed)).await
-            }
-            Ok(store) => Ok((store.act(armed).await, None)),
-            Err(why) => Err(format!("{why}.")),
+        let store = match self.store() {
+            Ok(store) => store,
+            Err(why) => return (not_sent(&format!("{why}.")), None),
         };
-        sent.unwrap_or_else(|why| (not_sent(&why), None))
-    }
-
-    /// Asks the provider once more: minutes pass between look-up and phrase, and a refund or a late charge takes seconds.
-    async fn confirm_and_act(&self, store: &PgStore, armed: Armed) -> Sent {
-        let (source, query) = self.whom_to_ask(store, &armed.id()).await?;
-        let last_look = source.answer(&query).await;
-        if armed.is_confirmed_by(&last_look) {
-            return Ok((store.act(armed).await, None));
-        }
-        // Where it cannot be stored, the console keeps it for the session.
-        let look_up = armed.into_look_up(&self.context);
-        if let Ok(intent) = store.begin_lookup(&look_up).await {
-            store.keep(look_up, intent, &last_look).await;
-        }
-        let why = format!(
-            "asked once more, {} does not confirm your look-up.",
-            last_look.provider
-        );
-        Ok((not_sent(&why), Some(last_look)))
+        let executor = Executor {
+            store: &store,
+            providers: &self.providers,
+            context: &self.context,
+        };
+        executor.execute(armed, keeping).await
     }
 
     async fn consent(self, consent: ApprovalAction) -> (Outcome, Option<Evidence>) {
         match self.store() {
             Ok(store) => (store.consent(consent).await, None),
             Err(why) => (not_sent(&format!("{why}.")), None),
-        }
-    }
-
-    async fn look_up(&self, store: &PgStore, armed: Armed, keeping: Keeping) -> Sent {
-        let (source, query) = self.whom_to_ask(store, &armed.id()).await?;
-        match keeping {
-            Keeping::ForTheSession => {
-                let evidence = source.answer(&query).await;
-                Ok((
-                    Outcome::Done {
-                        log: None,
-                        detail: Some(evidence.outcome.word().to_owned()),
-                    },
-                    Some(evidence),
-                ))
-            }
-            Keeping::Stored => {
-                let intent = store.begin_lookup(&armed).await;
-                let intent =
-                    intent.map_err(|why| format!("the intent could not be logged ({why})."))?;
-                let evidence = source.answer(&query).await;
-                Ok((store.keep(armed, intent, &evidence).await, Some(evidence)))
-            }
-        }
-    }
-
-    /// Who can tell about a payment: its provider, or the reports it sent where nobody can ask it.
-    async fn whom_to_ask(
-        &self,
-        store: &PgStore,
-        id: &RecordId,
-    ) -> Result<(Source<'_>, Query), String> {
-        let read = store
-            .record_facts(id)
-            .await
-            .map_err(|why| format!("{why}."))?;
-        let detail = read.ok_or("the record is not there.")?.detail;
-        let query = Query::about(&detail, self.context.operator.clone());
-        let Some(name) = &detail.record.provider else {
-            return Err("which provider was asked is not known. Escalate it (a h).".to_owned());
-        };
-        if let Some(provider) = self
-            .providers
-            .iter()
-            .find(|provider| provider.name() == name)
-        {
-            return Ok((Source::Provider(provider), query));
-        }
-        match store.look_up_in_reports(&query, name).await {
-            Ok(Some(evidence)) => Ok((Source::Reports(Box::new(evidence)), query)),
-            Ok(None) => Err(format!(
-                "no adapter is configured for provider {name}, and no settlement report that was loaded names this payment. \
-                 Add [providers.{name}] to unstuck.toml, or load its report (unstuck reconcile)."
-            )),
-            Err(why) => Err(format!(
-                "no adapter is configured for provider {name}, and its reports cannot be read ({why})."
-            )),
-        }
-    }
-}
-
-fn not_sent(why: &str) -> Outcome {
-    Outcome::Refused {
-        why: format!("Nothing was sent: {why}"),
-    }
-}
-
-/// Who tells what became of a payment.
-enum Source<'a> {
-    Provider(&'a HttpProvider),
-    /// What loaded settlement reports said just now.
-    Reports(Box<Evidence>),
-}
-
-impl Source<'_> {
-    async fn answer(self, query: &Query) -> Evidence {
-        match self {
-            Self::Provider(provider) => provider.lookup(query).await,
-            Self::Reports(evidence) => *evidence,
         }
     }
 }

@@ -5,6 +5,7 @@
 
 pub mod action;
 pub mod approval;
+pub mod backlog;
 pub mod chain;
 pub mod log;
 pub mod plan;
@@ -12,5 +13,6 @@ pub mod plan_line;
 pub mod record_facts;
 #[cfg(any(test, feature = "samples"))]
 pub mod samples;
+pub mod saved_plan;
 pub mod snapshot;
 pub mod store_error;

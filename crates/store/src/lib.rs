@@ -11,6 +11,7 @@ use tokio::time::Instant;
 mod act;
 pub mod address;
 pub mod background;
+mod backlog;
 pub mod calls;
 mod case;
 pub mod chain;

@@ -1,0 +1,195 @@
+//! A plan that outlives the process that made it: `unstuck resume` saves it, and `--apply` carries it out.
+//!
+//! A saved plan authorises nothing. It holds the hash of each step's [`Plan`](crate::plan::Plan), and a step runs
+//! only if a plan drawn from a new look-up has the same hash.
+
+mod completion;
+mod proposal;
+
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::plan::{Refused, hash_of};
+use crate::plan_line::PlanLine;
+use payments::ids::{Operator, OrderId, PlanHash, RecordId, Version};
+use payments::policy::Context;
+use payments::time::{Instant, Now};
+
+pub use completion::Completion;
+pub use proposal::{Proposal, restrict_to_batch};
+
+/// The version of the file format.
+const FORMAT: u64 = 1;
+
+/// The number of hexadecimal digits in a plan's id.
+const ID_DIGITS: usize = 16;
+
+/// The start of the SHA-256 of a saved plan's whole content. Typing it takes the place of the phrase.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PlanId(String);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("a plan's id has {ID_DIGITS} hexadecimal digits, as printed by unstuck resume")]
+pub struct BadPlanId;
+
+impl FromStr for PlanId {
+    type Err = BadPlanId;
+
+    fn from_str(text: &str) -> Result<Self, BadPlanId> {
+        if text.len() == ID_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            Ok(Self(text.to_ascii_lowercase()))
+        } else {
+            Err(BadPlanId)
+        }
+    }
+}
+
+impl fmt::Display for PlanId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&self.0)
+    }
+}
+
+impl PlanId {
+    /// Appends the id to the reason of an approval request, so that an approver finds the request in the database.
+    pub fn tag(&self, reason: &str) -> String {
+        format!("{} [plan {self}]", reason.trim())
+    }
+
+    /// Whether `reason` was made by [`PlanId::tag`] with this id.
+    pub fn is_tag_of(&self, reason: &str) -> bool {
+        reason.ends_with(&self.tag(""))
+    }
+}
+
+/// Where a plan was made, and by whom. It can be applied only there, and only by them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Origin {
+    database: String,
+    environment: String,
+    operator: Operator,
+    login: String,
+}
+
+impl Origin {
+    pub fn new(database: &str, context: &Context) -> Self {
+        Self {
+            database: database.to_owned(),
+            environment: context.environment.name.clone(),
+            operator: context.operator.clone(),
+            login: context.role.clone(),
+        }
+    }
+}
+
+impl fmt::Display for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} (login {}) in database {} of environment {}",
+            self.operator, self.login, self.database, self.environment
+        )
+    }
+}
+
+/// One change of one record.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SavedStep {
+    pub id: RecordId,
+    /// The name of the change, such as `adopt`.
+    pub step: String,
+    pub version: Version,
+    /// The order as it was known when the step was planned.
+    pub order: Option<OrderId>,
+    /// The order, if it was the operator who named it.
+    pub named_order: Option<OrderId>,
+    /// Covers the record's version, the change and what the provider reported.
+    pub hash: PlanHash,
+    pub promises: Vec<PlanLine>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SavedPlan {
+    version: u64,
+    origin: Origin,
+    made_at: Instant,
+    expires_at: Instant,
+    steps: Vec<SavedStep>,
+}
+
+/// Why a file is not the plan that was asked for.
+#[derive(Debug, thiserror::Error)]
+pub enum PlanFileError {
+    #[error("it is damaged ({0})")]
+    Damaged(#[from] serde_json::Error),
+    #[error("it has format {0}, and this version of unstuck reads format {FORMAT}")]
+    Format(u64),
+    #[error("its content does not match its id, so it was changed after it was made")]
+    Altered,
+}
+
+/// The one field that every format has.
+#[derive(Deserialize)]
+struct Versioned {
+    version: Option<u64>,
+}
+
+impl SavedPlan {
+    pub fn new(origin: Origin, steps: Vec<SavedStep>, context: &Context, now: Now) -> Self {
+        Self {
+            version: FORMAT,
+            origin,
+            made_at: now.0,
+            expires_at: context.policy.plan_life.after(now.0),
+            steps,
+        }
+    }
+
+    /// Returns the text of the plan's file, and the id that covers it.
+    pub fn encode(&self) -> Result<(PlanId, String), serde_json::Error> {
+        let text = serde_json::to_string_pretty(self)?;
+        Ok((id_of(&text), text))
+    }
+
+    /// Reads the text of a plan's file, and checks it against the id that the operator typed.
+    pub fn decode(id: &PlanId, text: &str) -> Result<Self, PlanFileError> {
+        let Versioned { version } = serde_json::from_str(text)?;
+        if let Some(other) = version.filter(|version| *version != FORMAT) {
+            return Err(PlanFileError::Format(other));
+        }
+        if id_of(text) != *id {
+            return Err(PlanFileError::Altered);
+        }
+        Ok(serde_json::from_str(text)?)
+    }
+
+    pub fn steps(&self) -> &[SavedStep] {
+        &self.steps
+    }
+
+    pub fn expires_at(&self) -> Instant {
+        self.expires_at
+    }
+
+    /// Whether a run may no longer start. A clock that was set back also ends the plan.
+    pub fn is_expired(&self, now: Now) -> bool {
+        !(self.made_at..=self.expires_at).contains(&now.0)
+    }
+
+    /// Refuses a plan that was made somewhere else or by somebody else.
+    pub fn check_origin(&self, here: &Origin) -> Result<(), Refused> {
+        if self.origin == *here {
+            return Ok(());
+        }
+        Err(Refused::new(
+            format!("The plan was made by {}, but you are {here}.", self.origin),
+            "Nothing was changed. Make a plan of your own here.",
+        ))
+    }
+}
+
+fn id_of(text: &str) -> PlanId {
+    PlanId(hash_of(&[text]).as_str().chars().take(ID_DIGITS).collect())
+}

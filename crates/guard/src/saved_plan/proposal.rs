@@ -1,0 +1,173 @@
+//! Turns a record and a new look-up into the step that `unstuck resume` prints and may save.
+
+use std::collections::BTreeMap;
+
+use super::SavedStep;
+use crate::action::{Change, Request};
+use crate::approval::Need;
+use crate::plan::{Plan, draw, step_of};
+use crate::plan_line::PlanLine;
+use crate::record_facts::RecordFacts;
+use payments::evidence::Evidence;
+use payments::ids::{EvidenceId, OrderId, ProviderRef};
+use payments::policy::Context;
+use payments::record::Record;
+use payments::recovery::Step;
+use payments::time::{self, Now};
+
+/// The id given to a look-up that is not stored. A plan's hash does not cover it, and no row has it.
+const NOT_STORED: EvidenceId = EvidenceId(i64::MAX);
+
+/// The last row of the recovery table that is decided by our own rows, whatever the provider would say.
+const LAST_ROW_WITHOUT_LOOK_UP: u8 = 3;
+
+/// The next step for one record.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Proposal {
+    pub record: Record,
+    /// `adopt`, `fail`, `reverse`, `not_charged`, `hand_back`, `wait`, `refuse` or `nothing`.
+    pub step: &'static str,
+    /// What the step does, or why nothing is done.
+    pub why: String,
+    pub charge: Option<ProviderRef>,
+    pub approval: Need,
+    /// Present if the step belongs to the plan.
+    pub planned: Option<SavedStep>,
+    batch: Batch,
+}
+
+/// Whether a step may be part of a plan for many records.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Batch {
+    Adopt,
+    Fail,
+    Alone,
+}
+
+impl Proposal {
+    /// Decides the step from `facts` and the look-up that was just made, which need not be stored.
+    pub fn new(mut facts: RecordFacts, look_up: Evidence, context: &Context, now: Now) -> Self {
+        if look_up.id.is_none() {
+            let id = Some(NOT_STORED);
+            facts.evidence.insert(0, Evidence { id, ..look_up });
+        }
+        let refused = match draw(Request::Resume, &facts, context, now) {
+            Ok(plan) => return Self::of_plan(&plan),
+            Err(refused) => refused,
+        };
+        let (step, why) = match step_of(&facts, context).step {
+            Step::NothingToDo => ("nothing", refused.to_string()),
+            Step::Wait { why, look_again } => {
+                let again = time::stamp(look_again.max(facts.at));
+                ("wait", format!("{why} Run resume again after {again}."))
+            }
+            Step::LookUpFirst { why } => ("wait", format!("{why} Run resume again.")),
+            Step::Refuse(_)
+            | Step::Adopt { .. }
+            | Step::FinishAsFailed { .. }
+            | Step::FinishAsReversed { .. }
+            | Step::HandBack
+            | Step::FinishAsNotCharged => ("refuse", refused.to_string()),
+        };
+        Self::unplanned(facts.detail.record, step, why)
+    }
+
+    /// Decides the step for a record that could not be looked up. It never belongs to a plan.
+    pub fn without_look_up(facts: RecordFacts, why: &str, context: &Context) -> Self {
+        let decision = step_of(&facts, context);
+        let (step, why) = if decision.step == Step::NothingToDo {
+            ("nothing", format!("The record is done. {why}"))
+        } else if let Step::Refuse(refused) = decision.step
+            && decision.row <= LAST_ROW_WITHOUT_LOOK_UP
+        {
+            ("refuse", format!("{refused} {why}"))
+        } else {
+            ("refuse", why.to_owned())
+        };
+        Self::unplanned(facts.detail.record, step, why)
+    }
+
+    fn unplanned(record: Record, step: &'static str, why: String) -> Self {
+        Self {
+            record,
+            step,
+            why,
+            charge: None,
+            approval: Need::No,
+            planned: None,
+            batch: Batch::Alone,
+        }
+    }
+
+    fn of_plan(plan: &Plan) -> Self {
+        let record = plan.record();
+        let change = plan.change();
+        let promises: Vec<String> = plan.promises().iter().map(PlanLine::asked).collect();
+        let batch = if matches!(change, Change::Adopt { .. }) {
+            Batch::Adopt
+        } else if matches!(change, Change::Fail { .. }) {
+            Batch::Fail
+        } else {
+            Batch::Alone
+        };
+        Self {
+            record: record.clone(),
+            step: change.word(),
+            why: format!("{}.", promises.join("; ")),
+            charge: change.charge().cloned(),
+            approval: plan.need().clone(),
+            planned: Some(SavedStep {
+                id: record.id.clone(),
+                step: change.word().to_owned(),
+                version: record.version.clone(),
+                order: record.order.clone(),
+                named_order: None,
+                hash: plan.hash().clone(),
+                promises: plan.promises().to_vec(),
+            }),
+            batch,
+        }
+    }
+
+    fn adopts_for(&self) -> Option<&OrderId> {
+        let order = self.record.order.as_ref();
+        order.filter(|_| self.batch == Batch::Adopt)
+    }
+
+    fn refuse(&mut self, why: &str) {
+        let why = format!("{why} Which one is right needs a person: run unstuck triage.");
+        *self = Self::unplanned(self.record.clone(), "refuse", why);
+    }
+}
+
+/// Takes out of the plan what must not be done in bulk: every step but `adopt` and `fail`, adopts that share an
+/// order, and steps that share a charge.
+pub fn restrict_to_batch(proposals: &mut [Proposal]) {
+    let mut orders: BTreeMap<OrderId, usize> = BTreeMap::new();
+    let mut charges: BTreeMap<ProviderRef, usize> = BTreeMap::new();
+    for proposal in &*proposals {
+        if let Some(order) = proposal.adopts_for() {
+            *orders.entry(order.clone()).or_default() += 1;
+        }
+        if let Some(charge) = &proposal.charge {
+            *charges.entry(charge.clone()).or_default() += 1;
+        }
+    }
+    for proposal in proposals {
+        let shared_order = proposal
+            .adopts_for()
+            .filter(|order| orders.get(*order) > Some(&1));
+        let shared_charge = proposal
+            .charge
+            .as_ref()
+            .filter(|charge| charges.get(*charge) > Some(&1));
+        if let Some(order) = shared_order {
+            proposal.refuse(&format!("Another record of order {order} was charged too."));
+        } else if let Some(charge) = shared_charge {
+            proposal.refuse(&format!("Another record claims charge {charge} too."));
+        } else if proposal.batch == Batch::Alone && proposal.planned.take().is_some() {
+            "--all plans only adopt and fail. Plan this step alone: unstuck resume SCOPE KEY"
+                .clone_into(&mut proposal.why);
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! `unstuck list stuck|unknown`: the console's two lists in full, for scripts. It asks no provider.
+
+use clap::{Args, ValueEnum};
+use serde_json::{Value, json};
+
+use super::out::{CommandResult, ExitCode, Failure, Out};
+use super::settings::{Settings, connect};
+use guard::action::next_word;
+use guard::approval::ResumeState;
+use guard::backlog::{Backlog, List, MOST_ROWS};
+use guard::plan::step_of;
+use guard::record_facts::RecordFacts;
+use guard::store_error::StoreError;
+use payments::answer::Answer;
+use payments::policy::Context;
+use payments::record::Record;
+use payments::text::page::Page;
+use payments::time::{self, Instant};
+use store::postgres::PgStore;
+
+#[derive(Debug, Clone, PartialEq, Eq, Args)]
+pub struct ListArgs {
+    pub which: Which,
+    /// Print one JSON object; a value that is not known is null
+    #[arg(long)]
+    pub json: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Which {
+    /// Records that are still in progress long after their lease ended
+    Stuck,
+    /// Payments whose outcome is unknown and that no worker is handling
+    Unknown,
+}
+
+impl Which {
+    fn title(self) -> &'static str {
+        match self {
+            Self::Stuck => "Stuck records",
+            Self::Unknown => "Payments with unknown outcome",
+        }
+    }
+}
+
+/// Prints the list. It exits 3 if the list may be incomplete.
+pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
+    let store = connect::patient_store(settings)?;
+    let backlog = store.backlog().await.map_err(Failure::no_answer)?;
+    let answer = match args.which {
+        Which::Stuck => &backlog.stuck,
+        Which::Unknown => &backlog.unknown,
+    };
+    let list = match answer {
+        Answer::Known { value, .. } => value,
+        Answer::NotKnown { why } | Answer::Off { why } => return Err(Failure::no_answer(why)),
+    };
+    let context = settings.context();
+    let mut rows = Vec::new();
+    for record in &list.records {
+        rows.push((record, next(record, &backlog, &store, &context).await?));
+    }
+    if args.json {
+        let rows: Vec<Value> = rows.iter().map(as_json).collect();
+        out.json(&json!({ "as_of": backlog.at, "rows": rows }));
+    } else {
+        out.block(&page(args.which, &rows, backlog.at).plain());
+    }
+    check_complete(list)?;
+    store.sees_all_rows().await.map_err(Failure::no_answer)?;
+    Ok(ExitCode::Ok)
+}
+
+/// Fails if the list was cut off.
+pub(super) fn check_complete(list: &List) -> Result<(), Failure> {
+    if list.is_cut_off {
+        let why = format!("only the oldest {MOST_ROWS} rows were read, and there may be more");
+        return Err(Failure::no_answer(why));
+    }
+    Ok(())
+}
+
+/// Returns the word of the console's NEXT column. A record is read in full only if somebody has worked on it.
+async fn next(
+    record: &Record,
+    backlog: &Backlog,
+    store: &PgStore,
+    context: &Context,
+) -> Result<&'static str, StoreError> {
+    if backlog.recently_logged.contains(&record.id)
+        && let Some(facts) = store.record_facts(&record.id).await?
+    {
+        return Ok(next_from_facts(&facts, context));
+    }
+    if record.lease.is_live(backlog.at) {
+        Ok("wait")
+    } else {
+        Ok("lookup")
+    }
+}
+
+fn next_from_facts(facts: &RecordFacts, context: &Context) -> &'static str {
+    match facts.handed_back().map(|request| request.state) {
+        Some(ResumeState::Waiting) => "at service",
+        Some(ResumeState::Unanswered) => "NO ANSWER",
+        Some(ResumeState::Taken) => "taken",
+        Some(_) | None => next_word(&step_of(facts, context).step),
+    }
+}
+
+fn as_json((record, next): &(&Record, &str)) -> Value {
+    let money = record.money.as_ref();
+    json!({
+        "scope": record.id.scope,
+        "key": record.id.key,
+        "payment": record.payment,
+        "order": record.order,
+        "next": next,
+        "amount_minor": money.map(|money| money.minor),
+        "currency": money.map(|money| money.currency.code()),
+        "created_at": record.created_at,
+    })
+}
+
+fn page(which: Which, rows: &[(&Record, &str)], at: Instant) -> Page {
+    const HEADS: [&str; 7] = ["SCOPE", "KEY", "AGE", "AMOUNT", "PAYMENT", "ORDER", "NEXT"];
+    let title = format!("{} at {}: {}", which.title(), time::clock(at), rows.len());
+    let mut page = Page::new(title);
+    if rows.is_empty() {
+        return page;
+    }
+    let mut table = vec![HEADS.map(str::to_owned).to_vec()];
+    table.extend(rows.iter().map(|(record, next)| {
+        vec![
+            record.id.scope.to_string(),
+            record.id.key.to_string(),
+            time::words(time::age(record.created_at, at)),
+            or_dash(record.money.as_ref()),
+            or_dash(record.payment.as_ref()),
+            or_dash(record.order.as_ref()),
+            (*next).to_owned(),
+        ]
+    }));
+    page.table(&HEADS, table);
+    page
+}
+
+fn or_dash(value: Option<&impl ToString>) -> String {
+    value.map_or_else(|| "-".to_owned(), ToString::to_string)
+}

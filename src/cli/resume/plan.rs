@@ -1,0 +1,193 @@
+//! Plans resumes: finds the records, looks each one up, and saves the steps that can be carried out.
+
+use std::collections::BTreeSet;
+
+use super::ResumeArgs;
+use super::plan_files::PlanFiles;
+use super::report::{self, Saved};
+use super::session::{Session, Stopped};
+use crate::cli::list::check_complete;
+use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
+use crate::cli::settings::Settings;
+use crate::shell::clock;
+use crate::shell::guarded::Keeping;
+use console::world::Acting;
+use guard::saved_plan::{Proposal, SavedPlan, restrict_to_batch};
+use payments::answer::Answer;
+use payments::evidence::LookupOutcome;
+use payments::ids::{PaymentId, RecordId};
+use store::address::Variable;
+use triage::search_term::SearchTerm;
+
+/// The word that stands in place of a scope before a payment's id.
+const PAYMENT: &str = "payment";
+
+/// Progress is reported on stderr after this many records.
+const PROGRESS_EVERY: usize = 50;
+
+pub async fn run(
+    args: &ResumeArgs,
+    settings: &Settings,
+    variable: Variable<'_>,
+    out: &mut Out<'_>,
+) -> CommandResult {
+    let session = Session::open(settings, variable, out).await?;
+    let keeping = if settings.acting == Acting::On && session.server.read_only.is_none() {
+        Keeping::Stored
+    } else {
+        Keeping::ForTheSession
+    };
+    let mut planner = Planner {
+        session: &session,
+        keeping,
+        gaps: Vec::new(),
+    };
+    let proposals = match args.scope.as_ref().zip(args.key.as_ref()) {
+        Some((scope, key)) => vec![planner.plan_one(RecordId::new(scope, key)).await?],
+        None => planner.plan_all(out).await?,
+    };
+    if let Err(doubt) = session.store.sees_all_rows().await {
+        planner.gaps.push(doubt.to_string());
+    }
+    let saved = save(&proposals, &session, variable)?;
+    if args.json {
+        out.json(&report::plan_json(&proposals, &saved));
+    } else {
+        report::print_plan(&proposals, &saved, settings, out);
+    }
+    if !planner.gaps.is_empty() {
+        return Err(Failure::not_known(planner.gaps.join("\n")));
+    }
+    let is_covered = |proposal: &Proposal| match saved {
+        Saved::Plan { .. } if proposal.planned.is_some() => true,
+        Saved::Plan { .. } | Saved::Nothing | Saved::Impossible(_) => proposal.step == "nothing",
+    };
+    if proposals.iter().all(is_covered) {
+        Ok(ExitCode::Ok)
+    } else {
+        Ok(ExitCode::Finding)
+    }
+}
+
+fn save(
+    proposals: &[Proposal],
+    session: &Session,
+    variable: Variable<'_>,
+) -> Result<Saved, Failure> {
+    let steps: Vec<_> = proposals
+        .iter()
+        .filter_map(|proposal| proposal.planned.clone())
+        .collect();
+    if steps.is_empty() {
+        return Ok(Saved::Nothing);
+    }
+    if let Some(why) = session.why_no_resume() {
+        return Ok(Saved::Impossible(why.clone()));
+    }
+    let now = clock::now();
+    let plan = SavedPlan::new(session.origin(), steps, &session.context, now);
+    Ok(Saved::Plan {
+        id: PlanFiles::locate(variable)?.save(&plan, now)?,
+        expires_at: plan.expires_at(),
+    })
+}
+
+struct Planner<'a> {
+    session: &'a Session,
+    keeping: Keeping,
+    /// What could not be found out. The steps are printed all the same, and the command exits 3.
+    gaps: Vec<String>,
+}
+
+impl Planner<'_> {
+    async fn plan_one(&mut self, typed: RecordId) -> Result<Proposal, Failure> {
+        let id = self.resolve(typed).await?;
+        match self.propose(&id).await {
+            Ok(proposal) => Ok(proposal),
+            Err(missing @ Stopped::NoRecord(_)) => {
+                let doubt = self.session.store.sees_all_rows().await;
+                doubt.map_err(Failure::no_answer)?;
+                Err(Failure::finding(missing.to_string()))
+            }
+            Err(why) => Err(Failure::no_answer(why)),
+        }
+    }
+
+    /// Turns `payment ID` into the record of that payment, if it has one.
+    async fn resolve(&self, typed: RecordId) -> Result<RecordId, Failure> {
+        if typed.scope.as_str() != PAYMENT {
+            return Ok(typed);
+        }
+        let store = &self.session.store;
+        let payment = Some(PaymentId::new(typed.key.as_str()));
+        let literal = store.record_facts(&typed).await?;
+        if literal.is_some_and(|facts| facts.detail.record.payment != payment) {
+            // A tenant really is called "payment".
+            return Ok(typed);
+        }
+        let candidates = store.find(&SearchTerm::Id(typed.key.to_string())).await?;
+        let record = candidates
+            .into_iter()
+            .find(|candidate| candidate.payment == payment && candidate.id != typed);
+        Ok(record.map_or(typed, |candidate| candidate.id))
+    }
+
+    async fn plan_all(&mut self, out: &mut Out<'_>) -> Result<Vec<Proposal>, Failure> {
+        let ids = self.backlog().await?;
+        let mut proposals = Vec::new();
+        for (done, id) in ids.iter().enumerate() {
+            if done > 0 && done % PROGRESS_EVERY == 0 {
+                out.error(&format!("Looked up {done} of {} records.", ids.len()));
+            }
+            match self.propose(id).await {
+                Ok(proposal) => proposals.push(proposal),
+                Err(why) => self.gaps.push(format!("{id} was left out. {why}")),
+            }
+        }
+        restrict_to_batch(&mut proposals);
+        Ok(proposals)
+    }
+
+    /// Returns every record that is stuck or unknown, once.
+    async fn backlog(&mut self) -> Result<Vec<RecordId>, Failure> {
+        let backlog = self.session.store.backlog().await;
+        let backlog = backlog.map_err(Failure::no_answer)?;
+        if let (Answer::Off { why }, Answer::Off { .. }) = (&backlog.stuck, &backlog.unknown) {
+            return Err(Failure::no_answer(why));
+        }
+        let mut ids = Vec::new();
+        for answer in [backlog.stuck, backlog.unknown] {
+            match answer {
+                Answer::Known { value: list, .. } => {
+                    self.gaps
+                        .extend(check_complete(&list).err().map(|cut| cut.why));
+                    ids.extend(list.records.into_iter().map(|record| record.id));
+                }
+                Answer::NotKnown { why } => return Err(Failure::no_answer(why)),
+                Answer::Off { .. } => {}
+            }
+        }
+        let mut seen = BTreeSet::new();
+        ids.retain(|id| seen.insert(id.clone()));
+        Ok(ids)
+    }
+
+    async fn propose(&mut self, id: &RecordId) -> Result<Proposal, Stopped> {
+        let context = &self.session.context;
+        let before = self.session.read(id).await?;
+        match self.session.look_up(&before, self.keeping).await {
+            Ok((facts, evidence)) => {
+                if matches!(evidence.outcome, LookupOutcome::Unreachable { .. }) {
+                    let gap = format!("NOT KNOWN: the provider did not answer about {id}.");
+                    self.gaps.push(gap);
+                }
+                Ok(Proposal::new(facts, evidence, context, clock::now()))
+            }
+            Err(why) => {
+                let gap = format!("NOT KNOWN: {id} could not be looked up.");
+                self.gaps.push(gap);
+                Ok(Proposal::without_look_up(before, &why.to_string(), context))
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Keeps plans in the user's state directory, each with a journal of the steps that were carried out.
+
+use std::collections::BTreeSet;
+use std::fs::{self, DirBuilder, OpenOptions};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+
+use crate::shell::export::write_new;
+use guard::saved_plan::{PlanFileError, PlanId, SavedPlan};
+use payments::ids::PlanHash;
+use payments::time::{self, Now, Seconds};
+use store::address::Variable;
+
+/// How long files are kept. A request for approval keeps its plan in use for up to a day after the plan expired.
+const KEPT_FOR: Seconds = Seconds(2 * 86_400);
+
+#[derive(Debug, thiserror::Error)]
+pub enum FilesError {
+    #[error("plans are kept in your state directory, but neither XDG_STATE_HOME nor HOME is set")]
+    NoDirectory,
+    #[error(
+        "there is no plan {0} in {1}. Apply a plan as the user and on the machine that made it"
+    )]
+    NoSuchPlan(PlanId, PathBuf),
+    #[error("{0}: {1}. Set XDG_STATE_HOME to a directory that you can read and write")]
+    Io(PathBuf, io::Error),
+    #[error("{0} cannot be used: {1}. Nothing was changed. Make a new plan")]
+    Unusable(PathBuf, PlanFileError),
+}
+
+/// The directory `$XDG_STATE_HOME/unstuck/plans`, which only its owner can read.
+pub struct PlanFiles(PathBuf);
+
+impl PlanFiles {
+    pub fn locate(variable: Variable<'_>) -> Result<Self, FilesError> {
+        let absolute = |name| {
+            variable(name)
+                .map(PathBuf::from)
+                .filter(|path| path.is_absolute())
+        };
+        let state = absolute("XDG_STATE_HOME")
+            .or_else(|| absolute("HOME").map(|home| home.join(".local/state")))
+            .ok_or(FilesError::NoDirectory)?;
+        Ok(Self(state.join("unstuck/plans")))
+    }
+
+    pub fn save(&self, plan: &SavedPlan, now: Now) -> Result<PlanId, FilesError> {
+        let failed = |error| FilesError::Io(self.0.clone(), error);
+        let (id, text) = plan.encode().map_err(|error| failed(error.into()))?;
+        let mut builder = DirBuilder::new();
+        builder.recursive(true).mode(0o700);
+        builder.create(&self.0).map_err(failed)?;
+        self.remove_old(now);
+        write_new(&self.plan_path(&id), &text).map_err(failed)?;
+        Ok(id)
+    }
+
+    pub fn load(&self, id: &PlanId) -> Result<SavedPlan, FilesError> {
+        let path = self.plan_path(id);
+        let text = read_if_present(&path)?
+            .ok_or_else(|| FilesError::NoSuchPlan(id.clone(), self.0.clone()))?;
+        SavedPlan::decode(id, &text).map_err(|why| FilesError::Unusable(path, why))
+    }
+
+    /// Returns the hashes of the steps that earlier runs of this plan carried out.
+    pub fn applied(&self, id: &PlanId) -> Result<BTreeSet<PlanHash>, FilesError> {
+        let text = read_if_present(&self.journal_path(id))?.unwrap_or_default();
+        Ok(text.lines().map(PlanHash::new).collect())
+    }
+
+    pub fn mark_applied(&self, id: &PlanId, step: &PlanHash) -> Result<(), FilesError> {
+        let path = self.journal_path(id);
+        let mut options = OpenOptions::new();
+        options.append(true).create(true).mode(0o600);
+        options
+            .open(&path)
+            .and_then(|mut file| file.write_all(format!("{step}\n").as_bytes()))
+            .map_err(|error| FilesError::Io(path, error))
+    }
+
+    fn plan_path(&self, id: &PlanId) -> PathBuf {
+        self.0.join(format!("{id}.json"))
+    }
+
+    fn journal_path(&self, id: &PlanId) -> PathBuf {
+        self.0.join(format!("{id}.applied"))
+    }
+
+    /// Removes the files of plans that ended long ago. A file that cannot be removed does no harm.
+    fn remove_old(&self, now: Now) {
+        for entry in fs::read_dir(&self.0).into_iter().flatten().flatten() {
+            let path = entry.path();
+            let stem = path.file_stem().and_then(|stem| stem.to_str());
+            let is_ours = stem.is_some_and(|stem| stem.parse::<PlanId>().is_ok());
+            let modified = entry.metadata().and_then(|metadata| metadata.modified());
+            if is_ours && modified.is_ok_and(|at| time::age(at.into(), now.0) > KEPT_FOR) {
+                let _ = fs::remove_file(path);
+            }
+        }
+    }
+}
+
+fn read_if_present(path: &Path) -> Result<Option<String>, FilesError> {
+    match fs::read_to_string(path) {
+        Ok(text) => Ok(Some(text)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(FilesError::Io(path.to_owned(), error)),
+    }
+}

@@ -1,0 +1,114 @@
+//! Carries out what the guard has armed: look-ups, the last look before a resume, and the call itself.
+//!
+//! The console and `unstuck resume` both change records through [`Executor::execute`] and nothing else.
+
+use std::sync::Arc;
+
+use super::look_up::{NotAsked, Source};
+use guard::action::Change;
+use guard::log::Outcome;
+use guard::plan::Armed;
+use guard::record_facts::RecordFacts;
+use payments::evidence::Evidence;
+use payments::policy::Context;
+use provider::HttpProvider;
+use store::postgres::PgStore;
+
+/// Where evidence of a look-up goes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Keeping {
+    /// Into the database, with an intent and an outcome in the log.
+    Stored,
+    /// Nowhere: it is kept in memory for this session, and marked so.
+    ForTheSession,
+}
+
+/// The outcome of an action, with the look-up that it made.
+pub type Executed = (Outcome, Option<Evidence>);
+
+/// The database, the providers and the person on whose behalf actions run.
+#[derive(Clone, Copy)]
+pub struct Executor<'a> {
+    pub store: &'a PgStore,
+    pub providers: &'a [Arc<HttpProvider>],
+    pub context: &'a Context,
+}
+
+impl<'a> Executor<'a> {
+    /// Carries out an armed change. `keeping` applies to a look-up only.
+    pub async fn execute(self, armed: Armed, keeping: Keeping) -> Executed {
+        let sent = if armed.change() == &Change::LookUp {
+            Box::pin(self.look_up(armed, keeping)).await
+        } else if armed.change().claim().is_some() {
+            Box::pin(self.confirm_and_act(armed)).await
+        } else {
+            Ok((self.store.act(armed).await, None))
+        };
+        sent.unwrap_or_else(|why| (not_sent(&why.to_string()), None))
+    }
+
+    /// Asks the provider once more: minutes pass between look-up and phrase, and a refund or a late charge takes seconds.
+    async fn confirm_and_act(self, armed: Armed) -> Result<Executed, NotAsked> {
+        let last_look = self.source(&armed).await?.answer().await;
+        if armed.is_confirmed_by(&last_look) {
+            return Ok((self.store.act(armed).await, None));
+        }
+        // Where it cannot be stored, the caller keeps it for the session.
+        let look_up = armed.into_look_up(self.context);
+        if let Ok(intent) = self.store.begin_lookup(&look_up).await {
+            self.store.keep(look_up, intent, &last_look).await;
+        }
+        let why = format!(
+            "asked once more, {} does not confirm your look-up.",
+            last_look.provider
+        );
+        Ok((not_sent(&why), Some(last_look)))
+    }
+
+    async fn look_up(self, armed: Armed, keeping: Keeping) -> Result<Executed, NotAsked> {
+        let source = self.source(&armed).await?;
+        match keeping {
+            Keeping::ForTheSession => {
+                let evidence = source.answer().await;
+                let outcome = Outcome::Done {
+                    log: None,
+                    detail: Some(evidence.outcome.word().to_owned()),
+                };
+                Ok((outcome, Some(evidence)))
+            }
+            Keeping::Stored => {
+                let intent = self.store.begin_lookup(&armed).await;
+                let intent = intent.map_err(NotAsked::IntentNotLogged)?;
+                let evidence = source.answer().await;
+                let outcome = self.store.keep(armed, intent, &evidence).await;
+                Ok((outcome, Some(evidence)))
+            }
+        }
+    }
+
+    async fn source(self, armed: &Armed) -> Result<Source<'a>, NotAsked> {
+        let facts = self.store.record_facts(&armed.id()).await?;
+        let detail = facts.ok_or(NotAsked::NoRecord)?.detail;
+        Source::find(self.store, self.providers, &self.context.operator, detail).await
+    }
+}
+
+/// Returns the refusal for an action that never reached the database.
+pub fn not_sent(why: &str) -> Outcome {
+    Outcome::Refused {
+        why: format!("Nothing was sent: {why}"),
+    }
+}
+
+/// Returns the stored row of a look-up that was just made, or `None` if it was not stored.
+pub fn stored_copy(after: &RecordFacts, made: &Evidence) -> Option<Evidence> {
+    let same = |stored: &&Evidence| {
+        // The database rounds to microseconds.
+        let apart = stored.started_at.signed_duration_since(made.started_at);
+        stored.id.is_some()
+            && stored.operator == made.operator
+            && apart.num_milliseconds() == 0
+            && stored.outcome.word() == made.outcome.word()
+    };
+    after.evidence.iter().find(same).cloned()
+}
