@@ -19,6 +19,7 @@ pub mod outside;
 pub mod poll;
 pub mod refunds;
 pub mod replay;
+pub mod responses;
 pub mod run;
 pub mod signals;
 pub mod sweep;

@@ -8,6 +8,7 @@ mod database;
 mod metrics;
 mod out;
 mod replay;
+mod responses;
 mod settings;
 mod triage;
 mod usage;

@@ -27,6 +27,7 @@ mod deep {
     mod plans;
     mod polling;
     mod pooler;
+    mod prometheus;
     mod proof;
     mod pty;
     mod races;

@@ -319,7 +319,14 @@ fn the_tables_of_keys_and_of_stories_are_what_there_is() {
 fn architecture_names_every_crate() {
     let architecture = page("ARCHITECTURE.md");
     for name in [
-        "payments", "guard", "triage", "provider", "store", "console", "demo",
+        "payments",
+        "guard",
+        "triage",
+        "provider",
+        "responses",
+        "store",
+        "console",
+        "demo",
     ] {
         assert!(
             architecture.contains(&format!(" {name} ")),

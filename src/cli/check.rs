@@ -29,6 +29,7 @@ use payments::time::{self};
 
 mod asking;
 mod metrics;
+mod responses;
 
 /// Asks every database once, side by side, and says how bad it is.
 pub async fn run(
@@ -131,11 +132,10 @@ impl Verdict {
         let more = why
             .into_iter()
             .chain(waiting_sentence(&snapshot, snapshot.db_now));
+        let worst = alarm::check_line(&assessment, snapshot.db_now);
+        let more = more.chain(responses::sentence(&snapshot, &worst));
         let more = more.chain(snapshot.remarks.clone());
-        let line = more.fold(
-            alarm::check_line(&assessment, snapshot.db_now),
-            |line, more| format!("{line} {more}."),
-        );
+        let line = more.fold(worst, |line, more| format!("{line} {more}."));
         Self {
             environment,
             line,
@@ -197,6 +197,7 @@ impl Verdict {
             "environment": self.environment,
             "as_of": self.snapshot().map(|snapshot| snapshot.db_now),
             "waiting_for_approval": self.waiting(),
+            "responses": self.snapshot().map(responses::as_json),
             "at_risk": part.assessment.map(|all| risk(&all.at_risk)),
             "alarms": part.assessment.map(|all| all.alarms.iter().map(alarm).collect::<Value>()),
             "causes": part.assessment.map(|_| self.causes.iter().map(cause).collect::<Value>()),

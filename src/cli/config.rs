@@ -5,6 +5,7 @@
 mod environments;
 mod policy;
 mod providers;
+mod responses;
 mod schemas;
 mod secrets;
 mod source;
@@ -26,6 +27,7 @@ use store::address::PasswordCommand;
 use store::mapping::Mapping;
 
 use super::args::values::NO_QUERIES;
+use crate::shell::responses::ResponsesConfig;
 
 pub use environments::is_a_name as is_environment_name;
 pub use source::{ConfigInputs, find, load, text_of};
@@ -54,6 +56,8 @@ pub struct Config {
     pub team: Team,
     /// The command that prints what changed.
     pub changes: Option<String>,
+    /// Where the rates of 409 and 422 come from, unless an environment has its own source.
+    pub responses: Option<ResponsesConfig>,
 }
 
 /// One environment as configured.
@@ -73,6 +77,8 @@ pub struct EnvironmentConfig {
     pub mode: Option<Mode>,
     /// The providers of this environment; `None` = all.
     pub providers: Option<Vec<String>>,
+    /// Replaces the top-level `[responses]` as a whole.
+    pub responses: Option<ResponsesConfig>,
 }
 
 /// What stands between the console and the server.
@@ -209,6 +215,7 @@ fn whole(
         section.close();
         command.map(toml::Spanned::into_inner)
     });
+    let responses = responses::read(file, &mut top);
     let poll = top.parsed("poll", |text| {
         let length = provider::declared::length(text)?;
         if (1..=3_600).contains(&length.0) {
@@ -235,7 +242,7 @@ fn whole(
     let environments = top
         .section("environments")
         .map_or_else(Vec::new, |section| {
-            environments::read(section, &known, &described)
+            environments::read(file, section, &known, &described)
         });
     if let Some(name) = &default
         && !environments
@@ -267,6 +274,7 @@ fn whole(
         themes,
         team,
         changes,
+        responses,
     }
 }
 

@@ -1,6 +1,7 @@
 //! `unstuck doctor`: what the console can and cannot do here. Every line that is not ok says its fix.
 
 mod database;
+mod responses;
 
 use super::out::{ExitCode, Out};
 use super::settings::{OPERATOR, Settings, connect};
@@ -64,6 +65,9 @@ pub async fn run(settings: &Settings, variable: Variable<'_>, out: &mut Out<'_>)
     let mut findings = vec![configuration(settings), person(settings)];
     findings.extend(database(settings).await);
     findings.extend(providers(settings, variable));
+    if let Some(config) = &settings.responses {
+        findings.extend(responses::findings(config, variable).await);
+    }
     for finding in &findings {
         let sign = match finding.standing {
             CheckState::Good => "ok",
@@ -129,10 +133,13 @@ async fn database(settings: &Settings) -> Vec<Finding> {
         Ok(store) => store,
         Err(error) => return vec![database::no_store(&error, settings)],
     };
-    let facts = match store.connect().await {
+    let mut facts = match store.connect().await {
         Ok(facts) => facts,
         Err(error) => return vec![database::no_connection(&error, settings)],
     };
+    if settings.responses.is_some() {
+        responses::drop_table_notes(&mut facts);
+    }
     let mut findings = database::facts(&facts, settings);
     if facts.environment.is_some() {
         findings.push(database::installed(store.differences().await));
@@ -150,6 +157,9 @@ async fn database(settings: &Settings) -> Vec<Finding> {
                 clock::now(),
                 settings.policy.skew,
             ));
+            if settings.responses.is_none() {
+                findings.extend(responses::how_to_turn_on(&snapshot));
+            }
             findings.extend(
                 snapshot
                     .unanswered()

@@ -13,6 +13,7 @@ use secrecy::SecretString;
 use super::args::Common;
 use super::config::{Config, EnvironmentConfig, Pooling};
 use crate::shell::account;
+use crate::shell::responses::ResponsesConfig;
 use console::signals::alarm::Normals;
 use console::ui::theme::ThemeError;
 use console::ui::{Look, Theme};
@@ -67,6 +68,8 @@ pub struct Settings {
     pub team: Team,
     /// The command that prints what changed.
     pub changes: Option<String>,
+    /// The log or Prometheus query that the rates of 409 and 422 come from.
+    pub responses: Option<ResponsesConfig>,
     /// The environments of the same kind as this one, itself among them.
     siblings: Vec<EnvironmentConfig>,
 }
@@ -238,6 +241,10 @@ impl Settings {
                 .as_ref()
                 .map(|place| place.pooling)
                 .unwrap_or_default(),
+            responses: place
+                .as_ref()
+                .and_then(|place| place.responses.clone())
+                .or(config.responses),
             environment: place.map(|place| place.environment),
             policy,
             normals: config.normals,

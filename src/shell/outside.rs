@@ -1,4 +1,5 @@
-//! What is read beside the database and joins its polls: the providers' newest charges, and a deploy tool's log.
+//! What is read beside the database and joins its polls: the providers' newest charges, a deploy tool's log, and
+//! the service's responses.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -7,6 +8,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::process::Command;
 use tokio::sync::watch;
 
+use super::responses::ResponseFeed;
 use super::sweep::Sweeper;
 use guard::snapshot::{Snapshot, WhatChanged};
 use payments::answer::Answer;
@@ -22,6 +24,7 @@ pub struct Outside {
     pub sweeper: Sweeper,
     /// A command for `sh` that prints what changed.
     pub changes: Option<String>,
+    pub responses: Option<ResponseFeed>,
 }
 
 /// What the command printed last; `None` without one.
@@ -38,6 +41,7 @@ impl Outside {
         let Self {
             sweeper,
             changes: command,
+            responses,
         } = self;
         let (publish, last) = watch::channel(Changes::default());
         tokio::spawn(async move {
@@ -51,6 +55,9 @@ impl Outside {
         move |snapshot| {
             snapshot.rules.extend(sweeper.rules());
             last.borrow().add_to(snapshot);
+            if let Some(feed) = &responses {
+                feed.report().add_to(snapshot);
+            }
         }
     }
 }

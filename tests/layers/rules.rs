@@ -132,7 +132,12 @@ pub fn provider_only_reads(source: &Source) -> Vec<Broken> {
         r"\.(?:post|put|patch|delete)\s*\(|\bMethod\s*::\s*(?:POST|PUT|PATCH|DELETE|CONNECT|from_bytes)|\bClient\s*::\s*request\b",
     );
     let rule = "outside the practice world a provider is only asked with GET";
-    only_in(source, &["provider", "store", "unstuck"], &verbs, rule)
+    only_in(
+        source,
+        &["provider", "responses", "store", "unstuck"],
+        &verbs,
+        rule,
+    )
 }
 
 /// SQL lives in files; nothing is put together from strings, but for what a team's own schema is called.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::time::{Instant, Seconds};
+use super::time::{Instant, Seconds, age};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Minute {
@@ -23,6 +23,20 @@ pub struct Minute {
 }
 
 impl Minute {
+    /// The counts for `count` responses with one HTTP status, none of them a replay.
+    pub fn with_status(status: u16, count: u64) -> Self {
+        let only_if = |applies: bool| if applies { count } else { 0 };
+        Self {
+            requests: count,
+            ok: only_if((200..300).contains(&status)),
+            conflict: only_if(status == 409),
+            mismatch: only_if(status == 422),
+            replayed: 0,
+            unavailable: only_if(status == 503),
+            failed: only_if(status >= 500 && status != 503),
+        }
+    }
+
     /// The sum, field by field.
     #[must_use]
     pub fn plus(self, other: Self) -> Self {
@@ -37,10 +51,52 @@ impl Minute {
         }
     }
 
+    /// The difference, field by field.
+    fn minus(self, other: Self) -> Self {
+        Self {
+            requests: self.requests.saturating_sub(other.requests),
+            ok: self.ok.saturating_sub(other.ok),
+            conflict: self.conflict.saturating_sub(other.conflict),
+            mismatch: self.mismatch.saturating_sub(other.mismatch),
+            replayed: self.replayed.saturating_sub(other.replayed),
+            unavailable: self.unavailable.saturating_sub(other.unavailable),
+            failed: self.failed.saturating_sub(other.failed),
+        }
+    }
+
     /// `part` of all requests in tenths of a percent; `None` when nothing was asked.
     pub fn share(self, part: u64) -> Option<u64> {
         part.saturating_mul(1000).checked_div(self.requests)
     }
+}
+
+/// The access log or Prometheus server that the counts were read from.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Origin {
+    /// A description for people, such as `the log /var/log/nginx/access.log`.
+    pub name: String,
+    /// Absent when the source is not a log.
+    pub lines: Option<LineCounts>,
+}
+
+/// How the lines of the last hour of a log were classified.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LineCounts {
+    /// Responses that are part of the rates.
+    pub counted: u64,
+    /// Responses that the filter on method and path left out.
+    pub filtered: u64,
+    /// Well-formed lines without an HTTP status, such as the application's own messages.
+    pub other: u64,
+    pub unparsed: u64,
+}
+
+/// The counts of the last five minutes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Recent {
+    pub counts: Minute,
+    /// The time that the counts cover. It is shorter than five minutes when the source begins later.
+    pub window: Seconds,
 }
 
 /// The last hour, minute by minute. Minutes that were never read are absent, not zero.
@@ -49,10 +105,70 @@ pub struct Rates {
     minutes: BTreeMap<Instant, Minute>,
     /// From when on the tail was read: minutes before are not known.
     pub known_since: Option<Instant>,
+    /// Set while a table has more new rows than one poll reads: the time up to which it was read.
+    #[serde(default)]
+    pub read_until: Option<Instant>,
+    /// The recent counts once more by second, from sources that have such times. They make a window exact.
+    #[serde(default)]
+    seconds: BTreeMap<Instant, Minute>,
+    /// Absent when the counts come from a table.
+    #[serde(default)]
+    pub origin: Option<Origin>,
+}
+
+/// The start of the minute that contains `instant`.
+pub fn minute_of(instant: Instant) -> Instant {
+    let start = instant.timestamp().div_euclid(60).saturating_mul(60);
+    Instant::from_timestamp(start, 0).unwrap_or(instant)
 }
 
 impl Rates {
     pub const KEPT: u64 = 60;
+    /// The window of the alarms, the screens and the metrics.
+    pub const WINDOW: Seconds = Seconds(300);
+
+    /// Collects counts that have a time to the second. Those older than an hour are left out.
+    pub fn from_seconds(all: impl IntoIterator<Item = (Instant, Minute)>, now: Instant) -> Self {
+        let oldest = Seconds(Self::KEPT.saturating_mul(60)).before(now);
+        // One minute more than the window, because the database's clock may be behind ours.
+        let recent = Seconds(60).before(Self::WINDOW.before(now));
+        let mut rates = Self::default();
+        for (at, counts) in all {
+            if minute_of(at) > oldest {
+                let sum = rates.minutes.entry(minute_of(at)).or_default();
+                *sum = sum.plus(counts);
+            }
+            if at >= recent {
+                let sum = rates.seconds.entry(at).or_default();
+                *sum = sum.plus(counts);
+            }
+        }
+        rates
+    }
+
+    /// The counts of the last five minutes, or `None` while a part of them is still unread.
+    pub fn recent(&self, now: Instant) -> Option<Recent> {
+        let since = self.known_since.filter(|_| self.read_until.is_none())?;
+        let window = if self.origin.is_some() {
+            age(since, now).min(Self::WINDOW)
+        } else {
+            // A table is counted in whole minutes.
+            let first = Seconds(60).after(minute_of(Self::WINDOW.before(now)));
+            (since <= first).then(|| age(first, now))?
+        };
+        Some(Recent {
+            counts: self.over(Self::WINDOW, now),
+            window,
+        })
+    }
+
+    /// The part after `from` of the minute that `from` cuts in two. It is zero for a table.
+    fn rest_of_minute(&self, from: Instant) -> Minute {
+        self.seconds
+            .range(from..)
+            .take_while(|(at, _)| minute_of(**at) < from)
+            .fold(Minute::default(), |sum, (_, counts)| sum.plus(*counts))
+    }
 
     /// Adds what a tail brought to its minute and forgets what is older than an hour before `now`.
     pub fn add(&mut self, minute: Instant, counts: Minute, now: Instant) {
@@ -67,12 +183,14 @@ impl Rates {
         self.minutes.iter().map(|(start, counts)| (*start, *counts))
     }
 
-    /// The sum over the minutes that began within `window` before `now`.
+    /// The sum over `window` before `now`. Of a table, only the minutes that began within it count.
     pub fn over(&self, window: Seconds, now: Instant) -> Minute {
         let from = window.before(now);
         self.iter()
             .filter(|(start, _)| *start >= from)
-            .fold(Minute::default(), |sum, (_, counts)| sum.plus(counts))
+            .fold(self.rest_of_minute(from), |sum, (_, counts)| {
+                sum.plus(counts)
+            })
     }
 
     /// The sum over the minutes that were read and began earlier than `window` before `now`.
@@ -81,6 +199,7 @@ impl Rates {
         self.iter()
             .filter(|(start, _)| *start < from)
             .fold(Minute::default(), |sum, (_, counts)| sum.plus(counts))
+            .minus(self.rest_of_minute(from))
     }
 
     /// One value per minute for the last `count` minutes, `None` where a minute was not read.

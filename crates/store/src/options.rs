@@ -57,6 +57,8 @@ pub struct StoreOptions {
     pub act_within: Duration,
     /// How many lines a list has at most.
     pub page: i64,
+    /// How far back the first poll reads a table of responses, in whole minutes.
+    pub rates_back: payments::time::Seconds,
     /// The time after which a finished audit is repeated when nothing was found.
     pub audit_every: Duration,
     /// How soon after a look around the next one is taken when it was cut short, or when a statement no longer
@@ -100,6 +102,7 @@ impl StoreOptions {
             audit_within: Duration::from_secs(30),
             act_within: Duration::from_secs(15),
             page: 200,
+            rates_back: crate::poll::rates::TAIL,
             audit_every: Duration::from_mins(10),
             look_again: Duration::from_secs(10),
         }

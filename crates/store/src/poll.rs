@@ -117,7 +117,7 @@ pub(super) async fn poll(
         .filter(|last| clock() < last.due + later && last.page == page);
     let lists = lists(asking, last, &pulse, options.policy.stuck_after, page).await;
     let Lists { stuck, unknown, .. } = state.lists.insert(lists).clone();
-    let rates = rates::tail(asking, books).await;
+    let rates = rates::tail(asking, books, options.rates_back).await;
     let rates = asking.answer(rates);
     let (due, slow) = match state.slow.take().filter(|(due, _)| clock() < *due + later) {
         Some(known) => known,

@@ -112,7 +112,12 @@ impl Asked<'_> {
             outside.sweeper.swept().await;
             self.is_swept.set(true);
         };
-        let (changes, ()) = tokio::join!(outside.changes(), swept);
+        let counted = async {
+            if let Some(feed) = &outside.responses {
+                feed.wait_for_first().await;
+            }
+        };
+        let (changes, (), ()) = tokio::join!(outside.changes(), swept, counted);
         changes.add_to(self.polled.borrow_mut().as_mut()?.as_mut().ok()?);
         Some(())
     }
@@ -125,6 +130,9 @@ impl Asked<'_> {
         };
         let mut polled = self.polled.borrow().clone()?;
         if let Ok(snapshot) = &mut polled {
+            if let Some(feed) = &outside.responses {
+                feed.report().add_to(snapshot);
+            }
             let sweeper = &outside.sweeper;
             snapshot.rules.extend(if self.is_swept.get() {
                 sweeper.rules_of_one_sweep()

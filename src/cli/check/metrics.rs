@@ -2,7 +2,7 @@
 //!
 //! What is not known has no sample: a graph shows a gap, never 0.
 
-use super::{Verdict, code_of};
+use super::{Verdict, code_of, responses};
 use guard::snapshot::{Signal, Snapshot};
 use payments::rule::RuleState;
 use payments::time;
@@ -47,14 +47,17 @@ const METRICS: [(&str, &str); 10] = [
 
 /// Of several databases, each sample names its environment.
 pub(super) fn prometheus(all: &[Verdict]) -> String {
-    let mut texts = METRICS.map(|(name, help)| {
-        (
-            name,
-            vec![format!(
-                "# HELP unstuck_{name} {help}\n# TYPE unstuck_{name} gauge"
-            )],
-        )
-    });
+    let metrics = METRICS.into_iter().chain(responses::METRICS);
+    let mut texts: Vec<_> = metrics
+        .map(|(name, help)| {
+            (
+                name,
+                vec![format!(
+                    "# HELP unstuck_{name} {help}\n# TYPE unstuck_{name} gauge"
+                )],
+            )
+        })
+        .collect();
     for one in all {
         let place = (all.len() > 1).then_some(("environment", one.part().name));
         samples(one, |metric, labels, value| {
@@ -101,6 +104,7 @@ fn samples(verdict: &Verdict, mut put: impl FnMut(&str, &[(&str, &str)], Option<
         Some(snapshot.behind.before(snapshot.db_now).timestamp().into()),
     );
     put("data_age_seconds", &[], Some(snapshot.behind.0.into()));
+    responses::samples(snapshot, &mut put);
     for (signal, count) in counts(snapshot) {
         let (label, pulse) = (("signal", signal.word()), snapshot.pulse_of(signal));
         put("signal_not_known", &[label], Some(count.is_none().into()));
@@ -164,15 +168,16 @@ pub(super) fn performance(all: &[Verdict]) -> String {
         } else {
             String::new()
         };
-        for (signal, count) in one
+        let signals = one
             .snapshot()
             .into_iter()
             .flat_map(counts)
             .filter(|(signal, _)| *signal != Signal::Xmin)
-        {
+            .map(|(signal, count)| (signal.word(), count));
+        let of_responses = one.snapshot().into_iter().flat_map(responses::performance);
+        for (name, count) in signals.chain(of_responses) {
             values.push(format!(
-                "{place}{}={}",
-                signal.word(),
+                "{place}{name}={}",
                 count.map_or_else(|| "U".into(), |count| count.to_string())
             ));
         }

@@ -1,6 +1,8 @@
 //! `[environments.NAME]`: where the databases are, and how careful to be there.
 
-use super::{EnvironmentConfig, Pooling, policy, secrets};
+use std::path::Path;
+
+use super::{EnvironmentConfig, Pooling, policy, responses, secrets};
 use payments::environment::{Environment, EnvironmentKind};
 use provider::declared::Section;
 use store::address::PasswordCommand;
@@ -9,7 +11,12 @@ use store::address::PasswordCommand;
 const REFERENCE: &str = "reference";
 
 /// Reads every environment; `providers` and `schemas` are the names that may be listed.
-pub fn read(section: Section<'_>, providers: &[&str], schemas: &[&str]) -> Vec<EnvironmentConfig> {
+pub fn read(
+    file: &Path,
+    section: Section<'_>,
+    providers: &[&str],
+    schemas: &[&str],
+) -> Vec<EnvironmentConfig> {
     section
         .named_sections()
         .into_iter()
@@ -20,7 +27,7 @@ pub fn read(section: Section<'_>, providers: &[&str], schemas: &[&str]) -> Vec<E
                     "an environment's name is typed by people: small letters, digits and dashes",
                 );
             }
-            one(name.into_inner(), section, providers, schemas)
+            one(file, name.into_inner(), section, providers, schemas)
         })
         .collect()
 }
@@ -35,6 +42,7 @@ pub fn is_a_name(name: &str) -> bool {
 }
 
 fn one(
+    file: &Path,
     name: String,
     mut section: Section<'_>,
     providers: &[&str],
@@ -88,6 +96,7 @@ fn one(
             }
         }
     }
+    let responses = responses::read(file, &mut section);
     section.close();
     Some(EnvironmentConfig {
         environment: Environment {
@@ -100,5 +109,6 @@ fn one(
         pooling: pooling.map_or_else(Pooling::default, toml::Spanned::into_inner),
         mode: mode.map(toml::Spanned::into_inner),
         providers: listed.map(toml::Spanned::into_inner),
+        responses,
     })
 }

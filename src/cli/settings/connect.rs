@@ -8,11 +8,13 @@ use super::{Settings, SettingsError};
 use crate::cli::config;
 use crate::shell::open::Console;
 use crate::shell::outside::Outside;
+use crate::shell::responses::ResponseFeed;
 use crate::shell::sweep::Charges;
 use console::world::lesson::Practice;
 use console::world::{SecondOperator, Setup};
 use payments::ids::ProviderName;
 use payments::policy::ProviderTerms;
+use payments::rates::Rates;
 use payments::time::Seconds;
 use provider::{HttpProvider, Limits, OpenError};
 use store::address::Variable;
@@ -21,6 +23,10 @@ use store::postgres::PgStore;
 
 /// A store for these settings. It has not connected yet.
 pub fn store(settings: &Settings) -> Result<PgStore, SettingsError> {
+    Ok(PgStore::new(store_options(settings)?))
+}
+
+fn store_options(settings: &Settings) -> Result<StoreOptions, SettingsError> {
     let address = settings.database.clone()?;
     let mut options = StoreOptions::at(address);
     options.pooling = match settings.pooling {
@@ -33,14 +39,17 @@ pub fn store(settings: &Settings) -> Result<PgStore, SettingsError> {
     // A poll may take three quarters of the time between two, so that they never overlap.
     options.poll_within =
         Duration::from_millis(settings.poll.0.saturating_mul(750)).min(Duration::from_secs(10));
-    Ok(PgStore::new(options))
+    Ok(options)
 }
 
 /// The same for one question on the command line, which may wait a little longer than a screen.
 pub fn patient_store(settings: &Settings) -> Result<PgStore, SettingsError> {
     let mut patient = settings.clone();
     patient.poll = patient.poll.max(Seconds(5));
-    store(&patient)
+    let mut options = store_options(&patient)?;
+    // There is no later poll to fill in the five minutes that `check` reports on.
+    options.rates_back = Rates::WINDOW;
+    Ok(PgStore::new(options))
 }
 
 /// Opens every provider of these settings, each with what came of it.
@@ -103,6 +112,10 @@ pub fn consoles(
             Vec::new(),
             Outside {
                 changes: settings.changes.clone(),
+                responses: settings
+                    .responses
+                    .as_ref()
+                    .map(|config| ResponseFeed::start(config, variable)),
                 ..Outside::default()
             },
         );

@@ -19,6 +19,7 @@ use crate::world::World;
 use guard::snapshot::{Offender, Snapshot};
 use payments::answer::Answer;
 use payments::ids::{Key, RecordId, Scope};
+use payments::rates::Origin;
 use payments::rule::{Breach, RuleReport};
 use payments::time::{Now, Seconds, age, since, words};
 
@@ -116,6 +117,10 @@ impl Screen for State {
             );
             return;
         };
+        if let Answer::Off { why } = &snapshot.rates {
+            sentence(canvas, area, &how_to_turn_on(why));
+            return;
+        }
         let at = world.db_now(now);
         let mut lines = vec![match snapshot.rates.value() {
             None => not_known("the rates", snapshot.rates.why_not().unwrap_or_default()),
@@ -135,6 +140,7 @@ impl Screen for State {
                 ))
             }
         }];
+        lines.extend(origin(snapshot).map(origin_line));
         lines.push(match ours(snapshot).count() {
             0 => Line::new(
                 Role::Dim,
@@ -184,6 +190,39 @@ impl Screen for State {
     }
 }
 
+/// Explains why the screen is empty, and names the configuration that fills it.
+fn how_to_turn_on(why: &str) -> [Line; 3] {
+    [
+        Line::plain(" The rates of 409 and 422 are off."),
+        Line::plain(
+            " To turn them on, add [responses] with file = \"PATH\" of your access log to \
+             unstuck.toml. A command or [responses.prometheus] works too.",
+        ),
+        Line::new(Role::Dim, format!(" No table has them: {why}")),
+    ]
+}
+
+fn origin(snapshot: &Snapshot) -> Option<&Origin> {
+    snapshot.rates.value()?.origin.as_ref()
+}
+
+/// Names the source of the counts, and says how many lines of a log could not be parsed.
+fn origin_line(origin: &Origin) -> Line {
+    let Some(lines) = origin.lines else {
+        return Line::new(Role::Dim, format!(" From {}.", origin.name));
+    };
+    let role = if lines.unparsed == 0 {
+        Role::Dim
+    } else {
+        Role::Caution
+    };
+    let classified = format!(
+        " From {}. Lines of the last hour: {} counted, {} filtered out, {} without a status, ",
+        origin.name, lines.counted, lines.filtered, lines.other
+    );
+    Line::new(Role::Dim, classified).and(role, format!("{} not parsed.", lines.unparsed))
+}
+
 /// Honest retries that were refused: a 422 of these is no client's bug.
 fn ours(snapshot: &Snapshot) -> impl Iterator<Item = &Breach> {
     snapshot
@@ -207,10 +246,13 @@ fn cells(world: &World, offender: &Offender, now: Now) -> Vec<Span> {
             named && (offender.key.is_none() || breach.key == offender.key)
         })
     });
+    // Without a key, a retry cannot be matched to a stuck record, so it cannot be called normal.
+    let lacks_key = offender.key.is_none() && world.snapshot().and_then(origin).is_some();
     let (sign, role, likely) = match (offender.mismatches, ours, stuck) {
         (1.., true, _) => (" !", Role::Caution, "OUR bug (I15): the same request"),
         (1.., false, _) => (" !", Role::Caution, "client bug: one key, 2 contents"),
         (0, _, true) => (" !", Role::Caution, "retries of a stuck record"),
+        (0, _, false) if lacks_key => ("  ", Role::Dim, "not known: the source has no key"),
         (0, _, false) => ("  ", Role::Normal, "normal retries"),
     };
     let last = match world.zone {

@@ -96,6 +96,11 @@ impl<'r> Section<'r> {
         })
     }
 
+    /// Whether a key is there and has not been read yet.
+    pub fn has(&self, key: &str) -> bool {
+        self.entries.contains_key(key)
+    }
+
     /// Notes a mistake when a key is not there.
     pub fn require(&self, key: &str) {
         if !self.entries.contains_key(key) {

@@ -22,7 +22,7 @@ pub(crate) const SLICE: i64 = 20_000;
 const SLICES: u32 = 3;
 
 /// How far back the tail starts, and the back-fill.
-const TAIL: Seconds = Seconds(120);
+pub(crate) const TAIL: Seconds = Seconds(120);
 const HOUR: Seconds = Seconds(3_600);
 
 /// What is known of the last hour.
@@ -52,8 +52,8 @@ enum BackFill {
 }
 
 impl RatesBook {
-    fn begin(&mut self, after: i64, now: Instant) {
-        let from = next_minute(TAIL.before(now));
+    fn begin(&mut self, after: i64, since: Instant) {
+        let from = next_minute(since);
         self.tail = Some(Tail { after, from });
         self.rates.known_since = Some(from);
     }
@@ -93,15 +93,16 @@ impl RatesBook {
     }
 }
 
-/// Reads what came since the last poll.
+/// Reads what came since the last poll. The first poll begins `back` before now.
 pub(crate) async fn tail(
     asking: &mut Asking<'_>,
     books: &Mutex<Books>,
+    back: Seconds,
 ) -> Result<Rates, StoreError> {
     let now = asking.reading.now;
     if locked(books).rates.tail.is_none() {
-        let after = start(asking, TAIL).await?;
-        locked(books).rates.begin(after, now);
+        let after = start(asking, back).await?;
+        locked(books).rates.begin(after, back.before(now));
     }
     for _ in 0..SLICES {
         let after = locked(books).rates.tail.map_or(0, |tail| tail.after);
@@ -109,7 +110,10 @@ pub(crate) async fn tail(
         let lines: Vec<RatesLine> = asking.ask(Question::Rates, &given).await?;
         locked(books).rates.add(&lines, now);
         let read: u64 = lines.iter().map(|line| line.counts.requests).sum();
-        if i64::try_from(read).unwrap_or(i64::MAX) < SLICE {
+        let is_at_end = i64::try_from(read).unwrap_or(i64::MAX) < SLICE;
+        let newest = lines.last().map(|line| line.minute);
+        locked(books).rates.rates.read_until = newest.filter(|_| !is_at_end);
+        if is_at_end {
             break;
         }
     }
@@ -193,7 +197,7 @@ mod tests {
     fn tail_and_back_fill_share_the_hour_without_counting_twice() {
         let now = at(60);
         let mut book = RatesBook::default();
-        book.begin(1_000, now);
+        book.begin(1_000, TAIL.before(now));
         assert_eq!(book.rates.known_since, Some(at(59)));
         // The tail starts in the middle of minute 58, which is not its own.
         book.add(&[line(58, 7, 1_007), line(59, 5, 1_012)], now);
@@ -213,7 +217,7 @@ mod tests {
     #[test]
     fn a_back_fill_that_finds_nothing_is_done() {
         let mut book = RatesBook::default();
-        book.begin(0, at(60));
+        book.begin(0, TAIL.before(at(60)));
         book.back_fill = BackFill::At {
             after: 0,
             from: at(1),
@@ -225,7 +229,7 @@ mod tests {
     #[test]
     fn the_watermark_never_goes_back() {
         let mut book = RatesBook::default();
-        book.begin(1_000, at(60));
+        book.begin(1_000, TAIL.before(at(60)));
         book.add(&[line(60, 1, 900)], at(60));
         assert_eq!(book.tail.map(|tail| tail.after), Some(1_000));
     }

@@ -1,0 +1,151 @@
+//! Parses one line of an access log: combined, logfmt or JSON.
+
+mod combined;
+mod fields;
+mod json;
+mod logfmt;
+mod time;
+
+use payments::time::{Instant, Seconds};
+
+use crate::split::RawLine;
+
+pub use fields::{Field, FieldNames};
+pub use time::Zone;
+
+/// How far a line's time may lie ahead of our clock.
+const CLOCK_SKEW: Seconds = Seconds(120);
+
+/// The most characters that are kept of a method, a path, a key or a scope.
+const LONGEST_VALUE: usize = 255;
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, strum::EnumString)]
+#[strum(serialize_all = "snake_case")]
+pub enum Format {
+    /// Detected for each line.
+    #[default]
+    Auto,
+    Combined,
+    Logfmt,
+    Json,
+}
+
+/// One HTTP response that the service sent.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Response {
+    pub at: Instant,
+    pub status: u16,
+    pub method: Option<String>,
+    /// The path without its query, which may hold secrets.
+    pub path: Option<String>,
+    pub key: Option<String>,
+    pub scope: Option<String>,
+    /// Whether it was a stored response that the service sent again.
+    pub is_replay: bool,
+}
+
+/// What a well-formed line holds.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Entry {
+    Response(Response),
+    /// A line that names an HTTP method and no status, as when a request begins.
+    Request,
+    /// Any other message of the application.
+    Message,
+}
+
+/// Why a line could not be parsed. The text follows the words "most often" and says what to set.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
+pub enum Fault {
+    #[error("the line is not in the combined, logfmt or JSON format")]
+    UnknownFormat,
+    #[error("the line is not in the format that `format` names")]
+    OtherFormat,
+    #[error("the line is longer than 64 KiB")]
+    TooLong,
+    #[error("no HTTP status was found; name its field with `status` in [responses.fields]")]
+    NoStatus,
+    #[error("no readable time was found; name its field with `time` in [responses.fields]")]
+    NoTime,
+    #[error("the time has no zone; set `time_zone` in [responses]")]
+    NoZone,
+    #[error("the time is in the future; check the clocks and `time_zone`")]
+    Future,
+    #[error("`methods` needs a method; name its field with `method` in [responses.fields]")]
+    NoMethod,
+    #[error("`paths` needs a path; name its field with `path` in [responses.fields]")]
+    NoPath,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Parser {
+    pub format: Format,
+    pub fields: FieldNames,
+    /// The zone of times that name none. Without it, such lines are not parsed.
+    pub zone: Option<Zone>,
+}
+
+impl Parser {
+    pub fn parse(&self, line: RawLine<'_>, now: Instant) -> Result<Entry, Fault> {
+        let RawLine::Whole(bytes) = line else {
+            return Err(Fault::TooLong);
+        };
+        let text = String::from_utf8_lossy(bytes);
+        let entry = match json::unwrap_docker(&text) {
+            Some(inner) => self.parse_text(&inner),
+            None => self.parse_text(&text),
+        }?;
+        if let Entry::Response(response) = &entry
+            && response.at > CLOCK_SKEW.after(now)
+        {
+            return Err(Fault::Future);
+        }
+        Ok(entry)
+    }
+
+    /// Each format returns `None` for a line that does not have its shape.
+    fn parse_text(&self, text: &str) -> Result<Entry, Fault> {
+        let parsed = match self.format {
+            Format::Auto => {
+                let detected = json::parse(text, self)
+                    .or_else(|| combined::parse(text, self.zone))
+                    .or_else(|| logfmt::parse(text, self));
+                return detected.unwrap_or(Err(Fault::UnknownFormat));
+            }
+            Format::Combined => combined::parse(text, self.zone),
+            Format::Logfmt => logfmt::parse(text, self),
+            Format::Json => json::parse(text, self),
+        };
+        parsed.unwrap_or(Err(Fault::OtherFormat))
+    }
+}
+
+/// Reads `409` or `409 Conflict`. Envoy and HTTP clients write 0 when no response was sent.
+pub(crate) fn parse_status(text: &str) -> Option<u16> {
+    let digits = text.split(' ').next().filter(|digits| digits.len() == 3)?;
+    digits.parse().ok().filter(|code| (100..600).contains(code))
+}
+
+/// Splits `POST /payments HTTP/1.1` into its method and its target.
+fn split_request(request: &str) -> Option<(&str, &str)> {
+    let mut words = request.split(' ');
+    let method = words.next()?;
+    let is_method = !method.is_empty() && method.bytes().all(|byte| byte.is_ascii_uppercase());
+    is_method.then_some((method, words.next()?))
+}
+
+/// Returns the path of a request target or of a whole URL.
+fn path_of(target: &str) -> String {
+    let target = target.split(['?', '#']).next().unwrap_or_default();
+    match target.split_once("://") {
+        Some((_, rest)) if !target.starts_with('/') => {
+            let path = rest.split_once('/').map_or("", |(_, path)| path);
+            shortened(&format!("/{path}"))
+        }
+        Some(_) | None => shortened(target),
+    }
+}
+
+pub(crate) fn shortened(text: &str) -> String {
+    text.chars().take(LONGEST_VALUE).collect()
+}

@@ -1,0 +1,218 @@
+//! Asks a Prometheus server for the responses of the last hour, with one range query.
+
+mod address;
+mod series;
+
+use std::time::Duration;
+
+use payments::time::Instant;
+use reqwest::header::{AUTHORIZATION, HeaderValue};
+use reqwest::{Client, redirect, retry};
+use secrecy::{ExposeSecret as _, SecretString};
+use serde::Deserialize;
+
+use crate::{Counts, HOUR};
+
+pub use address::{Address, AddressError, PlainHttp};
+
+/// The largest response that is read. It holds an hour of about 5,000 series.
+const LARGEST_BODY: usize = 8 * 1024 * 1024;
+
+/// What the numbers of a query mean.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
+#[strum(serialize_all = "snake_case")]
+pub enum Values {
+    /// Counters, which only grow until their process restarts.
+    Counter,
+    /// Responses per second, as `rate` returns them.
+    PerSecond,
+    /// Responses per minute, as `increase(...[1m])` returns them.
+    PerMinute,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Query {
+    pub address: Address,
+    pub expression: String,
+    pub values: Values,
+    /// The label that holds the HTTP status. Without it, the common names are tried.
+    pub status_label: Option<String>,
+}
+
+/// Whether an expression only selects series, such as `http_requests_total{job="payments"}`.
+pub fn is_selector(expression: &str) -> bool {
+    let expression = expression.trim();
+    let (name, labels) = expression.split_once('{').unwrap_or((expression, "}"));
+    let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == ':';
+    name.trim_end().chars().all(is_name) && labels.ends_with('}')
+}
+
+/// Why Prometheus gives no counts. The text follows the name of the server.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum QueryError {
+    #[error("cannot be asked without the system's certificates. Install ca-certificates")]
+    NoTls,
+    #[error("needs a token, and the variable {0} is not set")]
+    TokenMissing(String),
+    #[error("cannot be sent the token, because it has characters that no HTTP header may hold")]
+    TokenUnusable,
+    #[error("is unreachable, or its certificate was refused")]
+    Unreachable,
+    #[error("timed out. Narrow the query, or raise `timeout` in [responses]")]
+    TimedOut,
+    #[error("sent an incomplete response")]
+    CutOff,
+    #[error("sent more than 8 MiB. Select fewer series, or add them up with sum and rate")]
+    TooLarge,
+    #[error("responded with a redirect, which is not followed. Write the final address as `url`")]
+    Redirected,
+    #[error("refused access (HTTP {0}). Check the token that `token_env` names")]
+    Denied(u16),
+    #[error("rejected the query: {0}")]
+    Rejected(String),
+    #[error("did not send the result of a query (HTTP {0}). Check `url`, which ends before /api")]
+    NotPrometheus(u16),
+    #[error("may have sent only a part of the data: {0}")]
+    Partial(String),
+    #[error("has no series for the query in the last hour")]
+    NoSeries,
+    #[error("has no current sample for the query. Check that the service is being scraped")]
+    NotCurrent,
+    #[error("has only one sample for the query so far. Counts follow within a minute")]
+    TooYoung,
+    #[error(
+        "returned a series without an HTTP status such as 409 in its labels ({0}). Set \
+         `status_label` to a label that holds whole status codes"
+    )]
+    NoStatus(String),
+    #[error(
+        "returned values that are not counts. If the query gives a rate, set `values` to \
+         \"per_second\" or \"per_minute\""
+    )]
+    NotCounts,
+}
+
+#[derive(Deserialize)]
+struct Envelope {
+    data: Option<Matrix>,
+    error: Option<String>,
+    #[serde(default)]
+    warnings: Vec<String>,
+    /// VictoriaMetrics sets it when some of its storage nodes did not respond.
+    #[serde(default, rename = "isPartial")]
+    is_partial: bool,
+}
+
+#[derive(Deserialize)]
+struct Matrix {
+    result: Vec<series::Series>,
+}
+
+/// A client that sends one GET request to one address, and follows no redirect.
+#[derive(Debug)]
+pub struct Prometheus {
+    client: Client,
+    query: Query,
+    token: Option<SecretString>,
+}
+
+impl Prometheus {
+    pub fn new(
+        query: Query,
+        token: Option<SecretString>,
+        timeout: Duration,
+    ) -> Result<Self, QueryError> {
+        // The result only says whether another part of the program has installed it already.
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let mut builder = Client::builder()
+            .user_agent(concat!("unstuck/", env!("CARGO_PKG_VERSION")))
+            .redirect(redirect::Policy::none())
+            .retry(retry::never())
+            .timeout(timeout);
+        if query.address.is_loopback() {
+            builder = builder.no_proxy();
+        }
+        if query.address.is_plain_http() {
+            builder = builder.tls_certs_only(std::iter::empty());
+        }
+        Ok(Self {
+            client: builder.build().map_err(|_| QueryError::NoTls)?,
+            query,
+            token,
+        })
+    }
+
+    /// The counts of the hour that ends at `now`. `name` describes the server for people.
+    pub async fn counts(&self, name: &str, now: Instant) -> Result<Counts, QueryError> {
+        let (status, body) = self.fetch(now).await?;
+        let envelope: Envelope =
+            serde_json::from_slice(&body).map_err(|_| QueryError::NotPrometheus(status))?;
+        if let Some(error) = envelope.error {
+            return Err(QueryError::Rejected(self.quotable(&error)));
+        }
+        if let Some(warning) = envelope.warnings.first() {
+            return Err(QueryError::Partial(self.quotable(warning)));
+        }
+        if envelope.is_partial {
+            return Err(QueryError::Partial("it says so itself".to_owned()));
+        }
+        let matrix = envelope.data.filter(|_| status == 200);
+        let matrix = matrix.ok_or(QueryError::NotPrometheus(status))?;
+        series::count(&matrix.result, &self.query, name, now).map_err(|error| {
+            if let QueryError::NoStatus(labels) = &error {
+                QueryError::NoStatus(self.quotable(labels))
+            } else {
+                error
+            }
+        })
+    }
+
+    async fn fetch(&self, now: Instant) -> Result<(u16, Vec<u8>), QueryError> {
+        let mut request = self.client.get(self.query.address.query_range()).query(&[
+            ("query", self.query.expression.clone()),
+            ("start", HOUR.before(now).timestamp().to_string()),
+            ("end", now.timestamp().to_string()),
+            ("step", series::STEP.to_string()),
+        ]);
+        if let Some(token) = &self.token {
+            let mut value = HeaderValue::from_str(&format!("Bearer {}", token.expose_secret()))
+                .map_err(|_| QueryError::TokenUnusable)?;
+            value.set_sensitive(true);
+            request = request.header(AUTHORIZATION, value);
+        }
+        let mut response = request.send().await.map_err(|error| classify(&error))?;
+        let status = response.status().as_u16();
+        match status {
+            300..=399 => return Err(QueryError::Redirected),
+            401 | 403 => return Err(QueryError::Denied(status)),
+            _ => {}
+        }
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await.map_err(|error| classify(&error))? {
+            if body.len().saturating_add(chunk.len()) > LARGEST_BODY {
+                return Err(QueryError::TooLarge);
+            }
+            body.extend_from_slice(&chunk);
+        }
+        Ok((status, body))
+    }
+
+    /// Shortens a text of the server, and removes the token in case the server repeats it.
+    fn quotable(&self, text: &str) -> String {
+        let text = match &self.token {
+            Some(token) => text.replace(token.expose_secret(), "<secret>"),
+            None => text.to_owned(),
+        };
+        crate::line::shortened(&text)
+    }
+}
+
+fn classify(error: &reqwest::Error) -> QueryError {
+    if error.is_timeout() {
+        QueryError::TimedOut
+    } else if error.is_connect() {
+        QueryError::Unreachable
+    } else {
+        QueryError::CutOff
+    }
+}

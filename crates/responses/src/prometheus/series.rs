@@ -1,0 +1,224 @@
+//! Turns the series of a range query into counts of responses.
+//!
+//! Counters are subtracted here instead of with PromQL's `increase`, which misses the first value
+//! of a new series. The series for 409 is often new exactly when an incident begins.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use guard::snapshot::Offender;
+use payments::ids::Scope;
+use payments::rates::{Minute, Origin, Rates};
+use payments::time::{Instant, Seconds};
+use serde::Deserialize;
+
+use super::{Query, QueryError, Values};
+use crate::line::{parse_status, shortened};
+use crate::{ABSENT, Counts, OFFENDERS_WINDOW};
+
+/// The seconds between two samples of the range query.
+pub(super) const STEP: i64 = 60;
+
+/// A minute is filed this long before its end. The five-minute window then holds exactly five of
+/// them, even when the database's clock differs a little from ours.
+const FILED_BEFORE_END: Seconds = Seconds(15);
+
+const STATUS_LABELS: [&str; 7] = [
+    "code",
+    "status",
+    "status_code",
+    "http_response_status_code",
+    "http_status_code",
+    "response_code",
+    "envoy_response_code",
+];
+const METHOD_LABELS: [&str; 3] = ["method", "http_request_method", "http_method"];
+const ROUTE_LABELS: [&str; 6] = ["route", "http_route", "handler", "path", "uri", "endpoint"];
+const SCOPE_LABELS: [&str; 4] = ["scope", "tenant", "tenant_id", "client_id"];
+
+#[derive(Debug, Deserialize)]
+pub(super) struct Series {
+    metric: BTreeMap<String, String>,
+    #[serde(default)]
+    values: Vec<(f64, String)>,
+}
+
+/// Values by the end of their minute, in seconds since 1970.
+type Samples = BTreeMap<i64, f64>;
+
+impl Series {
+    fn label(&self, names: &[&str]) -> Option<&str> {
+        names
+            .iter()
+            .find_map(|name| self.metric.get(*name).map(String::as_str))
+    }
+
+    fn status(&self, query: &Query) -> Result<u16, QueryError> {
+        let of_label = |name: &str| parse_status(self.metric.get(name)?);
+        // Envoy and Istio count a request that got no response under the status 0.
+        let has_no_response = |name: &str| self.metric.get(name).is_some_and(|code| code == "0");
+        let read = |name: &str| of_label(name).or(has_no_response(name).then_some(0));
+        let status = match &query.status_label {
+            Some(name) => read(name),
+            None => STATUS_LABELS.into_iter().find_map(read),
+        };
+        status.ok_or_else(|| {
+            let names: Vec<&str> = self.metric.keys().map(String::as_str).collect();
+            QueryError::NoStatus(format!("it has: {}", names.join(", ")))
+        })
+    }
+
+    /// The process that the series was scraped from.
+    fn target(&self) -> [Option<&str>; 3] {
+        ["job", "instance", "pod"].map(|name| self.label(&[name]))
+    }
+
+    fn samples(&self, values: Values) -> Result<Samples, QueryError> {
+        let read = |(at, text): &(f64, String)| {
+            let value = text.parse::<f64>().ok()?;
+            let is_whole = values != Values::Counter || value.fract() == 0.0;
+            let is_count = value.is_finite() && value >= 0.0 && is_whole;
+            is_count.then_some((rounded(*at)?, value))
+        };
+        let samples: Option<Samples> = self.values.iter().map(read).collect();
+        samples.ok_or(QueryError::NotCounts)
+    }
+
+    fn offender(&self, counts: Minute, last_at: Instant) -> Offender {
+        let route = self.label(&ROUTE_LABELS).unwrap_or(ABSENT);
+        let route = match self.label(&METHOD_LABELS) {
+            Some(method) => format!("{} {route}", method.to_uppercase()),
+            None => route.to_owned(),
+        };
+        Offender {
+            scope: Scope::new(shortened(self.label(&SCOPE_LABELS).unwrap_or(ABSENT))),
+            route: shortened(&route),
+            key: None,
+            conflicts: counts.conflict,
+            mismatches: counts.mismatch,
+            last_at,
+        }
+    }
+}
+
+pub(super) fn count(
+    all: &[Series],
+    query: &Query,
+    name: &str,
+    now: Instant,
+) -> Result<Counts, QueryError> {
+    let samples: Vec<Samples> = all
+        .iter()
+        .map(|series| series.samples(query.values))
+        .collect::<Result<_, _>>()?;
+    let mut scraped: BTreeMap<_, BTreeSet<i64>> = BTreeMap::new();
+    for (series, samples) in all.iter().zip(&samples) {
+        let times = scraped.entry(series.target()).or_default();
+        times.extend(samples.keys());
+    }
+    let known_since = find_known_since(&samples, query.values, now)?;
+    let mut minutes = Vec::new();
+    let mut offenders: BTreeMap<(Scope, String), Offender> = BTreeMap::new();
+    for (series, samples) in all.iter().zip(&samples) {
+        let status = series.status(query)?;
+        let per_minute = match query.values {
+            Values::Counter => increases(samples, scraped.get(&series.target())),
+            Values::PerSecond => scaled(samples, 60.0),
+            Values::PerMinute => scaled(samples, 1.0),
+        };
+        for (end, count) in whole_numbers(&per_minute) {
+            let counts = Minute::with_status(status, count);
+            minutes.push((FILED_BEFORE_END.before(end), counts));
+            if counts.conflict.max(counts.mismatch) > 0 && end > OFFENDERS_WINDOW.before(now) {
+                add_offender(&mut offenders, series.offender(counts, end));
+            }
+        }
+    }
+    let mut rates = Rates::from_seconds(minutes, now);
+    rates.known_since = Some(known_since);
+    rates.origin = Some(Origin {
+        name: name.to_owned(),
+        lines: None,
+    });
+    Ok(Counts {
+        rates,
+        offenders: crate::most_frequent(offenders.into_values()),
+        commonest_fault: None,
+    })
+}
+
+fn add_offender(all: &mut BTreeMap<(Scope, String), Offender>, more: Offender) {
+    all.entry((more.scope.clone(), more.route.clone()))
+        .and_modify(|known| {
+            known.conflicts = known.conflicts.saturating_add(more.conflicts);
+            known.mismatches = known.mismatches.saturating_add(more.mismatches);
+            known.last_at = known.last_at.max(more.last_at);
+        })
+        .or_insert(more);
+}
+
+/// Returns the start of the unbroken run of samples that reaches the present.
+fn find_known_since(all: &[Samples], values: Values, now: Instant) -> Result<Instant, QueryError> {
+    let times: BTreeSet<i64> = all.iter().flat_map(Samples::keys).copied().collect();
+    let newest = *times.last().ok_or(QueryError::NoSeries)?;
+    // A query frontend may move the samples back to whole minutes.
+    if newest <= now.timestamp() - STEP {
+        return Err(QueryError::NotCurrent);
+    }
+    let mut first = newest;
+    while times.contains(&(first - STEP)) {
+        first -= STEP;
+    }
+    let since = match values {
+        Values::Counter if first == newest => return Err(QueryError::TooYoung),
+        Values::Counter => first,
+        Values::PerSecond | Values::PerMinute => first - STEP,
+    };
+    Instant::from_timestamp(since, 0).ok_or(QueryError::NotCounts)
+}
+
+/// The growth of a counter in each minute. `scraped` holds the times when its process was seen.
+fn increases(samples: &Samples, scraped: Option<&BTreeSet<i64>>) -> Samples {
+    let mut previous: Option<f64> = None;
+    let mut increases = Samples::new();
+    for (&at, &value) in samples {
+        let was_scraped = scraped.is_some_and(|times| times.contains(&(at - STEP)));
+        let increase = match previous {
+            // The first value of a process, also after a gap, may have grown at any time before.
+            _ if !was_scraped => None,
+            Some(before) if value >= before => Some(value - before),
+            // The process has restarted, or it has sent this status for the first time.
+            Some(_) | None => Some(value),
+        };
+        increases.extend(increase.map(|increase| (at, increase)));
+        previous = Some(value);
+    }
+    increases
+}
+
+fn scaled(samples: &Samples, factor: f64) -> Samples {
+    samples
+        .iter()
+        .map(|(at, value)| (*at, value * factor))
+        .collect()
+}
+
+/// Rounds the running sum from the newest minute back, so that small rates do not vanish.
+fn whole_numbers(per_minute: &Samples) -> Vec<(Instant, u64)> {
+    let mut sum = 0.0;
+    let mut assigned: u64 = 0;
+    let mut counts = Vec::new();
+    for (end, value) in per_minute.iter().rev() {
+        sum += value;
+        let total = rounded(sum).unwrap_or(u64::MAX);
+        let end = Instant::from_timestamp(*end, 0);
+        counts.extend(end.map(|end| (end, total.saturating_sub(assigned))));
+        assigned = total;
+    }
+    counts
+}
+
+/// The nearest integer, or `None` for a value that is negative or absurdly large.
+fn rounded<T: std::str::FromStr>(value: f64) -> Option<T> {
+    let is_plausible = (0.0..1e15).contains(&value);
+    format!("{value:.0}").parse().ok().filter(|_| is_plausible)
+}

@@ -1,0 +1,78 @@
+//! Splits a stream of bytes into lines of bounded length.
+
+/// The longest line that is parsed, in bytes.
+pub const LONGEST_LINE: usize = 64 * 1024;
+
+/// One line of a log, without its line ending.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RawLine<'a> {
+    Whole(&'a [u8]),
+    /// The line was longer than [`LONGEST_LINE`] and was discarded.
+    TooLong,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum State {
+    #[default]
+    Collecting,
+    TooLong,
+    /// Reading began inside a line, whose rest is of no use.
+    Skipping,
+}
+
+/// Holds back a half-written line until its end arrives.
+#[derive(Debug, Default)]
+pub struct Splitter {
+    partial: Vec<u8>,
+    state: State,
+}
+
+impl Splitter {
+    /// A splitter for a stream that begins in the middle of a line.
+    pub fn mid_line() -> Self {
+        Self {
+            partial: Vec::new(),
+            state: State::Skipping,
+        }
+    }
+
+    /// Calls `each` for every line that these bytes complete.
+    pub fn push(&mut self, bytes: &[u8], mut each: impl FnMut(RawLine<'_>)) {
+        for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
+            if let Some(end) = piece.strip_suffix(b"\n") {
+                self.collect(end);
+                self.finish(&mut each);
+            } else {
+                self.collect(piece);
+            }
+        }
+    }
+
+    /// Ends the current line. Call it when the stream has ended without a line ending.
+    pub fn finish(&mut self, mut each: impl FnMut(RawLine<'_>)) {
+        let line = self.partial.trim_ascii();
+        match std::mem::take(&mut self.state) {
+            State::Collecting if !line.is_empty() => each(RawLine::Whole(line)),
+            State::TooLong => each(RawLine::TooLong),
+            State::Collecting | State::Skipping => {}
+        }
+        self.partial.clear();
+    }
+
+    fn collect(&mut self, mut bytes: &[u8]) {
+        if self.state != State::Collecting {
+            return;
+        }
+        // A writer that keeps its offset after a truncation leaves a hole of zeros before its line.
+        if self.partial.is_empty() {
+            while let [0, rest @ ..] = bytes {
+                bytes = rest;
+            }
+        }
+        if self.partial.len().saturating_add(bytes.len()) > LONGEST_LINE {
+            self.state = State::TooLong;
+        } else {
+            self.partial.extend_from_slice(bytes);
+        }
+    }
+}

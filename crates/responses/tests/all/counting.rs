@@ -1,0 +1,109 @@
+//! From lines to counts, and the logs whose counts are not known.
+
+use payments::rates::{LineCounts, Rates};
+use payments::time::Seconds;
+use responses::Counts;
+use responses::filter::Filter;
+use responses::line::Fault;
+use responses::split::Splitter;
+use responses::tally::{LogOptions, NoCounts, Tally};
+
+use crate::support::{line, now, recent};
+
+fn count_with(options: LogOptions, log: &str) -> Result<Counts, NoCounts> {
+    let mut tally = Tally::new(options);
+    Splitter::default().push(log.as_bytes(), |line| {
+        tally.add(line, now());
+    });
+    tally.counts("the log", now())
+}
+
+fn count(log: &str) -> Result<Counts, NoCounts> {
+    count_with(LogOptions::default(), log)
+}
+
+fn lines_of(counts: &Counts) -> LineCounts {
+    counts.rates.origin.as_ref().unwrap().lines.unwrap()
+}
+
+#[test]
+fn the_window_is_five_minutes_to_the_second() {
+    let ages = [4_000, 1_000, 301, 300, 299, 0];
+    let counts = count(&ages.map(|ago| line(ago, 409)).concat()).unwrap();
+    assert_eq!(recent(&counts), (3, 3, 0));
+    assert_eq!(counts.rates.before(Rates::WINDOW, now()).conflict, 2);
+    assert_eq!(counts.rates.recent(now()).unwrap().window, Seconds(300));
+}
+
+#[test]
+fn minutes_before_the_first_line_are_not_known() {
+    let counts = count(&line(100, 422)).unwrap();
+    let chart = counts.rates.series(4, now(), |minute| minute.mismatch);
+    assert_eq!(chart, [None, Some(1), Some(0), Some(0)]);
+    assert_eq!(counts.rates.recent(now()).unwrap().window, Seconds(100));
+}
+
+#[test]
+fn every_line_is_classified_and_only_payment_routes_count() {
+    let options = LogOptions {
+        filter: Filter {
+            methods: vec!["post".to_owned()],
+            paths: vec!["/payments".to_owned(), "/orders/*/pay".to_owned()],
+        },
+        ..LogOptions::default()
+    };
+    let log = "\
+time=1772442011 status=409 method=POST path=/payments/7/capture
+time=1772442011 status=422 method=POST path=/orders/9/pay?x=1
+time=1772442011 status=409 method=POST path=/payments replayed=true
+time=1772442011 status=409 method=POST path=/payments-export
+time=1772442011 status=409 method=GET path=/payments
+time=1772442011 status=409 method=POST
+time=1772442011 msg=started
+panic: nil map
+goroutine 1
+";
+    let counts = count_with(options, log).unwrap();
+    assert_eq!(recent(&counts), (3, 1, 1));
+    let expected = LineCounts {
+        counted: 3,
+        filtered: 2,
+        other: 1,
+        unparsed: 3,
+    };
+    assert_eq!(lines_of(&counts), expected);
+    assert_eq!(counts.commonest_fault, Some(Fault::UnknownFormat));
+}
+
+#[test]
+fn a_flood_of_keys_is_counted_in_full_and_listed_in_part() {
+    let line = |key: u32| format!("time=1772442011 status=409 tenant=a idempotency_key=k{key}\n");
+    let log: String = [7, 7].into_iter().chain(0..5_000).map(line).collect();
+    let counts = count(&log).unwrap();
+    assert_eq!(recent(&counts), (5_002, 5_002, 0));
+    assert_eq!(counts.offenders.len(), 50);
+    assert_eq!(counts.offenders[0].scope.as_str(), "(others)");
+    assert_eq!(counts.offenders[1].key.as_ref().unwrap().as_str(), "k7");
+    assert_eq!(counts.offenders[1].conflicts, 3);
+}
+
+#[test]
+fn a_zero_that_could_be_false_is_not_known() {
+    assert_eq!(count(""), Err(NoCounts::Empty));
+    let nothing_parsed = NoCounts::NothingParsed {
+        lines: 1,
+        fault: Fault::NoStatus,
+    };
+    assert_eq!(count("time=1772442011 code=409\n"), Err(nothing_parsed));
+    assert_eq!(
+        count(&line(7_200, 201)),
+        Err(NoCounts::Silent(Seconds(7_200)))
+    );
+    let format_changed = line(600, 201) + &"POST /payments -> 409\n".repeat(25);
+    let stopped = NoCounts::StoppedParsing {
+        lines: 25,
+        fault: Fault::UnknownFormat,
+    };
+    assert_eq!(count(&format_changed), Err(stopped));
+    assert_eq!(recent(&count(&line(600, 201)).unwrap()), (0, 0, 0));
+}

@@ -1,0 +1,107 @@
+//! The Prometheus client against an HTTP server on loopback. The deep tier asks a real Prometheus.
+
+use std::time::Duration;
+
+use axum::Router;
+use axum::http::StatusCode;
+use axum::routing::get;
+use responses::Counts;
+use responses::prometheus::{Address, PlainHttp, Prometheus, Query, QueryError, Values};
+use serde_json::{Value, json};
+
+use crate::support::{now, recent};
+
+async fn ask(values: Values, status: u16, body: String) -> Result<Counts, QueryError> {
+    let status = StatusCode::from_u16(status).unwrap();
+    let respond = async move || (status, [("location", "/elsewhere")], body);
+    let router = Router::new().route("/prom/api/v1/query_range", get(respond));
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/prom/", listener.local_addr().unwrap());
+    tokio::spawn(async move { axum::serve(listener, router).await });
+    let query = Query {
+        address: Address::parse(&url, PlainHttp::LoopbackOnly).unwrap(),
+        expression: "http_requests_total".to_owned(),
+        values,
+        status_label: None,
+    };
+    let server = Prometheus::new(query, Some("t0ken".into()), Duration::from_mins(1)).unwrap();
+    server.counts("Prometheus", now()).await
+}
+
+/// A series with one value a minute, of which the last is `ends_ago` minutes old.
+fn series(instance: &str, code: &str, values: &[f64], ends_ago: i64) -> Value {
+    let samples = values.iter().rev().zip(ends_ago..);
+    let samples =
+        samples.map(|(value, ago)| json!([now().timestamp() - 60 * ago, value.to_string()]));
+    let mut samples: Vec<Value> = samples.collect();
+    samples.reverse();
+    json!({"metric": {"instance": instance, "code": code, "handler": "/pay"}, "values": samples})
+}
+
+async fn count(values: Values, all: &[Value]) -> Result<Counts, QueryError> {
+    let body = json!({"status": "success", "data": {"resultType": "matrix", "result": all}});
+    ask(values, 200, body.to_string()).await
+}
+
+#[tokio::test]
+async fn counters_survive_restarts_and_new_series() {
+    let restarted = series("a", "201", &[50., 100., 110., 120., 5., 15., 25.], 0);
+    let first_conflicts = series("a", "409", &[30., 32.], 0);
+    let newly_scraped = series("b", "422", &[9_000., 9_004.], 0);
+    let all = [restarted, first_conflicts, newly_scraped];
+    let counts = count(Values::Counter, &all).await.unwrap();
+    assert_eq!(recent(&counts), (45 + 32 + 4, 32, 4));
+    assert_eq!(counts.offenders[0].route, "/pay");
+    assert_eq!(counts.offenders[0].conflicts, 32);
+}
+
+#[tokio::test]
+async fn a_small_rate_is_not_rounded_away() {
+    let all = [series("a", "409", &[0.4 / 60.; 10], 0)];
+    let counts = count(Values::PerSecond, &all).await.unwrap();
+    assert_eq!(recent(&counts), (2, 2, 0));
+}
+
+#[tokio::test]
+async fn series_that_give_no_counts_are_not_known() {
+    let no_status = QueryError::NoStatus("it has: code, handler, instance".to_owned());
+    for (all, expected) in [
+        (vec![], QueryError::NoSeries),
+        (
+            vec![series("a", "409", &[1., 2.], 2)],
+            QueryError::NotCurrent,
+        ),
+        (vec![series("a", "409", &[1.], 0)], QueryError::TooYoung),
+        (
+            vec![series("a", "409", &[0.5, 0.7], 0)],
+            QueryError::NotCounts,
+        ),
+        (
+            vec![series("a", "409", &[1., f64::NAN], 0)],
+            QueryError::NotCounts,
+        ),
+        (vec![series("a", "4xx", &[1., 2.], 0)], no_status),
+    ] {
+        assert_eq!(count(Values::Counter, &all).await, Err(expected));
+    }
+}
+
+#[tokio::test]
+async fn a_response_that_is_no_result_is_not_known_and_repeats_no_token() {
+    let rejected = QueryError::Rejected("bad <secret>".to_owned());
+    let partial = QueryError::Partial("store down".to_owned());
+    for (status, body, expected) in [
+        (302, String::new(), QueryError::Redirected),
+        (401, String::new(), QueryError::Denied(401)),
+        (200, "<html>".to_owned(), QueryError::NotPrometheus(200)),
+        (200, " ".repeat(9 << 20), QueryError::TooLarge),
+        (400, json!({"error": "bad t0ken"}).to_string(), rejected),
+        (
+            200,
+            json!({"warnings": ["store down"]}).to_string(),
+            partial,
+        ),
+    ] {
+        assert_eq!(ask(Values::Counter, status, body).await, Err(expected));
+    }
+}

@@ -1,0 +1,230 @@
+//! Reads the source of `[responses]` beside the polls, and adds its counts to each snapshot.
+
+mod command;
+mod file;
+mod report;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use payments::time::{self, Instant, Seconds};
+use responses::Counts;
+use responses::follow::FollowError;
+use responses::prometheus::{Prometheus, Query, QueryError};
+use responses::tally::{LogOptions, NoCounts};
+use secrecy::SecretString;
+use store::address::Variable;
+use tokio::sync::watch;
+
+use super::clock;
+
+pub use command::CommandError;
+pub use report::{Report, describe};
+
+/// How long a source may take for its first counts. Monitoring systems give up after ten seconds.
+pub const DEFAULT_TIMEOUT: Seconds = Seconds(8);
+
+/// The pause between two Prometheus queries, and between two runs of a command that ends.
+const ASK_EVERY: Duration = Duration::from_secs(15);
+
+/// Counts that were not renewed for this long, in addition to the timeout, are no longer shown.
+const STALE_AFTER: Seconds = Seconds(30);
+
+/// The section `[responses]`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ResponsesConfig {
+    pub source: Source,
+    pub timeout: Seconds,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Source {
+    File {
+        path: PathBuf,
+        options: LogOptions,
+    },
+    Command {
+        program: String,
+        arguments: Vec<String>,
+        options: LogOptions,
+    },
+    Prometheus {
+        query: Query,
+        /// The environment variable that holds a bearer token.
+        token_variable: Option<String>,
+    },
+}
+
+impl Source {
+    /// Describes the source for people. A command's arguments are left out, as they may be secret.
+    pub fn name(&self) -> String {
+        match self {
+            Self::File { path, .. } => format!("the log {}", path.display()),
+            Self::Command { program, .. } => format!("the log command {program}"),
+            Self::Prometheus { query, .. } => format!("Prometheus at {}", query.address),
+        }
+    }
+}
+
+/// Why a source gives no counts. The text follows the name of the source.
+#[derive(Debug, thiserror::Error)]
+pub enum SourceError {
+    #[error(transparent)]
+    File(#[from] FollowError),
+    #[error(transparent)]
+    Command(#[from] CommandError),
+    #[error(transparent)]
+    Lines(#[from] NoCounts),
+    #[error(transparent)]
+    Prometheus(#[from] QueryError),
+    #[error("is still being read")]
+    Starting,
+    #[error(
+        "was not read up to the present within {}. Raise `timeout` in [responses], or have less \
+         to read",
+        time::spoken(*.0)
+    )]
+    Slow(Seconds),
+    #[error("was last read up to the present {} ago", time::spoken(*.0))]
+    Stalled(Seconds),
+}
+
+/// The result of reading the source once.
+struct Reading {
+    at: Instant,
+    result: Result<Counts, SourceError>,
+}
+
+/// The end of the channel that a reader publishes to. The reader stops when nobody listens.
+struct Publisher {
+    name: String,
+    sender: watch::Sender<Option<Reading>>,
+}
+
+impl Publisher {
+    fn publish(&self, result: Result<Counts, impl Into<SourceError>>) {
+        self.sender.send_replace(Some(Reading {
+            at: clock::now().0,
+            result: result.map_err(Into::into),
+        }));
+    }
+
+    /// Runs a reader until nobody listens any more.
+    async fn while_needed(&self, reader: impl Future<Output = ()>) {
+        tokio::select! {
+            () = self.sender.closed() => {}
+            () = reader => {}
+        }
+    }
+}
+
+/// A source that is being read in the background. Dropping it stops the reader and its command.
+pub struct ResponseFeed {
+    name: String,
+    timeout: Seconds,
+    started: Instant,
+    latest: watch::Receiver<Option<Reading>>,
+}
+
+impl ResponseFeed {
+    pub fn start(config: &ResponsesConfig, variable: Variable<'_>) -> Self {
+        let (sender, latest) = watch::channel(None);
+        let name = config.source.name();
+        let publisher = Publisher {
+            name: name.clone(),
+            sender,
+        };
+        let timeout = Duration::from_secs(config.timeout.0);
+        match config.source.clone() {
+            Source::File { path, options } => {
+                // A thread of its own, because a read from a network file system can hang.
+                std::thread::spawn(move || file::follow(&path, options, &publisher));
+            }
+            Source::Command {
+                program,
+                arguments,
+                options,
+            } => {
+                let command = command::LogCommand {
+                    program,
+                    arguments,
+                    options,
+                    timeout,
+                };
+                tokio::spawn(async move {
+                    publisher.while_needed(command.follow(&publisher)).await;
+                });
+            }
+            Source::Prometheus {
+                query,
+                token_variable,
+            } => {
+                let server = read_token(token_variable, variable)
+                    .and_then(|token| Prometheus::new(query, token, timeout));
+                tokio::spawn(async move {
+                    publisher.while_needed(ask(server, &publisher)).await;
+                });
+            }
+        }
+        Self {
+            name,
+            timeout: config.timeout,
+            started: clock::now().0,
+            latest,
+        }
+    }
+
+    /// Waits until the source has been read once, at most for its timeout.
+    pub async fn wait_for_first(&self) {
+        // The extra second lets a reader report its own, more precise reason for timing out.
+        let patience = Duration::from_secs(self.timeout.0.saturating_add(1));
+        let mut latest = self.latest.clone();
+        clock::within(patience, latest.wait_for(Option::is_some)).await;
+    }
+
+    /// The newest counts, or the reason why there are none.
+    pub fn report(&self) -> Report {
+        let now = clock::now().0;
+        let not_known = |error: &SourceError| Report::NotKnown(format!("{} {error}", self.name));
+        let latest = self.latest.borrow();
+        let Some(reading) = latest.as_ref() else {
+            return not_known(&if time::age(self.started, now) < self.timeout {
+                SourceError::Starting
+            } else {
+                SourceError::Slow(self.timeout)
+            });
+        };
+        let age = time::age(reading.at, now);
+        match &reading.result {
+            Err(error) => not_known(error),
+            Ok(_) if age.0 > STALE_AFTER.0.saturating_add(self.timeout.0) => {
+                not_known(&SourceError::Stalled(age))
+            }
+            Ok(counts) => Report::Known(Box::new(counts.clone())),
+        }
+    }
+}
+
+fn read_token(
+    name: Option<String>,
+    variable: Variable<'_>,
+) -> Result<Option<SecretString>, QueryError> {
+    let Some(name) = name else {
+        return Ok(None);
+    };
+    match variable(&name).as_deref().map(str::trim) {
+        None | Some("") => Err(QueryError::TokenMissing(name)),
+        Some(token) => Ok(Some(token.into())),
+    }
+}
+
+async fn ask(server: Result<Prometheus, QueryError>, publisher: &Publisher) {
+    let server = match server {
+        Ok(server) => server,
+        Err(error) => return publisher.publish(Err(error)),
+    };
+    loop {
+        publisher.publish(server.counts(&publisher.name, clock::now().0).await);
+        clock::pause(ASK_EVERY).await;
+    }
+}

@@ -1,0 +1,26 @@
+//! Reads what is new in a log file once a second.
+
+use std::path::Path;
+use std::time::Duration;
+
+use responses::follow::{Follower, Progress};
+use responses::tally::LogOptions;
+
+use super::Publisher;
+use crate::shell::clock;
+
+const READ_EVERY: Duration = Duration::from_secs(1);
+
+/// Blocks until nobody listens. Counts are published only when the end of the file was reached.
+pub(super) fn follow(path: &Path, options: LogOptions, publisher: &Publisher) {
+    let mut follower = Follower::new(path, options);
+    while !publisher.sender.is_closed() {
+        let now = clock::now().0;
+        match follower.read(now) {
+            Ok(Progress::Behind) => continue,
+            Ok(Progress::CaughtUp) => publisher.publish(follower.counts(&publisher.name, now)),
+            Err(error) => publisher.publish(Err(error)),
+        }
+        std::thread::sleep(READ_EVERY);
+    }
+}

@@ -1,0 +1,95 @@
+//! Puts the counts of a log or of Prometheus where those of a table of responses would be.
+
+use guard::snapshot::{Offender, Snapshot};
+use payments::answer::Answer;
+use payments::rates::{Rates, Recent};
+use payments::record::Record;
+use payments::time::{self, Instant};
+use responses::{ABSENT, Counts};
+
+/// The state of a source at one moment.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Report {
+    Known(Box<Counts>),
+    /// A sentence that names the source and the reason.
+    NotKnown(String),
+}
+
+impl Report {
+    /// Replaces the snapshot's rates and offenders, also those that came from a table.
+    pub fn add_to(self, snapshot: &mut Snapshot) {
+        let at = snapshot.db_now;
+        snapshot.remarks.extend(self.unparsed_remark());
+        snapshot.remarks.extend(self.short_window_remark(at));
+        match self {
+            Self::Known(counts) => {
+                let mut offenders = counts.offenders;
+                let stuck = snapshot.stuck.value().map_or(&[][..], Vec::as_slice);
+                for offender in &mut offenders {
+                    complete_scope(offender, stuck);
+                }
+                snapshot.rates = Answer::known(counts.rates, at);
+                snapshot.offenders = Answer::known(offenders, at);
+            }
+            Self::NotKnown(why) => {
+                snapshot.rates = Answer::not_known(&why);
+                snapshot.offenders = Answer::not_known(why);
+            }
+        }
+    }
+
+    /// Says how many lines could not be parsed, if any.
+    pub fn unparsed_remark(&self) -> Option<String> {
+        let Self::Known(counts) = self else {
+            return None;
+        };
+        let fault = counts.commonest_fault?;
+        let lines = match counts.rates.origin.as_ref()?.lines?.unparsed {
+            1 => "1 log line".to_owned(),
+            many => format!("{many} log lines"),
+        };
+        Some(format!(
+            "{lines} of the last hour could not be parsed; most often {fault}"
+        ))
+    }
+
+    /// Says so when the source begins within the last five minutes.
+    pub fn short_window_remark(&self, now: Instant) -> Option<String> {
+        let Self::Known(counts) = self else {
+            return None;
+        };
+        let window = counts.rates.recent(now)?.window;
+        let since = counts.rates.known_since?;
+        (window < Rates::WINDOW).then(|| {
+            format!(
+                "The counts of 409 and 422 cover less than five minutes: their source begins at {}",
+                time::clock(since)
+            )
+        })
+    }
+}
+
+/// Puts the recent counts into words, for `check` and `doctor`.
+pub fn describe(Recent { counts, window }: Recent) -> String {
+    let window = if window < Rates::WINDOW {
+        format!("{} s", window.0)
+    } else {
+        time::spoken(window)
+    };
+    format!(
+        "{} in the last {window}, of which {} were 409 and {} were 422",
+        counts.requests, counts.conflict, counts.mismatch
+    )
+}
+
+/// Gives a key without a scope the scope of the only stuck record that has this key.
+fn complete_scope(offender: &mut Offender, stuck: &[Record]) {
+    let mut with_key = stuck
+        .iter()
+        .filter(|record| Some(&record.id.key) == offender.key.as_ref());
+    if let (Some(only), None) = (with_key.next(), with_key.next())
+        && offender.scope.as_str() == ABSENT
+    {
+        offender.scope = only.id.scope.clone();
+    }
+}

@@ -1,0 +1,269 @@
+//! `[responses]`: its mistakes, and the rates of a log in `check`, in `doctor` and on screen.
+
+use std::path::Path;
+
+use guard::snapshot::Snapshot;
+use nix::sys::signal::kill;
+use nix::unistd::Pid;
+use payments::answer::Answer;
+use payments::time::{Instant, Seconds};
+use responses::split::Splitter;
+use responses::tally::Tally;
+use serde_json::{Value, json};
+use unstuck::cli::config::{self, ConfigError};
+use unstuck::shell::clock;
+use unstuck::shell::responses::Report;
+
+use crate::support::command::Place;
+use crate::support::console::Console;
+use crate::support::scenario::calm;
+use crate::support::store::{Ground, Tables};
+
+const ENVIRONMENT: &str = "[environments.demo]\nkind = \"demo\"\n";
+
+/// An old 409, then 4 of 201, 3 of 409 and 6 of 422 within five minutes, and a broken line.
+fn log_until(now: Instant) -> String {
+    let line = |ago: u64, status: u16| {
+        let time = Seconds(ago).before(now).to_rfc3339();
+        format!(
+            "time={time} method=POST path=/pay status={status} tenant=acme \
+             idempotency_key=k\u{1b}{status}\n"
+        )
+    };
+    [
+        line(1_000, 409),
+        line(100, 201).repeat(4),
+        "segmentation fault\n".to_owned(),
+        line(90, 409).repeat(3),
+        line(80, 422).repeat(6),
+    ]
+    .concat()
+}
+
+fn place_with(ground: &Ground, responses: &str) -> Place {
+    Place::new()
+        .file("unstuck.toml", &format!("{ENVIRONMENT}{responses}"))
+        .file("access.log", &log_until(clock::now().0))
+        .with("PATH", "/usr/bin:/bin")
+        .with("UNSTUCK_DATABASE_URL", &ground.url())
+}
+
+fn check_json(place: &Place) -> Value {
+    serde_json::from_str(&place.run(&["check", "--json"]).said).unwrap()
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "{part} is not in\n{text}");
+    }
+}
+
+fn read_config(text: &str) -> Result<config::Config, ConfigError> {
+    config::read(Path::new("/c/unstuck.toml"), text, &|path| {
+        Err(ConfigError::Missing(path.to_owned()))
+    })
+}
+
+#[test]
+fn a_mistake_names_its_line_and_what_to_write() {
+    let prometheus = "[responses.prometheus]\nurl = 'https://p.test'";
+    for (text, line, advice) in [
+        ("[responses]", 1, "write file = "),
+        ("[responses]\nfile = 'a'\ncommand = ['b']", 1, "keep one"),
+        (
+            "[responses]\ncommand = 'kubectl logs'",
+            2,
+            "no shell is used",
+        ),
+        ("[responses]\ncommand = []", 2, "is empty"),
+        ("[responses]\nfile = 'a'\nformat = 'csv'", 3, "\"logfmt\""),
+        ("[responses]\nfile = 'a'\npath = ['/p']", 3, "mean `paths`"),
+        (
+            "[responses]\nfile = 'a'\npaths = ['/p.*']",
+            3,
+            "one whole segment",
+        ),
+        ("[responses]\nfile = 'a'\ntime_zone = 'CET'", 3, "an offset"),
+        (
+            "[responses]\nfile = 'a'\nfields.code = 'c'",
+            3,
+            "known here: time",
+        ),
+        (prometheus, 1, "needs `query`"),
+        (
+            &format!("{prometheus}\nquery = 'rate(a[1m])'"),
+            3,
+            "add values",
+        ),
+        (
+            &format!("{prometheus}\nquery = 'sum(a)'\nvalues = 'counter'"),
+            3,
+            "only select",
+        ),
+        (
+            &format!("[responses]\npaths = []\n{prometheus}\nquery = 'a'"),
+            2,
+            "only to a log",
+        ),
+        (
+            "[responses.prometheus]\nurl = 'http://p.test'\nquery = 'a'",
+            2,
+            "allow_http = true",
+        ),
+    ] {
+        let error = read_config(text).unwrap_err().to_string();
+        assert_has(&error, &[&format!("unstuck.toml:{line}: "), advice]);
+    }
+    let allowed = "[responses.prometheus]\nurl = 'http://p.test'\nquery = 'a'\nallow_http = true";
+    assert!(read_config(allowed).unwrap().responses.is_some());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn check_and_doctor_report_the_counts_of_a_file() {
+    let ground = Ground::new(Tables::Installed).await;
+    let own_source = "[environments.demo.responses]\nfile = 'access.log'\n";
+    let place = place_with(&ground, &format!("{own_source}[responses]\nfile = 'other'"));
+    assert_has(
+        &place.run(&["check", "--format", "prometheus"]).said,
+        &[
+            "unstuck_responses_refused{code=\"409\"} 3\n",
+            "unstuck_responses_refused{code=\"422\"} 6\n",
+            "unstuck_responses_all 13\n",
+            "unstuck_responses_not_known 0\n",
+            "unstuck_responses_unparsed_lines 1",
+        ],
+    );
+    let unparsed = "1 log line of the last hour could not be parsed";
+    let values = "responses_409=3 responses_422=6 unparsed_lines=1";
+    assert_has(&place.run(&["check"]).said, &[unparsed, values]);
+    let answer = check_json(&place);
+    assert_eq!(answer["responses"]["409"], 3);
+    assert_eq!(answer["responses"]["lines"]["unparsed"], 1);
+    assert_has(
+        &answer["alarms"].to_string(),
+        &["demo/422", "one key of acme"],
+    );
+    let summary = "access.log; 13 in the last 5 min, of which 3 were 409";
+    assert_has(&place.run(&["doctor"]).said, &[summary, unparsed]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn check_counts_five_minutes_of_a_table() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    ground
+        .run(
+            "CREATE TABLE pays (id int PRIMARY KEY, state text, made timestamptz);
+             CREATE TABLE hits (id serial PRIMARY KEY, at timestamptz, code int);
+             INSERT INTO hits (at, code) VALUES (now() - interval '400 s', 409),
+               (now() - interval '200 s', 409), (now() - interval '60 s', 409),
+               (now() - interval '50 s', 422);
+             GRANT SELECT ON pays, hits TO PUBLIC",
+        )
+        .await;
+    let mapping = "[schemas.shop.tables.payments]\nfrom = 'pays'\nid = 'id'\nstatus = 'state'\n\
+                   open = ['open']\nsucceeded = ['paid']\ncreated_at = 'made'\n\
+                   [schemas.shop.tables.api_requests]\nfrom = 'hits'\nid = 'id'\nat = 'at'\n\
+                   status = 'code'\n";
+    let ran = place_with(&ground, mapping).run(&["check", "--format", "prometheus"]);
+    assert_has(
+        &(ran.said + &ran.complained),
+        &["{code=\"409\"} 2\n", "{code=\"422\"} 1\n"],
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_command_is_read_whether_it_ends_or_not() {
+    let ground = Ground::new(Tables::Installed).await;
+    let ending = place_with(&ground, "[responses]\ncommand = ['cat', 'access.log']");
+    assert_eq!(check_json(&ending)["responses"]["422"], 6);
+
+    let script = "echo $$ > pid; exec tail -n +1 -f access.log";
+    let config = format!("[responses]\ntimeout = '1m'\ncommand = ['sh', '-c', '{script}']");
+    let endless = place_with(&ground, &config);
+    assert_eq!(check_json(&endless)["responses"]["422"], 6);
+    let pid = std::fs::read_to_string(endless.path().join("pid")).unwrap();
+    let has_ended = async {
+        let is_zombie = || {
+            let state = std::fs::read_to_string(format!("/proc/{}/stat", pid.trim()));
+            state.is_ok_and(|state| state.contains(") Z "))
+        };
+        while kill(Pid::from_raw(pid.trim().parse().unwrap()), None).is_ok() && !is_zombie() {
+            clock::pause(std::time::Duration::from_millis(20)).await;
+        }
+    };
+    let ended = clock::within(std::time::Duration::from_mins(1), has_ended).await;
+    assert!(ended.is_some(), "check left its command running");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_source_that_fails_is_not_known_and_never_zero() {
+    let ground = Ground::new(Tables::Installed).await;
+    let dying = "command = ['sh', '-c', 'cat access.log; echo denied: token=s3cret >&2; exit 4']";
+    let unreachable = "prometheus = { url = 'http://127.0.0.1:1', query = 'a' }";
+    let no_token = "prometheus = { url = 'http://127.0.0.1:1', query = 'a', token_env = 'TOKEN' }";
+    for (source, reason) in [
+        ("file = 'gone.log'", "gone.log does not exist"),
+        (
+            "file = 'access.log'\nformat = 'json'",
+            "no line that could be parsed",
+        ),
+        ("command = ['no-such-program']", "cannot be started"),
+        (
+            "command = ['cat', 'access.log; true']",
+            "failed (exit status: 1)",
+        ),
+        (dying, "failed (exit status: 4): denied"),
+        ("command = ['yes']\ntimeout = '3s'", "the log command yes"),
+        (unreachable, "is unreachable"),
+        (no_token, "the variable TOKEN is not set"),
+    ] {
+        let answer = check_json(&place_with(&ground, &format!("[responses]\n{source}")));
+        let responses = &answer["responses"];
+        assert_eq!(responses["state"], "not_known", "{source}");
+        assert_eq!(responses["409"], json!(null), "{source}");
+        assert_has(&responses["why"].to_string(), &[reason]);
+        assert_has(&answer["alarms"].to_string(), &[reason]);
+        assert!(!answer.to_string().contains("s3cret"), "{answer}");
+    }
+    let place = place_with(&ground, "[responses]\nfile = 'gone.log'");
+    let metrics = place.run(&["check", "--format", "prometheus"]).said;
+    assert_has(&metrics, &["unstuck_responses_not_known 1"]);
+    assert!(!metrics.contains("unstuck_responses_refused"), "{metrics}");
+    assert_has(
+        &place.run(&["check"]).said,
+        &["responses_409=U", "gone.log does not exist"],
+    );
+    assert_has(&place.run(&["doctor"]).said, &[" ?  responses: the log"]);
+}
+
+#[test]
+fn the_screens_show_a_log_as_they_show_a_table() {
+    let mut snapshot = calm();
+    let now = snapshot.db_now;
+    let mut tally = Tally::default();
+    Splitter::default().push(log_until(now).as_bytes(), |line| {
+        tally.add(line, now);
+    });
+    let counts = tally.counts("the log access.log", now).unwrap();
+    Report::Known(Box::new(counts)).add_to(&mut snapshot);
+    Console::showing(snapshot)
+        .shows("46.1%")
+        .shows("1 log line of the last hour could not be parsed")
+        .keys("4")
+        .shows("409: 3 (23.0%)")
+        .shows("From the log access.log")
+        .shows("k␛422");
+}
+
+#[test]
+fn without_a_source_the_screen_names_the_key_that_turns_it_on() {
+    let snapshot = Snapshot {
+        rates: Answer::off("no table is mapped"),
+        offenders: Answer::off("no table is mapped"),
+        ..calm()
+    };
+    Console::showing(snapshot)
+        .keys("4")
+        .shows("add [responses] with file = \"PATH\"");
+}
