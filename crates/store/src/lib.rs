@@ -26,6 +26,7 @@ pub mod installed;
 pub mod library;
 pub mod mapping;
 pub mod options;
+pub mod own_rules;
 mod poll;
 pub mod postgres;
 pub mod profile;
