@@ -57,6 +57,8 @@ pub fn handed_back(state: ResumeState) -> ResumeRequest {
     };
     ResumeRequest {
         number: ResumeId(7),
+        action: guard::approval::DecisionKind::HandBack,
+        provider_ref: None,
         at,
         id: record.id,
         order: record.order,
@@ -64,7 +66,7 @@ pub fn handed_back(state: ResumeState) -> ResumeRequest {
         attempt: Attempt(3),
         version: record.version,
         plan_hash: payments::ids::PlanHash::new("4c91e2aa"),
-        approval: payments::ids::ApprovalId(12),
+        approval: Some(payments::ids::ApprovalId(12)),
         operator: Operator::new("dana"),
         reason: "two look-ups found nothing".into(),
         ticket: Some("INC-2291".into()),
@@ -344,7 +346,7 @@ fn a_list_that_cannot_be_read_is_said_once_the_last_reading_is_old() {
         console.wait(2);
         let unread = Snapshot {
             db_now: console.now.0,
-            resumes: Answer::not_known("the role may not read resume_request"),
+            resumes: Answer::not_known("the role may not read decision"),
             ..incident()
         };
         console.poll(unread);
@@ -427,6 +429,8 @@ fn one_that_ended_before_it_was_first_seen_is_told_all_the_same() {
         .expect(id(), Some(ResumeId(6)));
     let older = ResumeRequest {
         number: ResumeId(6),
+        action: guard::approval::DecisionKind::HandBack,
+        provider_ref: None,
         ..handed_back(ResumeState::Refused)
     };
     console.poll(with(std::slice::from_ref(&older), noon()));
@@ -465,6 +469,8 @@ fn what_others_handed_back_is_shown_and_not_announced() {
 fn two_ends_in_one_poll_are_one_notice_that_names_the_worse() {
     let other = |state| ResumeRequest {
         number: ResumeId(8),
+        action: guard::approval::DecisionKind::HandBack,
+        provider_ref: None,
         id: stuck_records().remove(1).id,
         ..handed_back(state)
     };
@@ -660,6 +666,8 @@ fn the_overview_counts_open_ones_and_is_calm_without() {
     shows_not(&console, "left to the service ");
     let two = ResumeRequest {
         number: ResumeId(8),
+        action: guard::approval::DecisionKind::HandBack,
+        provider_ref: None,
         ..handed_back(ResumeState::Taken)
     };
     console.poll(with(
@@ -689,6 +697,8 @@ fn the_audit_screen_lists_them_open_ones_first() {
     let mut console = console(ResumeState::Waiting);
     let done = ResumeRequest {
         number: ResumeId(9),
+        action: guard::approval::DecisionKind::HandBack,
+        provider_ref: None,
         id: stuck_records().remove(1).id,
         ..handed_back(ResumeState::Finished)
     };

@@ -56,7 +56,12 @@ fn said(proposal: &Proposal, what: &str) -> String {
         (_, None) => return "none".to_owned(),
         (_, Some(entry)) => {
             let text = match &entry.source {
-                Source::One(text) | Source::Value(text) | Source::Where(text) => text.clone(),
+                Source::One(text)
+                | Source::Value(text)
+                | Source::Where(text)
+                | Source::Sql(text)
+                | Source::Template(text) => text.clone(),
+                Source::Parts(parts) => format!("{parts:?}"),
                 Source::Many(texts) => texts.join(" "),
             };
             (text, entry.certainty)

@@ -2,6 +2,7 @@
 
 mod beside;
 mod decided;
+mod mistakes;
 
 use std::sync::Arc;
 
@@ -434,7 +435,7 @@ async fn a_ticket_has_the_right_amount_where_no_payment_is_ever_open_and_a_key_a
         .file("unstuck.toml", &described);
     let ran = place.run(&["triage", "k7"]);
     assert!(
-        ran.complained.contains("nothing tells its payment"),
+        ran.code == 3 && ran.said.contains("ANSWER  NOT KNOWN"),
         "{ran:?}"
     );
 }

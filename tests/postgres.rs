@@ -11,3 +11,4 @@ pub mod installed;
 mod polling;
 mod reported;
 mod search;
+mod upgrading;

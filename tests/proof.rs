@@ -381,7 +381,7 @@ async fn an_operator_who_leaves_the_console_is_refused_by_the_server() {
             "SELECT unstuck.append('event', '{}', 'done', 'forged', NULL, NULL)",
             "SELECT unstuck.set_environment('prod', 'production')",
             "SELECT unstuck.act('{}', 'adopt')",
-            "SELECT unstuck.service_lock_rows('shop-eu', 'K000-ABCD')",
+            "SELECT unstuck.service_lock_rows('shop-eu', 'K000-ABCD', NULL)",
         ]
         .map(str::to_owned),
     );

@@ -49,7 +49,7 @@ async fn installing_again_changes_nothing() {
         .number("SELECT count(*) FROM unstuck.action_log")
         .await;
     let owner = StoreOptions::new(ground.database.admin_options());
-    let script = install::script();
+    let script = install::script_of(&store::mapping::built_in::schema());
     install::apply(&owner, &script, &demo()).await.unwrap();
     assert_eq!(
         ground
@@ -127,19 +127,18 @@ async fn without_schema_unstuck_the_console_only_reads_and_says_what_to_do() {
 }
 
 #[tokio::test]
-async fn a_table_that_does_not_fit_switches_one_panel_off_and_its_column_is_named() {
+async fn a_table_that_does_not_fit_turns_off_only_what_reads_it() {
     let mut ground = Ground::new(Tables::Installed).await;
     ground
-        .run("ALTER TABLE service_events RENAME COLUMN who TO whom")
+        .run("ALTER TABLE service_events RENAME COLUMN what TO happened")
         .await;
     let store = ground.store();
     let facts = store.connect().await.unwrap();
-    assert_eq!(facts.off.len(), 1, "{:?}", facts.off);
-    let said = facts.off[0].why.clone();
-    assert!(
-        said.contains("get_changes") && said.contains("column e.who does not exist"),
-        "{said}"
-    );
+    for off in &facts.off {
+        assert!(off.why.contains("column t.what does not exist"), "{off:?}");
+    }
+    let changes = facts.off.iter().find(|off| off.question == "get_changes");
+    let said = changes.expect("the panel of changes is off").why.clone();
     let snapshot = store.poll().await.unwrap();
     assert_eq!(snapshot.changes.why_not(), Some(said.as_str()));
     assert!(
@@ -178,8 +177,14 @@ async fn columns(ground: &mut Ground, sql: &str) -> String {
 async fn every_question_answers_with_the_same_columns_whatever_is_installed() {
     let mut ground = Ground::new(Tables::Installed).await;
     let mut answers = BTreeMap::new();
-    for installed in [Installed::Yes, Installed::Notes, Installed::No] {
-        let reference = Profile::reference(installed);
+    for installed in [
+        Installed::Current,
+        Installed::Reports,
+        Installed::Log,
+        Installed::LogOnly,
+        Installed::No,
+    ] {
+        let reference = Profile::of(&store::mapping::built_in::schema(), installed);
         for question in Question::all() {
             let Ok(checked) = reference.question(question) else {
                 continue;
@@ -208,7 +213,7 @@ async fn every_question_answers_with_the_same_columns_whatever_is_installed() {
 }
 
 fn reference_rules() -> Vec<RuleFile> {
-    Profile::reference(Installed::Yes).rules
+    Profile::of(&store::mapping::built_in::schema(), Installed::No).rules
 }
 
 /// How many breaches every rule finds among all rows.
@@ -335,7 +340,7 @@ async fn the_signals_are_those_that_one_lookup_per_record_finds() {
                FROM generate_series(1, 400) n CROSS JOIN LATERAL generate_series(1, n % 4) m",
         )
         .await;
-    let reference = Profile::reference(Installed::Yes);
+    let reference = Profile::of(&store::mapping::built_in::schema(), Installed::Current);
     let fast = reference
         .question(Question::Pulse)
         .unwrap()

@@ -1,8 +1,8 @@
--- Schema `unstuck`, part 4: the second person, and the steps that end a payment or give it back to the service.
+-- Approvals, and the steps that end a payment or let the service retry it.
 --
--- Who writes the payment is not decided here: `finish` and `give_back` do, in the part that is the schema's own.
+-- Who writes the payment is not decided here: see `finish` and `give_back`.
 
--- What the administrator's functions of part 2 may set.
+-- What the administrator's functions may set.
 GRANT UPDATE (name, kind, set_at, set_by) ON unstuck.environment TO unstuck_definer;
 GRANT UPDATE (amount, set_at, set_by) ON unstuck.approval_limit TO unstuck_definer;
 GRANT UPDATE (approval_wait_s, act_window_s, break_glass_after_s, resume_life_s, resume_answer_s, key_margin_s, max_key_retention_s, absence_gap_s,
@@ -14,10 +14,10 @@ CREATE TABLE IF NOT EXISTS unstuck.approval_request (
   action       text        NOT NULL CHECK (action IN ('adopt', 'fail', 'hand_back', 'reverse', 'not_charged')),
   scope        text        NOT NULL,
   key          text        NOT NULL,
-  payment_id   text        NOT NULL,
+  payment_id   text,
   order_id     text,
-  amount       bigint      NOT NULL,
-  currency     text        NOT NULL,
+  amount       bigint,
+  currency     text,
   version      text        NOT NULL,
   attempt      bigint      NOT NULL,
   plan_hash    text        NOT NULL,
@@ -69,16 +69,6 @@ ALTER TABLE unstuck.approval_use ENABLE ALWAYS TRIGGER only_grows;
 
 -- Checks. Each gives the first objection as (outcome, why), or NULL and NULL.
 
--- A name is not enough: the hold must be this login's, by the log, and of this very attempt.
-CREATE OR REPLACE FUNCTION unstuck.own_hold(o jsonb, t unstuck.target) RETURNS boolean
-LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
-AS $body$
-  SELECT t.locked_by = 'operator:' || (o ->> 'operator') AND EXISTS (
-    SELECT 1 FROM unstuck.action_log l
-    WHERE l.scope = t.scope AND l.key = t.key AND l.entry = 'outcome' AND l.action = 'hold' AND l.result = 'done'
-      AND l.operator = o ->> 'operator' AND l.session_role = session_user AND (l.data ->> 'attempt')::bigint = t.attempt)
-$body$;
-
 -- The record under lock: unchanged since the plan, still processing, and nobody at work on it but this operator.
 CREATE OR REPLACE FUNCTION unstuck.check_record(o jsonb, t unstuck.target, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -104,14 +94,44 @@ BEGIN
 END
 $body$;
 
+-- An operation with what its own rows do not say: the order that the plan names, and the amount of the charge that was made with its
+-- own provider key.
+CREATE OR REPLACE FUNCTION unstuck.completed(o jsonb, t unstuck.target) RETURNS unstuck.target
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+DECLARE
+  charge jsonb;
+BEGIN
+  IF NOT t.has_payment THEN
+    t.order_id := coalesce(t.order_id, nullif(o -> 'expect' ->> 'order_id', ''));
+  END IF;
+  IF t.amount IS NULL OR t.currency IS NULL THEN
+    SELECT h.one INTO charge FROM unstuck.evidence e, pg_catalog.jsonb_array_elements(e.observed) AS h(one)
+      WHERE e.id = unstuck.number(o ->> 'evidence_id') AND h.one ->> 'ref' = o -> 'expect' ->> 'provider_ref' AND h.one ->> 'provider_key' = t.provider_key
+      LIMIT 1;
+    t.amount := coalesce(t.amount, (charge ->> 'amount')::bigint);
+    t.currency := coalesce(t.currency, pg_catalog.upper(charge ->> 'currency'));
+  END IF;
+  RETURN t;
+END
+$body$;
+
 -- The payment a plan names: open, of this key and order, over the amount the plan says.
 CREATE OR REPLACE FUNCTION unstuck.check_payment(o jsonb, t unstuck.target, p_wanted text, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 BEGIN
   outcome := 'refused';
-  IF t.payment_id IS NULL THEN
+  IF t.payment_id IS DISTINCT FROM o -> 'expect' ->> 'payment_id' THEN
     why := 'The payment the plan names does not carry this key. Escalate it.';
+  ELSIF t.payment_id IS NULL AND NOT t.payment_last THEN
+    why := 'The service writes its payment row first, and this record has none. Escalate it.';
+  ELSIF t.payment_id IS NULL AND t.has_orders AND t.order_id IS NULL AND p_wanted IN ('succeeded', 'adopt') THEN
+    why := 'Neither the record nor the plan names the order, so a second payment of it cannot be ruled out. Name the order.';
+  ELSIF o -> 'expect' ->> 'order_id' <> t.order_id THEN
+    why := pg_catalog.format('The plan is for order %s, the record belongs to order %s. Make a new plan.', o -> 'expect' ->> 'order_id', t.order_id);
+  ELSIF t.amount IS NULL AND p_wanted IN ('succeeded', 'adopt') THEN
+    why := 'Our amount is not stored, and the charge was not made with this record''s provider key. Escalate it.';
   ELSIF t.payment_status NOT IN ('created', 'pending', 'unknown') THEN
     why := pg_catalog.format('Payment %s is already %s, and no edge leaves that state. Open triage.', t.payment_id, t.payment_status);
   ELSIF (p_wanted <> 'failed' OR o -> 'expect' ->> 'amount' IS NOT NULL) AND (unstuck.number(o -> 'expect' ->> 'amount') IS DISTINCT FROM t.amount
@@ -299,6 +319,8 @@ BEGIN
   ref := nullif(mine ->> 'ref', '');
   IF unstuck.service_owner(t, mine) IS NOT NULL THEN
     why := pg_catalog.format('Charge %s names %s, this is payment %s of order %s. Escalate it.', coalesce(ref, '(no id)'), unstuck.service_owner(t, mine), t.payment_id, t.order_id);
+  ELSIF NOT t.has_payment AND t.record_order IS NULL AND nullif(mine ->> 'order', '') <> t.order_id THEN
+    why := pg_catalog.format('Charge %s is for order %s, the plan for order %s. Make a new plan.', coalesce(ref, '(no id)'), mine ->> 'order', t.order_id);
   ELSIF p_wanted = 'succeeded' AND ref IS NULL THEN
     why := 'The provider gave no id for the charge. Escalate it.';
   ELSIF stored IS NOT NULL AND stored <> ALL (coalesce(unstuck.refs(mine), '{}')) THEN
@@ -410,7 +432,8 @@ LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
   wanted   text := CASE p_action WHEN 'adopt' THEN 'succeeded' WHEN 'fail' THEN 'failed' WHEN 'reverse' THEN 'reversed' WHEN 'not_charged' THEN 'not charged' END;
-  t        unstuck.target := unstuck.service_target(o ->> 'scope', o ->> 'key', o -> 'expect' ->> 'payment_id');
+  stored   unstuck.target := unstuck.target_of(o ->> 'scope', o ->> 'key', o -> 'expect' ->> 'payment_id');
+  t        unstuck.target := unstuck.completed(o, stored);
   e        unstuck.evidence;
   l        unstuck.limits;
   ref      text;
@@ -425,6 +448,11 @@ BEGIN
   SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_record(o, t) c;
   IF outcome IS NULL THEN
     SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_payment(o, t, wanted) c;
+  END IF;
+  IF outcome IS NULL AND t.worker_life_s > 0 AND pg_catalog.clock_timestamp() <= t.workers_gone_at THEN
+    outcome := 'refused';
+    why := pg_catalog.format('A worker may still be running until %s, and its last write would not notice ours. Wait until then, then look again.',
+      pg_catalog.to_char(t.workers_gone_at AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
   END IF;
   IF outcome IS NULL AND wanted = 'failed' AND coalesce(pg_catalog.btrim(o ->> 'failure_reason'), '') = '' THEN
     outcome := 'refused';
@@ -461,7 +489,8 @@ BEGIN
     outcome := CASE WHEN why IS NOT NULL THEN 'refused' END;
   END IF;
   IF outcome IS NULL THEN
-    SELECT c.approval, c.glass, c.outcome, c.why INTO approval, glass, outcome, why FROM unstuck.check_approval(o, p_action, t) c;
+    -- An amount that only the charge supplies is under no limit.
+    SELECT c.approval, c.glass, c.outcome, c.why INTO approval, glass, outcome, why FROM unstuck.check_approval(o, p_action, stored) c;
   END IF;
   IF outcome IS NOT NULL THEN
     RETURN;
@@ -477,7 +506,7 @@ BEGIN
     ELSE 'not charged: look-ups ' || (o ->> 'proof_id') || ' and ' || e.id::text || ' found no charge, and the key is over'
   END;
   -- The service may know the charge by another of its ids; its own webhooks look for that one.
-  why := unstuck.finish(o, t, p_action, coalesce(t.provider_ref, t.stored_ref, ref), words, moment);
+  SELECT f.why, f.payment INTO why, payment FROM unstuck.finish(o, t, p_action, coalesce(t.provider_ref, t.stored_ref, ref), words, approval, moment) f;
   outcome := 'done';
   IF glass THEN
     why := pg_catalog.concat_ws('; ', pg_catalog.format('BREAK GLASS, incident %s: nobody had decided about request %s', pg_catalog.btrim(o ->> 'incident'), approval), why);
@@ -492,7 +521,7 @@ CREATE OR REPLACE FUNCTION unstuck.step_hand_back(o jsonb, OUT outcome text, OUT
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
-  t        unstuck.target := unstuck.service_target(o ->> 'scope', o ->> 'key', o -> 'expect' ->> 'payment_id');
+  t        unstuck.target := unstuck.completed(o, unstuck.target_of(o ->> 'scope', o ->> 'key', o -> 'expect' ->> 'payment_id'));
   e        unstuck.evidence;
   l        unstuck.limits;
   approval bigint;
@@ -524,6 +553,8 @@ BEGIN
     why := unstuck.service_objection(t, NULL, 'succeeded');
     IF e.provider IS DISTINCT FROM t.provider THEN
       why := pg_catalog.format('The look-up asked %s, the payment is at %s. Look it up there.', e.provider, t.provider);
+    ELSIF t.record_state = 'done' THEN
+      why := 'The record is done, so a retry would only replay its stored response. Escalate it.';
     ELSIF coalesce(t.provider_key, '') = '' THEN
       why := 'The record stores no provider key, so a second charge could not be told from the first. Escalate it.';
     ELSIF why IS NOT NULL THEN
@@ -544,7 +575,6 @@ BEGIN
   IF outcome IS NULL THEN
     INSERT INTO unstuck.approval_use (request, at, break_glass, intent_id) VALUES (approval, moment, false, unstuck.number(o ->> 'intent'));
     given := unstuck.give_back(o, t, approval, moment, until);
-    PERFORM pg_catalog.pg_notify('unstuck_resume', given::text);
     outcome := 'done';
     why := pg_catalog.format('request %s, to be taken up until %s', given, pg_catalog.to_char(until AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
     data := pg_catalog.jsonb_build_object('resume_id', given, 'not_after', until, 'approval', approval,
@@ -561,7 +591,7 @@ DECLARE
   word   text := unstuck.action_word(o ->> 'for_action');
   plan   jsonb := o -> 'plan';
   parts  jsonb := o -> 'plan' -> 'hashed';
-  t      unstuck.target := unstuck.service_target(o ->> 'scope', o ->> 'key', o -> 'expect' ->> 'payment_id');
+  t      unstuck.target := unstuck.completed(o, unstuck.target_of(o ->> 'scope', o ->> 'key', o -> 'expect' ->> 'payment_id'));
   e      unstuck.evidence;
   l      unstuck.limits;
   waits  bigint;
@@ -667,7 +697,7 @@ BEGIN
     outcome := NULL;
   END IF;
   IF outcome IS NULL AND verdict = 'approved' THEN
-    t := unstuck.service_target(r.scope, r.key, r.payment_id);
+    t := unstuck.target_of(r.scope, r.key, r.payment_id);
     IF t.scope IS NULL OR t.status <> 'processing' OR t.version <> r.version OR t.attempt <> r.attempt THEN
       outcome := 'conflict';
       why := 'The record or its payment changed since the plan was made. Whoever asked must make a new plan.';

@@ -1,4 +1,4 @@
--- Schema `unstuck`, part 3: what providers answered, what people wrote, and the frame that every action runs in.
+-- What providers answered, what people wrote, and the frame that every action runs in.
 
 CREATE TABLE IF NOT EXISTS unstuck.evidence (
   id           bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -312,15 +312,16 @@ BEGIN
   IF p_state = '23505' AND p_table = 'action_log' THEN
     why := 'This intent was closed meanwhile; nothing was changed. Read the record again and make a new plan.';
     RETURN;
-  ELSIF p_state = '23505' AND p_table = 'payments' THEN
-    outcome := 'refused';
-    why := 'Another payment of this order has succeeded; nothing was changed. Open triage.';
   ELSIF p_state = '23505' AND p_table = 'decision' THEN
     outcome := 'refused';
     why := 'A decision about this payment, its order or its charge is open already, or was carried out; nothing was changed. Read it again.';
+  ELSIF p_state = '23505' AND p_table NOT IN ('approval_use', 'approval_decision', 'evidence_dispute') THEN
+    outcome := 'refused';
+    why := pg_catalog.format('A unique index of table %s refuses the change. Another payment of this order has succeeded, or the row exists already; '
+      'nothing was changed. Open triage.', p_table);
   ELSIF pg_catalog.starts_with(p_state, '22') THEN
     outcome := 'refused';
-    why := 'A number or a time of the order or the record is out of range; nothing was changed. Escalate it.';
+    why := 'A number or a time is out of range, or a value does not fit its column; nothing was changed. Escalate it.';
   ELSIF p_state = '55P03' THEN
     why := pg_catalog.format('Somebody else is working on this record or on the log%s; nothing was changed. Read it again in a moment.', unstuck.log_holder());
   ELSE
@@ -351,11 +352,12 @@ BEGIN
   BEGIN
     -- Words beside a record never wait for who is at work on it.
     IF p_action NOT IN ('note', 'hand_over', 'dispute') THEN
-      PERFORM unstuck.service_lock_rows(o ->> 'scope', o ->> 'key');
+      PERFORM unstuck.service_lock_rows(o ->> 'scope', o ->> 'key', o -> 'expect' ->> 'order_id');
     END IF;
     PERFORM unstuck.lock_log();
     SELECT c.fits, c.outcome, c.why INTO fits, outcome, why FROM unstuck.check_intent(o, p_action) c;
     IF outcome IS NULL THEN
+      PERFORM unstuck.close_decisions(o ->> 'scope', o ->> 'key');
       SELECT s.outcome, s.why, s.payment, s.data INTO outcome, why, payment, data FROM unstuck.step(o, p_action) s;
     END IF;
     SELECT a.outcome, a.why, a.log_id, a.version, a.read_back INTO outcome, why, log_id, version, read_back

@@ -1,4 +1,4 @@
--- Schema `unstuck`, part 2: what this database is, its limits, and the action log with its chain.
+-- What this database is, its limits, and the action log with its chain.
 
 CREATE TABLE IF NOT EXISTS unstuck.environment (
   one                boolean     PRIMARY KEY DEFAULT true CHECK (one),

@@ -1,4 +1,4 @@
--- Schema `unstuck`, the last part: owners and rights of the functions. Nothing may be called by everybody.
+-- Last, the owners and rights of the functions. Nothing may be called by everybody.
 
 DO $owners$
 DECLARE

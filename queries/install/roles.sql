@@ -1,10 +1,6 @@
--- Schema `unstuck`, part 1: the roles, the schema, and what an action is checked against.
+-- The roles and the schema.
 --
--- The parts are one script, made by `unstuck install`: printed or applied, never run by the console itself. Applying it again changes
--- nothing. Run it in one transaction, as the owner of the database and of the service's tables, who may create roles; a superuser is not
--- needed. Then name the environment: SELECT unstuck.set_environment('payments-eu', 'production').
---
--- What it holds to:
+-- What the whole script holds to:
 --   * nothing here removes anything, and nothing here can charge anybody;
 --   * the functions run as `unstuck_definer`, which cannot log in, owns no table and may write only what is ours; those whose names begin
 --     with `service_` read and write the service's tables and run as `unstuck_books`, which may write nothing of ours: a trigger on those
@@ -101,32 +97,3 @@ REVOKE ALL ON SCHEMA unstuck FROM PUBLIC;
 GRANT USAGE ON SCHEMA unstuck TO unstuck_definer, unstuck_books, unstuck_reader, unstuck_operator, unstuck_approver, unstuck_recoverer;
 -- Until the last part: who is to own a function must be able to make one.
 GRANT CREATE ON SCHEMA unstuck TO unstuck_definer, unstuck_books;
-
--- What an action is about: the record and its payment as they stand. The service's tables are read into it by `service_target` alone.
-DO $target$
-BEGIN
-  IF pg_catalog.to_regtype('unstuck.target') IS NULL THEN
-    CREATE TYPE unstuck.target AS (
-      scope          text,
-      key            text,
-      status         text,          -- processing or done
-      record_order   text,          -- the order that the record names
-      stored_ref     text,          -- the charge that record or payment stores
-      provider_key   text,
-      attempt        bigint,        -- -1 where the schema counts none
-      locked_by      text,
-      locked_until   timestamptz,
-      first_use      timestamptz,   -- the earliest moment the key may have reached the provider
-      last_attempt   timestamptz,   -- the latest at which a charge may have been sent; NULL where the books do not tell
-      version        text,
-      payment_id     text,          -- NULL: the payment that the plan names does not carry this key
-      order_id       text,
-      payment_status text,
-      amount         bigint,        -- minor units
-      currency       text,
-      provider       text,
-      provider_ref   text           -- the payment's own
-    );
-  END IF;
-END
-$target$;

@@ -9,21 +9,24 @@ refs AS (
   SELECT a.n, r.ref FROM asked a CROSS JOIN LATERAL jsonb_array_elements_text(a.refs) AS r (ref)
 ),
 hits AS (
-  SELECT r.n, p.id FROM refs r JOIN payments p ON p.provider_ref = {r.ref as payments.provider_ref}
+  SELECT r.n, p.id_raw FROM refs r JOIN payments p ON p.provider_ref_raw = {r.ref as payments.provider_ref}
   UNION
-  SELECT a.n, p.id FROM asked a JOIN payments p ON p.id = {a.payment_id as payments.id}
+  SELECT a.n, p.id_raw FROM asked a JOIN payments p ON p.id_raw = {a.payment_id as payments.id}
   UNION
-  SELECT a.n, p.id FROM asked a JOIN payments p ON p.order_id = {a.order_id as payments.order_id}
+  SELECT a.n, p.id_raw FROM asked a JOIN payments p ON p.order_id_raw = {a.order_id as payments.order_id}
+),
+hit_orders AS MATERIALIZED (
+  SELECT DISTINCT p.order_id_raw FROM hits h JOIN payments p ON p.id_raw = h.id_raw WHERE p.order_id IS NOT NULL
 ),
 twins AS (
   SELECT q.order_id FROM payments q
-  WHERE q.order_id IN (SELECT p.order_id FROM hits h JOIN payments p ON p.id = h.id) AND q.status IN ('succeeded', 'refunded')
+  WHERE q.order_id_raw IN (SELECT o.order_id_raw FROM hit_orders o) AND q.status IN ('succeeded', 'refunded')
   GROUP BY q.order_id HAVING count(*) > 1
 )
-SELECT h.n AS nth, p.scope, p.key::text AS key, p.id::text AS payment_id, p.order_id::text AS order_id, p.provider_ref::text AS provider_ref,
+SELECT h.n AS nth, p.scope, p.key, p.id AS payment_id, p.order_id, p.provider_ref,
   p.status IN ('succeeded', 'refunded') AS is_paid,
   (p.order_id IN (SELECT t.order_id FROM twins t)) IS TRUE AS has_twin
 FROM hits h
-JOIN payments p ON p.id = h.id
-ORDER BY h.n, p.created_at_raw, p.id
+JOIN payments p ON p.id_raw = h.id_raw
+ORDER BY h.n, p.created_at_raw, p.id_raw
 LIMIT $2::bigint

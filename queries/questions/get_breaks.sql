@@ -2,7 +2,7 @@
 -- $1 bigint: how many at most. Since: 4.
 -- One that two reports show is one. A break that has mended itself since is left out: our payment came, a later report has it, or the
 -- charge was taken back before it was ours.
--- roles: reference
+-- roles: payments.succeeded, payments.amount, payments.currency
 SELECT b.id, b.kind, b.provider, b.ref, b.scope, b.key, b.order_id, b.payment_id, b.ours_amount, b.ours_currency, b.theirs_amount, b.theirs_currency,
   b.at, b.first_seen, n.owner, b.report, b.line
 FROM (
@@ -40,12 +40,12 @@ WHERE CASE
     WHERE lower(btrim(x.order_id, '# ')) = lower(btrim(b.order_id, '# ')) AND x.kind = 'charge' AND x.amount = b.ours_amount AND y.provider = b.provider
       AND (x.ref IS NULL OR b.ref IS NULL OR starts_with(x.ref, 'pi_') <> starts_with(b.ref, 'pi_'))
   )
-  WHEN coalesce(t.amount, b.theirs_amount) <= 0 THEN EXISTS (SELECT 1 FROM payments p WHERE p.id = b.payment_id AND p.status = 'succeeded')
+  WHEN coalesce(t.amount, b.theirs_amount) <= 0 THEN EXISTS (SELECT 1 FROM payments p WHERE p.id_raw = {b.payment_id as payments.id} AND p.status = 'succeeded')
   ELSE NOT EXISTS (
     SELECT 1
     FROM (SELECT b.ref AS id UNION ALL SELECT a.ref FROM unstuck.settlement_alias a WHERE a.load_id = b.load_id AND a.line = b.line) i
-    JOIN payments p ON p.provider_ref = i.id
-    WHERE p.provider = b.provider AND p.status = 'succeeded' AND upper(p.currency) = b.theirs_currency
+    JOIN payments p ON p.provider_ref_raw = {i.id as payments.provider_ref}
+    WHERE {p.provider may be b.provider} AND p.status IN ('succeeded', 'refunded') AND upper(p.currency) = b.theirs_currency
       AND (p.amount = coalesce(t.amount, b.theirs_amount) OR (t.partly AND p.amount > t.amount))
   )
 END

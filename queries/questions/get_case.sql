@@ -1,54 +1,51 @@
 -- What our books know of the order of one record: the rows of a support case, source by source.
--- $1 text: scope; $2 text: key; $3 bigint: how many rows of a source at most. Since: 3.
+-- $1 text: scope; $2 text: key; $3 bigint: how many rows of a source at most; $4 text: see its_order.sql.
 -- source: request, record, payment, transition, webhook, settlement. data: one row in the fields of a case (`crates/triage/src/case.rs`);
 -- retention: how long keys are really kept, as the latest config event says it ("keys are kept for 5 seconds"); the promise may be longer.
 -- A line of a report that was loaded here counts where the service has not imported the same one.
 -- NULL says that the source is there, whether or not it has rows. Only of this scope; a request of another scope comes along when
 -- it was answered with what belongs to this one.
--- roles: payments
+-- roles: payments or idempotency_keys
 WITH
+{own_rows}
 {its_order}
 pays AS (
-  SELECT p.* FROM of_order p WHERE p.scope = $1::text
+  SELECT p.* FROM of_order p WHERE p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment'
 ),
 keys AS (
   SELECT $2::text AS key
   UNION
   SELECT p.key FROM pays p
--- if reference
   UNION
-  SELECT k.key FROM idempotency_keys k, me WHERE k.scope = $1::text AND k.order_id = me.order_id
--- end
+  SELECT k.key FROM me JOIN idempotency_keys k ON k.order_id_raw = {me.order_id as idempotency_keys.order_id} AND k.scope = $1::text
+),
+records AS (
+  SELECT k.* FROM keys JOIN idempotency_keys k ON {idempotency_keys k of $1, keys.key}
 ),
 refs AS (
   SELECT p.provider, p.provider_ref AS ref FROM pays p WHERE p.provider_ref IS NOT NULL
--- if reference
   UNION
-  SELECT k.provider, k.provider_ref FROM idempotency_keys k JOIN keys ON keys.key = k.key
-  WHERE k.scope = $1::text AND k.provider_ref IS NOT NULL
+  SELECT k.provider, k.provider_ref FROM records k WHERE k.provider_ref IS NOT NULL
   UNION
-  SELECT c.provider, c.provider_ref FROM provider_calls c JOIN keys ON keys.key = c.key
-  WHERE c.scope = $1::text AND c.provider_ref IS NOT NULL
--- end
-  -- if installed, webhook_events
+  SELECT c.provider, c.provider_ref FROM keys JOIN provider_calls c ON {provider_calls c of $1, keys.key} WHERE c.provider_ref IS NOT NULL
+-- if installed
   UNION
   -- Events and reports may name a charge by another id: a look-up has told which.
   SELECT e.provider, other.ref #>> '{}' FROM unstuck.evidence e JOIN keys ON keys.key = e.key,
     LATERAL jsonb_array_elements(e.observed) AS hit(charge), LATERAL jsonb_array_elements(coalesce(hit.charge -> 'aliases', '[]'::jsonb)) AS other(ref)
   WHERE e.scope = $1::text
-  -- end
--- if reference
+-- end
   UNION
-  -- A charge that our books know nothing of: its provider stands for the scope, its own id for the key.
+  -- A charge that our database knows nothing of: its provider stands for the scope, its own id for the key.
   SELECT $1::text, $2::text
-  WHERE NOT EXISTS (SELECT 1 FROM pays) AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.scope = $1::text AND k.key = $2::text)
+  WHERE NOT EXISTS (SELECT 1 FROM pays) AND NOT EXISTS (SELECT 1 FROM own_key)
 -- if reports
 ),
 -- What reports that were loaded here say of these charges, under whichever of their ids, and of the order: a charge that no row of ours
 -- carries counts as this order's, unless another scope has an order of that name, or the charge is somebody else's.
-orders AS (
+order_names AS (
   SELECT lower(btrim(me.order_id, '# ')) AS name FROM me
-  WHERE NOT EXISTS (SELECT 1 FROM payments q WHERE q.order_id = me.order_id AND q.scope <> $1::text)
+  WHERE NOT EXISTS (SELECT 1 FROM payments q WHERE q.order_id_raw = {me.order_id as payments.order_id} AND q.has_record AND q.scope <> $1::text)
   UNION
   -- Some services send the payment's id where others send the order.
   SELECT lower(btrim(p.id, '# ')) FROM pays p
@@ -60,25 +57,25 @@ charges AS (
   SELECT refs.provider, refs.ref FROM refs
   UNION
   SELECT f.provider, r.ref
-  FROM orders
-  JOIN unstuck.settlement_row r ON lower(btrim(r.order_id, '# ')) = orders.name AND r.kind IN ('charge', 'refund', 'chargeback')
+  FROM order_names
+  JOIN unstuck.settlement_row r ON lower(btrim(r.order_id, '# ')) = order_names.name AND r.kind IN ('charge', 'refund', 'chargeback')
   JOIN unstuck.settlement_report f ON f.load_id = r.load_id
-  WHERE r.ref IS NOT NULL AND NOT EXISTS (SELECT 1 FROM payments q WHERE q.provider_ref = r.ref)
-    AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.provider_ref = r.ref)
+  WHERE r.ref IS NOT NULL AND NOT EXISTS (SELECT 1 FROM payments q WHERE q.provider_ref_raw = {r.ref as payments.provider_ref})
+    AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.provider_ref_raw = {r.ref as idempotency_keys.provider_ref})
     AND NOT EXISTS (
-      SELECT 1 FROM unstuck.settlement_alias a JOIN payments q ON q.provider_ref = a.ref WHERE a.load_id = r.load_id AND a.line = r.line)
+      SELECT 1 FROM unstuck.settlement_alias a JOIN payments q ON q.provider_ref_raw = {a.ref as payments.provider_ref} WHERE a.load_id = r.load_id AND a.line = r.line)
 ),
 told AS (
   SELECT x.load_id, x.line, max(x.ref) AS ref
   FROM (
     SELECT r.load_id, r.line, c.ref FROM charges c JOIN unstuck.settlement_row r ON r.ref = c.ref AND r.kind IN ('charge', 'refund', 'chargeback')
-    JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND f.provider = c.provider
+    JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f.provider may be c.provider}
     UNION ALL
     SELECT a.load_id, a.line, c.ref FROM charges c JOIN unstuck.settlement_alias a ON a.ref = c.ref
-    JOIN unstuck.settlement_report f ON f.load_id = a.load_id AND f.provider = c.provider
+    JOIN unstuck.settlement_report f ON f.load_id = a.load_id AND {f.provider may be c.provider}
     UNION ALL
     -- A line that does not name its charge is no second one.
-    SELECT r.load_id, r.line, r.movement FROM orders JOIN unstuck.settlement_row r ON lower(btrim(r.order_id, '# ')) = orders.name
+    SELECT r.load_id, r.line, r.movement FROM order_names JOIN unstuck.settlement_row r ON lower(btrim(r.order_id, '# ')) = order_names.name
     WHERE r.kind IN ('charge', 'refund', 'chargeback') AND r.ref IS NULL AND NOT EXISTS (SELECT 1 FROM pays p WHERE p.provider_ref IS NOT NULL)
     UNION ALL
     SELECT r.load_id, r.line, r.movement FROM refs JOIN unstuck.settlement_row r ON r.movement = refs.ref WHERE r.ref IS NULL
@@ -103,64 +100,84 @@ moved AS (
     ORDER BY x.provider, x.ref, x.kind, x.same, x.at, x.load_id, x.line
   ) d
 -- end
--- end
 ),
 there AS (
   SELECT s.source, 0 AS nth, NULL::timestamptz AS at, NULL::text AS id, NULL::jsonb AS data
   FROM (
-    VALUES ('payment')
+    VALUES (NULL::text, false)
+-- if payments.record
+    , ('payment', true)
+-- else
+  -- if payments
+    -- Without a link, the payments of a record are known only through its order.
+    , ('payment', NOT EXISTS (SELECT 1 FROM own_key) OR EXISTS (SELECT 1 FROM me WHERE me.order_id IS NOT NULL))
+  -- end
+-- end
+-- if idempotency_keys
+    , ('record', $1::text <> 'payment')
+-- end
+-- if api_requests.record
+    , ('request', $1::text <> 'payment')
+-- end
 -- if webhook_events, payments.provider_ref
-    , ('webhook')
+    , ('webhook', true)
 -- end
--- if reference
-    , ('request'), ('record'), ('transition'), ('settlement')
+-- if transitions
+    , ('transition', true)
 -- end
-  ) AS s (source)
+-- if settlement_lines
+    , ('settlement', true)
+-- end
+  ) AS s (source, is_there)
+  WHERE s.is_there
 ),
 seen AS (
   SELECT t.source, t.nth, t.at, t.id, t.data FROM there t
   UNION ALL
-  (SELECT 'payment', 1, p.created_at, p.id, jsonb_build_object('id', p.id, 'order', coalesce(p.order_id, p.id), 'scope', p.scope, 'key', p.key,
+  (SELECT 'payment', 1, p.created_at, p.id, jsonb_build_object('id', p.id, 'order', coalesce(p.order_id, p.id), 'scope', $1::text, 'key', p.key,
       'customer', p.customer_id, 'status', p.status, 'amount', p.amount, 'currency', p.currency, 'provider', p.provider, 'provider_ref', p.provider_ref,
       'created_at', p.created_at, 'updated_at', p.changed_at)
    FROM pays p ORDER BY p.created_at DESC, p.id LIMIT $3::bigint)
   UNION ALL
-  (SELECT 'webhook', 1, min(w.received_at), w.event_id::text, jsonb_build_object('event', w.event_id::text, 'type', w.type, 'ref', w.provider_ref::text,
+  (SELECT 'webhook', 1, min(w.received_at), w.event_id, jsonb_build_object('event', w.event_id, 'type', w.type, 'ref', w.provider_ref,
       'at', min(w.received_at), 'applied_at', min(w.applied_at), 'times_applied', count(w.applied_at),
       'amount', w.captured_minor, 'currency', w.currency)
    FROM webhook_events w
-   WHERE w.is_verified AND EXISTS (SELECT 1 FROM refs WHERE w.provider_ref = {refs.ref as webhook_events.provider_ref} AND (lower(refs.provider) = lower(w.provider)) IS NOT FALSE)
+   WHERE w.is_verified AND EXISTS (SELECT 1 FROM refs WHERE w.provider_ref_raw = {refs.ref as webhook_events.provider_ref} AND {refs.provider may be w.provider})
    GROUP BY w.event_id, w.provider, w.provider_ref, w.type, w.captured_minor, w.currency, CASE WHEN w.event_id IS NULL THEN w.id END
    ORDER BY min(w.received_at) DESC, w.event_id LIMIT $3::bigint)
--- if reference
+-- if api_requests.record
   UNION ALL
-  (SELECT 'request', 1, r.at, r.id::text, jsonb_build_object('at', r.at, 'scope', r.scope, 'key', r.key, 'method', r.method, 'path', r.route,
-      'order', r.order_id, 'amount', r.amount, 'currency', r.currency, 'fingerprint', r.fingerprint, 'status', r.status, 'replayed', r.replayed,
+  (SELECT 'request', 1, r.at, r.id::text, jsonb_build_object('at', r.at, 'scope', coalesce(r.scope, $1::text), 'key', r.key, 'method', r.method, 'path', r.route,
+      'order', r.order_id, 'amount', r.amount, 'currency', r.currency, 'fingerprint', r.fingerprint, 'status', r.status, 'replayed', r.is_replayed,
       'answered_scope', r.answered_scope, 'answered_payment', r.answered_payment)
-   FROM api_requests r JOIN keys ON keys.key = r.key WHERE r.scope = $1::text
+   FROM (
+     SELECT r.* FROM keys JOIN api_requests r ON {api_requests r of $1, keys.key}
+  -- if api_requests.answered_scope
+     UNION ALL
+     SELECT r.* FROM keys JOIN api_requests r ON r.key_raw = {keys.key as api_requests.key} WHERE r.scope <> $1::text AND r.answered_scope = $1::text
+  -- end
+   ) r
    ORDER BY r.at DESC, r.id DESC LIMIT $3::bigint)
+-- end
   UNION ALL
-  (SELECT 'request', 1, r.at, r.id::text, jsonb_build_object('at', r.at, 'scope', r.scope, 'key', r.key, 'method', r.method, 'path', r.route,
-      'order', r.order_id, 'amount', r.amount, 'currency', r.currency, 'fingerprint', r.fingerprint, 'status', r.status, 'replayed', r.replayed,
-      'answered_scope', r.answered_scope, 'answered_payment', r.answered_payment)
-   FROM api_requests r JOIN keys ON keys.key = r.key WHERE r.scope <> $1::text AND r.answered_scope = $1::text
-   ORDER BY r.at DESC, r.id DESC LIMIT $3::bigint)
-  UNION ALL
-  (SELECT 'record', 1, k.created_at, k.key, jsonb_build_object('scope', k.scope, 'key', k.key, 'fingerprint', k.fingerprint, 'status', k.status,
-      'recovery_point', k.recovery_point, 'locked_until', k.locked_until, 'attempt', k.attempt, 'response_code', k.response_code,
+  (SELECT 'record', 1, k.created_at, k.key, jsonb_build_object('scope', k.scope, 'key', k.key, 'fingerprint', k.fingerprint,
+      'status', CASE WHEN k.is_open THEN 'processing' WHEN k.is_done THEN 'done' ELSE k.status END,
+      'recovery_point', k.recovery_point, 'locked_until', k.lease_until, 'attempt', k.attempt, 'response_code', k.response_code,
       'provider_ref', k.provider_ref, 'created_at', k.created_at)
-   FROM idempotency_keys k JOIN keys ON keys.key = k.key WHERE k.scope = $1::text
+   FROM records k
    ORDER BY k.created_at DESC, k.key LIMIT $3::bigint)
   UNION ALL
-  (SELECT 'transition', 1, t.at, t.id::text, jsonb_build_object('payment', t.payment_id, 'from', t.from_status, 'to', t.to_status, 'at', t.at,
+  (SELECT 'transition', 1, t.at, t.id, jsonb_build_object('payment', t.payment_id, 'from', t.from_status, 'to', t.to_status, 'at', t.at,
       'by', t.actor || coalesce(': ' || t.reason, ''))
-   FROM payment_transitions t JOIN pays p ON p.id = t.payment_id
-   ORDER BY t.at DESC, t.id DESC LIMIT $3::bigint)
+   FROM pays p JOIN transitions t ON t.payment_id_raw = {p.id as transitions.payment_id}
+   ORDER BY t.at DESC, t.id_raw DESC LIMIT $3::bigint)
   UNION ALL
-  (SELECT 'settlement', 1, s.at, s.id::text, jsonb_build_object('provider', s.provider, 'ref', s.provider_ref, 'type', s.type,
+  (SELECT 'settlement', 1, s.at, s.id, jsonb_build_object('provider', s.provider, 'ref', s.provider_ref, 'type', s.type,
       'amount', s.amount, 'currency', s.currency, 'at', s.at)
-   FROM settlement_lines s JOIN refs ON refs.provider = s.provider AND refs.ref = s.provider_ref
-   ORDER BY s.at DESC, s.id DESC LIMIT $3::bigint)
+   FROM settlement_lines s
+   WHERE EXISTS (SELECT 1 FROM refs WHERE s.provider_ref_raw = {refs.ref as settlement_lines.provider_ref} AND {refs.provider may be s.provider})
+   ORDER BY s.at DESC, s.id_raw DESC LIMIT $3::bigint)
   -- if reports
   UNION ALL
   (SELECT 'settlement', 2, m.at, m.load_id::text || ':' || m.line::text, jsonb_build_object('provider', m.provider, 'ref', m.ref, 'type', m.kind,
@@ -170,14 +187,14 @@ seen AS (
         WHERE i.ref <> m.ref))
    FROM moved m
    WHERE m.nth > (SELECT count(*) FROM settlement_lines s
-     WHERE s.provider_ref = m.ref AND s.provider = m.provider AND s.type = m.kind AND abs(s.amount) = abs(m.amount) AND s.currency = m.currency)
+     WHERE s.provider_ref_raw = {m.ref as settlement_lines.provider_ref} AND {s.provider may be m.provider}
+       AND s.type = m.kind AND abs(s.amount) = abs(m.amount) AND s.currency = m.currency)
    ORDER BY m.at DESC, m.load_id, m.line LIMIT $3::bigint)
   -- end
   UNION ALL
-  (SELECT 'retention', 1, e.at, e.id::text, jsonb_build_object('s', substring(e.what, '^keys are kept for ([0-9]{1,9}) seconds')::bigint)
+  (SELECT 'retention', 1, e.at, e.id, jsonb_build_object('s', substring(e.what, '^keys are kept for ([0-9]{1,9}) seconds')::bigint)
    FROM service_events e WHERE e.kind = 'config' AND e.what LIKE 'keys are kept for %'
-   ORDER BY e.at DESC, e.id DESC LIMIT 1)
--- end
+   ORDER BY e.at DESC, e.id_raw DESC LIMIT 1)
 )
 SELECT s.source, s.data
 FROM seen s

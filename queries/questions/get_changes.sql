@@ -1,14 +1,14 @@
 -- What was changed: the newest events of each kind, so that the rounds of a job push no deploy out; newest first.
 -- $1 timestamptz: changes since then; $2 bigint: how many at most. Since: 1.
--- roles: reference
+-- roles: service_events
 SELECT newest.at, newest.kind, newest.what, newest.who
 FROM (VALUES ('deploy', 2), ('config', 4), ('sweeper', 8), ('recoverer', 8)) AS room (kind, one_in)
 CROSS JOIN LATERAL (
-  SELECT e.at, e.kind, e.what, e.who, e.id
+  SELECT e.at, e.kind, e.what, e.who, e.id_raw
   FROM service_events e
-  WHERE e.kind = room.kind AND e.at >= $1::timestamptz
-  ORDER BY e.at DESC, e.id DESC
+  WHERE e.kind = room.kind AND e.at_raw >= {$1 as service_events.at}
+  ORDER BY e.at_raw DESC, e.id_raw DESC
   LIMIT $2::bigint / room.one_in
 ) newest
-ORDER BY newest.at DESC, newest.id DESC
+ORDER BY newest.at DESC, newest.id_raw DESC
 LIMIT $2::bigint

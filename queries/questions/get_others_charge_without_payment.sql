@@ -2,18 +2,19 @@
 -- One that was given back whole is left out.
 -- $1 timestamptz: since; $2 bigint: how many at most. Since: 4.
 -- No record is named: our books do not know whose they are.
--- roles: reference
+-- roles: payments.provider_ref, settlement_lines or reports
 WITH orphans AS (
   SELECT NULL::text AS scope, NULL::text AS key, NULL::text AS order_id, o.ref, o.at, o.amount, o.currency, o.what
   FROM (
-  SELECT s.provider_ref AS ref, s.at, s.amount, s.currency, 'charge of ' || s.provider || ' in report ' || s.report || ', and no payment of ours' AS what
+  SELECT s.provider_ref AS ref, s.at, s.amount, s.currency, 
+      concat('charge', ' of ' || s.provider, ' in report ' || s.report, ', and no payment of ours') AS what
     FROM settlement_lines s
-    WHERE s.type = 'charge' AND s.imported_at >= $1::timestamptz
-      AND NOT EXISTS (SELECT 1 FROM payments p WHERE p.provider_ref = s.provider_ref AND p.provider = s.provider)
-      AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.provider_ref = s.provider_ref AND k.provider = s.provider)
+    WHERE s.type = 'charge' AND s.imported_at_raw >= {$1 as settlement_lines.imported_at}
+      AND NOT EXISTS (SELECT 1 FROM payments p WHERE p.provider_ref_raw = {s.provider_ref as payments.provider_ref} AND {p.provider may be s.provider})
+      AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.provider_ref_raw = {s.provider_ref as idempotency_keys.provider_ref} AND {k.provider may be s.provider})
       AND NOT EXISTS (
         SELECT 1 FROM settlement_lines z
-        WHERE z.provider_ref = s.provider_ref AND z.provider = s.provider AND z.type IN ('refund', 'chargeback') AND abs(z.amount) >= abs(s.amount)
+        WHERE z.provider_ref_raw = s.provider_ref_raw AND {z.provider may be s.provider} AND z.type IN ('refund', 'chargeback') AND abs(z.amount) >= abs(s.amount)
       )
   ) o
   -- if reports
@@ -24,21 +25,23 @@ WITH orphans AS (
   FROM unstuck.settlement_break b
   JOIN unstuck.settlement_report r ON r.load_id = b.load_id
   WHERE b.kind = 'orphan' AND r.at >= $1::timestamptz
-    AND NOT EXISTS (SELECT 1 FROM payments p WHERE p.provider_ref = b.ref AND p.provider = r.provider)
+    AND NOT EXISTS (SELECT 1 FROM payments p WHERE p.provider_ref_raw = {b.ref as payments.provider_ref} AND {p.provider may be r.provider})
     AND NOT EXISTS (
-      SELECT 1 FROM unstuck.settlement_alias a JOIN payments p ON p.provider_ref = a.ref AND p.provider = r.provider
+      SELECT 1 FROM unstuck.settlement_alias a JOIN payments p ON p.provider_ref_raw = {a.ref as payments.provider_ref} AND {p.provider may be r.provider}
       WHERE a.load_id = b.load_id AND a.line = b.line
     )
-    AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.provider_ref = b.ref AND k.provider = r.provider)
+    AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.provider_ref_raw = {b.ref as idempotency_keys.provider_ref} AND {k.provider may be r.provider})
     AND NOT EXISTS (
       SELECT 1 FROM unstuck.settlement_row z JOIN unstuck.settlement_report y ON y.load_id = z.load_id
       WHERE z.ref = b.ref AND y.provider = r.provider AND z.kind IN ('refund', 'chargeback') AND abs(z.amount) >= abs(b.theirs_amount)
     )
     AND NOT EXISTS (
       SELECT 1 FROM settlement_lines z
-      WHERE z.provider_ref = b.ref AND z.provider = r.provider AND z.type IN ('refund', 'chargeback') AND abs(z.amount) >= abs(b.theirs_amount)
+      WHERE z.provider_ref_raw = {b.ref as settlement_lines.provider_ref} AND {z.provider may be r.provider} AND z.type IN ('refund', 'chargeback') AND abs(z.amount) >= abs(b.theirs_amount)
     )
-    AND NOT EXISTS (SELECT 1 FROM settlement_lines s WHERE s.provider_ref = b.ref AND s.provider = r.provider AND s.type = 'charge' AND s.imported_at >= $1::timestamptz)
+    AND NOT EXISTS (
+      SELECT 1 FROM settlement_lines s WHERE s.provider_ref_raw = {b.ref as settlement_lines.provider_ref} AND {s.provider may be r.provider}
+        AND s.type = 'charge' AND s.imported_at_raw >= {$1 as settlement_lines.imported_at})
   -- end
 )
 SELECT f.scope, f.key, f.order_id, f.ref, f.at, f.amount, f.currency, f.what

@@ -1,36 +1,45 @@
 -- How bad it is and since when: one row per signal and currency, and the database's clock.
--- $1 bigint: seconds past the lease (or the creation of a payment, or the receipt of a webhook) before it counts; $2 bigint: outbox limit in seconds. Since: 1.
+-- $1 bigint: seconds past the lease (or the creation of a payment, or the receipt of a webhook) before it counts; $2 bigint: outbox limit in seconds.
 -- A signal with nothing has one row with count 0 and no currency; a missing row means not known, never nothing.
--- stuck_only: the stuck records without an unknown payment. With `unknown` they are everything at risk, each payment once.
--- Over a mapping nothing tells which payment a key is for: every late payment counts as unknown, and stuck keys add nothing to it.
+-- unknown: payments and records that say so. Where payments have no such state, every late unfinished payment counts.
+-- stuck_only: the stuck records that `unknown` does not count. The two together are everything at risk, each operation once. Where
+-- unfinished payments are not linked to their records, stuck records add nothing, because they may be the same operations.
 -- Counts and sums are exact up to 20,000; more: there may be more than these. Then the amounts of the 1,000 oldest stuck records are summed.
--- What has no amount is a row of its own, without money.
--- largest: its type tells what amounts count, numeric whole units and bigint minor ones; a sum is numeric either way.
+-- What has no amount is a row of its own, without money. Amounts are minor units.
 -- webhooks counts events, not deliveries: a second delivery of one event is not a second thing to do, and a forged one hides none.
 -- xmin: the oldest other transaction of this database. Its row is missing when sessions of other roles are hidden from us
 -- (grant pg_read_all_stats to see them) and none of those we see is in a transaction.
 WITH open_payments AS NOT MATERIALIZED (
-  SELECT p.scope, p.key, p.status, p.currency, p.amount, p.created_at AS at
+  SELECT p.scope, p.key, p.currency, p.amount, p.created_at AS at,
+-- if payments.unknown
+    p.is_unknown
   FROM payments p
   WHERE p.is_unfinished
--- if mapped
-    AND p.created_at_raw < {$1 seconds before payments.created_at}
+-- else
+    true AS is_unknown
+  FROM payments p
+  WHERE p.is_unfinished AND p.created_at_raw < {$1 seconds before payments.created_at}
 -- end
   ORDER BY p.created_at_raw
   LIMIT 20001
 ),
 open_sums AS MATERIALIZED (
--- if reference
-  SELECT CASE WHEN p.status = 'unknown' THEN 'unknown' WHEN p.at < (SELECT now() - interval '1 second' * $1::bigint) THEN 'pending' END AS signal,
--- else
-  SELECT 'unknown'::text AS signal,
--- end
+  SELECT CASE WHEN p.is_unknown THEN 'unknown' WHEN p.at < (SELECT now() - interval '1 second' * $1::bigint) THEN 'pending' END AS signal,
     CASE WHEN p.amount IS NOT NULL THEN p.currency END AS currency, count(*) AS n, sum(p.amount) AS amount, max(p.amount) AS largest, min(p.at) AS oldest
-  FROM open_payments p
+  FROM (
+    SELECT o.is_unknown, o.currency, o.amount, o.at FROM open_payments o
+-- if idempotency_keys.unknown
+    UNION ALL
+    (SELECT true, k.currency, k.amount, k.created_at FROM idempotency_keys k WHERE
+    {is_unknown_record}
+    ORDER BY k.created_at_raw
+    LIMIT 20001)
+-- end
+  ) p
   GROUP BY 1, 2
 ),
 stuck AS NOT MATERIALIZED (
-  SELECT k.scope, k.key, k.created_at AS at
+  SELECT k.scope, k.key, k.created_at AS at, k.is_unknown, k.currency, k.amount
   FROM idempotency_keys k
   WHERE
   {is_stuck}
@@ -49,24 +58,15 @@ unapplied AS MATERIALIZED (
   FROM webhook_events w
   WHERE w.applied_at_raw IS NULL AND w.is_verified AND (w.received_at_raw < {$1 seconds before webhook_events.received_at}) IS NOT FALSE
     AND NOT EXISTS (
-      SELECT 1 FROM webhook_events d WHERE d.event_id = w.event_id AND (d.provider, d.type) IS NOT DISTINCT FROM (w.provider, w.type)
-        AND d.is_verified AND (d.applied_at IS NOT NULL OR d.id < w.id)
+      SELECT 1 FROM webhook_events d WHERE d.event_id_raw = w.event_id_raw AND (d.provider, d.type) IS NOT DISTINCT FROM (w.provider, w.type)
+        AND d.is_verified AND (d.applied_at IS NOT NULL OR d.id_raw < w.id_raw)
     )
   ORDER BY w.received_at_raw
   LIMIT 20001
--- if reference, installed
 ),
-handed AS (
-  SELECT n.scope, n.key, n.at
-  FROM (
-    SELECT m.scope, m.key, m.at, m.kind, row_number() OVER (PARTITION BY m.scope, m.key ORDER BY m.id DESC) AS nth
-    FROM unstuck.note m
-    WHERE m.kind IN ('hand over', 'claim')
-  ) n
-  JOIN idempotency_keys k ON k.scope = n.scope AND k.key = n.key AND k.status = 'processing'
-  WHERE n.nth = 1 AND n.kind = 'hand over'
+-- if installed
+{escalated}
 -- end
-),
 -- How many there are, and of how many the amount is looked up.
 counted AS MATERIALIZED (
   SELECT s.stuck, o.open, w.waiting, u.unapplied, CASE WHEN s.stuck > 20000 THEN 1000 ELSE 20000 END AS priced
@@ -75,16 +75,17 @@ counted AS MATERIALIZED (
   CROSS JOIN (SELECT count(*) AS waiting FROM waiting) w
   CROSS JOIN (SELECT count(*) AS unapplied FROM unapplied) u
 ),
--- if reference
+-- if payments.record, payments.unfinished
 -- Most records have one open payment: grouping finds it, whatever the planner expects; the others are looked up.
 keyed AS (
-  SELECT b.scope, b.key, min(b.stuck_at) AS at, count(b.status) AS n, min(b.status) AS status, min(b.currency) AS currency, min(b.amount) AS amount
+  SELECT b.scope, b.key, min(b.stuck_at) AS at, count(b.is_unknown) AS n, bool_or(b.is_unknown) AS is_unknown, bool_or(b.says_unknown) AS says_unknown,
+    min(b.currency) AS currency, min(b.amount) AS amount
   FROM (
-    (SELECT s.scope, s.key, s.at AS stuck_at, NULL::text AS status, NULL::text AS currency, NULL AS amount
+    (SELECT s.scope, s.key, s.at AS stuck_at, s.is_unknown AS says_unknown, NULL::boolean AS is_unknown, NULL::text AS currency, NULL::bigint AS amount
     FROM stuck s
     LIMIT (SELECT c.priced FROM counted c))
     UNION ALL
-    (SELECT o.scope, o.key, NULL, o.status, o.currency, o.amount
+    (SELECT o.scope, o.key, NULL, NULL, o.is_unknown IS TRUE, o.currency, o.amount
     FROM open_payments o
     LIMIT (SELECT c.priced FROM counted c))
   ) b
@@ -92,43 +93,47 @@ keyed AS (
   HAVING min(b.stuck_at) IS NOT NULL
 ),
 priced AS MATERIALIZED (
-  SELECT s.at, CASE s.n WHEN 1 THEN s.status ELSE best.status END AS status, CASE s.n WHEN 1 THEN s.currency ELSE best.currency END AS currency,
-    CASE s.n WHEN 1 THEN s.amount ELSE best.amount END AS amount
+  SELECT s.at, CASE WHEN s.n = 1 THEN s.is_unknown WHEN best.is_unfinished THEN best.is_unknown OR s.is_unknown ELSE s.says_unknown END AS is_unknown,
+    CASE s.n WHEN 1 THEN s.currency ELSE best.currency END AS currency, CASE s.n WHEN 1 THEN s.amount ELSE best.amount END AS amount
   FROM keyed s
   LEFT JOIN LATERAL (
-    SELECT p.status, p.currency, p.amount
+    SELECT p.is_unfinished, p.is_unknown, p.currency, p.amount
     FROM payments p
-    WHERE s.n <> 1 AND p.scope = s.scope AND p.key = s.key
-    ORDER BY CASE p.status WHEN 'unknown' THEN 0 WHEN 'pending' THEN 1 WHEN 'created' THEN 2 WHEN 'succeeded' THEN 3 ELSE 4 END,
-      p.created_at DESC, p.id
+    WHERE s.n <> 1 AND {payments p of s.scope, s.key}
+    ORDER BY p.urgency, p.created_at DESC, p.id_raw
     LIMIT 1
   ) best ON true
 ),
+-- else
+priced AS MATERIALIZED (
+  SELECT s.at, s.is_unknown, s.currency, s.amount FROM stuck s
+),
 -- end
 seen AS (
--- if reference
   SELECT 'stuck' AS signal, s.currency, s.amount, s.at
   FROM priced s
+-- if payments.record or not payments.unfinished
   UNION ALL
   SELECT 'stuck_only', s.currency, s.amount, s.at
   FROM priced s
-  WHERE s.status IS DISTINCT FROM 'unknown'
--- else
-  SELECT 'stuck' AS signal, NULL::text AS currency, NULL::bigint AS amount, s.at FROM stuck s
+  WHERE s.is_unknown IS NOT TRUE
 -- end
   UNION ALL
   SELECT 'outbox', p.currency, p.amount, b.at
   FROM waiting b
-  LEFT JOIN linked_payments p ON p.id = b.payment_id::text
+-- if outbox.succeeded
+  LEFT JOIN payments p ON p.id_raw = {b.payment_id as payments.id}
+-- else
+  CROSS JOIN (SELECT NULL::text AS currency, NULL::bigint AS amount) p
+-- end
   UNION ALL
   SELECT 'webhooks', NULL, NULL, w.at
   FROM unapplied w
-  -- if reference, installed
+-- if installed
   UNION ALL
-  SELECT 'handed_over', pay.currency, pay.amount, k.at
-  FROM handed k
-  {its_payment}
-  -- end
+  SELECT 'handed_over', e.currency, e.amount, e.at
+  FROM escalated e
+-- end
 ),
 running AS (
   SELECT
@@ -147,9 +152,7 @@ running AS (
 )
 SELECT names.signal, g.currency, coalesce(g.n, 0) AS count, g.amount, g.largest, g.oldest, now() AS db_now,
   CASE names.signal WHEN 'stuck' THEN c.stuck WHEN 'unknown' THEN c.open WHEN 'pending' THEN c.open WHEN 'outbox' THEN c.waiting
--- if reference
     WHEN 'stuck_only' THEN c.stuck
--- end
     WHEN 'webhooks' THEN c.unapplied ELSE 0 END > 20000 AS more
 FROM counted c
 CROSS JOIN (
@@ -157,10 +160,13 @@ CROSS JOIN (
 -- if idempotency_keys.in_progress
   , ('stuck')
 -- end
--- if payments.unfinished
-  , ('unknown'), ('stuck_only')
+-- if payments.unfinished or idempotency_keys.unknown
+  , ('unknown')
 -- end
--- if reference
+-- if payments.unfinished or idempotency_keys.unknown or payments.record
+  , ('stuck_only')
+-- end
+-- if payments.unknown
   , ('pending')
 -- end
 -- if outbox
@@ -169,7 +175,7 @@ CROSS JOIN (
 -- if webhook_events
   , ('webhooks')
 -- end
--- if reference, installed
+-- if installed
   , ('handed_over')
 -- end
 ) AS names (signal)
@@ -181,7 +187,7 @@ LEFT JOIN (
   GROUP BY s.signal, CASE WHEN s.amount IS NOT NULL THEN s.currency END
   UNION ALL
   SELECT o.signal, o.currency, o.n, o.amount, o.largest, o.oldest FROM open_sums o
--- if reference
+-- if payments.record, payments.unfinished
   UNION ALL
   SELECT 'stuck', NULL, r.stuck - r.priced, NULL, NULL, NULL FROM counted r WHERE r.stuck > r.priced
 -- end

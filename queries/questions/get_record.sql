@@ -1,47 +1,90 @@
--- One record whole, with the payment it is about and the other payments of its order.
--- $1 text: scope; $2 text: key. Since: 1.
+-- One operation in full: its record, its payment and the other payments of its order.
+-- $1 text: scope; $2 text: key; $3 text: the order as a person or the provider named it, for an operation whose rows name none.
 -- last_attempt_at is the last time a charge may have been sent: the latest charge call or take by anybody but an operator.
-WITH own_key AS (
-  SELECT k.* FROM idempotency_keys k WHERE k.scope = $1::text AND k.key = {$2 as idempotency_keys.key} LIMIT 1
+-- worker_lease is the lease in the service's own rows, whatever hold lies over it.
+-- reads: single
+WITH
+{own_rows}
+shown_payment AS (
+  SELECT p.* FROM (
+    SELECT o.* FROM own_payments o
+-- if current, payments, payments.last
+    UNION ALL
+    SELECT i.* FROM payments i
+    WHERE i.id_raw = {(SELECT d.payment_id FROM decided d WHERE d.state = 'finished') as payments.id} AND NOT EXISTS (SELECT 1 FROM own_payments o)
+-- end
+  ) p
+  ORDER BY p.urgency, p.created_at DESC, p.id_raw
+  LIMIT 1
 ),
 line AS MATERIALIZED (
   SELECT coalesce(k.created_at, pay.created_at) AS created_at, k.fingerprint, k.response_code::int AS response_code, pay.id AS own_payment,
--- if reference
-    k.provider_key, greatest(k.created_at, called.last_at, taken.last_at) AS last_attempt_at,
-    coalesce(k.order_id, pay.order_id) AS own_order, coalesce(k.provider, pay.provider) AS own_provider,
-    coalesce(k.provider_ref, pay.provider_ref) AS own_ref,
--- else
-    pay.provider_key, k.locked_at AS last_attempt_at, pay.order_id AS own_order, NULL::text AS own_provider, pay.provider_ref AS own_ref,
--- end
+    nullif(coalesce(k.provider_key, pay.provider_key), '') AS provider_key,
+    greatest(k.created_at, k.locked_at, pay.locked_at, called.last_at, taken.last_at) AS last_attempt_at,
+    lease.until AS worker_lease, k.is_open IS TRUE AS has_open_record,
   {record_columns}
   FROM own_key k
--- if reference
-  {its_payment}
+  FULL JOIN shown_payment pay ON true
   {its_history}
--- else
-  FULL JOIN (SELECT p.* FROM payments p WHERE p.scope = $1::text AND p.key = {$2 as payments.key} LIMIT 1) pay ON false
--- end
-  ORDER BY pay.id
-  LIMIT 1
+  WHERE k.key IS NOT NULL OR NOT pay.needs_record
 ),
--- These two name no row of the question around them: so each shard can answer them.
+-- The entries from here on name no row of the query around them, so each shard can answer them.
+its AS MATERIALIZED (
+  SELECT l.own_payment, l.provider,
+    coalesce(l.order_id, $3::text
+-- if current
+      -- An approver works on the order that the plan was made for.
+      , (
+        SELECT r.order_id FROM unstuck.approval_request r
+        WHERE r.scope = $1::text AND r.key = $2::text AND r.expires_at > now()
+          AND NOT EXISTS (SELECT 1 FROM unstuck.approval_decision a WHERE a.request = r.id AND a.verdict <> 'approved')
+        ORDER BY r.id DESC
+        LIMIT 1
+      )
+-- end
+      , (SELECT d.order_id FROM decided d)
+    ) AS order_id,
+    coalesce(l.provider_ref, (SELECT d.provider_ref FROM decided d WHERE d.state = 'finished' AND l.status = 'done')) AS provider_ref
+  FROM line l
+),
 siblings AS MATERIALIZED (
-  SELECT p.* FROM payments p
-  WHERE p.order_id = (SELECT l.own_order FROM line l) AND p.id IS DISTINCT FROM (SELECT l.own_payment FROM line l)
-  ORDER BY p.created_at, p.id
-  LIMIT 20
+  (SELECT p.id, p.status, p.amount, p.currency, p.provider_ref, p.scope, p.key, p.created_at
+  FROM payments p
+  WHERE p.order_id_raw = {(SELECT i.order_id FROM its i) as payments.order_id} AND p.id IS DISTINCT FROM (SELECT i.own_payment FROM its i)
+  ORDER BY p.created_at, p.id_raw
+  LIMIT 20)
+-- if payments.last, idempotency_keys.order_id
+  UNION ALL
+  -- Where the payment row is written last or not at all, another record of the order stands for its payment.
+  (SELECT 'of key ' || k.key, CASE WHEN k.is_open THEN 'unknown' ELSE 'succeeded' END, k.amount, k.currency, k.provider_ref, k.scope, k.key, k.created_at
+  FROM idempotency_keys k
+  WHERE k.order_id_raw = {(SELECT i.order_id FROM its i) as idempotency_keys.order_id} AND (k.scope, k.key) <> ($1::text, $2::text)
+  -- if payments
+    AND k.is_open
+  -- else
+    AND (k.is_open OR (k.is_done AND coalesce(k.response_code, 200) BETWEEN 200 AND 299))
+  -- end
+  ORDER BY k.created_at, k.key
+  LIMIT 20)
+-- end
 ),
 carriers AS MATERIALIZED (
   SELECT p.id, p.created_at FROM payments p
-  WHERE p.provider_ref = (SELECT l.own_ref FROM line l) AND (p.provider = (SELECT l.own_provider FROM line l)) IS NOT FALSE
-    AND p.id IS DISTINCT FROM (SELECT l.own_payment FROM line l)
+  WHERE p.provider_ref_raw = {(SELECT i.provider_ref FROM its i) as payments.provider_ref}
+    AND {p.provider may be (SELECT i.provider FROM its i)} AND p.id IS DISTINCT FROM (SELECT i.own_payment FROM its i)
+-- if payments.last, not payments.record
+    -- Nothing links a finished record to its payment, so the payment that stores its charge is its own.
+    AND (SELECT l.has_open_record OR l.own_payment IS NOT NULL FROM line l)
+-- end
 )
-SELECT l.*,
+SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_attempt_at, l.worker_lease, l.has_open_record,
+  l.scope, l.key, i.order_id, l.own_payment AS payment_id, l.status, l.payment_status, l.recovery_point, l.lease_until, l.lease_holder, l.attempt,
+  l.amount, l.currency, l.provider, i.provider_ref, l.first_key_use, l.changed_at, l.owner, l.version,
   (
-    SELECT coalesce(jsonb_agg(jsonb_build_object('payment_id', o.id::text, 'status', o.status, 'amount', o.amount, 'currency', o.currency,
-      'provider_ref', o.provider_ref::text, 'scope', o.scope, 'key', o.key::text) ORDER BY o.created_at, o.id), '[]'::jsonb)
+    SELECT coalesce(jsonb_agg(jsonb_build_object('payment_id', o.id, 'status', o.status, 'amount', o.amount, 'currency', o.currency,
+      'provider_ref', o.provider_ref, 'scope', o.scope, 'key', o.key) ORDER BY o.created_at, o.id), '[]'::jsonb)
     FROM siblings o
   ) AS siblings,
-  (SELECT c.id::text FROM carriers c ORDER BY c.created_at, c.id LIMIT 1) AS ref_owner
-FROM line l
+  (SELECT c.id FROM carriers c ORDER BY c.created_at, c.id LIMIT 1) AS ref_owner
+FROM line l, its i
 LIMIT 1

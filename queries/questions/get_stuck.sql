@@ -1,6 +1,6 @@
--- Records still `processing` whose lease ended more than $1 seconds ago, oldest first, with their payment.
--- $1 bigint: seconds past the end of the lease; $2 bigint: how many at most. Since: 1.
--- The page is cut on the record alone, so that the joins are paid for what is shown.
+-- Records still in progress whose lease ended more than $1 seconds ago, oldest first, with their payment.
+-- $1 bigint: seconds past the end of the lease; $2 bigint: how many at most.
+-- The page is cut on the record alone, so that the joins are paid only for what is shown.
 -- roles: idempotency_keys.in_progress
 SELECT k.created_at,
 {record_columns}

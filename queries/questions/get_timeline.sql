@@ -1,130 +1,155 @@
 -- Everything known about one record, the requests about its order without a key, the other keys and payments of its order, their events and its checkout, in time order.
--- $1 text: scope; $2 text: key; $3 bigint: how many at most, the latest. Since: 1.
+-- $1 text: scope; $2 text: key; $3 bigint: how many at most, the latest; $4 text: see its_order.sql.
 -- amount (minor units) and currency stand where a line is about money.
 -- Lanes: client, api, record, provider, webhook, settlement, operator. ref says which key, payment or provider ref a line is about.
 WITH
+{own_rows}
 {its_order}
 keys AS (
   SELECT $1::text AS scope, $2::text AS key
   UNION
   SELECT p.scope, p.key FROM of_order p
 ),
+records AS (
+  SELECT k.* FROM keys JOIN idempotency_keys k ON {idempotency_keys k of keys.scope, keys.key}
+),
+calls AS (
+  SELECT c.*, row_number() OVER (ORDER BY c.id_raw) AS place FROM keys JOIN provider_calls c ON {provider_calls c of keys.scope, keys.key}
+),
 refs AS (
   SELECT p.provider, p.provider_ref AS ref FROM of_order p WHERE p.provider_ref IS NOT NULL
--- if reference
   UNION
-  SELECT k.provider, k.provider_ref FROM idempotency_keys k JOIN keys ON keys.scope = k.scope AND keys.key = k.key
-  WHERE k.provider_ref IS NOT NULL
+  SELECT k.provider, k.provider_ref FROM records k WHERE k.provider_ref IS NOT NULL
   UNION
-  SELECT c.provider, c.provider_ref FROM provider_calls c JOIN keys ON keys.scope = c.scope AND keys.key = c.key
-  WHERE c.provider_ref IS NOT NULL
+  SELECT c.provider, c.provider_ref FROM calls c WHERE c.provider_ref IS NOT NULL
 -- if reports
 ),
 -- What reports that were loaded here say of these charges, under any of their ids. One movement in two reports is one.
 loaded AS (
   SELECT r.at, r.kind, f.provider, f.name, refs.ref, r.amount, r.currency, r.movement, r.line
-  FROM refs JOIN unstuck.settlement_row r ON r.ref = refs.ref JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND f.provider = refs.provider
+  FROM refs JOIN unstuck.settlement_row r ON r.ref = refs.ref JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f.provider may be refs.provider}
   WHERE r.kind IN ('charge', 'refund', 'chargeback') AND r.at IS NOT NULL
   UNION
   SELECT r.at, r.kind, f.provider, f.name, refs.ref, r.amount, r.currency, r.movement, r.line
   FROM refs JOIN unstuck.settlement_alias a ON a.ref = refs.ref JOIN unstuck.settlement_row r ON r.load_id = a.load_id AND r.line = a.line
-  JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND f.provider = refs.provider
+  JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f.provider may be refs.provider}
   WHERE r.kind IN ('charge', 'refund', 'chargeback') AND r.at IS NOT NULL
--- end
 -- end
 ),
 seen AS (
-  SELECT p.created_at AS at, 'record' AS lane, 'payment created' AS what, NULL AS detail, p.id AS ref, p.amount, p.currency, 3 AS nth, 0 AS id
+  SELECT p.created_at AS at, 'record' AS lane, 'payment created' AS what, NULL::text AS detail, p.id AS ref, p.amount, p.currency, 3 AS nth, 0::bigint AS id
   FROM of_order p
+-- if webhook_events
   UNION ALL
   SELECT e.at, 'webhook', coalesce(w.type, 'event') || e.what, concat_ws(', ', w.provider, 'event ' || w.event_id,
-    CASE WHEN w.is_verified IS NOT TRUE THEN 'signature not valid' END), w.provider_ref::text, NULL, NULL, 9, row_number() OVER (ORDER BY w.id, e.what DESC)
+    CASE WHEN w.is_verified IS NOT TRUE THEN 'signature not valid' END), w.provider_ref, NULL, NULL, 9, row_number() OVER (ORDER BY w.id_raw, e.what DESC)
   FROM webhook_events w
-  JOIN refs ON w.provider_ref = {refs.ref as webhook_events.provider_ref} AND (lower(refs.provider) = lower(w.provider)) IS NOT FALSE
+  JOIN refs ON w.provider_ref_raw = {refs.ref as webhook_events.provider_ref} AND {refs.provider may be w.provider}
   CROSS JOIN LATERAL (VALUES (w.received_at, ' received'), (w.applied_at, ' applied')) AS e (at, what)
+-- end
+-- if api_requests.record
   UNION ALL
--- if reference
-  SELECT r.at - interval '1 millisecond' * coalesce(r.duration_ms, 0) AS at, 'client' AS lane, concat_ws(' ', 'sent', r.method, r.route) AS what,
-    'fingerprint ' || left(r.fingerprint, 12) AS detail, r.key AS ref, r.amount, r.currency, 1 AS nth, r.id
-  FROM api_requests r JOIN keys ON keys.scope = r.scope AND keys.key = r.key
+  SELECT r.at - interval '1 millisecond' * coalesce(r.duration_ms, 0), 'client', concat_ws(' ', 'sent', r.method, r.route),
+    'fingerprint ' || left(r.fingerprint, 12), r.key, r.amount, r.currency, 1, r.id::bigint
+  FROM keys JOIN api_requests r ON {api_requests r of keys.scope, keys.key}
   UNION ALL
-  SELECT r.at, 'api', concat_ws(' ', 'answered', r.status::text, CASE WHEN r.replayed THEN '(replayed)' END),
+  SELECT r.at, 'api', concat_ws(' ', 'answered', r.status::text, CASE WHEN r.is_replayed THEN '(replayed)' END),
     concat_ws(', ', r.pod, r.duration_ms::text || ' ms', 'of another scope: ' || nullif(r.answered_scope, r.scope)),
-    coalesce(r.answered_payment, r.key), NULL, NULL, 7, r.id
-  FROM api_requests r JOIN keys ON keys.scope = r.scope AND keys.key = r.key
+    coalesce(r.answered_payment, r.key), NULL, NULL, 7, r.id::bigint
+  FROM keys JOIN api_requests r ON {api_requests r of keys.scope, keys.key}
+  -- if api_requests.order_id
   UNION ALL
-  SELECT r.at - interval '1 millisecond' * coalesce(r.duration_ms, 0), 'client', concat_ws(' ', 'sent', r.method, r.route), 'without a key',
-    r.order_id, r.amount, r.currency, 1, r.id
-  FROM api_requests r, me
-  WHERE r.key IS NULL AND r.scope = $1::text AND r.order_id = me.order_id
-  UNION ALL
-  SELECT r.at, 'api', concat_ws(' ', 'answered', r.status::text), concat_ws(', ', r.pod, r.duration_ms::text || ' ms'), r.order_id, NULL, NULL, 7, r.id
-  FROM api_requests r, me
-  WHERE r.key IS NULL AND r.scope = $1::text AND r.order_id = me.order_id
-  UNION ALL
-  SELECT k.created_at, 'record', 'record created', 'recovery point now ' || k.recovery_point, k.key, NULL, NULL, 2, 0
-  FROM idempotency_keys k JOIN keys ON keys.scope = k.scope AND keys.key = k.key
-  UNION ALL
-  SELECT k.locked_until, 'record', 'lease ended, still processing', 'held by ' || k.locked_by, k.key, NULL, NULL, 8, 0
-  FROM idempotency_keys k JOIN keys ON keys.scope = k.scope AND keys.key = k.key
-  WHERE k.status = 'processing' AND k.locked_until < now()
-  UNION ALL
-  SELECT k.updated_at, 'record', 'record done', concat_ws(', ', 'stored answer ' || k.response_code::text,
-    CASE WHEN (k.response_body -> 'stored_by_reference') IS NOT NULL THEN 'too large to keep: by reference' END), k.key, NULL, NULL, 6, 0
-  FROM idempotency_keys k JOIN keys ON keys.scope = k.scope AND keys.key = k.key
-  WHERE k.status = 'done'
-  UNION ALL
-  SELECT a.started_at, 'record', concat_ws(' ', 'lease taken, attempt', a.attempt::text),
-    concat_ws(', ', 'by ' || a.worker, 'for ' || round(extract(epoch FROM a.lease_until - a.started_at))::text || ' s', a.outcome), a.key, NULL, NULL, 3, a.id
-  FROM payment_attempts a JOIN keys ON keys.scope = a.scope AND keys.key = a.key
-  UNION ALL
-  SELECT t.at, 'record', concat_ws(' ', 'payment', t.from_status, 'to', t.to_status), concat_ws(', ', 'by ' || t.actor, t.reason), t.payment_id, NULL, NULL, 5, t.id
-  FROM payment_transitions t JOIN of_order p ON p.id = t.payment_id
-  WHERE t.from_status IS NOT NULL
-  UNION ALL
-  SELECT c.at, 'provider', c.purpose || ' sent', concat_ws(', ', c.provider, coalesce('key ' || c.provider_key, 'without a key'),
-    'time-out ' || c.timeout_ms::text || ' ms', c.pod), c.payment_id, NULL, NULL, 4, c.id
-  FROM provider_calls c JOIN keys ON keys.scope = c.scope AND keys.key = c.key
-  UNION ALL
-  SELECT c.finished_at, 'provider', concat_ws(' ', c.purpose, c.outcome), concat_ws(', ', c.provider, c.http_status::text), c.provider_ref, NULL, NULL, 4, c.id
-  FROM provider_calls c JOIN keys ON keys.scope = c.scope AND keys.key = c.key
-  WHERE c.finished_at IS NOT NULL
-  UNION ALL
-  SELECT o.created_at, 'record', 'event ' || o.type || ' written', 'to be published', o.payment_id, NULL, NULL, 6, o.id
-  FROM outbox o JOIN of_order p ON p.id = o.payment_id AND p.scope = $1::text
-  UNION ALL
-  SELECT o.published_at, 'record', 'event ' || o.type || ' published', round(extract(epoch FROM o.published_at - o.created_at))::text || ' s after it was written',
-    o.payment_id, NULL, NULL, 9, o.id
-  FROM outbox o JOIN of_order p ON p.id = o.payment_id AND p.scope = $1::text
-  WHERE o.published_at IS NOT NULL
-  UNION ALL
-  SELECT s.updated_at, 'record', concat_ws(' ', 'checkout step', s.position::text, s.step, s.status), concat_ws(', ',
-    CASE WHEN s.pivot THEN 'the pivot: from here only forward' END, 'checkout ' || s.saga_id), s.order_id, NULL, NULL, 7, s.position
-  FROM saga_steps s, me
-  -- A checkout knows no scope: where another tenant has an order of this name, whose it is cannot be told.
-  WHERE s.order_id = me.order_id AND NOT EXISTS (SELECT 1 FROM of_order o WHERE o.scope <> $1::text)
-  UNION ALL
-  SELECT s.at, 'settlement', s.type || ' settled', concat_ws(', ', s.provider, 'report ' || s.report), s.provider_ref, s.amount, s.currency, 10, s.id
-  FROM settlement_lines s JOIN refs ON refs.provider = s.provider AND refs.ref = s.provider_ref
-  -- if reports
-  UNION ALL
-  SELECT m.at, 'settlement', m.kind || ' settled', concat_ws(', ', m.provider, 'report ' || min(m.name)), m.ref, m.amount, m.currency, 10, min(m.line)
-  FROM loaded m
-  WHERE NOT EXISTS (SELECT 1 FROM settlement_lines s
-    WHERE s.provider = m.provider AND s.provider_ref = m.ref AND s.type = m.kind AND abs(s.amount) = abs(m.amount) AND s.currency = m.currency)
-  GROUP BY m.at, m.kind, m.provider, m.ref, m.amount, m.currency, m.movement
+  SELECT e.at, e.lane, e.what, e.detail, r.order_id, e.amount, e.currency, e.nth, r.id::bigint
+  FROM me
+  JOIN api_requests r ON r.key_raw IS NULL AND coalesce(r.scope, $1::text) = $1::text AND r.order_id_raw = {me.order_id as api_requests.order_id}
+  CROSS JOIN LATERAL (
+    VALUES (r.at - interval '1 millisecond' * coalesce(r.duration_ms, 0), 'client', concat_ws(' ', 'sent', r.method, r.route), 'without a key',
+        r.amount, r.currency, 1),
+      (r.at, 'api', concat_ws(' ', 'answered', r.status::text), concat_ws(', ', r.pod, r.duration_ms::text || ' ms'), NULL, NULL, 7)
+  ) AS e (at, lane, what, detail, amount, currency, nth)
   -- end
+-- end
+-- if idempotency_keys
+  UNION ALL
+  SELECT e.at, 'record', e.what, e.detail, k.key, NULL, NULL, e.nth, 0
+  FROM records k
+  CROSS JOIN LATERAL (
+    VALUES (k.created_at, 'record created', 'recovery point now ' || k.recovery_point, 2),
+      (CASE WHEN k.locked_at > k.created_at THEN k.locked_at END, 'record locked', NULL, 3),
+      (CASE WHEN k.is_open AND k.lease_until < now() THEN k.lease_until END, 'lease ended, still processing', 'held by ' || k.lease_holder, 8),
+      (CASE WHEN k.is_done THEN k.updated_at END, 'record done', concat_ws(', ', 'stored answer ' || k.response_code::text,
+        CASE WHEN strpos(k.response_body, '"stored_by_reference"') > 0 THEN 'too large to keep: by reference' END), 6)
+  ) AS e (at, what, detail, nth)
+-- end
+-- if attempts.record
+  UNION ALL
+  SELECT a.started_at, 'record', concat('lease taken', ', attempt ' || a.attempt::text),
+    concat_ws(', ', 'by ' || a.worker, 'for ' || round(extract(epoch FROM a.lease_until - a.started_at))::text || ' s', a.outcome), a.key, NULL, NULL, 3,
+    row_number() OVER (ORDER BY a.id_raw)
+  FROM keys JOIN attempts a ON {attempts a of keys.scope, keys.key}
+-- end
+  UNION ALL
+-- if transitions
+  SELECT t.at, 'record', concat_ws(' ', 'payment', t.from_status, 'to', t.to_status), concat_ws(', ', 'by ' || t.actor, t.reason), t.payment_id, NULL, NULL, 5,
+    row_number() OVER (ORDER BY t.id_raw)
+  FROM of_order p JOIN transitions t ON t.payment_id_raw = {p.id as transitions.payment_id}
+  WHERE t.from_status IS NOT NULL
 -- else
   SELECT p.changed_at, 'record', 'payment ' || p.status, 'status ' || p.status_word, p.id, p.amount, p.currency, 5, 0
   FROM of_order p
   WHERE p.changed_at > p.created_at
+-- end
+-- if provider_calls.record
   UNION ALL
-  SELECT e.at, 'record', e.what, NULL, k.key::text, NULL, NULL, e.nth, 0
-  FROM idempotency_keys k
+  SELECT c.at, 'provider', coalesce(c.purpose, 'call') || ' sent', concat_ws(', ', c.provider,
+  -- if provider_calls.provider_key
+    coalesce('key ' || c.provider_key, 'without a key'),
+  -- end
+    'time-out ' || c.timeout_ms::text || ' ms', c.pod), c.payment_id, NULL, NULL, 4, c.place
+  FROM calls c
+  UNION ALL
+  SELECT c.finished_at, 'provider', concat_ws(' ', coalesce(c.purpose, 'call'), c.status), concat_ws(', ', c.provider, c.http_status::text), c.provider_ref,
+    NULL, NULL, 4, c.place
+  FROM calls c
+-- end
+-- if outbox.payment_id, outbox.type
+  UNION ALL
+  SELECT e.at, 'record', 'event ' || o.type || e.what, e.detail, o.payment_id, NULL, NULL, e.nth, row_number() OVER (ORDER BY o.id_raw)
+  FROM of_order p
+  JOIN outbox o ON o.payment_id_raw = {p.id as outbox.payment_id} AND p.scope = $1::text
   CROSS JOIN LATERAL (
-    VALUES (k.created_at, 'key recorded', 1), (k.locked_at, 'key locked', 2), (CASE WHEN k.changed_at > k.created_at THEN k.changed_at END, 'key changed', 3)
-  ) AS e (at, what, nth)
-  WHERE k.key = {$2 as idempotency_keys.key} AND k.scope = $1::text
+    VALUES (o.created_at, ' written', 'to be published', 6),
+      (o.published_at, ' published', round(extract(epoch FROM o.published_at - o.created_at))::text || ' s after it was written', 9)
+  ) AS e (at, what, detail, nth)
+-- end
+-- if refunds
+  UNION ALL
+  SELECT r.created_at, 'record', concat_ws(' ', 'refund', r.id, r.status), 'provider ref ' || r.provider_ref, r.payment_id, r.amount,
+    coalesce(r.currency, p.currency), 7, row_number() OVER (ORDER BY r.id_raw)
+  FROM of_order p JOIN refunds r ON r.payment_id_raw = {p.id as refunds.payment_id}
+-- end
+-- if saga_steps.order_id
+  UNION ALL
+  SELECT s.updated_at, 'record', concat_ws(' ', 'checkout step', s.position::text, s.step, s.status), concat_ws(', ',
+    CASE WHEN s.is_pivot THEN 'the pivot: from here only forward' END, 'checkout ' || s.saga_id), s.order_id, NULL, NULL, 7, s.position::bigint
+  FROM me JOIN saga_steps s ON s.order_id_raw = {me.order_id as saga_steps.order_id}
+  -- A checkout knows no scope: where another tenant has an order of this name, whose it is cannot be told.
+  WHERE NOT EXISTS (SELECT 1 FROM of_order o WHERE o.has_record AND o.scope <> $1::text)
+-- end
+-- if settlement_lines
+  UNION ALL
+  SELECT s.at, 'settlement', s.type || ' settled', concat_ws(', ', s.provider, 'report ' || s.report), s.provider_ref, s.amount, s.currency, 10,
+    row_number() OVER (ORDER BY s.id_raw)
+  FROM refs JOIN settlement_lines s ON s.provider_ref_raw = {refs.ref as settlement_lines.provider_ref} AND {refs.provider may be s.provider}
+-- end
+-- if reports
+  UNION ALL
+  SELECT m.at, 'settlement', m.kind || ' settled', concat_ws(', ', m.provider, 'report ' || min(m.name)), m.ref, m.amount, m.currency, 10, min(m.line)
+  FROM loaded m
+  WHERE NOT EXISTS (SELECT 1 FROM settlement_lines s
+    WHERE s.provider_ref_raw = {m.ref as settlement_lines.provider_ref} AND {s.provider may be m.provider} AND s.type = m.kind
+      AND abs(s.amount) = abs(m.amount) AND s.currency = m.currency)
+  GROUP BY m.at, m.kind, m.provider, m.ref, m.amount, m.currency, m.movement
 -- end
 -- if installed
   UNION ALL

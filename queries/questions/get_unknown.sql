@@ -1,10 +1,31 @@
--- Payments that are not final (unknown, pending, created), oldest first, with their record.
--- $1 bigint: how many at most. Since: 1.
--- One row per payment. A payment whose record is gone has status `lost` and no lease: somebody removed a key.
--- roles: payments.unfinished
-SELECT pay.created_at,
-{record_columns}
-FROM (SELECT p.* FROM payments p WHERE p.is_unfinished ORDER BY p.created_at_raw, p.scope, p.key, p.id LIMIT $1::bigint) pay
-LEFT JOIN linked_idempotency_keys k ON k.scope = pay.scope AND k.key = pay.key::text
-{its_history}
-ORDER BY pay.created_at_raw, pay.scope, pay.key, pay.id
+-- Operations whose outcome is not stored, oldest first: unfinished payments with their record, and records that say "unknown" themselves.
+-- $1 bigint: how many at most.
+-- There is one row per payment. A payment whose record is gone has status `lost` and no lease.
+-- roles: payments.unfinished or idempotency_keys.unknown
+SELECT u.*
+FROM (
+-- if payments.unfinished
+  SELECT pay.created_at,
+  {record_columns}
+  FROM (SELECT p.* FROM payments p WHERE p.is_unfinished ORDER BY p.created_at_raw, p.id_raw LIMIT $1::bigint) pay
+  LEFT JOIN idempotency_keys k ON pay.has_record AND {idempotency_keys k of pay.scope, pay.key}
+  {its_history}
+-- end
+-- if payments.unfinished, idempotency_keys.unknown
+  UNION ALL
+-- end
+-- if idempotency_keys.unknown
+  SELECT k.created_at,
+  {record_columns}
+  FROM (
+    SELECT k.* FROM idempotency_keys k WHERE
+    {is_unknown_record}
+    ORDER BY k.created_at_raw, k.scope, k.key
+    LIMIT $1::bigint
+  ) k
+  {its_payment}
+  {its_history}
+-- end
+) u
+ORDER BY u.created_at, u.scope, u.key, u.payment_id
+LIMIT $1::bigint

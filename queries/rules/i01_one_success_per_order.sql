@@ -3,24 +3,24 @@
 -- severity: critical
 -- cadence: 10s
 -- next: Open triage for the order: find out which charge is the double, then refund that one at the provider.
--- proof: payments (order_id) WHERE status = 'succeeded'
+-- proof: payments (order_id) WHERE succeeded
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
 -- The payment named is the latest of them: the one most likely not to be wanted.
 -- roles: payments.order_id, payments.succeeded, payments.once
 WITH touched AS (
-  SELECT DISTINCT p.order_id FROM payments p WHERE p.is_succeeded AND {$1 touched payments.changed_at}
+  SELECT DISTINCT p.order_id_raw FROM payments p WHERE p.is_succeeded AND p.order_id IS NOT NULL AND {$1 touched payments.changed_at}
 ),
 twice AS (
-  SELECT p.order_id FROM touched t JOIN payments p ON p.order_id = t.order_id WHERE p.is_succeeded GROUP BY p.order_id HAVING count(*) > 1
+  SELECT p.order_id_raw FROM touched t JOIN payments p ON p.order_id_raw = t.order_id_raw WHERE p.is_succeeded GROUP BY p.order_id_raw HAVING count(*) > 1
 ),
 paid AS (
   SELECT p.*, count(*) OVER (PARTITION BY p.order_id) AS n, row_number() OVER w AS nth,
-    string_agg(coalesce(p.id::text, 'NULL'), ', ') OVER (w ROWS BETWEEN 20 PRECEDING AND 20 FOLLOWING) AS ids
+    string_agg(coalesce(p.id, 'NULL'), ', ') OVER (w ROWS BETWEEN 20 PRECEDING AND 20 FOLLOWING) AS ids
   FROM twice t
-  JOIN payments p ON p.order_id = t.order_id AND p.is_succeeded
-  WINDOW w AS (PARTITION BY p.order_id ORDER BY p.created_at, p.id)
+  JOIN payments p ON p.order_id_raw = t.order_id_raw AND p.is_succeeded
+  WINDOW w AS (PARTITION BY p.order_id ORDER BY p.created_at, p.id_raw)
 )
-SELECT p.scope, p.key::text AS key, p.order_id::text AS order_id, p.id::text AS payment_id, p.provider_ref::text AS ref, p.amount, p.currency,
+SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.provider_ref AS ref, p.amount, p.currency,
   p.changed_at AS at, p.n::text || ' succeeded payments: ' || p.ids AS detail
 FROM paid p
 WHERE p.nth = p.n

@@ -5,7 +5,7 @@
 -- next: Do not replay it: a client would get an empty answer. Look the payment up at the provider and escalate it to the service's team.
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
 -- Its partial index holds only the breaches, so all of the past costs as little as the last seconds.
--- roles: reference
+-- roles: idempotency_keys.done, idempotency_keys.response_code, idempotency_keys.response_body
 SELECT
   k.scope,
   k.key,
@@ -14,14 +14,14 @@ SELECT
   k.provider_ref AS ref,
   NULL::bigint AS amount,
   NULL::text AS currency,
-  k.updated_at AS at,
+  k.changed_at AS at,
   CASE
     WHEN k.response_code IS NULL AND k.response_body IS NULL THEN 'no response code and no body'
     WHEN k.response_code IS NULL THEN 'no response code'
     ELSE 'response code ' || k.response_code::text || ' without a body'
   END AS detail
 FROM idempotency_keys k
-WHERE k.status = 'done' AND (k.response_code IS NULL OR k.response_body IS NULL OR k.response_body = 'null'::jsonb)
-  AND k.updated_at > $1::timestamptz AND k.updated_at <= $2::timestamptz
-ORDER BY k.updated_at DESC, k.scope, k.key
+WHERE k.is_done AND (k.response_code IS NULL OR k.lacks_body) AND k.response_code IS DISTINCT FROM 204
+  AND k.changed_at_raw > {$1 as idempotency_keys.changed_at} AND k.changed_at_raw <= {$2 as idempotency_keys.changed_at}
+ORDER BY k.changed_at DESC, k.scope, k.key
 LIMIT 200

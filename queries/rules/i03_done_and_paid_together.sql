@@ -7,32 +7,40 @@
 -- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
 -- A record becomes done by a worker that made it or took its lease: both leave a trace in time order (creation, attempt), so no
 -- index on the record's own updated_at is needed. A payment whose record is gone is I5's.
+-- A response of 202 promises no outcome and is not judged.
 -- Most keys have one successful record and one succeeded payment in the same stretch. Only the others are looked up; a second payment
 -- is one of those in its own stretch.
--- roles: reference
+-- roles: payments.record, payments.succeeded, idempotency_keys.done, idempotency_keys.response_code
 WITH odd AS MATERIALIZED (
   SELECT t.scope, t.key
   FROM (
-    SELECT k.scope, k.key, k.status = 'done' AS told, false AS paid
+    SELECT k.scope, k.key, k.is_done AS told, false AS paid
     FROM idempotency_keys k
-    WHERE k.created_at > $1::timestamptz - interval '2 minutes' AND k.created_at <= $2::timestamptz
-      AND greatest(k.created_at, k.updated_at) > $1::timestamptz AND (k.status = 'processing' OR k.response_code BETWEEN 200 AND 299)
+    WHERE k.created_at_raw > {($1::timestamptz - interval '2 minutes') as idempotency_keys.created_at}
+      AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
+-- if idempotency_keys.updated_at
+      AND greatest(k.created_at, k.updated_at) > $1::timestamptz
+-- end
+      AND (k.is_open OR k.response_code BETWEEN 200 AND 299)
+-- if attempts.record
     UNION ALL
     SELECT a.scope, a.key, false, false
-    FROM payment_attempts a
-    WHERE a.attempt > 1 AND a.started_at > $1::timestamptz - interval '2 minutes' AND a.started_at <= $2::timestamptz
+    FROM attempts a
+    WHERE a.attempt > 1 AND a.started_at_raw > {($1::timestamptz - interval '2 minutes') as attempts.started_at}
+      AND a.started_at_raw <= {$2 as attempts.started_at}
+-- end
     UNION ALL
     SELECT p.scope, p.key, false, true
     FROM payments p
-    WHERE p.status = 'succeeded' AND p.updated_at > $1::timestamptz AND p.updated_at <= $2::timestamptz
+    WHERE p.is_succeeded AND {$1 touched payments.changed_at}
   ) t
   GROUP BY t.scope, t.key
   HAVING (count(*) = 2 AND bool_or(t.told) AND bool_or(t.paid)) IS NOT TRUE
 ),
 worked_on AS (
-  SELECT k.scope, k.key, k.order_id, k.status, k.recovery_point, k.provider_ref, k.response_code, k.created_at, k.updated_at
+  SELECT k.scope, k.key, k.order_id, k.is_done, k.is_open, k.recovery_point, k.provider_ref, k.response_code, k.created_at, k.changed_at AS updated_at
   FROM odd o
-  JOIN idempotency_keys k ON k.scope = o.scope AND k.key = o.key
+  JOIN idempotency_keys k ON {idempotency_keys k of o.scope, o.key}
 ),
 told AS (
   SELECT k.scope, k.key, k.order_id, k.provider_ref, k.response_code, k.updated_at, paid.n, paid.id, paid.amount, paid.currency
@@ -40,17 +48,17 @@ told AS (
   LEFT JOIN LATERAL (
     SELECT count(*) AS n, min(p.id) AS id, min(p.amount) AS amount, min(p.currency) AS currency
     FROM payments p
-    WHERE p.scope = k.scope AND p.key = k.key AND p.status = 'succeeded'
+    WHERE {payments p of k.scope, k.key} AND p.status IN ('succeeded', 'refunded')
   ) paid ON true
-  WHERE k.status = 'done' AND k.response_code BETWEEN 200 AND 299 AND paid.n <> 1
+  WHERE k.is_done AND k.response_code BETWEEN 200 AND 299 AND k.response_code <> 202 AND paid.n <> 1
     AND k.updated_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
     AND k.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
 ),
 paid AS (
-  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.updated_at, k.recovery_point
+  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.changed_at AS updated_at, k.recovery_point
   FROM worked_on k
-  JOIN payments p ON p.scope = k.scope AND p.key = k.key AND p.status = 'succeeded'
-  WHERE k.status = 'processing' AND p.updated_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
+  JOIN payments p ON {payments p of k.scope, k.key} AND p.is_succeeded
+  WHERE k.is_open AND p.changed_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
     AND p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
 )
 SELECT
@@ -61,7 +69,7 @@ FROM (
   FROM told t
   UNION ALL
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.updated_at,
-    'the payment succeeded, the record is still processing at ' || p.recovery_point
+    concat('the payment succeeded, the record is still processing', ' at ' || p.recovery_point)
   FROM paid p
 ) b
 ORDER BY b.at DESC, b.scope, b.key, b.payment_id

@@ -7,25 +7,25 @@
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
 -- roles: payments.provider_ref
 WITH touched AS (
-  SELECT DISTINCT p.provider_ref FROM payments p WHERE {$1 touched payments.changed_at}
+  SELECT DISTINCT p.provider_ref_raw FROM payments p WHERE p.provider_ref IS NOT NULL AND {$1 touched payments.changed_at}
 ),
 shared AS (
-  SELECT p.provider_ref FROM touched t JOIN payments p ON p.provider_ref = t.provider_ref GROUP BY p.provider_ref HAVING count(*) > 1
+  SELECT p.provider_ref_raw FROM touched t JOIN payments p ON p.provider_ref_raw = t.provider_ref_raw GROUP BY p.provider_ref_raw HAVING count(*) > 1
 ),
 -- A payment that names no provider may be of the other's.
 carriers AS (
   SELECT p.*, coalesce(p.provider, min(p.provider) OVER (PARTITION BY p.provider_ref)) AS whose
   FROM shared s
-  JOIN payments p ON p.provider_ref = s.provider_ref
+  JOIN payments p ON p.provider_ref_raw = s.provider_ref_raw
 ),
 claims AS (
   SELECT p.*, count(*) OVER (PARTITION BY p.whose, p.provider_ref) AS n,
-    string_agg(coalesce(p.id::text, 'NULL'), ', ') OVER (w ROWS BETWEEN 20 PRECEDING AND 20 FOLLOWING) AS ids,
-    row_number() OVER (PARTITION BY p.whose, p.provider_ref ORDER BY p.id DESC NULLS LAST) AS nth
+    string_agg(coalesce(p.id, 'NULL'), ', ') OVER (w ROWS BETWEEN 20 PRECEDING AND 20 FOLLOWING) AS ids,
+    row_number() OVER (PARTITION BY p.whose, p.provider_ref ORDER BY p.id_raw DESC NULLS LAST) AS nth
   FROM carriers p
-  WINDOW w AS (PARTITION BY p.whose, p.provider_ref ORDER BY p.created_at, p.id)
+  WINDOW w AS (PARTITION BY p.whose, p.provider_ref ORDER BY p.created_at, p.id_raw)
 )
-SELECT p.scope, p.key::text AS key, p.order_id::text AS order_id, p.id::text AS payment_id, p.provider_ref::text AS ref, p.amount, p.currency,
+SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.provider_ref AS ref, p.amount, p.currency,
   p.changed_at AS at, p.n::text || ' payments carry it: ' || p.ids AS detail
 FROM claims p
 WHERE p.n > 1 AND p.nth = 1

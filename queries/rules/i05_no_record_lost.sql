@@ -9,31 +9,32 @@
 -- another payment lost its record later is found when its time is read again. A record that was made again, with a payment of its own,
 -- is not the one that was lost.
 -- Most payments meet their older record in the same stretch. Only the others are looked up.
--- roles: reference
+-- roles: payments.record_key
 WITH alone AS MATERIALIZED (
   SELECT t.scope, t.key
   FROM (
     SELECT p.scope, p.key, p.created_at AS paid_at, NULL::timestamptz AS recorded_at
     FROM payments p
-    WHERE p.updated_at > $1::timestamptz AND p.updated_at <= $2::timestamptz
+    WHERE {$1 touched payments.changed_at}
       AND p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
     UNION ALL
     SELECT k.scope, k.key, NULL, k.created_at
     FROM idempotency_keys k
-    WHERE k.created_at > $1::timestamptz - interval '2 seconds' AND k.created_at <= $2::timestamptz
+    WHERE k.created_at_raw > {($1::timestamptz - interval '2 seconds') as idempotency_keys.created_at}
+      AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
   ) t
   GROUP BY t.scope, t.key
   HAVING min(t.paid_at) < coalesce(min(t.recorded_at), 'infinity')
 ),
 asked AS (
-  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.status, p.created_at, p.updated_at
+  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.status, p.created_at, p.changed_at, p.needs_record
   FROM alone a
-  JOIN payments p ON p.scope = a.scope AND p.key = a.key
-  WHERE p.updated_at > $1::timestamptz AND p.updated_at <= $2::timestamptz
+  JOIN payments p ON {payments p of a.scope, a.key}
+  WHERE {$1 touched payments.changed_at}
   UNION ALL
-  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.status, p.created_at, p.updated_at
-  FROM (SELECT o.scope, o.key, o.order_id, o.id, o.provider_ref, o.amount, o.currency, o.status, o.created_at, o.updated_at FROM payments o WHERE o.status IN ('created', 'pending', 'unknown') ORDER BY o.created_at DESC LIMIT 200) p
-  WHERE p.updated_at <= $1::timestamptz OR p.updated_at > $2::timestamptz
+  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.status, p.created_at, p.changed_at, p.needs_record
+  FROM (SELECT o.* FROM payments o WHERE o.is_unfinished ORDER BY o.created_at_raw DESC LIMIT 200) p
+  WHERE ({$1 touched payments.changed_at}) IS NOT TRUE
 )
 SELECT
   p.scope,
@@ -43,18 +44,18 @@ SELECT
   p.provider_ref AS ref,
   p.amount,
   p.currency,
-  p.updated_at AS at,
+  p.changed_at AS at,
   'payment is ' || p.status || CASE WHEN again.at IS NULL THEN ', its record is gone'
     ELSE ', its record was removed; a retry made another payment ' || round(extract(epoch FROM again.at - p.created_at))::text || ' s later' END AS detail
 FROM asked p
-LEFT JOIN idempotency_keys k ON k.scope = p.scope AND k.key = p.key
+LEFT JOIN idempotency_keys k ON {idempotency_keys k of p.scope, p.key}
 LEFT JOIN LATERAL (
   SELECT min(n.created_at) AS at
   FROM payments n
-  WHERE k.created_at > p.created_at AND n.scope = k.scope AND n.key = k.key AND n.id <> p.id AND n.created_at >= k.created_at
+  WHERE k.created_at > p.created_at AND {payments n of k.scope, k.key} AND n.id <> p.id AND n.created_at >= k.created_at
 ) again ON true
 WHERE p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
   AND p.created_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
-  AND (k.key IS NULL OR again.at IS NOT NULL)
-ORDER BY p.updated_at DESC, p.id
+  AND p.needs_record AND (k.key IS NULL OR again.at IS NOT NULL)
+ORDER BY p.changed_at DESC, p.id
 LIMIT 200

@@ -5,7 +5,9 @@
 -- next: Open the payment's timeline: the actor named wrote a state it may not. A payment that left a final state must be checked at the provider.
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
 -- Edges: (new) to created, created to pending, pending to succeeded, failed or unknown, unknown to succeeded or failed.
--- roles: reference
+-- A service without the state `created` begins with pending or with the outcome. A refund follows a success, and two of the service's words
+-- for one unfinished state may follow each other.
+-- roles: transitions.from_status
 SELECT
   p.scope,
   p.key,
@@ -17,20 +19,24 @@ SELECT
   t.at,
   concat_ws(' ', coalesce(t.from_status, '(new)'), 'to', t.to_status, 'by', t.actor,
     CASE WHEN before.to_status IS DISTINCT FROM t.from_status AND before.to_status IS NOT NULL THEN 'though it was ' || before.to_status END) AS detail
-FROM payment_transitions t
+FROM transitions t
 LEFT JOIN LATERAL (
   SELECT b.to_status
-  FROM payment_transitions b
-  WHERE b.payment_id = t.payment_id AND b.id < t.id
-  ORDER BY b.id DESC
+  FROM transitions b
+  WHERE b.payment_id_raw = t.payment_id_raw AND b.place < t.place
+  ORDER BY b.place DESC
   LIMIT 1
 ) before ON true
-LEFT JOIN payments p ON p.id = t.payment_id
-WHERE t.at > $1::timestamptz AND t.at <= $2::timestamptz
+LEFT JOIN payments p ON p.id_raw = {t.payment_id as payments.id}
+WHERE t.at_raw > {$1 as transitions.at} AND t.at_raw <= {$2 as transitions.at}
   AND (
     (coalesce(t.from_status, ''), t.to_status) NOT IN (('', 'created'), ('created', 'pending'), ('pending', 'succeeded'), ('pending', 'failed'),
-      ('pending', 'unknown'), ('unknown', 'succeeded'), ('unknown', 'failed'))
+      ('pending', 'unknown'), ('unknown', 'succeeded'), ('unknown', 'failed'), ('succeeded', 'refunded'), ('refunded', 'refunded'))
+-- if not payments.created
+      AND t.from_status IS NOT NULL
+-- end
+      AND NOT t.is_renaming
     OR (before.to_status IS NOT NULL AND before.to_status IS DISTINCT FROM t.from_status)
   )
-ORDER BY t.at DESC, t.id DESC
+ORDER BY t.at DESC, t.place DESC
 LIMIT 200

@@ -7,39 +7,39 @@
 -- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
 -- In force is the time-out of the calls made under that lease; when none was made, the policy's. Only leases shorter than the longest
 -- time-out of those minutes are looked at. An operator's lease is left out: an operator calls nobody who charges.
--- roles: reference
+-- roles: attempts.record, attempts.lease_until
 SELECT
   a.scope,
   a.key,
-  k.order_id,
+  coalesce(k.order_id, pay.order_id) AS order_id,
   pay.id AS payment_id,
   k.provider_ref AS ref,
   pay.amount,
   pay.currency,
   a.started_at AS at,
-  concat_ws(' ', 'attempt', a.attempt::text, 'by', a.worker || ':', 'lease of',
+  concat_ws(' ', 'attempt', a.attempt::text, 'by ' || a.worker || ':', 'lease of',
     round(extract(epoch FROM a.lease_until - a.started_at) * 1000)::bigint::text, 'ms, provider time-out of',
     coalesce(used.timeout_ms, ($3::jsonb ->> 'provider_timeout_s')::bigint * 1000)::text, 'ms') AS detail
-FROM payment_attempts a
+FROM attempts a
 LEFT JOIN LATERAL (
   SELECT max(c.timeout_ms)::bigint AS timeout_ms
   FROM provider_calls c
-  WHERE c.scope = a.scope AND c.key = a.key AND c.at >= a.started_at
-    AND c.at < coalesce((SELECT min(n.started_at) FROM payment_attempts n WHERE n.scope = a.scope AND n.key = a.key AND n.attempt = a.attempt + 1),
+  WHERE {provider_calls c of a.scope, a.key} AND c.at >= a.started_at
+    AND c.at < coalesce((SELECT min(n.started_at) FROM attempts n WHERE {attempts n of a.scope, a.key} AND n.attempt = a.attempt + 1),
       'infinity'::timestamptz)
 ) used ON true
-LEFT JOIN idempotency_keys k ON k.scope = a.scope AND k.key = a.key
+LEFT JOIN idempotency_keys k ON {idempotency_keys k of a.scope, a.key}
 LEFT JOIN LATERAL (
-  SELECT p.id, p.amount, p.currency
+  SELECT p.id, p.order_id, p.amount, p.currency
   FROM payments p
-  WHERE p.scope = a.scope AND p.key = a.key
-  ORDER BY p.created_at DESC, p.id
+  WHERE {payments p of a.scope, a.key}
+  ORDER BY p.created_at DESC, p.id_raw
   LIMIT 1
 ) pay ON true
-WHERE a.started_at > $1::timestamptz AND a.started_at <= $2::timestamptz
-  AND NOT starts_with(a.worker, 'operator:')
+WHERE a.started_at_raw > {$1 as attempts.started_at} AND a.started_at_raw <= {$2 as attempts.started_at}
+  AND starts_with(a.worker, 'operator:') IS NOT TRUE
   AND a.lease_until - a.started_at < (SELECT interval '1 millisecond' * greatest(($3::jsonb ->> 'provider_timeout_s')::bigint * 1000, max(c.timeout_ms))
-    FROM provider_calls c WHERE c.at > $1::timestamptz AND c.at <= $2::timestamptz + interval '10 minutes')
+    FROM provider_calls c WHERE c.at_raw > {$1 as provider_calls.at} AND c.at_raw <= {($2::timestamptz + interval '10 minutes') as provider_calls.at})
   AND a.lease_until - a.started_at < interval '1 millisecond' * coalesce(used.timeout_ms, ($3::jsonb ->> 'provider_timeout_s')::bigint * 1000)
-ORDER BY a.started_at DESC, a.id DESC
+ORDER BY a.started_at DESC, a.id_raw DESC
 LIMIT 200

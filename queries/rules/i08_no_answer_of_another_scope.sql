@@ -4,7 +4,7 @@
 -- cadence: 10s
 -- next: One tenant saw another's answer: treat it as a data leak. The key is looked up without its scope; escalate it to the service's team.
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
--- roles: reference
+-- roles: api_requests.scope, api_requests.answered_scope or api_requests.answered_payment
 SELECT
   r.scope,
   r.key,
@@ -16,8 +16,8 @@ SELECT
   r.at,
   concat_ws(' ', r.method, r.route, 'answered', r.status::text, 'from scope', coalesce(nullif(r.answered_scope, r.scope), p.scope)) AS detail
 FROM api_requests r
-LEFT JOIN payments p ON p.id = r.answered_payment
-WHERE r.at > $1::timestamptz AND r.at <= $2::timestamptz
-  AND (r.answered_scope <> r.scope OR p.scope <> r.scope)
+LEFT JOIN payments p ON p.id_raw = {r.answered_payment as payments.id}
+WHERE r.at_raw > {$1 as api_requests.at} AND r.at_raw <= {$2 as api_requests.at}
+  AND (r.answered_scope <> r.scope OR (p.has_record AND p.scope <> r.scope))
 ORDER BY r.at DESC, r.id DESC
 LIMIT 200

@@ -6,35 +6,35 @@
 -- needs: retry_window_s
 -- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
 -- Two keys meet as two records or as two payments of an order. A payment whose record is gone beside a key without a payment is I5's.
--- roles: reference
+-- roles: payments.once, idempotency_keys.order_id or payments.keyed
 WITH gathered AS (
   SELECT k.order_id
   FROM idempotency_keys k
-  WHERE k.order_id IS NOT NULL AND k.created_at > $1::timestamptz AND k.created_at <= $2::timestamptz
-    AND EXISTS (SELECT 1 FROM idempotency_keys o WHERE o.order_id = k.order_id AND (o.key <> k.key OR o.scope <> k.scope))
+  WHERE k.order_id IS NOT NULL AND k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
+    AND EXISTS (SELECT 1 FROM idempotency_keys o WHERE o.order_id_raw = k.order_id_raw AND (o.key <> k.key OR o.scope <> k.scope))
   UNION
   SELECT p.order_id
   FROM payments p
-  WHERE p.created_at > $1::timestamptz AND p.created_at <= $2::timestamptz
-    AND EXISTS (SELECT 1 FROM payments o WHERE o.order_id = p.order_id AND (o.key <> p.key OR o.scope <> p.scope))
+  WHERE p.order_id IS NOT NULL AND p.created_at_raw > {$1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at}
+    AND EXISTS (SELECT 1 FROM payments o WHERE o.order_id_raw = p.order_id_raw AND o.id_raw <> p.id_raw)
 ),
 used AS (
-  SELECT u.order_id, u.scope, u.key, min(u.at) AS at
+  SELECT u.order_id, u.scope, min(u.key) AS key, u.sent_key, min(u.at) AS at
   FROM (
-    SELECT k.order_id, k.scope, k.key, k.created_at AS at
+    SELECT k.order_id, k.scope, k.key, k.key AS sent_key, k.created_at AS at
     FROM gathered t
-    JOIN idempotency_keys k ON k.order_id = t.order_id
+    JOIN idempotency_keys k ON k.order_id_raw = {t.order_id as idempotency_keys.order_id}
     UNION ALL
-    SELECT p.order_id, p.scope, p.key, p.created_at
+    SELECT p.order_id, p.scope, p.key, p.idempotency_key, p.created_at
     FROM gathered t
-    JOIN payments p ON p.order_id = t.order_id
+    JOIN payments p ON p.order_id_raw = {t.order_id as payments.order_id} AND p.idempotency_key IS NOT NULL
   ) u
-  GROUP BY u.order_id, u.scope, u.key
+  GROUP BY u.order_id, u.scope, u.sent_key
 ),
 in_turn AS (
-  SELECT u.order_id, u.scope, u.key, u.at,
+  SELECT u.order_id, u.scope, u.key, u.sent_key, u.at,
     lag(u.at) OVER (PARTITION BY u.order_id ORDER BY u.at, u.scope, u.key) AS at_before,
-    lag(u.key) OVER (PARTITION BY u.order_id ORDER BY u.at, u.scope, u.key) AS key_before
+    lag(u.sent_key) OVER (PARTITION BY u.order_id ORDER BY u.at, u.scope, u.key) AS key_before
   FROM used u
 )
 SELECT
@@ -46,13 +46,13 @@ SELECT
   pay.amount,
   pay.currency,
   i.at,
-  'key ' || i.key || ' came ' || round(extract(epoch FROM i.at - i.at_before))::text || ' s after key ' || i.key_before AS detail
+  'key ' || i.sent_key || ' came ' || round(extract(epoch FROM i.at - i.at_before))::text || ' s after key ' || i.key_before AS detail
 FROM in_turn i
 LEFT JOIN LATERAL (
   SELECT p.id, p.provider_ref, p.amount, p.currency
   FROM payments p
-  WHERE p.scope = i.scope AND p.key = i.key
-  ORDER BY p.created_at DESC, p.id
+  WHERE {payments p is i.scope, i.key}
+  ORDER BY p.created_at DESC, p.id_raw
   LIMIT 1
 ) pay ON true
 WHERE i.at - i.at_before <= interval '1 second' * ($3::jsonb ->> 'retry_window_s')::bigint

@@ -7,19 +7,19 @@
 -- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
 -- Published events may have been pruned: successes older than the oldest event still there are not judged.
 -- Every unpublished event counts, whenever it was written: waiting leaves no mark on it.
--- roles: reference
+-- roles: payments.succeeded, outbox.payment_id, outbox.succeeded
 WITH silent AS (
-  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.updated_at AS at
+  SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.changed_at AS at
   FROM payments p
-  WHERE p.status = 'succeeded' AND p.updated_at > $1::timestamptz AND p.updated_at <= $2::timestamptz
-    AND p.updated_at >= coalesce((SELECT b.created_at FROM outbox b ORDER BY b.id LIMIT 1), '-infinity'::timestamptz)
-    AND NOT EXISTS (SELECT 1 FROM outbox b WHERE b.payment_id = p.id AND strpos(b.type, 'succeeded') > 0)
+  WHERE p.is_succeeded AND {$1 touched payments.changed_at}
+    AND p.changed_at >= coalesce((SELECT b.created_at FROM outbox b ORDER BY b.place LIMIT 1), '-infinity'::timestamptz)
+    AND NOT EXISTS (SELECT 1 FROM outbox b WHERE b.payment_id_raw = {p.id as outbox.payment_id} AND b.is_succeeded)
 ),
 late AS (
   SELECT b.id, b.payment_id, b.type, b.created_at
   FROM outbox b
-  WHERE b.published_at IS NULL AND b.created_at < now() - interval '1 second' * ($3::jsonb ->> 'outbox_limit_s')::bigint
-  ORDER BY b.created_at
+  WHERE b.is_unsent AND b.created_at_raw < {($3::jsonb ->> 'outbox_limit_s') seconds before outbox.created_at}
+  ORDER BY b.created_at_raw
   LIMIT 200
 )
 SELECT
@@ -29,9 +29,9 @@ FROM (
   FROM silent s
   UNION ALL
   SELECT p.scope, p.key, p.order_id, l.payment_id, p.provider_ref, p.amount, p.currency, l.created_at,
-    'event ' || l.id::text || ' (' || l.type || ') was not published in ' || round(extract(epoch FROM now() - l.created_at))::text || ' s'
+    'event ' || l.id || coalesce(' (' || l.type || ')', '') || ' was not published in ' || round(extract(epoch FROM now() - l.created_at))::text || ' s'
   FROM late l
-  LEFT JOIN payments p ON p.id = l.payment_id
+  LEFT JOIN payments p ON p.id_raw = {l.payment_id as payments.id}
 ) f
 ORDER BY f.at, f.payment_id, f.detail
 LIMIT 200

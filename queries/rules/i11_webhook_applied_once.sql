@@ -7,14 +7,14 @@
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
 -- roles: webhook_events
 WITH applied AS (
-  SELECT DISTINCT w.provider, w.event_id
+  SELECT DISTINCT w.provider, w.event_id_raw
   FROM webhook_events w
   WHERE w.applied_at_raw > {$1 as webhook_events.applied_at} AND w.applied_at_raw <= {$2 as webhook_events.applied_at}
 ),
 twice AS (
-  SELECT w.provider, w.event_id, count(*) AS n, max(w.applied_at) AS at, w.type, max(w.provider_ref::text) AS ref
+  SELECT w.provider, w.event_id, count(*) AS n, max(w.applied_at) AS at, w.type, max(w.provider_ref) AS ref
   FROM applied t
-  JOIN webhook_events w ON w.event_id = t.event_id AND w.provider IS NOT DISTINCT FROM t.provider
+  JOIN webhook_events w ON w.event_id_raw = t.event_id_raw AND w.provider IS NOT DISTINCT FROM t.provider
   WHERE w.applied_at IS NOT NULL
   GROUP BY w.provider, w.event_id, w.type
   HAVING count(*) > 1
@@ -31,10 +31,10 @@ SELECT
   concat_ws(' ', 'event', t.event_id, 'of ' || t.provider, '(' || t.type || ')', 'was applied', t.n::text, 'times') AS detail
 FROM twice t
 LEFT JOIN LATERAL (
-  SELECT q.scope, q.key::text, q.order_id::text, q.id::text, q.amount, q.currency
+  SELECT q.scope, q.key, q.order_id, q.id, q.amount, q.currency
   FROM payments q
-  WHERE q.provider_ref = {t.ref as payments.provider_ref} AND (lower(q.provider) = lower(t.provider)) IS NOT FALSE
-  ORDER BY q.created_at, q.id
+  WHERE q.provider_ref_raw = {t.ref as payments.provider_ref} AND {q.provider may be t.provider}
+  ORDER BY q.created_at, q.id_raw
   LIMIT 1
 ) p ON true
 ORDER BY t.at DESC, t.provider, t.event_id

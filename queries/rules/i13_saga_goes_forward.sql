@@ -6,23 +6,23 @@
 -- needs: saga_limit_s
 -- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
 -- A saga that stands still is not touched, so every open one is asked about each time.
--- roles: reference
+-- roles: saga_steps
 WITH past AS (
-  SELECT s.saga_id, min(s.position) AS pivot_at
+  SELECT s.saga_id_raw, min(s.position) AS pivot_at
   FROM saga_steps s
-  WHERE s.pivot AND s.status IN ('done', 'compensating', 'compensated')
-    AND s.saga_id IN (SELECT o.saga_id FROM saga_steps o WHERE o.status <> 'done')
-  GROUP BY s.saga_id
+  WHERE s.is_pivot AND (s.is_done OR s.is_compensated)
+    AND s.saga_id_raw IN (SELECT o.saga_id_raw FROM saga_steps o WHERE NOT o.is_done)
+  GROUP BY s.saga_id_raw
 ),
 state AS (
   SELECT
     s.saga_id,
     max(s.order_id) AS order_id,
     max(s.updated_at) AS at,
-    string_agg(s.step, ', ' ORDER BY s.position) FILTER (WHERE s.status IN ('compensating', 'compensated')) AS undone,
-    string_agg(s.step, ', ' ORDER BY s.position) FILTER (WHERE s.status IN ('pending', 'running', 'failed') AND s.position > past.pivot_at) AS waiting
+    string_agg(s.step, ', ' ORDER BY s.position) FILTER (WHERE s.is_compensated) AS undone,
+    string_agg(s.step, ', ' ORDER BY s.position) FILTER (WHERE (s.is_done OR s.is_compensated) IS NOT TRUE AND s.position > past.pivot_at) AS waiting
   FROM past
-  JOIN saga_steps s ON s.saga_id = past.saga_id
+  JOIN saga_steps s ON s.saga_id_raw = past.saga_id_raw
   GROUP BY s.saga_id
 )
 SELECT
@@ -42,8 +42,8 @@ FROM state t
 LEFT JOIN LATERAL (
   SELECT p.scope, p.key, p.id, p.amount, p.currency
   FROM payments p
-  WHERE p.order_id = t.order_id
-  ORDER BY CASE p.status WHEN 'succeeded' THEN 0 ELSE 1 END, p.created_at DESC, p.id
+  WHERE p.order_id_raw = {t.order_id as payments.order_id}
+  ORDER BY CASE p.status WHEN 'succeeded' THEN 0 ELSE 1 END, p.created_at DESC, p.id_raw
   LIMIT 1
 ) pay ON true
 WHERE (t.undone IS NOT NULL AND t.at > $1::timestamptz AND t.at <= $2::timestamptz)

@@ -4,50 +4,47 @@
 -- cadence: 10s
 -- next: Ask the service's team what the word means (a mapping has to name it), or whose clock is wrong. Until then nobody counts these rows.
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
--- A signal compares times with now: a payment dated tomorrow is never long pending, a lease of a year or without an end is never over.
+-- A signal compares times with now: a payment dated tomorrow is never long pending, and a lease of a year is never over.
 -- The 1,000 newest leases are looked at every time.
 -- roles: payments or idempotency_keys.status, payments or idempotency_keys.done
 WITH odd AS (
-  SELECT p.scope, p.key::text AS key, p.order_id::text AS order_id, p.id::text AS payment_id, p.amount, p.currency, p.changed_at AS at,
+  SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.amount, p.currency, p.changed_at AS at,
     'payments.status is ' || coalesce(p.status_word, 'NULL') AS detail
   FROM payments p
   WHERE p.is_unnamed AND {$1 touched payments.changed_at}
   UNION ALL
-  SELECT p.scope, p.key::text, p.order_id::text, p.id::text, p.amount, p.currency, p.created_at,
+  SELECT p.scope, p.key, p.order_id, p.id, p.amount, p.currency, p.created_at,
     'payments.created_at is ' || CASE WHEN p.created_at IS NULL THEN 'NULL' ELSE 'in the future' END
   FROM payments p
   WHERE p.is_unfinished AND (p.created_at_raw IS NULL OR p.created_at_raw > {(-120) seconds before payments.created_at})
--- if mapped
   UNION ALL
-  SELECT p.scope, p.key::text, p.order_id::text, p.id::text, p.amount, p.currency, p.changed_at, 'payments.created_at is NULL or in the future'
+  SELECT p.scope, p.key, p.order_id, p.id, p.amount, p.currency, p.changed_at, 'payments.created_at is NULL or in the future'
   FROM payments p
   WHERE {$1 touched payments.changed_at} AND NOT (p.is_unfinished OR p.is_unnamed) AND (p.created_at <= now() + interval '2 minutes') IS NOT TRUE
--- end
 -- if idempotency_keys.status, idempotency_keys.done
   UNION ALL
-  SELECT k.scope, k.key::text, k.order_id::text, NULL, NULL, NULL, k.created_at, 'idempotency_keys.status is ' || coalesce(k.status, 'NULL')
+  SELECT k.scope, k.key, k.order_id, NULL, NULL, NULL, k.created_at, 'idempotency_keys.status is ' || coalesce(k.status, 'NULL')
   FROM idempotency_keys k
-  WHERE (k.is_in_progress OR k.is_done OR k.is_failed) IS NOT TRUE
+  WHERE (k.is_in_progress OR k.is_done OR k.is_failed OR k.is_unknown) IS NOT TRUE
     AND k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
 -- end
--- if reference
+-- if idempotency_keys.in_progress
   UNION ALL
   SELECT k.scope, k.key, k.order_id, NULL, NULL, NULL, k.created_at,
-    CASE WHEN k.locked_until IS NULL THEN 'idempotency_keys.locked_until is NULL'
-      WHEN k.created_at > now() + interval '2 minutes' THEN 'idempotency_keys.created_at is in the future'
-      ELSE 'idempotency_keys.locked_until is more than a day ahead' END
+    CASE WHEN k.created_at > now() + interval '2 minutes' THEN 'idempotency_keys.created_at is in the future'
+      ELSE 'the lease of the record ends more than a day ahead' END
   FROM (
-    SELECT k.scope, k.key, k.order_id, k.created_at, k.locked_until
+    SELECT k.scope, k.key, k.order_id, k.created_at, k.lease_until
     FROM idempotency_keys k
-    WHERE k.status = 'processing' AND k.created_at > $1::timestamptz AND k.created_at <= $2::timestamptz
+    WHERE k.is_in_progress AND k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
     UNION
-    (SELECT k.scope, k.key, k.order_id, k.created_at, k.locked_until
+    (SELECT k.scope, k.key, k.order_id, k.created_at, k.lease_until
     FROM idempotency_keys k
-    WHERE k.status = 'processing'
-    ORDER BY k.created_at DESC
+    WHERE k.is_in_progress
+    ORDER BY k.created_at_raw DESC
     LIMIT 1000)
   ) k
-  WHERE (k.locked_until IS NULL OR k.created_at > now() + interval '2 minutes' OR k.locked_until > now() + interval '1 day')
+  WHERE k.created_at > now() + interval '2 minutes' OR k.lease_until > now() + interval '1 day'
 -- end
 )
 SELECT o.scope, o.key, o.order_id, o.payment_id, NULL::text AS ref, o.amount, o.currency, o.at, o.detail

@@ -6,8 +6,6 @@ mod environments;
 mod policy;
 mod providers;
 mod responses;
-mod rules;
-mod schemas;
 mod secrets;
 mod source;
 mod team;
@@ -26,7 +24,6 @@ use provider::Adapter;
 use provider::declared::{Mistake, Reading, Section};
 use store::address::PasswordCommand;
 use store::mapping::Mapping;
-use store::own_rules::RuleSettings;
 
 use super::args::values::NO_QUERIES;
 use crate::shell::responses::ResponsesConfig;
@@ -44,8 +41,6 @@ pub struct Config {
     /// The environments, by name.
     pub environments: Vec<EnvironmentConfig>,
     pub policy: Policy,
-    /// The team's own rules, and those that are switched off.
-    pub rules: RuleSettings,
     /// What is normal, by signal.
     pub normals: Normals,
     /// The schemas that a team described, by name.
@@ -238,14 +233,11 @@ fn whole(
     let providers = top.section("providers").map_or_else(Vec::new, |section| {
         providers::read(file, section, read_file, others)
     });
-    let rules = top
-        .section("rules")
-        .map(|section| rules::read(file, section, read_file, others))
-        .unwrap_or_default();
     let known: Vec<&str> = providers.iter().map(|known| known.name.as_str()).collect();
-    let schemas = top
-        .section("schemas")
-        .map_or_else(Vec::new, |section| schemas::read(file, section));
+    let file_name = file.file_name().unwrap_or_default().to_string_lossy();
+    let schemas = top.section("schemas").map_or_else(Vec::new, |section| {
+        store::mapping::file::read(&file_name, section)
+    });
     let described: Vec<&str> = schemas.iter().map(|schema| schema.name.as_str()).collect();
     let environments = top
         .section("environments")
@@ -271,7 +263,6 @@ fn whole(
         default_environment: default.map(toml::Spanned::into_inner),
         environments,
         policy,
-        rules,
         normals,
         schemas,
         providers: providers

@@ -12,7 +12,7 @@ use guard::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
 use store::address::{Address, AddressError, Variable};
 use store::install::{self, Script};
-use store::mapping::{Mapping, install as install_mapping};
+use store::mapping::{Mapping, built_in};
 use store::options::StoreOptions;
 
 /// The variable with the address of the database's owner.
@@ -98,14 +98,11 @@ fn owner(variable: Variable<'_>) -> Result<StoreOptions, InstallError> {
     Ok(StoreOptions::at(Address::read(Some(&address), variable)?))
 }
 
-/// The script for the reference tables, that for Citus, or one made from a mapping. No other is ever applied.
+/// The script for the database's tables. That of the built-in mapping can also be printed without a database.
 async fn script(mapping: Option<&Mapping>, variable: Variable<'_>) -> Result<Script, InstallError> {
     Ok(match (mapping, owner(variable)) {
-        (_, Ok(owner)) if install::is_citus(&owner).await? => {
-            store::citus::script(mapping, &owner).await?
-        }
-        (Some(mapping), owner) => install_mapping::script(mapping, &owner?).await?,
-        (None, _) => install::script(),
+        (None, Err(InstallError::NoAddress)) => install::script_of(&built_in::schema()),
+        (mapping, owner) => install::script(mapping, &owner?).await?,
     })
 }
 
@@ -209,7 +206,7 @@ mod tests {
 
     #[tokio::test]
     async fn the_script_is_printed_as_it_is() {
-        let script = install::script();
+        let script = install::script_of(&built_in::schema());
         let script = script.text();
         assert!(
             script.lines().all(|line| safe_text(line) == line),

@@ -13,11 +13,12 @@ use super::out::{CommandResult, Out};
 use super::settings::Settings;
 use approve::Requests;
 use guard::saved_plan::PlanId;
+use payments::ids::OrderId;
 use store::address::Variable;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
-    override_usage = "unstuck resume SCOPE KEY | payment ID | --all [--json]\n       \
+    override_usage = "unstuck resume SCOPE KEY [--order ORDER] | payment ID | --all [--json]\n       \
         unstuck resume --apply PLAN --act --reason TEXT --ticket TICKET [--json]\n       \
         unstuck resume --approve PLAN [--act] [--json]",
     after_help = "Planning asks the provider and changes no payment. With --act it also stores its look-ups; \
@@ -32,6 +33,9 @@ pub struct ResumeArgs {
     pub scope: Option<String>,
     /// The idempotency key, or the id of the payment
     pub key: Option<String>,
+    /// The order of this record, where neither your rows nor the provider's charge name it
+    #[arg(long, value_name = "ORDER", requires = "scope", conflicts_with_all = ["all", "apply", "approve"], value_parser = order)]
+    pub order: Option<OrderId>,
     /// Plan everything that is stuck or unknown; only adopt and fail become part of the plan
     #[arg(long)]
     pub all: bool,
@@ -50,6 +54,13 @@ pub struct ResumeArgs {
     /// Print one JSON object
     #[arg(long)]
     pub json: bool,
+}
+
+fn order(text: &str) -> Result<OrderId, &'static str> {
+    match text.trim() {
+        "" => Err("give the order's id as your tables store it"),
+        id => Ok(OrderId::new(id)),
+    }
 }
 
 pub async fn run(

@@ -28,7 +28,6 @@ use payments::time::Seconds;
 use provider::Adapter;
 use store::address::{Address, AddressError, Variable};
 use store::mapping::Mapping;
-use store::own_rules::RuleSettings;
 
 /// The variable with the database's address when the environment names none.
 pub const DATABASE_URL: &str = "UNSTUCK_DATABASE_URL";
@@ -52,8 +51,6 @@ pub struct Settings {
     pub database: Result<Address, SettingsError>,
     /// The team's own schema, when the configuration describes it.
     pub mapping: Option<Mapping>,
-    /// The team's own rules, and those that are switched off.
-    pub rules: RuleSettings,
     /// What stands before the server.
     pub pooling: Pooling,
     /// The team's numbers, with this environment's mode.
@@ -235,10 +232,11 @@ impl Settings {
         if let (Some(mapping), [only]) = (&mut mapping, providers.as_slice()) {
             mapping.set_provider(only.name.as_str());
         }
+        let kept_for = mapping.as_ref().and_then(Mapping::records_kept_for);
+        policy.rules.retention_s = policy.rules.retention_s.or(kept_for.map(|kept| kept.0));
         Ok(Self {
             file: config.file,
             mapping,
-            rules: config.rules,
             database_variable,
             database,
             pooling: place

@@ -1,5 +1,6 @@
 //! Reads what is known of some records and judges it, the way screen 7 does. `triage` and `show` share it.
 
+use super::look_up::follow_up;
 use guard::record_facts::RecordFacts;
 use guard::store_error::StoreError;
 use payments::evidence::Evidence;
@@ -119,6 +120,7 @@ impl Key {
 
 /// Asks the providers about the keys of some cases: a list that answers several of them is read once. Nothing of it is stored.
 pub async fn look_up(
+    store: &PgStore,
     providers: &[Arc<HttpProvider>],
     operator: &Operator,
     inquiries: &mut [Inquiry],
@@ -161,7 +163,14 @@ pub async fn look_up(
             unanswered.extend(keys.into_iter().map(|key| not_asked(key, &why)));
             continue;
         };
-        for (key, evidence) in keys.into_iter().zip(provider.lookup_many(&queries).await) {
+        for (key, mut evidence) in keys.into_iter().zip(provider.lookup_many(&queries).await) {
+            if let Some(facts) = &mut key.dossier {
+                let (completed, reread) = follow_up(store, provider, &facts.detail, evidence).await;
+                evidence = completed;
+                if let Some(reread) = reread {
+                    *facts = reread;
+                }
+            }
             unanswered.extend(no_answer(&key.id, &evidence));
             key.asked.push(evidence);
         }

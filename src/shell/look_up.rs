@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use guard::record_facts::RecordFacts;
 use guard::store_error::StoreError;
-use payments::evidence::Evidence;
+use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{Operator, ProviderName};
 use payments::query::Query;
 use payments::record::RecordDetail;
@@ -32,7 +33,12 @@ pub enum NotAsked {
 
 /// The source that can tell what happened to one payment.
 pub enum Source<'a> {
-    Provider(&'a HttpProvider, Box<Query>),
+    Provider {
+        provider: &'a HttpProvider,
+        store: &'a PgStore,
+        detail: Box<RecordDetail>,
+        query: Box<Query>,
+    },
     /// What the loaded settlement reports said just now.
     Reports(Box<Evidence>),
 }
@@ -46,9 +52,18 @@ impl<'a> Source<'a> {
         detail: RecordDetail,
     ) -> Result<Self, NotAsked> {
         let query = Query::about(&detail, operator.clone());
-        let name = detail.record.provider.ok_or(NotAsked::ProviderNotKnown)?;
+        let name = detail
+            .record
+            .provider
+            .clone()
+            .ok_or(NotAsked::ProviderNotKnown)?;
         if let Some(provider) = providers.iter().find(|provider| *provider.name() == name) {
-            return Ok(Self::Provider(provider, Box::new(query)));
+            return Ok(Self::Provider {
+                provider,
+                store,
+                detail: Box::new(detail),
+                query: Box::new(query),
+            });
         }
         match store.look_up_in_reports(&query, &name).await {
             Ok(Some(evidence)) => Ok(Self::Reports(Box::new(evidence))),
@@ -59,8 +74,55 @@ impl<'a> Source<'a> {
 
     pub async fn answer(self) -> Evidence {
         match self {
-            Self::Provider(provider, query) => provider.lookup(&query).await,
+            Self::Provider {
+                provider,
+                store,
+                detail,
+                query,
+            } => {
+                let first = provider.lookup(&query).await;
+                follow_up(store, provider, &detail, first).await.0
+            }
             Self::Reports(evidence) => *evidence,
         }
     }
+}
+
+/// Completes a look-up whose response names something that our rows lack, such as the order.
+///
+/// Every look-up of a record passes through here, so that the last look asks the same questions as the first. Returns
+/// the look-up that counts and, if the record was read again, what it is known to be now.
+pub async fn follow_up(
+    store: &PgStore,
+    provider: &HttpProvider,
+    detail: &RecordDetail,
+    first: Evidence,
+) -> (Evidence, Option<RecordFacts>) {
+    if !store.learn_from(detail, &first) {
+        return (first, None);
+    }
+    let facts = match store.record_facts(&detail.record.id).await {
+        Ok(Some(facts)) => facts,
+        Ok(None) => return (incomplete(first, "the record is gone"), None),
+        Err(why) => return (incomplete(first, &why.to_string()), None),
+    };
+    let query = Query::about(&facts.detail, first.operator.clone());
+    let second = provider.lookup(&query).await;
+    if second.charges().is_empty() {
+        let why = format!("asked again: {}", second.outcome.word());
+        return (incomplete(first, &why), Some(facts));
+    }
+    if !store.learn_from(&facts.detail, &second) {
+        return (second, Some(facts));
+    }
+    let newer = store.record_facts(&detail.record.id).await;
+    (second, newer.ok().flatten().or(Some(facts)))
+}
+
+/// Keeps the charges that were found, and notes that there may be others.
+fn incomplete(mut evidence: Evidence, why: &str) -> Evidence {
+    if let LookupOutcome::Found { unanswered, .. } = &mut evidence.outcome {
+        unanswered.get_or_insert_with(|| why.to_owned());
+    }
+    evidence
 }

@@ -50,6 +50,7 @@ pub async fn find(
             }
         }
         look_up(
+            store,
             providers,
             &context.operator,
             &mut inquiries,

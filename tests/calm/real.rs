@@ -45,13 +45,9 @@ async fn numeric_amounts_are_whole_units_wherever_they_are_shown() {
         .await;
     let store = ground.store();
     let facts = store.connect().await.unwrap();
-    let off: Vec<&str> = facts
-        .off
-        .iter()
-        .map(|panel| panel.question.as_str())
-        .collect();
-    assert_eq!(off, ["get_find_paid"], "{:?}", facts.off);
-    assert!(facts.read_only.unwrap().contains("whole units (numeric)"));
+    assert_eq!(facts.off, []);
+    // The functions were installed for amounts in minor units.
+    assert!(facts.read_only.unwrap().contains("install --apply"));
     let snapshot = store.poll().await.unwrap();
     assert!(
         line(&snapshot).contains("At risk EUR 9,999.99 + JPY 500"),

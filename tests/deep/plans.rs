@@ -90,7 +90,7 @@ async fn the_plans_that_are_kept_for_the_reference_tables_use_their_indexes() {
     ground
         .run("ANALYZE; SET plan_cache_mode = force_generic_plan")
         .await;
-    let profile = Profile::reference(Installed::No);
+    let profile = Profile::of(&store::mapping::built_in::schema(), Installed::No);
     let questions = [
         (
             Question::Pulse,

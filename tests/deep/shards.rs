@@ -16,12 +16,12 @@ use sqlx::{
     TypeInfo as _,
 };
 use store::background::Background;
+use store::install;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 use store::profile::{Installed, Profile};
 use store::question::Question;
 use store::statement::Checked;
-use store::{citus, install, mapping};
 use triage::search_term::SearchTerm;
 
 use crate::support::acting::{act, described, found_paid};
@@ -149,7 +149,7 @@ async fn every_question_and_rule_gives_the_rows_that_it_gives_on_one_server() {
         ground.run(&std::fs::read_to_string(file).unwrap()).await;
     }
     let _shards = spread(&mut ground).await;
-    let profile = Profile::reference(Installed::Yes);
+    let profile = Profile::of(&store::mapping::built_in::schema(), Installed::Current);
     let questions = Question::all().map(|question| profile.question(question).unwrap());
     // One transaction has one now().
     ground.run("BEGIN; SET LOCAL jit = off").await;
@@ -335,7 +335,7 @@ async fn over_a_mapping_people_decide_as_on_one_server() {
     );
     install::apply(
         &owner,
-        &mapping::install::script(&mapping, &owner).await.unwrap(),
+        &install::script(Some(&mapping), &owner).await.unwrap(),
         &demo(),
     )
     .await
@@ -518,8 +518,12 @@ async fn an_installation_for_one_server_is_not_cut_down_to_that_for_citus() {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.pose_as_citus().await;
     let owner = StoreOptions::new(ground.database.admin_options());
-    let refused =
-        install::apply(&owner, &citus::script(None, &owner).await.unwrap(), &demo()).await;
+    let refused = install::apply(
+        &owner,
+        &install::script(None, &owner).await.unwrap(),
+        &demo(),
+    )
+    .await;
     assert!(
         refused
             .unwrap_err()

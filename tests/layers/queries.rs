@@ -20,7 +20,7 @@ impl Kind {
     fn from_path(path: &str) -> Self {
         let name = path.rsplit('/').next().unwrap_or("");
         match name {
-            _ if path == format!("queries/install/{name}") => Kind::Install,
+            _ if path.starts_with("queries/install/") => Kind::Install,
             "schema.sql" => Kind::Tables,
             _ => Kind::Statement,
         }

@@ -15,7 +15,7 @@ use payments::time::Now;
 use serde_json::{Value, json};
 use sqlx::{Connection, Executor, PgConnection};
 use store::install;
-use store::mapping::{Mapping, install::script};
+use store::mapping::Mapping;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
@@ -42,7 +42,7 @@ async fn installed_on(tables: &str, text: &str) -> (Ground, StoreOptions, Mappin
     let mapping = described(&text);
     let owner = StoreOptions::new(ground.database.admin_options());
     for _ in 0..2 {
-        let script = script(&mapping, &owner).await.unwrap();
+        let script = install::script(Some(&mapping), &owner).await.unwrap();
         install::apply(&owner, &script, &demo()).await.unwrap();
     }
     ground
@@ -120,18 +120,20 @@ async fn close(service: &mut PgConnection, id: i64, how: &str) -> (String, Strin
 async fn the_list_is_what_an_installation_for_a_mapping_makes() {
     let (mut ground, options, _) = installed().await;
     let store = PgStore::new(options);
-    crate::postgres::installed::is_listed(&store, "installed_mapped.txt").await;
+    crate::postgres::installed::is_listed(&store, "installed.txt").await;
     assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
     // Whoever makes the look for another payment of the order blind, and leaves the mapping's mark in it.
     let made = ground
-        .text("SELECT pg_get_functiondef('unstuck.service_order_paid_by'::regproc)")
+        .text("SELECT pg_get_functiondef('unstuck.service_paid_by'::regproc)")
         .await;
     ground.run(&made.replace("LIMIT 1", "LIMIT 0")).await;
     ground
         .run("GRANT EXECUTE ON FUNCTION unstuck.service_version(text, text) TO PUBLIC")
         .await;
-    let changed = ["service_order_paid_by", "service_version"]
-        .map(|name| format!("function {name}(text, text): changed"));
+    let changed = [
+        "function service_paid_by(target): changed",
+        "function service_version(text, text): changed",
+    ];
     assert_eq!(store.differences().await.unwrap(), changed);
 }
 
@@ -152,10 +154,11 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
         "the console writes nothing of the service's"
     );
     let decided = lines.last().unwrap();
-    assert!(matches!(
-        decided.read_back(&facts(&store).await),
-        ReadBack::NotKnown(_)
-    ));
+    let stored = decided.read_back(&facts(&store).await);
+    assert!(
+        matches!(&stored, ReadBack::Yes(said) if said.contains("waiting for your service")),
+        "{stored:?}"
+    );
 
     let mut service = worker(&mut ground, "payments").await;
     let waits = "SELECT id, action, provider_ref, amount FROM unstuck.recoverer_decisions()";
@@ -329,15 +332,6 @@ async fn notes_are_kept_and_another_description_only_reads() {
         let outcome = store.act(arm(request, &facts(&store).await).0).await;
         assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     }
-    assert!(
-        draw(
-            Request::Hold,
-            &facts(&store).await,
-            &context(),
-            Now(facts(&store).await.at)
-        )
-        .is_err()
-    );
     let snapshot = store.poll().await.unwrap();
     assert_eq!(snapshot.handed_over.value().unwrap().len(), 1);
     assert!(

@@ -442,8 +442,8 @@ async fn close(recoverer: &mut Person, id: i64, outcome: &str) -> (String, Strin
     (row.get(0), row.get(1))
 }
 
-const STATE: &str =
-    "SELECT string_agg(event || ' ' || worker, ', ' ORDER BY id) FROM unstuck.resume_event";
+const STATE: &str = "SELECT string_agg(result || ' ' || operator, ', ' ORDER BY id) FROM unstuck.action_log \
+    WHERE (action = 'recoverer_take' AND result = 'taken') OR action = 'recoverer_close'";
 
 #[tokio::test]
 async fn a_record_is_handed_back_taken_once_and_closed_by_who_took_it() {
@@ -479,7 +479,7 @@ async fn a_record_is_handed_back_taken_once_and_closed_by_who_took_it() {
         take(&mut other, id).await,
         (
             "refused".to_owned(),
-            format!("Service retry {id} was taken by recoverer-1.")
+            format!("Decision {id} was taken by recoverer-1 already.")
         )
     );
     assert_eq!(
@@ -502,7 +502,7 @@ async fn a_record_is_handed_back_taken_once_and_closed_by_who_took_it() {
     );
     // The recoverer's role reads and changes nothing else.
     for statement in [
-        "SELECT 1 FROM unstuck.resume_request",
+        "SELECT 1 FROM unstuck.decision",
         "SELECT 1 FROM payments",
         "UPDATE payments SET status = 'failed'",
     ] {
@@ -545,7 +545,7 @@ async fn a_hand_back_that_was_withdrawn_is_late_or_moved_on_is_not_taken() {
         take(&mut recoverer, late)
             .await
             .1
-            .contains("was to be taken up until")
+            .contains("was to be taken until")
     );
     ground.limit("resume_life_s", 900).await;
     // Another attempt.
@@ -557,7 +557,7 @@ async fn a_hand_back_that_was_withdrawn_is_late_or_moved_on_is_not_taken() {
         take(&mut recoverer, moved)
             .await
             .1
-            .contains("not what was left to the service")
+            .contains("not what was decided on")
     );
     assert_eq!(close(&mut recoverer, moved, "refused").await.0, "done");
     let withdraw = with(&with(&order, "resume", moved), "request", Value::Null);
@@ -616,9 +616,7 @@ async fn absence_is_proven_by_two_look_ups_apart_and_the_key_must_last() {
         .await
         .is("refused", "already paid by payment P-x");
     assert_eq!(
-        ground
-            .number("SELECT count(*) FROM unstuck.resume_request")
-            .await,
+        ground.number("SELECT count(*) FROM unstuck.decision").await,
         0
     );
 }
@@ -783,8 +781,7 @@ async fn what_was_asked_and_decided_only_grows_and_nobody_sets_the_limits() {
         "approval_request",
         "approval_decision",
         "approval_use",
-        "resume_request",
-        "resume_event",
+        "decision",
     ] {
         for statement in [
             format!("UPDATE unstuck.{table} SET at = at"),
@@ -802,7 +799,9 @@ async fn what_was_asked_and_decided_only_grows_and_nobody_sets_the_limits() {
                     "{statement}: {tried}"
                 );
             }
-            if !statement.starts_with("INSERT") {
+            // The state of a decision moves on, and the log has every step.
+            let changes_state = table == "decision" && statement.starts_with("UPDATE");
+            if !statement.starts_with("INSERT") && !changes_state {
                 let tried = sqlx::query(sqlx::AssertSqlSafe(statement.clone()))
                     .execute(&mut ground.admin)
                     .await

@@ -3,11 +3,9 @@
 use std::path::Path;
 
 use sqlx::Executor;
-use store::options::StoreOptions;
 use store::postgres::PgStore;
-use store::{citus, install};
 
-use crate::support::store::{Ground, Tables, demo};
+use crate::support::store::{Ground, Tables};
 
 /// Holds a list in `crates/store/src` against what is installed.
 pub async fn is_listed(store: &PgStore, list: &str) {
@@ -40,19 +38,6 @@ async fn the_list_is_what_an_installation_makes() {
         "installed.txt",
     )
     .await;
-}
-
-#[tokio::test]
-async fn the_list_is_what_an_installation_on_citus_makes() {
-    let mut ground = Ground::new(Tables::Plain).await;
-    let owner = StoreOptions::new(ground.database.admin_options());
-    install::apply(&owner, &citus::script(None, &owner).await.unwrap(), &demo())
-        .await
-        .unwrap();
-    ground
-        .run(&format!("GRANT unstuck_operator TO {}", ground.login.name))
-        .await;
-    is_listed(&ground.store(), "installed_citus.txt").await;
 }
 
 #[tokio::test]

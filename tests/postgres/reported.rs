@@ -132,7 +132,6 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
 #[tokio::test]
 async fn a_signed_capture_event_with_its_amount_takes_the_place_of_a_report() {
     let (mut ground, mut asker, _) = world().await;
-    let store = ground.store();
     ground
         .run("UPDATE payments SET provider_ref = 'ch_102' WHERE id = 'P-102'")
         .await;
@@ -169,6 +168,8 @@ async fn a_signed_capture_event_with_its_amount_takes_the_place_of_a_report() {
         ),
     ] {
         ground.run(change).await;
+        // A console finds optional columns when it connects.
+        let store = ground.store();
         let mut facts = store
             .record_facts(&RecordId::new(SCOPE, KEY))
             .await

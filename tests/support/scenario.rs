@@ -681,6 +681,7 @@ pub fn record_facts(record: &Record, at: Instant) -> RecordFacts {
     };
     RecordFacts {
         detail: RecordDetail {
+            terms: payments::terms::OperationTerms::default(),
             provider_key: Some(ProviderKey::new(format!(
                 "pay:{}:{}",
                 record.id.scope, record.id.key

@@ -241,6 +241,8 @@ pub fn handed_back(dossier: &RecordFacts, at: Instant) -> ResumeRequest {
     let record = &dossier.detail.record;
     let asked = dossier.approvals.first().expect("a request for approval");
     ResumeRequest {
+        action: guard::approval::DecisionKind::HandBack,
+        provider_ref: None,
         number: ResumeId(
             dossier
                 .resumes
@@ -254,7 +256,7 @@ pub fn handed_back(dossier: &RecordFacts, at: Instant) -> ResumeRequest {
         attempt: record.attempt.expect("an attempt"),
         version: record.version.clone(),
         plan_hash: asked.plan_hash.clone(),
-        approval: asked.number,
+        approval: Some(asked.number),
         operator: asked.operator.clone(),
         reason: asked.reason.clone(),
         ticket: asked.ticket.clone(),

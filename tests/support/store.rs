@@ -51,7 +51,7 @@ impl Tables {
 
 /// Installs schema `unstuck` beside the reference tables.
 pub async fn install_unstuck(database: &LabDatabase) {
-    let script = install::script();
+    let script = install::script_of(&store::mapping::built_in::schema());
     let owner = StoreOptions::new(database.admin_options());
     install::apply(&owner, &script, &demo())
         .await

@@ -33,18 +33,6 @@ pub use join::{JoinError, JoinInfo, SecondOperator};
 pub use login::ConsoleLogin;
 pub use options::{ENVIRONMENT, ENVIRONMENT_KIND, WorldOptions};
 
-/// What `unstuck install` applies.
-const INSTALL: &str = concat!(
-    include_str!("../../../queries/install/roles.sql"),
-    include_str!("../../../queries/install/log.sql"),
-    include_str!("../../../queries/install/evidence.sql"),
-    include_str!("../../../queries/install/actions.sql"),
-    include_str!("../../../queries/install/readers.sql"),
-    include_str!("../../../queries/install/service.sql"),
-    include_str!("../../../queries/install/settlement.sql"),
-    include_str!("../../../queries/install/rights.sql"),
-);
-
 /// How the telling of the incident stands.
 type Telling = Option<Result<Story, Arc<LabError>>>;
 
@@ -351,7 +339,8 @@ fn service_options(options: &WorldOptions) -> ServiceOptions {
 async fn install(database: &LabDatabase) -> Result<(), LabError> {
     let mut connection = database.admin_options().connect().await?;
     database.verify(&mut connection).await?;
-    sql::run(&mut connection, INSTALL).await?;
+    let script = store::install::script_of(&store::mapping::built_in::schema());
+    sql::run(&mut connection, script.text()).await?;
     sqlx::query("SELECT unstuck.set_environment($1, $2)")
         .bind(ENVIRONMENT)
         .bind(ENVIRONMENT_KIND)

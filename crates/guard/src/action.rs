@@ -127,7 +127,7 @@ pub enum Change {
     /// Finish as SUCCEEDED with a charge the provider reports.
     Adopt {
         evidence: EvidenceId,
-        payment: PaymentId,
+        payment: Option<PaymentId>,
         provider_ref: ProviderRef,
         /// The amount on both sides.
         money: Money,
@@ -135,14 +135,14 @@ pub enum Change {
     /// Finish as FAILED with the provider's final no.
     Fail {
         evidence: EvidenceId,
-        payment: PaymentId,
+        payment: Option<PaymentId>,
         provider_ref: ProviderRef,
         reason: String,
     },
     /// Finish as FAILED: the charge was given back, and another payment paid the order.
     Reverse {
         evidence: EvidenceId,
-        payment: PaymentId,
+        payment: Option<PaymentId>,
         /// The charge that was given back; it stays stored.
         provider_ref: ProviderRef,
         money: Money,
@@ -150,17 +150,17 @@ pub enum Change {
     /// Finish as FAILED: nothing was charged, and the provider has forgotten the key.
     NotCharged {
         proof: Proof,
-        payment: PaymentId,
-        money: Money,
+        payment: Option<PaymentId>,
+        money: Option<Money>,
         terms: KeyTerms,
     },
     /// Give the record back to the service's recoverer, which may charge with the same provider key.
     HandBack {
         /// The stored proof that nothing was charged yet.
         proof: Proof,
-        payment: PaymentId,
-        /// The payment's amount: what may be charged.
-        money: Money,
+        payment: Option<PaymentId>,
+        /// The payment's amount, where it is stored: what may be charged.
+        money: Option<Money>,
         terms: KeyTerms,
     },
     /// Take an expired lease as a person.
@@ -178,7 +178,8 @@ pub enum Change {
 /// What a change decides about a payment, and on which word of the provider.
 #[derive(Debug, Clone, Copy)]
 pub struct Claim<'c> {
-    pub payment: &'c PaymentId,
+    /// `None`: the operation has no payment row.
+    pub payment: Option<&'c PaymentId>,
     /// `None`: the record's own amount.
     pub money: Option<&'c Money>,
     pub basis: Basis<'c>,
@@ -220,7 +221,7 @@ impl Change {
                 provider_ref,
                 money,
             } => Some(Claim {
-                payment,
+                payment: payment.as_ref(),
                 money: Some(money),
                 basis: Basis::Charge(*evidence, provider_ref),
             }),
@@ -230,7 +231,7 @@ impl Change {
                 provider_ref,
                 ..
             } => Some(Claim {
-                payment,
+                payment: payment.as_ref(),
                 money: None,
                 basis: Basis::Charge(*evidence, provider_ref),
             }),
@@ -246,8 +247,8 @@ impl Change {
                 money,
                 terms,
             } => Some(Claim {
-                payment,
-                money: Some(money),
+                payment: payment.as_ref(),
+                money: money.as_ref(),
                 basis: Basis::NoCharge(*proof, *terms),
             }),
             Self::LookUp
@@ -309,6 +310,11 @@ impl Change {
                 terms.retention.0, terms.margin.0, terms.settle.0
             )
         };
+        let id = |payment: &Option<PaymentId>| {
+            payment
+                .as_ref()
+                .map_or_else(|| "no payment row".to_owned(), ToString::to_string)
+        };
         let sum = |money: &Money| format!("{} {}", money.minor, money.currency);
         match self {
             Self::Adopt {
@@ -323,7 +329,7 @@ impl Change {
                 provider_ref,
                 money,
             } => {
-                vec![payment.to_string(), provider_ref.to_string(), sum(money)]
+                vec![id(payment), provider_ref.to_string(), sum(money)]
             }
             Self::Fail {
                 evidence: _,
@@ -331,11 +337,7 @@ impl Change {
                 provider_ref,
                 reason,
             } => {
-                vec![
-                    payment.to_string(),
-                    provider_ref.to_string(),
-                    reason.clone(),
-                ]
+                vec![id(payment), provider_ref.to_string(), reason.clone()]
             }
             Self::NotCharged {
                 proof: _,
@@ -349,7 +351,13 @@ impl Change {
                 money,
                 terms,
             } => {
-                vec![payment.to_string(), sum(money), key(terms)]
+                vec![
+                    id(payment),
+                    money
+                        .as_ref()
+                        .map_or_else(|| "amount not known".to_owned(), sum),
+                    key(terms),
+                ]
             }
             Self::Hold { length } => vec![length.0.to_string()],
             Self::Withdraw { resume } => vec![resume.to_string()],

@@ -18,6 +18,7 @@ pub(super) use asked::{act_until, answered, kept};
 pub use hand_back_result::{Line as CameOf, hand_back_result};
 pub use progress::{ApprovalProgress, newest_of};
 pub use request::{
-    ApprovalRequest, ApprovalState, Need, ResumeRequest, ResumeState, StoredPlan, approval_needed,
+    ApprovalRequest, ApprovalState, DecisionKind, Need, ResumeRequest, ResumeState, StoredPlan,
+    approval_needed,
 };
 pub use waiting::{news, waiting, waiting_sentence};

@@ -19,14 +19,16 @@ mod bulk;
 mod command;
 mod draw;
 pub mod expect;
+mod finishing;
 mod last_look;
 mod phrase;
 
 pub use bulk::{Baseline, BulkArmed, BulkPlan, BulkRequest, LeftOut, Marked, Progress};
 pub use command::Command;
-pub(super) use draw::{change_for, finished, finished_uncharged, said_of};
+pub(super) use draw::{change_for, order_part, said_of};
 pub use draw::{draw, step_for, step_of};
 pub use expect::{Expect, Wording};
+pub(super) use finishing::{finished, finished_uncharged};
 pub use payments::recovery::Refused;
 pub use phrase::Phrase;
 

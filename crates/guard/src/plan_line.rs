@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::approval::request::ApprovalState;
 use payments::ids::{
-    ApprovalId, Attempt, EvidenceId, Holder, Operator, PlanHash, ProviderRef, ResumeId, Version,
+    ApprovalId, Attempt, EvidenceId, Holder, Operator, OrderId, PlanHash, ProviderRef, ResumeId,
+    Version,
 };
 use payments::payment::PaymentStatus;
 use payments::time::{self, Instant, Seconds};
@@ -36,15 +37,23 @@ pub enum PlanLine {
         status: PaymentStatus,
         provider_ref: ProviderRef,
     },
+    /// The service writes its payment row last, so the row is inserted in this state.
+    PaymentInserted {
+        status: PaymentStatus,
+        provider_ref: ProviderRef,
+        order: Option<OrderId>,
+    },
     /// A decision is stored; the service's own code ends the payment in this state.
     Decided { status: PaymentStatus },
     /// The record is done and replays this code.
     RecordDone {
-        /// The code clients get from now on.
-        code: i32,
+        /// The code clients get from now on, where the mapping sets one.
+        code: Option<i32>,
     },
     /// A person holds the lease.
     HeldBy { holder: Holder, length: Seconds },
+    /// A person's hold is logged. The service's workers do not see it.
+    AdvisoryHold { holder: Holder, length: Seconds },
     /// Nobody holds the lease.
     LeaseFree,
     /// Text was appended to the log.
@@ -115,12 +124,26 @@ impl PlanLine {
                 status,
                 provider_ref,
             } => format!("payment {status} with {provider_ref}"),
+            Self::PaymentInserted {
+                status,
+                provider_ref,
+                order,
+            } => {
+                let of_order = order
+                    .as_ref()
+                    .map(|order| format!(" of order {order}"))
+                    .unwrap_or_default();
+                format!("insert a payment{of_order}: {status} with {provider_ref}")
+            }
             Self::Decided { status } => {
                 format!(
-                    "store the decision: your service's own code makes the payment {status}; the console does not"
+                    "store the decision: your service makes the payment {status} (the mapping has no [finish] for this)"
                 )
             }
-            Self::RecordDone { code } => {
+            Self::RecordDone { code: None } => {
+                "record done: client retries stop getting 409".to_owned()
+            }
+            Self::RecordDone { code: Some(code) } => {
                 format!("record done, stored answer {code}: client retries stop getting 409")
             }
             Self::HeldBy { holder, length } => {
@@ -129,6 +152,10 @@ impl PlanLine {
                     time::words(*length)
                 )
             }
+            Self::AdvisoryHold { holder, length } => format!(
+                "{holder} holds it for {}: operators and recoverers keep off, your workers do not (no [finish.hold])",
+                time::words(*length)
+            ),
             Self::LeaseFree => {
                 "nobody holds the lease: retries and the sweeper may take it".to_owned()
             }

@@ -22,6 +22,7 @@ pub mod samples;
 pub mod settlement;
 pub mod spelling;
 pub mod sweep;
+pub mod terms;
 pub mod text;
 pub mod time;
 pub mod timeline;

@@ -21,6 +21,13 @@ impl Currency {
     }
 
     /// How many digits of the minor unit stand behind the decimal point (ISO 4217).
+    /// Every currency that ISO 4217 lists.
+    pub fn all() -> impl Iterator<Item = Self> {
+        (1..1_000)
+            .filter_map(iso_currency::Currency::from_numeric)
+            .map(|currency| Self::new(currency.code()))
+    }
+
     /// `None` for a code that ISO does not list, or that has no minor unit: then amounts are
     /// shown in minor units and said to be so.
     pub fn exponent(&self) -> Option<u32> {

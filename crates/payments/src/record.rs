@@ -9,6 +9,7 @@ use super::ids::{
 use super::money::Money;
 use super::payment::PaymentStatus;
 use super::policy::Policy;
+use super::terms::{HoldKind, OperationTerms};
 use super::time::Instant;
 
 /// Whether the final outcome is stored.
@@ -138,24 +139,59 @@ pub struct RecordDetail {
     pub siblings: Vec<Sibling>,
     /// Another payment that carries the stored provider reference.
     pub ref_owner: Option<PaymentId>,
+    #[serde(default)]
+    pub terms: OperationTerms,
 }
 
 impl RecordDetail {
     /// The last moment at which a call to charge may have been sent; `None` while nobody can say.
     ///
-    /// A lease ends with the last call its owner may make. A schema without lease and attempt needs the team's word
+    /// A lease ends with the last call its owner may make. An operation without a lease needs the team's word
     /// ([`Policy::last_send_after`]), and the key that makes a late call harmless.
     pub fn last_possible_attempt(&self, policy: &Policy) -> Option<Instant> {
         let record = &self.record;
         let known = self.last_attempt_at.unwrap_or(record.created_at);
-        if record.lease.until.is_none() && record.attempt.is_none() {
+        let Some(until) = self.worker_lease() else {
             let sent_by = self
                 .provider_key
                 .as_ref()
                 .and(policy.last_send_after)?
                 .after(record.created_at);
             return Some(known.max(sent_by));
+        };
+        let last = known.max(until);
+        Some(self.terms.worker_life.map_or(last, |life| life.after(last)))
+    }
+
+    /// The end of the lease in the service's own rows. An advisory hold is not part of it.
+    fn worker_lease(&self) -> Option<Instant> {
+        match self.terms.hold {
+            HoldKind::Lease => self.record.lease.until,
+            HoldKind::Advisory { worker_lease } => worker_lease,
         }
-        Some(record.lease.until.map_or(known, |until| known.max(until)))
+    }
+
+    /// Whether a person's hold has replaced the last worker's lease. That lease was over when the record last changed.
+    pub fn is_lease_held_by_person(&self) -> bool {
+        self.terms.hold == HoldKind::Lease
+            && self
+                .record
+                .lease
+                .holder
+                .as_ref()
+                .is_some_and(Holder::is_person)
+    }
+
+    /// Until when a worker that outlives its lease may overwrite a resume; `None` when its last write is guarded.
+    pub fn workers_gone_at(&self) -> Option<Instant> {
+        let lease = self
+            .worker_lease()
+            .filter(|_| !self.is_lease_held_by_person());
+        let changed_at = self.record.changed_at;
+        Some(
+            self.terms
+                .worker_life?
+                .after(lease.map_or(changed_at, |until| until.max(changed_at))),
+        )
     }
 }

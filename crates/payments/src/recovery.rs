@@ -143,7 +143,7 @@ pub fn next_step(
         Ok(latest) => latest,
         Err(why) => return Decision::new(5, Step::LookUpFirst { why }),
     };
-    match &latest.outcome {
+    let decision = match &latest.outcome {
         LookupOutcome::Unreachable { why, retry_after_s } => {
             let pause = Seconds(retry_after_s.unwrap_or(PAUSE).max(1));
             let why = format!(
@@ -164,7 +164,8 @@ pub fn next_step(
         }
         .weigh(),
         LookupOutcome::NotFound { .. } => case.absent(),
-    }
+    };
+    case.unless_a_worker_may_write(decision)
 }
 
 /// The two look-ups that together prove that nothing was charged, the earlier first; `None` while nothing is proven.
@@ -213,6 +214,27 @@ impl<'a> Case<'a> {
             format!("{holder} holds the lease until {until} and may be working on it."),
             format!("Wait until {until}, then look again."),
         ))
+    }
+
+    /// Turns a step that ends the payment into a wait while a worker whose last write is not guarded may still be running.
+    fn unless_a_worker_may_write(&self, decision: Decision) -> Decision {
+        let ends = matches!(
+            decision.step,
+            Step::Adopt { .. }
+                | Step::FinishAsFailed { .. }
+                | Step::FinishAsReversed { .. }
+                | Step::FinishAsNotCharged
+        );
+        match self.detail.workers_gone_at() {
+            Some(gone) if ends && self.now <= gone => {
+                let why = format!(
+                    "A worker may still be running until {}, and its last write would not notice a resume.",
+                    time::clock(gone)
+                );
+                Decision::wait(1, why, gone)
+            }
+            Some(_) | None => decision,
+        }
     }
 
     /// Every charge of every look-up with the moment it was seen, the newest first; of disputed ones only if asked for.

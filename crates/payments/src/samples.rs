@@ -29,6 +29,7 @@ pub fn ago(seconds: u64) -> Instant {
 /// A record whose worker died twenty minutes ago, after the provider was called.
 pub fn stuck() -> RecordDetail {
     RecordDetail {
+        terms: crate::terms::OperationTerms::default(),
         record: Record {
             id: RecordId::new("shop-eu", "7Q4K-91ab"),
             order: Some(OrderId::new("ord_88213")),

@@ -17,7 +17,7 @@ mod answer;
 mod ask;
 mod clock;
 mod conclude;
-pub mod declared;
+pub use ::declared;
 mod file;
 mod get_only;
 mod http;

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::connect::{Asking, Unit};
+use super::connect::Asking;
+use super::known::Known;
 use super::poll::doubt;
 use super::postgres::PgStore;
 use super::question::Question;
@@ -13,7 +14,6 @@ use super::reading::{Given, Reading};
 use guard::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{ProviderName, RecordId};
-use payments::money::Money;
 use payments::query::Query;
 use payments::time::Instant;
 use triage::case::Case;
@@ -38,7 +38,7 @@ impl PgStore {
                 bound: &bound,
                 reading,
             };
-            let mut case = read(asking, id).await?;
+            let mut case = read(asking, id, &self.known_of(id)).await?;
             let doubts = doubt::about_rows(&self.books, asking).await;
             case.cut.extend(
                 doubts
@@ -100,14 +100,12 @@ impl PgStore {
     }
 }
 
-async fn read(asking: &mut Asking<'_>, id: &RecordId) -> Result<Case, StoreError> {
-    let mut rows: Vec<Told> = asking.ask(Question::Case, &Given::record(id, ROWS)).await?;
-    if asking.bound.unit == Unit::Whole {
-        rows.iter_mut()
-            .filter(|(source, _)| source == "payment")
-            .for_each(|(_, data)| in_minor_units(data));
-    }
-    let mut case = sorted(rows);
+async fn read(asking: &mut Asking<'_>, id: &RecordId, known: &Known) -> Result<Case, StoreError> {
+    let mut case = sorted(
+        asking
+            .ask(Question::Case, &known.operation(id, ROWS))
+            .await?,
+    );
     (case.now, case.order_paid) = (
         Some(asking.reading.now),
         Some(asking.bound.profile.order_paid),
@@ -135,22 +133,6 @@ async fn read(asking: &mut Asking<'_>, id: &RecordId) -> Result<Case, StoreError
         }
     }
     Ok(case)
-}
-
-/// A payment's amount in whole units, as minor ones; without a currency that says how many, it is not known.
-fn in_minor_units(data: &mut Option<Value>) {
-    let Some(fields) = data.as_mut().and_then(Value::as_object_mut) else {
-        return;
-    };
-    let currency = fields
-        .get("currency")
-        .and_then(Value::as_str)
-        .unwrap_or_default()
-        .to_owned();
-    if let Some(amount) = fields.get_mut("amount") {
-        *amount = Money::from_whole_text(&amount.to_string(), currency)
-            .map_or(Value::Null, |money| money.minor.into());
-    }
 }
 
 /// A row of a source; without one, that the source is there.

@@ -3,18 +3,21 @@
 //! A glance is enough for the first poll; the closer look follows beside it. The result is a [`Bound`], which polls and
 //! actions share until the next connect.
 
-mod recognise;
 mod rights;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::mapping::install::Generated;
+use super::mapping::{self, Schema, WriteSupport};
 use super::options::StoreOptions;
 use super::profile::{Installed, NOT_INSTALLED, Profile};
 use super::question::Question;
 use super::reading::{Given, Reading, only};
 use super::rows::{Field, rows};
-use super::{calls, citus, mapping};
+use super::statement::Checked;
+use super::version::{self, SchemaVersion, UPGRADE};
+use super::{calls, citus};
 use guard::action::Request;
 use guard::snapshot::{Lack, PanelOff, ServerFacts};
 use guard::store_error::StoreError;
@@ -34,20 +37,13 @@ pub(super) enum Standing {
     Glanced,
 }
 
-/// What the payments' amounts count. Rows tell it by the type of their column; documents do not.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Unit {
-    Minor,
-    Whole,
-}
-
 /// What can be asked of one database, and why the rest cannot.
 pub(super) struct Bound {
     pub(super) profile: Profile,
     pub(super) facts: ServerFacts,
-    pub(super) unit: Unit,
+    pub(super) schema: Schema,
     pub(super) standing: Standing,
-    pub(super) installed: Installed,
+    pub(super) version: SchemaVersion,
     server: Server,
 }
 
@@ -103,22 +99,12 @@ impl Asking<'_> {
 const SERVER: &str = "SELECT pg_catalog.current_setting('server_version') AS version, \
     pg_catalog.current_database()::text AS database, session_user::text AS role, \
     pg_catalog.pg_is_in_recovery() AS standby, \
-    EXISTS (SELECT 1 FROM pg_catalog.pg_namespace n WHERE n.nspname = 'unstuck') AS installed, \
     EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus') AS citus";
-
-/// Whether more than notes is installed: a database may have become Citus later.
-const DECIDES: &str = "SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_class c \
-    WHERE c.relnamespace = pg_catalog.to_regnamespace('unstuck') AND c.relname = 'approval_request')";
 
 /// The function that says which mapping schema `unstuck` was installed for.
 const MAPPING: &str = "SELECT f.prosrc AS text FROM pg_catalog.pg_proc f \
     JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
     WHERE n.nspname = 'unstuck' AND f.proname = 'service_target'";
-
-/// Those of the tables `$1` that are on another server, whole or in part.
-const REMOTE: &str = "WITH RECURSIVE away AS (SELECT f.ftrelid AS id FROM pg_catalog.pg_foreign_table f \
-    UNION SELECT i.inhparent FROM pg_catalog.pg_inherits i JOIN away ON away.id = i.inhrelid) \
-    SELECT n.name FROM pg_catalog.unnest($1) AS n (name) JOIN away ON away.id = pg_catalog.to_regclass(n.name) ORDER BY 1";
 
 /// Our functions that this login may not call.
 const DENIED: &str = "SELECT f.proname::text FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
@@ -130,11 +116,10 @@ struct Server {
     database: String,
     role: String,
     standby: bool,
-    installed: bool,
     citus: bool,
 }
 
-rows! { Server { version, database, role, standby, installed, citus } }
+rows! { Server { version, database, role, standby, citus } }
 
 /// Learns what the first poll needs, and nothing else.
 pub(super) async fn glance(
@@ -142,26 +127,15 @@ pub(super) async fn glance(
     reading: &mut Reading,
 ) -> Result<Bound, StoreError> {
     let server: Server = only(reading.own(SERVER, &[]).await?)?;
-    let installed = match server {
-        Server {
-            installed: false, ..
-        } => Installed::No,
-        Server { citus: true, .. } if !only::<bool>(reading.own(DECIDES, &[]).await?)? => {
-            Installed::Notes
-        }
-        Server { .. } => Installed::Yes,
+    let (version, installed) = version::read(reading).await?;
+    let writes = if server.citus {
+        WriteSupport::Distributed
+    } else {
+        WriteSupport::OneServer
     };
-    let mut profile = match &options.mapping {
-        Some(mapping) => mapping::read(mapping, installed, reading).await?,
-        None => recognise::recognise(installed, reading).await?,
-    };
-    if server.citus {
-        profile.calls_off = Some(calls::CITUS);
-        if options.mapping.is_none() {
-            citus::copy_when_needed(&mut profile);
-        }
-    }
-    crate::own_rules::apply(&options.rules, &mut profile, reading).await;
+    let schema = mapping::resolve(options.mapping.as_deref(), writes, reading).await?;
+    let mut profile = Profile::of(&schema, installed);
+    profile.turn_off_unconfigured(&options.policy.rules);
     let not_yet = "The tables were not looked at yet.";
     let facts = ServerFacts {
         profile: profile.name.clone(),
@@ -181,9 +155,9 @@ pub(super) async fn glance(
     Ok(Bound {
         profile,
         facts,
-        unit: Unit::Minor,
+        schema,
         standing: Standing::Glanced,
-        installed,
+        version,
         server,
     })
 }
@@ -194,33 +168,9 @@ pub(super) async fn look_around(
     reading: &mut Reading,
 ) -> Result<Bound, StoreError> {
     let mut bound = glance(options, reading).await?;
-    if let Ok(priced) = bound
-        .profile
-        .question(Question::Unknown)
-        .or(bound.profile.question(Question::Record))
-        && reading
-            .describe(priced)
-            .await
-            .unwrap_or_default()
-            .get("amount")
-            .is_some_and(|kind| kind == "numeric")
-    {
-        bound.unit = Unit::Whole;
-        if options.mapping.is_none() {
-            let why =
-                "amounts are whole units (numeric) here: find the payment by an id".to_owned();
-            bound
-                .profile
-                .questions
-                .insert(Question::FindPaid, Err(StoreError::CannotAnswer { why }));
-        }
-    }
-    let remote: Vec<String> = reading
-        .own(REMOTE, &[Given::Texts(bound.profile.tables.clone())])
-        .await?;
     let denied: Vec<String> = reading.own(DENIED, &[]).await?;
     bound.plan(reading).await;
-    bound.list_off(&remote);
+    bound.list_off();
     let mut asking = Asking {
         bound: &bound,
         reading,
@@ -237,19 +187,22 @@ pub(super) async fn look_around(
     );
     let why_not = |name: &str| {
         let is_denied = denied.iter().any(|denied| denied == name);
-        calls::call(name, bound.profile.calls_off)
+        bound
+            .call(name)
             .err()
             .or(is_denied.then(|| no_right.clone()))
     };
-    bound.facts.closed = Request::ALL
+    let closed = Request::ALL
         .iter()
         .filter_map(|asked| Some((*asked, why_not(asked.function()?)?)))
         .collect();
-    bound.facts.read_only = bound
+    let read_only = bound
         .may_change(options, environment, reading)
         .await
         .err()
         .or(why_not("do_intent"));
+    bound.facts.closed = closed;
+    bound.facts.read_only = read_only;
     Ok(bound)
 }
 
@@ -258,15 +211,26 @@ impl Bound {
         self.server.standby
     }
 
-    /// Lists what is off besides questions, with these tables on other servers.
-    fn list_off(&mut self, remote: &[String]) {
+    /// The statement that calls a guarded function, or why it is not called on these tables.
+    pub(super) fn call(&self, name: &str) -> Result<Checked, String> {
+        match self.profile.question(Question::Reports) {
+            Err(StoreError::CannotAnswer { why }) if name == "do_settle" => Err(format!(
+                "Settlement reports are off: {}.",
+                why.trim_end_matches('.')
+            )),
+            Ok(_) | Err(_) => calls::call(name),
+        }
+    }
+
+    /// Lists what is off besides questions.
+    fn list_off(&mut self) {
         let off = |name: &str, why: &str| PanelOff {
             question: name.to_owned(),
             why: why.to_owned(),
             lack: Lack::Off,
         };
+        let remote = self.schema.remote_tables();
         if !remote.is_empty() {
-            self.profile.calls_off.get_or_insert(calls::REMOTE);
             let why = format!(
                 "rows of {} are on other servers: run unstuck doctor on each",
                 remote.join(", ")
@@ -275,10 +239,12 @@ impl Bound {
                 .off
                 .push(off("the look at indexes and row security", &why));
         }
-        let (names, why) = self.profile.calls_off.unwrap_or_default();
-        self.facts
-            .off
-            .extend(names.iter().map(|name| off(name, why)));
+        self.facts.off.extend(
+            self.schema
+                .steps_off()
+                .iter()
+                .map(|(name, why)| off(name, why)),
+        );
         self.facts.off.extend(
             self.profile
                 .rules_off
@@ -290,18 +256,23 @@ impl Bound {
     /// Lets the server plan every question and rule. A file's own fault takes only its panel away.
     async fn plan(&mut self, reading: &mut Reading) {
         let sql = Arc::make_mut(&mut self.facts.sql);
-        for statement in self.profile.questions.values_mut() {
+        let is_older = matches!(self.version, SchemaVersion::Older(_));
+        for (question, statement) in &mut self.profile.questions {
             if let Ok(checked) = statement {
                 match reading.plan(checked).await {
                     Ok(_) => drop(sql.insert(checked.file().to_owned(), Arc::clone(&checked.sql))),
+                    Err(StoreError::Database { .. } | StoreError::Contract { .. })
+                        if is_older && question.needs() > Installed::No =>
+                    {
+                        *statement = Err(StoreError::CannotAnswer {
+                            why: UPGRADE.to_owned(),
+                        });
+                    }
                     Err(why) => *statement = Err(why),
                 }
             }
         }
         for file in &mut self.profile.rules {
-            if file.unfit.is_some() {
-                continue;
-            }
             let name = format!("rules {}: {}", file.rule.id, file.rule.sentence);
             sql.insert(name, Arc::clone(&file.checked.sql));
             file.unfit = reading.plan(&file.checked).await.err();
@@ -327,7 +298,6 @@ impl Bound {
             self.standing = self.standing.max(match why {
                 StoreError::TimedOut { .. } | StoreError::Unreachable { .. } => Standing::CutShort,
                 StoreError::Contract { .. }
-                | StoreError::WrongRule { .. }
                 | StoreError::Database { .. }
                 | StoreError::Denied { .. } => Standing::Unfit,
                 StoreError::CannotAnswer { .. } => Standing::Whole,
@@ -352,8 +322,11 @@ impl Bound {
         environment: Result<Option<Environment>, StoreError>,
         reading: &mut Reading,
     ) -> Result<(), String> {
-        if !self.server.installed {
+        if self.version == SchemaVersion::Missing {
             return Err(NOT_INSTALLED.to_owned());
+        }
+        if let Some(why) = self.version.mismatch() {
+            return Err(why);
         }
         if self.server.standby {
             return Err("This server is a standby: it only reads.".to_owned());
@@ -368,22 +341,16 @@ impl Bound {
                 "The database says it is {theirs}, the configuration says {ours}."
             ));
         }
-        if let Some(mapping) = options.mapping.as_ref().filter(|_| !self.server.citus) {
-            let made: Vec<String> = reading
-                .own(MAPPING, &[])
-                .await
-                .map_err(|why| why.to_string())?;
-            if !made.iter().any(|text| text.contains(&mapping.mark())) {
-                let why = "Schema unstuck was installed for another description of these tables";
-                return Err(format!("{why}. See: unstuck install --print"));
-            }
-        } else if self.unit == Unit::Whole && !self.server.citus {
-            // The functions compare a plan's minor units with the payment's own column.
-            let why = "Amounts of payments are whole units (numeric): they are shown, and nothing is changed here.";
-            return Err(why.to_owned());
+        let made: Vec<String> = reading
+            .own(MAPPING, &[])
+            .await
+            .map_err(|why| why.to_string())?;
+        let generated = Generated::new(&self.schema);
+        if !made.iter().any(|text| text.contains(generated.mark())) {
+            return Err("Schema unstuck was installed for another description of these tables. Run unstuck install --apply".to_owned());
         }
         for name in calls::CALLS {
-            if let Ok(checked) = calls::call(name, self.profile.calls_off) {
+            if let Ok(checked) = self.call(name) {
                 reading
                     .describe(&checked)
                     .await

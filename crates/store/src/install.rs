@@ -6,8 +6,12 @@ use sqlx::{Decode, Executor, Postgres, Type};
 
 use super::error::{meaning, sqlstate};
 use super::library;
+use super::mapping::install::Generated;
+use super::mapping::{self, Mapping, Schema, WriteSupport};
 use super::options::{INSTALLER, StoreOptions};
+use super::reading::{Plans, Reading, only};
 use super::scripted;
+use super::version;
 use guard::store_error::StoreError;
 use payments::environment::Environment;
 
@@ -39,7 +43,7 @@ const OWN_ROLES: &[&str] = &[
     "recoverer",
 ];
 
-/// An install script, built in or made from a mapping. The console never runs it.
+/// An install script, made from a mapping. The console never runs it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Script {
     pub(super) text: String,
@@ -63,20 +67,64 @@ impl Script {
     }
 }
 
-/// The install script for the reference tables.
-pub fn script() -> Script {
-    Script {
-        text: library::install(&[
+/// The install script for a schema.
+pub fn script_of(schema: &Schema) -> Script {
+    let generated = Generated::new(schema);
+    let fixed = |parts: &[&str]| {
+        library::install(parts).replace("{schema version}", &version::CURRENT.to_string())
+    };
+    let parts = [
+        fixed(&[
+            "version_check",
             "roles",
+            "migrations/3_structure",
+            "target",
             "log",
             "evidence",
             "actions",
-            "readers",
-            "service",
+            "decision_table",
             "settlement",
+        ]),
+        generated.rights(),
+        generated.functions(),
+        fixed(&[
+            "holds",
+            "decisions",
+            "recoverer",
+            "migrations/3_rows",
+            "version_stamp",
             "rights",
         ]),
+    ];
+    Script {
+        text: parts.join("\n"),
     }
+}
+
+/// The install script for a database. Its tables are looked at, and nothing is changed. Without a mapping it must have the tables of a
+/// built-in one.
+///
+/// # Errors
+/// No connection, or a mapping that does not fit the tables.
+pub async fn script(
+    mapping: Option<&Mapping>,
+    options: &StoreOptions,
+) -> Result<Script, StoreError> {
+    let work = async |reading: &mut Reading| {
+        let is_citus: bool = only(reading.own(CITUS, &[]).await?)?;
+        let writes = if is_citus {
+            WriteSupport::Distributed
+        } else {
+            WriteSupport::OneServer
+        };
+        mapping::resolve(mapping, writes, reading).await
+    };
+    let mut reading = Reading::open(options, Plans::AsNeeded).await?;
+    let schema = reading
+        .read(options, options.read_within, "install", work)
+        .await;
+    reading.close().await;
+    Ok(script_of(&schema?))
 }
 
 /// What the names of this database's roles end in; mostly nothing.
@@ -85,14 +133,6 @@ pub fn script() -> Script {
 /// No connection.
 pub async fn roles(options: &StoreOptions) -> Result<String, StoreError> {
     ask(options, ROLES).await
-}
-
-/// Whether the database needs the script of [`crate::citus::script`].
-///
-/// # Errors
-/// No connection.
-pub async fn is_citus(options: &StoreOptions) -> Result<bool, StoreError> {
-    ask(options, CITUS).await
 }
 
 async fn ask<T>(options: &StoreOptions, question: &'static str) -> Result<T, StoreError>

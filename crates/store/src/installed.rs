@@ -5,22 +5,16 @@
 
 use std::collections::BTreeMap;
 
-use super::mapping::install::bodies;
+use super::mapping::install::Generated;
 use super::postgres::PgStore;
-use super::profile::Installed;
 use super::reading::{Given, Reading};
+use super::version::SchemaVersion;
 use guard::store_error::StoreError;
 
 /// `what hash`, a line an object: written by `UNSTUCK_BLESS=1 cargo test installed` from a fresh installation.
 const LISTED: &str = include_str!("installed.txt");
 
-/// The same for a mapped schema.
-const LISTED_MAPPED: &str = include_str!("installed_mapped.txt");
-
-/// The same on Citus.
-const LISTED_NOTES: &str = include_str!("installed_citus.txt");
-
-/// Functions that an earlier version made and this one does not use. Nobody may call them, and an upgrade removes nothing.
+/// Tables that an earlier version made and this one no longer writes. An upgrade keeps them with their rows.
 const BEFORE: &str = include_str!("installed_before.txt");
 
 /// The same of the database that is asked.
@@ -33,30 +27,32 @@ impl PgStore {
     /// What is not as this version installs it, one sentence each; none is good.
     ///
     /// # Errors
-    /// No connection, no schema `unstuck`, or no right to read its tables.
+    /// No connection, no schema `unstuck`, one of another version, or no right to read its tables.
     pub async fn differences(&self) -> Result<Vec<String>, StoreError> {
+        if let Some(why) = self.bound().await?.version.mismatch() {
+            return Err(StoreError::CannotAnswer { why });
+        }
         let mut found = self.installed().await?;
         found.retain(|what, hash| !BEFORE.lines().any(|left| left == format!("{what} {hash}")));
-        let list = match (self.bound().await?.installed, &self.options.mapping) {
-            (Installed::Notes, _) => LISTED_NOTES,
-            (_, Some(_)) => LISTED_MAPPED,
-            (_, None) => LISTED,
-        };
-        Ok(compare(&listed(list), &found))
+        Ok(compare(&listed(LISTED), &found))
+    }
+
+    /// Which version of schema `unstuck` the database has.
+    pub async fn schema_version(&self) -> Result<SchemaVersion, StoreError> {
+        Ok(self.bound().await?.version)
     }
 
     /// Every object of schema `unstuck` with its hash.
     pub async fn installed(&self) -> Result<BTreeMap<String, String>, StoreError> {
+        let bound = self.bound().await?;
+        let generated = Generated::new(&bound.schema);
+        let given = [
+            Given::json(&generated.sources()),
+            Given::Text(generated.write_rights()),
+        ];
         let work = async |reading: &mut Reading| {
-            let made = if let Some(mapping) = &self.options.mapping {
-                bodies(mapping, reading).await?.1
-            } else {
-                vec![]
-            };
             reading.own::<String>(PLAIN, &[]).await?;
-            reading
-                .own::<(String, String)>(FOUND, &[Given::json(&BTreeMap::from_iter(made))])
-                .await
+            reading.own::<(String, String)>(FOUND, &given).await
         };
         Ok(self
             .at_desk(self.options.audit_within, "schema unstuck", work)

@@ -2,7 +2,7 @@
 -- Read with search_path = pg_catalog, so that every name is written whole. Triggers and rules of others are listed only when they
 -- can change or swallow a row; who may do what leaves out the owner of the schema, whose name nobody can know beforehand.
 -- Roles of this database alone, whose names end in its name, count as those without.
--- $1 jsonb: the texts of the functions that follow from a mapping, by name.
+-- $1 jsonb: the texts of the functions that follow from the mapping, by name; $2 text: the rights to write that follow from it.
 WITH ours AS (
   SELECT n.oid, n.nspowner, n.nspacl FROM pg_namespace n WHERE n.nspname = 'unstuck'
 ),
@@ -26,7 +26,7 @@ rights AS (
   UNION ALL
   SELECT 'the service''s tables, of our functions', a.grantee, a.privilege_type || ' ' || c.relname
   FROM pg_class c, LATERAL aclexplode(c.relacl) a
-  WHERE c.relnamespace NOT IN (SELECT oid FROM ours) AND a.grantee IN (SELECT to_regrole(w.name || roles.suffix) FROM roles, (VALUES ('unstuck_definer'), ('unstuck_books')) AS w(name)) AND a.privilege_type <> 'SELECT'
+  WHERE (c.relkind <> 'S' OR a.privilege_type <> 'USAGE') AND c.relnamespace NOT IN (SELECT oid FROM ours) AND a.grantee IN (SELECT to_regrole(w.name || roles.suffix) FROM roles, (VALUES ('unstuck_definer'), ('unstuck_books')) AS w(name)) AND a.privilege_type <> 'SELECT'
   UNION ALL
   SELECT 'the service''s tables, of our functions', a.grantee, a.privilege_type || ' ' || c.relname || ' ' || t.attname
   FROM pg_attribute t JOIN pg_class c ON c.oid = t.attrelid, LATERAL aclexplode(t.attacl) a
@@ -74,7 +74,11 @@ found AS (
     (SELECT string_agg(pg_get_indexdef(i.indexrelid), ',' ORDER BY pg_get_indexdef(i.indexrelid) COLLATE "C") FROM pg_index i WHERE i.indrelid = t.oid AND i.indisunique AND i.indisvalid))
   FROM things t
   UNION ALL
-  SELECT 'rights on ' || g.what, g.how FROM granted g
+  SELECT 'rights on ' || g.what, g.how FROM granted g WHERE g.what NOT LIKE 'the service%'
+  UNION ALL
+  SELECT 'rights on the service''s tables, of our functions',
+    CASE WHEN replace(coalesce(g.how, ''), 'unstuck_books' || roles.suffix, 'unstuck_books') = $2::text THEN 'made from the mapping' ELSE coalesce(g.how, '') END
+  FROM roles LEFT JOIN granted g ON g.what LIKE 'the service%'
   UNION ALL
   SELECT 'trigger ' || g.tgname || ' on ' || t.relname, concat_ws('|', f.proname, g.tgtype, g.tgenabled, g.tgqual IS NULL)
   FROM pg_trigger g JOIN things t ON t.oid = g.tgrelid JOIN pg_proc f ON f.oid = g.tgfoid

@@ -15,7 +15,7 @@ mod backlog;
 pub mod calls;
 mod case;
 pub mod chain;
-pub mod citus;
+mod citus;
 mod connect;
 pub mod discover;
 mod error;
@@ -23,10 +23,10 @@ pub mod gate;
 pub mod indexes;
 pub mod install;
 pub mod installed;
+mod known;
 pub mod library;
 pub mod mapping;
 pub mod options;
-pub mod own_rules;
 mod poll;
 pub mod postgres;
 pub mod profile;
@@ -37,6 +37,7 @@ mod rows;
 mod search;
 pub mod settlement;
 pub mod statement;
+pub mod version;
 
 /// The text of a checked statement, for the server.
 fn vouched(checked: &statement::Checked) -> SqlStr {

@@ -1,24 +1,36 @@
-//! A team's own schema: which of its tables and columns are payments, idempotency keys, and what stands beside them.
+//! A mapping says which tables and columns of a database are payments, idempotency records and what belongs to them.
 //!
-//! Owns what a mapping may say. How it becomes SQL is in `relation`, what can be asked through it in `profile`.
+//! This file holds the types. `file` reads them from TOML, `schema` checks them against a database, `template` writes the
+//! queries for them and `install` the functions. The demo's tables are a mapping too, in `built_in`.
 
+pub mod built_in;
+mod catalog;
+pub mod file;
+pub mod finish;
 mod indexes;
 pub mod install;
+mod link;
 mod profile;
 mod relation;
 mod roles;
+mod schema;
+mod sql;
 mod template;
 mod vet;
 
 use std::collections::BTreeMap;
 
 use guard::snapshot::Doubt;
+use payments::time::Seconds;
 use strum::VariantArray as _;
 use triage::case::OrderPaid;
 
+pub use catalog::WriteSupport;
+use finish::Finish;
 pub(crate) use indexes::missing_indexes;
-pub(crate) use profile::read;
-pub(crate) use template::{Tables, with_entries};
+pub(crate) use profile::profile;
+pub use schema::Schema;
+pub(crate) use schema::resolve;
 
 /// A schema as `[schemas.NAME]` of the configuration describes it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -26,11 +38,23 @@ pub struct Mapping {
     pub name: String,
     pub file: String,
     pub tables: BTreeMap<Relation, Table>,
+    /// What the installed function writes. Without it every decision is left to the service.
+    pub finish: Option<Finish>,
+    pub plans: Planning,
     /// Roles that `init` proposed and nobody confirmed, such as `payments.provider_ref`.
     pub not_confirmed: Vec<String>,
 }
 
-/// What the console knows questions about.
+/// Whether the server may plan the polls once and keep the plans.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Planning {
+    /// The server decides. This is safe for tables whose plans nobody has measured.
+    #[default]
+    AsNeeded,
+    Kept,
+}
+
+/// A kind of table that the queries know. Records come first, because payments may refer to them.
 #[derive(
     Debug,
     Clone,
@@ -45,12 +69,19 @@ pub struct Mapping {
 )]
 #[strum(serialize_all = "snake_case")]
 pub enum Relation {
-    Payments,
     IdempotencyKeys,
+    Orders,
+    Payments,
+    Attempts,
+    Transitions,
+    Refunds,
     Outbox,
     ApiRequests,
     ProviderCalls,
     WebhookEvents,
+    SagaSteps,
+    SettlementLines,
+    ServiceEvents,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -80,15 +111,26 @@ pub enum Source {
     Value(String),
     /// A condition over the table's columns.
     Where(String),
+    /// An expression over the table's columns.
+    Sql(String),
+    /// A text with other roles in braces, such as `pay:{scope}:{key}`.
+    Template(String),
+    /// Named parts, each with its columns or words: the link to a record, or the recovery points.
+    Parts(BTreeMap<String, Vec<String>>),
 }
 
+/// What a role holds, which decides how it may be written and how it becomes SQL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// An id: compared in the column's own type.
+    /// An id. It is compared in the column's own type and shown as text.
     Id,
+    /// A number that is compared and shown in the column's own type.
+    Serial,
     /// One id made of one or more columns.
     Scope,
     Text,
+    /// A text that may also be a template.
+    ProviderKey,
     Amount,
     Number,
     Time,
@@ -100,17 +142,20 @@ pub enum Kind {
     Setting(&'static [&'static str]),
     /// The zone of timestamps without one.
     Zone,
+    /// A duration such as "60s", which is no column.
+    Duration,
+    /// A condition that rows must meet to be seen at all.
+    Filter,
+    /// The columns of a payment that name its record.
+    Link,
+    /// What the service calls its recovery points.
+    Points,
 }
 
 impl Relation {
     /// The name in the configuration and in SQL.
     pub fn word(self) -> &'static str {
         self.into()
-    }
-
-    /// Whether no guarded function reads it.
-    fn is_only_watched(self) -> bool {
-        !matches!(self, Self::Payments | Self::IdempotencyKeys)
     }
 
     pub fn words() -> Vec<&'static str> {
@@ -124,13 +169,18 @@ impl Relation {
 /// The table that carries the payments may carry the keys, too.
 pub const SAME_ROW: &str = "@payments";
 
+/// The states of a payment in which the provider's answer is not stored.
+const UNFINISHED: &[&str] = &["created", "open", "unknown"];
+
 impl Source {
     /// The columns or status words that it names.
     pub fn words(&self) -> &[String] {
         match self {
             Self::One(word) => std::slice::from_ref(word),
             Self::Many(words) => words,
-            Self::Value(_) | Self::Where(_) => &[],
+            Self::Value(_) | Self::Where(_) | Self::Sql(_) | Self::Template(_) | Self::Parts(_) => {
+                &[]
+            }
         }
     }
 }
@@ -138,14 +188,43 @@ impl Source {
 impl Table {
     /// Whether it is a SELECT and no table or view.
     pub(crate) fn is_select(&self) -> bool {
-        self.from
+        let mut words = self
+            .from
             .trim_start()
-            .get(..6)
+            .split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+        words
+            .next()
             .is_some_and(|word| word.eq_ignore_ascii_case("select"))
     }
 
     pub fn source(&self, role: &str) -> Option<&Source> {
         self.roles.get(role).map(|placed| &placed.source)
+    }
+
+    pub fn has(&self, role: &str) -> bool {
+        self.roles.contains_key(role)
+    }
+
+    /// The column of a role that is one plain column.
+    fn column(&self, role: &str) -> Option<&str> {
+        if let Source::One(column) = self.source(role)? {
+            Some(column)
+        } else {
+            None
+        }
+    }
+
+    /// The value of a role of the kind [`Kind::Duration`].
+    fn duration(&self, role: &str) -> Option<Seconds> {
+        declared::length(self.column(role)?).ok()
+    }
+
+    fn has_lease(&self) -> bool {
+        self.has("lease_until") || self.has("locked_at")
+    }
+
+    fn has_unfinished_state(&self) -> bool {
+        UNFINISHED.iter().any(|state| self.has(state))
     }
 }
 
@@ -153,10 +232,17 @@ impl Mapping {
     /// How often an order may be paid: once, unless the mapping says otherwise.
     pub(crate) fn order_paid(&self) -> OrderPaid {
         let payments = self.tables.get(&Relation::Payments);
-        match payments.and_then(|table| table.source("order_paid")) {
-            Some(Source::One(word)) if word == "several" => OrderPaid::Several,
-            _ => OrderPaid::Once,
+        match payments.and_then(|table| table.column("order_paid")) {
+            Some("several") => OrderPaid::Several,
+            Some(_) | None => OrderPaid::Once,
         }
+    }
+
+    /// How long the service keeps its records, if the mapping says that it removes them.
+    pub fn records_kept_for(&self) -> Option<Seconds> {
+        self.tables
+            .get(&Relation::IdempotencyKeys)?
+            .duration("kept_for")
     }
 
     /// Says what `init` proposed and nobody confirmed.
@@ -186,36 +272,17 @@ impl Mapping {
         })
     }
 
-    /// Names the provider of all payments, where no column says which it is.
+    /// Names the provider of all payments and records, where no column says which it is.
     pub fn set_provider(&mut self, name: &str) {
-        if let Some(payments) = self.tables.get_mut(&Relation::Payments) {
-            let only = Placed {
-                source: Source::Value(name.to_owned()),
-                line: payments.line,
-            };
-            payments.roles.entry("provider".to_owned()).or_insert(only);
+        for relation in [Relation::Payments, Relation::IdempotencyKeys] {
+            if let Some(table) = self.tables.get_mut(&relation) {
+                let only = Placed {
+                    source: Source::Value(name.to_owned()),
+                    line: table.line,
+                };
+                table.roles.entry("provider".to_owned()).or_insert(only);
+            }
         }
-    }
-
-    /// The line by which a console knows that schema `unstuck` is made from its own mapping: a hash over payments and keys.
-    pub(crate) fn mark(&self) -> String {
-        let described = self
-            .tables
-            .iter()
-            .filter(|(relation, _)| !relation.is_only_watched())
-            .map(|(_, table)| {
-                let roles: Vec<_> = table
-                    .roles
-                    .iter()
-                    .map(|(role, placed)| (role, &placed.source))
-                    .collect();
-                format!("{} {roles:?}", table.from)
-            });
-        let described: Vec<String> = described.collect();
-        format!(
-            "-- mapping {}",
-            guard::plan::hash_of(&described.iter().map(String::as_str).collect::<Vec<&str>>())
-        )
     }
 
     /// Whether the payment row carries its own idempotency key.
@@ -223,5 +290,10 @@ impl Mapping {
         self.tables
             .get(&Relation::IdempotencyKeys)
             .is_some_and(|table| table.from == SAME_ROW)
+    }
+
+    /// The name of a relation's section, as messages give it.
+    fn section(&self, relation: Relation) -> String {
+        format!("[schemas.{}.tables.{}]", self.name, relation.word())
     }
 }

@@ -7,7 +7,6 @@ use sqlx::postgres::PgConnectOptions;
 
 use super::address::{self, Address, Session};
 use super::mapping::Mapping;
-use super::own_rules::RuleSettings;
 use guard::store_error::StoreError;
 use payments::environment::Environment;
 use payments::policy::Policy;
@@ -45,10 +44,8 @@ pub struct StoreOptions {
     pub policy: Policy,
     /// Where the configuration says we are; where the database disagrees nothing can be changed.
     pub environment: Option<Environment>,
-    /// The team's own schema, when the configuration describes it. Else they are the reference tables.
+    /// The mapping that the configuration gives. Without one, the database must have the tables of a built-in mapping.
     pub mapping: Option<Arc<Mapping>>,
-    /// The team's own rules, and those that it switched off.
-    pub rules: RuleSettings,
     /// For one connection to be made.
     pub connect_within: Duration,
     pub poll_within: Duration,
@@ -99,7 +96,6 @@ impl StoreOptions {
             policy: Policy::default(),
             environment: None,
             mapping: None,
-            rules: RuleSettings::default(),
             connect_within: Duration::from_secs(5),
             poll_within: Duration::from_millis(1_500),
             read_within: Duration::from_secs(3),

@@ -18,10 +18,9 @@ use super::options::StoreOptions;
 use super::question::Question;
 use super::reading::{Given, only};
 use super::{clock, locked, rows};
-use guard::snapshot::{Attention, Cost, HandedOver, Pulse, Signal, Snapshot};
+use guard::snapshot::{Attention, Cost, Pulse, Signal, Snapshot};
 use guard::store_error::StoreError;
 use payments::answer::Answer;
-use payments::money::{Count, Totals};
 use payments::record::Record;
 use payments::settlement::Reconciliation;
 use payments::time::Seconds;
@@ -91,7 +90,7 @@ pub(super) async fn poll(
 ) -> Snapshot {
     let (began, db_now, profile) = (clock(), asking.reading.now, &asking.bound.profile);
     let doubt::Doubts { behind, mut doubts } = doubt::read(books, asking).await;
-    doubts.extend(options.mapping.iter().flat_map(|mapping| mapping.doubts()));
+    doubts.extend(asking.bound.schema.mapping.doubts());
     let limits = [
         options.policy.stuck_after.0,
         options.policy.rules.outbox_limit_s.unwrap_or(60),
@@ -105,7 +104,7 @@ pub(super) async fn poll(
         .as_ref()
         .ok()
         .and_then(|(_, at_risk)| at_risk.clone());
-    let mut pulse = asking.answer(counted.map(|(pulse, _)| pulse));
+    let pulse = asking.answer(counted.map(|(pulse, _)| pulse));
     let (later, page) = match locked(books).attention {
         Attention::Close => (Duration::ZERO, options.page),
         Attention::Unattended => (UNATTENDED, options.page),
@@ -124,13 +123,6 @@ pub(super) async fn poll(
         None => (clock() + SLOW, slow_panels(asking, options).await),
     };
     state.slow = Some((due, slow.clone()));
-    if let (Some(_), Answer::Known { value: pulse, .. }) = (&options.mapping, &mut pulse) {
-        pulse.extend(
-            slow.handed_over
-                .value()
-                .map(|listed| escalated(listed, options.page)),
-        );
-    }
     rules::windows(&options.policy.rules, asking, books).await;
     let rules =
         locked(books)
@@ -157,22 +149,6 @@ pub(super) async fn poll(
         rules,
         cost,
         ..slow
-    }
-}
-
-/// Over a mapping, what was escalated is counted on its list.
-fn escalated(listed: &[HandedOver], page: i64) -> Pulse {
-    let many = u64::try_from(listed.len()).unwrap_or(u64::MAX);
-    let count = if many < page.unsigned_abs() {
-        Count::Exactly(many)
-    } else {
-        Count::MoreThan(many.saturating_sub(1))
-    };
-    Pulse {
-        signal: Signal::HandedOver,
-        count,
-        money: Totals::default(),
-        oldest: listed.iter().map(|one| one.at).min(),
     }
 }
 
@@ -247,10 +223,13 @@ async fn slow_panels(asking: &mut Asking<'_>, options: &StoreOptions) -> Snapsho
         approvals: asking.panel(Question::Approvals, &short).await,
         resumes: asking.panel(Question::Requests, &short).await,
         handed_over: asking.panel(Question::HandedOver, page).await,
-        remarks: options
+        remarks: asking
+            .bound
+            .schema
             .mapping
-            .iter()
-            .filter_map(|mapping| mapping.guesses())
+            .guesses()
+            .into_iter()
+            .chain(asking.bound.version.mismatch())
             .collect(),
         ..Snapshot::default()
     }

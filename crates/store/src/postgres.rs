@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::act::cut_off::CutOff;
 use super::connect::{self, Asking, Bound, Standing};
+use super::known::KnownOperations;
 use super::options::StoreOptions;
 use super::poll::{self, Books, PollState};
 use super::question::Question;
@@ -27,6 +28,7 @@ pub struct PgStore {
     pub(super) books: std::sync::Mutex<Books>,
     pub(super) cut_off: std::sync::Mutex<VecDeque<CutOff>>,
     pub(super) beside: Mutex<Option<Reading>>,
+    pub(super) operations: std::sync::Mutex<KnownOperations>,
     /// How the last poll ended.
     polls: watch::Sender<Option<Result<(), StoreError>>>,
     bound: std::sync::Mutex<Option<Known>>,
@@ -58,6 +60,7 @@ impl PgStore {
             books: std::sync::Mutex::default(),
             cut_off: std::sync::Mutex::default(),
             beside: Mutex::default(),
+            operations: std::sync::Mutex::default(),
             polls: watch::Sender::default(),
             bound: std::sync::Mutex::default(),
             polling: Mutex::default(),

@@ -1,18 +1,20 @@
-//! The questions as one database is asked them: over the reference tables, or over those that a mapping describes.
+//! The queries and rules as one database is asked them.
 
-pub(crate) mod header;
+mod header;
 
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
 
-use super::calls::{self, CallsOff};
 use super::library;
-use super::mapping::Tables;
+use super::mapping::{self, Relation, Schema};
 use super::question::Question;
 use super::statement::Checked;
+use super::version::UPGRADE;
 use guard::snapshot::Signal;
 use guard::store_error::StoreError;
+use payments::policy::RulePolicy;
 use payments::rule::Rule;
+use payments::terms::{Orders, PaymentRow, RecordWrite};
+use payments::time::Seconds;
 use triage::case::OrderPaid;
 
 /// What is said of everything that only schema `unstuck` can answer.
@@ -28,18 +30,8 @@ pub struct RuleFile {
     pub checked: Checked,
     /// The index with which no row can break it.
     pub proof: Option<Proof>,
-    pub coverage: Coverage,
     /// Why the server does not take the query.
     pub(super) unfit: Option<StoreError>,
-}
-
-/// The rows that one run of a rule's query checks.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Coverage {
-    /// Those touched between `$1` and `$2`. Older rows are checked in the background.
-    Window,
-    /// All of them, because the query does not use `$1`.
-    AllRows,
 }
 
 /// A unique index that proves a rule. One over fewer of the columns, or over all rows, proves it too.
@@ -51,34 +43,54 @@ pub struct Proof {
     pub only: String,
 }
 
-/// How much of schema `unstuck` is in the database.
+/// How much of schema `unstuck` the queries can read. Each level includes those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Installed {
     /// The schema is missing: the console only reads.
     No,
-    /// The log, look-ups and notes alone, as on Citus.
-    Notes,
-    Yes,
+    /// Version 1: the action log.
+    LogOnly,
+    /// Version 2: also look-ups, notes and approvals.
+    Log,
+    /// Version 2 with its settlement reports.
+    Reports,
+    Current,
 }
 
-/// The tables and columns that the reference schema is recognised by.
-pub(super) const RECOGNISED_BY: &[(&str, &str)] = &[
-    (
-        "idempotency_keys",
-        "scope key fingerprint status recovery_point locked_until locked_by attempt response_code",
-    ),
-    (
-        "payments",
-        "id order_id scope key status amount currency provider_ref",
-    ),
-    ("payment_transitions", "to_status"),
-    ("provider_calls", "provider_key"),
-    ("api_requests", "replayed"),
-    ("outbox", "published_at"),
-    ("webhook_events", "event_id"),
-    ("saga_steps", "pivot"),
-    ("settlement_lines", "provider_ref"),
-];
+impl Installed {
+    /// What to do about a query that needs more.
+    pub(super) fn lack(self) -> &'static str {
+        if self == Self::No {
+            NOT_INSTALLED
+        } else {
+            UPGRADE
+        }
+    }
+}
+
+/// What the installed function does with a step of `[finish]`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Effects {
+    pub record: RecordWrite,
+    /// Whether it inserts the payment of an operation that has none.
+    pub inserts_payment: bool,
+    /// The relation whose attempt it raises.
+    pub attempt_on: Option<Relation>,
+    /// Whether the inserted payment names its order.
+    pub needs_order: bool,
+}
+
+/// What the mapping says about finishing and holding an operation.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct WriteTerms {
+    pub adopt: Option<Effects>,
+    pub fail: Option<Effects>,
+    /// The relation whose lease a hold writes.
+    pub hold: Option<Relation>,
+    pub orders: Orders,
+    pub payment_row: PaymentRow,
+    pub worker_life: Option<Seconds>,
+}
 
 #[derive(Debug, Clone)]
 pub struct Profile {
@@ -90,7 +102,7 @@ pub struct Profile {
     pub(super) rules_off: Vec<(Rule, String)>,
     /// How often an order may be paid.
     pub(super) order_paid: OrderPaid,
-    pub(super) calls_off: Option<CallsOff>,
+    pub(super) terms: WriteTerms,
     /// Signals that `get_pulse` has no row for because there is no table for them, and why.
     pub(super) signals_off: BTreeMap<Signal, String>,
     /// The statement of every question, or why it cannot be asked. `CannotAnswer` means that it is off.
@@ -98,75 +110,74 @@ pub struct Profile {
 }
 
 impl Profile {
-    /// The questions over the reference tables. All databases share their texts.
-    pub fn reference(installed: Installed) -> Self {
-        static WITH: LazyLock<Profile> =
-            LazyLock::new(|| Profile::new(Tables::Reference, Installed::Yes));
-        static WITHOUT: LazyLock<Profile> =
-            LazyLock::new(|| Profile::new(Tables::Reference, Installed::No));
-        match installed {
-            Installed::Yes => WITH.clone(),
-            Installed::Notes => Self::new(Tables::Reference, installed),
-            Installed::No => WITHOUT.clone(),
-        }
+    /// The queries and rules for a schema.
+    pub fn of(schema: &Schema, installed: Installed) -> Self {
+        mapping::profile(schema, installed)
     }
 
-    /// Writes down what answers every question and rule, or why nothing does.
-    pub(super) fn new(tables: Tables<'_>, installed: Installed) -> Self {
-        let answer = |question: Question| {
-            tables.fill(&format!("questions/{}.sql", question.word()), installed)
-        };
-        let (mut rules, mut rules_off) = (Vec::new(), Vec::new());
+    /// Fills in every question and rule. `fill` gives the statement of a file, or says why there is none.
+    pub(super) fn new(
+        fill: impl Fn(&str) -> Result<Checked, String>,
+        installed: Installed,
+    ) -> Self {
+        let mut rules = Vec::new();
+        let mut rules_off = Vec::new();
         for (file, text) in library::rules() {
             let Some((rule, needs, proof)) = header::parse(file, text) else {
                 continue;
             };
-            match tables.fill(file, installed) {
+            match fill(file) {
                 Ok(checked) => rules.push(RuleFile {
                     rule,
                     needs,
                     checked,
                     proof,
-                    coverage: Coverage::Window,
                     unfit: None,
                 }),
                 Err(why) => rules_off.push((rule, why)),
             }
         }
-        let lack = if installed == Installed::Notes {
-            calls::CITUS.1
-        } else {
-            NOT_INSTALLED
-        };
-        let statement = |question: Question| match answer(question) {
-            Ok(_) if installed < question.needs() => Err(StoreError::CannotAnswer {
-                why: lack.to_owned(),
-            }),
-            answer => answer.map_err(|why| StoreError::CannotAnswer { why }),
-        };
-        let questions = Question::all()
-            .map(|question| (question, statement(question)))
-            .collect();
-        let signals_off = (installed == Installed::No)
-            .then(|| (Signal::HandedOver, lack.to_owned()))
-            .into_iter()
-            .collect();
-        let (name, order_paid) = ("reference".to_owned(), OrderPaid::Once);
-        let tables = RECOGNISED_BY
-            .iter()
-            .map(|(table, _)| *table)
-            .chain(["payment_attempts", "service_events"]);
-        let tables = tables.map(str::to_owned).collect();
+        let statement =
+            |question: Question| match fill(&format!("questions/{}.sql", question.word())) {
+                Ok(_) if installed < question.needs() => Err(StoreError::CannotAnswer {
+                    why: installed.lack().to_owned(),
+                }),
+                filled => filled.map_err(|why| StoreError::CannotAnswer { why }),
+            };
         Self {
-            name,
-            tables,
+            name: String::new(),
+            tables: Vec::new(),
             rules,
             rules_off,
-            order_paid,
-            calls_off: None,
-            signals_off,
-            questions,
+            order_paid: OrderPaid::Once,
+            terms: WriteTerms::default(),
+            signals_off: BTreeMap::new(),
+            questions: Question::all()
+                .map(|question| (question, statement(question)))
+                .collect(),
         }
+    }
+
+    /// Turns off the rules that cannot be judged without a value that the policy does not give.
+    pub(super) fn turn_off_unconfigured(&mut self, policy: &RulePolicy) {
+        let values = serde_json::json!(policy);
+        self.rules.retain(|file| {
+            let unset = file
+                .needs
+                .iter()
+                .filter(|need| values.get(need).is_none_or(serde_json::Value::is_null));
+            // Named as they are written in the configuration.
+            let keys: Vec<&str> = unset
+                .map(|need| need.strip_suffix("_s").unwrap_or(need))
+                .collect();
+            if !keys.is_empty() {
+                self.rules_off.push((
+                    file.rule.clone(),
+                    format!("set {} in [policy.rules] to turn it on", keys.join(" and ")),
+                ));
+            }
+            keys.is_empty()
+        });
     }
 
     /// The query that answers, or the reason why there is none.

@@ -25,6 +25,8 @@ pub enum Question {
     Recoverer,
     Offenders,
     Record,
+    /// The operations that send some provider keys.
+    KeyOwners,
     Evidence,
     /// Everything known about one record in time order.
     Timeline,
@@ -55,7 +57,7 @@ pub enum Question {
     Breaks,
     /// Plans that wait, or waited, for a second person.
     Approvals,
-    /// Records handed back to the recoverer, and what became of them.
+    /// Decisions that were left to the service, and what became of them.
     Requests,
 }
 
@@ -76,21 +78,17 @@ impl Question {
 
     /// How much of schema `unstuck` it reads.
     pub(super) fn needs(self) -> Installed {
-        if matches!(
-            self,
-            Self::Reports | Self::Breaks | Self::Approvals | Self::Requests
-        ) {
-            Installed::Yes
+        if self == Self::Requests {
+            Installed::Current
+        } else if matches!(self, Self::Reports | Self::Breaks) {
+            Installed::Reports
+        } else if matches!(self, Self::Evidence | Self::HandedOver | Self::Approvals) {
+            Installed::Log
         } else if matches!(
             self,
-            Self::Evidence
-                | Self::Log
-                | Self::Chain
-                | Self::Outcome
-                | Self::Environment
-                | Self::HandedOver
+            Self::Log | Self::Chain | Self::Outcome | Self::Environment
         ) {
-            Installed::Notes
+            Installed::LogOnly
         } else {
             Installed::No
         }

@@ -15,6 +15,7 @@ use tokio::time::Instant;
 
 use super::address::Session;
 use super::error::{does_not_fit, is_about_another_server, is_lost, meaning, sqlstate, with_grant};
+use super::mapping::{Planning, built_in};
 use super::options::{APPLICATION, Pooling, StoreOptions};
 use super::rows::{Field, Reader};
 use super::statement::Checked;
@@ -138,11 +139,13 @@ pub(super) struct Reading {
 
 impl Reading {
     pub(super) async fn open(options: &StoreOptions, plans: Plans) -> Result<Self, StoreError> {
-        // Nobody has seen the plans over a team's own tables.
-        let plans = if options.mapping.is_some() {
-            Plans::AsNeeded
-        } else {
-            plans
+        let mapping = options
+            .mapping
+            .as_deref()
+            .unwrap_or_else(|| built_in::mapping());
+        let plans = match mapping.plans {
+            Planning::Kept => plans,
+            Planning::AsNeeded => Plans::AsNeeded,
         };
         let (session, limit, now) = (open(options).await?, Duration::ZERO, DateTime::UNIX_EPOCH);
         Ok(Self {

@@ -1,14 +1,21 @@
-//! One record re-read whole.
+//! One operation, read again in full.
 
 use super::connect::Asking;
+use super::known::Known;
+use super::mapping::Relation;
 use super::postgres::PgStore;
+use super::profile::{Effects, WriteTerms};
 use super::question::Question;
 use super::reading::{Given, Reading};
+use super::rows::{Field, Reader};
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::record_facts::RecordFacts;
 use guard::store_error::StoreError;
 use payments::environment::Environment;
+use payments::evidence::Evidence;
 use payments::ids::RecordId;
+use payments::record::RecordDetail;
+use payments::terms::{Finisher, HoldKind, OperationTerms, PaymentWrite, RecordWrite, Writes};
 
 /// How many look-ups of one record are read: enough for two that must agree, and their history.
 const EVIDENCE: i64 = 50;
@@ -16,15 +23,94 @@ const EVIDENCE: i64 = 50;
 /// How many lines of a timeline are read, the latest.
 const TIMELINE: i64 = 500;
 
-/// How many requests for approval and hand backs are read, the latest of all records: more than half an hour of them.
+/// How many requests for approval are read, the latest of all records, and how many decisions of this one.
 const APPROVALS: i64 = 200;
+
+/// A row of `get_record`, before the mapping's terms are applied to it.
+struct RecordRow {
+    detail: RecordDetail,
+    worker_lease: Option<payments::time::Instant>,
+    has_open_record: bool,
+}
+
+impl Field for RecordRow {
+    fn field(reader: &Reader<'_>, _: &str) -> Result<Self, StoreError> {
+        let detail = RecordDetail {
+            record: reader.get("record")?,
+            fingerprint: reader.get("fingerprint")?,
+            response_code: reader.get("response_code")?,
+            provider_key: reader.get("provider_key")?,
+            last_attempt_at: reader.get("last_attempt_at")?,
+            siblings: reader.get("siblings")?,
+            ref_owner: reader.get("ref_owner")?,
+            terms: OperationTerms::default(),
+        };
+        Ok(Self {
+            detail,
+            worker_lease: reader.get("worker_lease")?,
+            has_open_record: reader.get("has_open_record")?,
+        })
+    }
+}
+
+impl RecordRow {
+    /// The operation with what the mapping means for it.
+    fn with_terms(self, terms: &WriteTerms) -> RecordDetail {
+        let has_payment = self.detail.record.payment.is_some();
+        let has_row = |relation: Relation| {
+            if relation == Relation::Payments {
+                has_payment
+            } else {
+                self.has_open_record
+            }
+        };
+        let writes = |effects: Effects| Writes {
+            raises_attempt: effects.attempt_on.is_some_and(has_row),
+            payment: match (has_payment, effects.inserts_payment, effects.needs_order) {
+                (true, _, _) => PaymentWrite::Update,
+                (false, true, true) => PaymentWrite::InsertWithOrder,
+                (false, true, false) => PaymentWrite::Insert,
+                (false, false, _) => PaymentWrite::None,
+            },
+            record: if self.has_open_record {
+                effects.record
+            } else {
+                RecordWrite::None
+            },
+        };
+        let finisher = |effects: Option<Effects>| {
+            effects.map_or(Finisher::Service, |effects| {
+                Finisher::Function(writes(effects))
+            })
+        };
+        let terms = OperationTerms {
+            adopt: finisher(terms.adopt),
+            fail: finisher(terms.fail),
+            hold: if terms.hold.is_some_and(has_row) {
+                HoldKind::Lease
+            } else {
+                HoldKind::Advisory {
+                    worker_lease: self.worker_lease,
+                }
+            },
+            orders: terms.orders,
+            payment_row: terms.payment_row,
+            worker_life: terms.worker_life,
+            key_owners: Vec::new(),
+        };
+        RecordDetail {
+            terms,
+            ..self.detail
+        }
+    }
+}
 
 impl PgStore {
     /// Re-reads one record whole. `None`: there is no such record.
     pub async fn record_facts(&self, id: &RecordId) -> Result<Option<RecordFacts>, StoreError> {
         let bound = self.bound().await?;
         let work = async |reading: &mut Reading| {
-            read(
+            self.read_facts(
                 &mut Asking {
                     bound: &bound,
                     reading,
@@ -36,55 +122,110 @@ impl PgStore {
         self.at_desk(self.options.read_within, "the record", work)
             .await
     }
+
+    async fn read_facts(
+        &self,
+        asking: &mut Asking<'_>,
+        id: &RecordId,
+    ) -> Result<Option<RecordFacts>, StoreError> {
+        let Some(mut detail) = read_detail(asking, id, &self.known_of(id)).await? else {
+            return Ok(None);
+        };
+        // Evidence that cannot be read is not "no evidence": that would let a plan go on without it.
+        let evidence: Vec<Evidence> = asking
+            .any(Question::Evidence, &Given::record(id, EVIDENCE))
+            .await?;
+        if evidence
+            .first()
+            .is_some_and(|newest| self.learn_from(&detail, newest))
+        {
+            detail = read_detail(asking, id, &self.known_of(id))
+                .await?
+                .unwrap_or(detail);
+        }
+        let environment = asking
+            .any(Question::Environment, &[])
+            .await?
+            .pop()
+            .map(|place: Environment| place.name);
+        let mut approvals: Vec<ApprovalRequest> = readable(
+            asking
+                .any(Question::Approvals, &[Given::Int(APPROVALS)])
+                .await,
+        )?;
+        approvals.retain(|request| request.id == *id);
+        let [scope, key, most] = Given::record(id, APPROVALS);
+        let resumes: Vec<ResumeRequest> =
+            readable(asking.any(Question::Requests, &[most, scope, key]).await)?;
+        let at = asking.reading.now;
+        let timeline = asking
+            .panel(
+                Question::Timeline,
+                &self.known_of(id).operation(id, TIMELINE),
+            )
+            .await;
+        Ok(Some(RecordFacts {
+            detail,
+            evidence,
+            timeline,
+            approvals,
+            resumes,
+            environment,
+            at,
+        }))
+    }
 }
 
-async fn read(asking: &mut Asking<'_>, id: &RecordId) -> Result<Option<RecordFacts>, StoreError> {
-    let Some(detail) = asking
-        .ask(Question::Record, &Given::record(id, 1))
+impl Known {
+    fn named_order(&self) -> Given {
+        self.order
+            .as_ref()
+            .map_or(Given::Null, |order| Given::Text(order.as_str().to_owned()))
+    }
+
+    /// The parameters of a query about an operation and its order.
+    pub(super) fn operation(&self, id: &RecordId, most: i64) -> [Given; 4] {
+        let [scope, key, most] = Given::record(id, most);
+        [scope, key, most, self.named_order()]
+    }
+}
+
+async fn read_detail(
+    asking: &mut Asking<'_>,
+    id: &RecordId,
+    known: &Known,
+) -> Result<Option<RecordDetail>, StoreError> {
+    let [scope, key, _, order] = known.operation(id, 1);
+    let Some(row) = asking
+        .ask::<RecordRow>(Question::Record, &[scope, key, order])
         .await?
-        .into_iter()
-        .next()
+        .pop()
     else {
         return Ok(None);
     };
-    // Evidence that cannot be read is not "no evidence": that would let a plan go on without it.
-    let evidence = asking
-        .any(Question::Evidence, &Given::record(id, EVIDENCE))
-        .await?;
-    let environment = asking
-        .any(Question::Environment, &[])
-        .await?
-        .pop()
-        .map(|place: Environment| place.name);
-    let mut approvals: Vec<ApprovalRequest> = known(
-        asking
-            .any(Question::Approvals, &[Given::Int(APPROVALS)])
-            .await,
-    )?;
-    approvals.retain(|request| request.id == *id);
-    let mut resumes: Vec<ResumeRequest> = known(
-        asking
-            .any(Question::Requests, &[Given::Int(APPROVALS)])
-            .await,
-    )?;
-    resumes.retain(|resume| resume.id == *id);
-    let at = asking.reading.now;
-    let timeline = asking
-        .panel(Question::Timeline, &Given::record(id, TIMELINE))
-        .await;
-    Ok(Some(RecordFacts {
-        detail,
-        evidence,
-        timeline,
-        approvals,
-        resumes,
-        environment,
-        at,
-    }))
+    let mut detail = row.with_terms(&asking.bound.profile.terms);
+    if !known.strange_keys.is_empty() {
+        let keys = known
+            .strange_keys
+            .iter()
+            .map(|key| key.as_str().to_owned())
+            .collect();
+        detail.terms.key_owners = asking
+            .any(
+                Question::KeyOwners,
+                &[
+                    Given::Texts(keys),
+                    Given::At(detail.record.created_at),
+                    Given::Text(id.scope.as_str().to_owned()),
+                ],
+            )
+            .await?;
+    }
+    Ok(Some(detail))
 }
 
 /// Rows that cannot be read approve nothing: what needs approval is refused.
-fn known<T>(asked: Result<Vec<T>, StoreError>) -> Result<Vec<T>, StoreError> {
+fn readable<T>(asked: Result<Vec<T>, StoreError>) -> Result<Vec<T>, StoreError> {
     if matches!(asked, Err(StoreError::Contract { .. })) {
         Ok(Vec::new())
     } else {

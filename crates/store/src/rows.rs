@@ -16,10 +16,11 @@ use guard::snapshot::{HandedOver, Offender, ProviderHealth, Recoverer, WhatChang
 use guard::store_error::StoreError;
 use payments::environment::Environment;
 use payments::rates::Minute;
-use payments::record::{Lease, Record, RecordDetail};
+use payments::record::{Lease, Record};
 use payments::rule::Breach;
 use payments::settlement::{Break, Report};
 use payments::sweep::Booked;
+use payments::terms::KeyOwner;
 use payments::timeline::TimelineEntry;
 use triage::candidates::Candidate;
 use triage::others::Other;
@@ -47,9 +48,7 @@ rows! {
         id: "key", order: "order_id", payment: "payment_id", status, payment_status, recovery_point, lease, attempt, provider,
         provider_ref, money: "amount", first_key_use, created_at, changed_at, owner, version
     }
-    RecordDetail {
-        record, fingerprint, response_code, provider_key, last_attempt_at, siblings, ref_owner
-    }
+    KeyOwner { provider_key, id: "key", order: "order_id" }
     Lease { until: "lease_until", holder: "lease_holder" }
     Candidate { id: "key", order: "order_id", payment: "payment_id", why, money: "amount", at, matched: "why" }
     Booked { charge: "nth", id: "key", payment: "payment_id", order: "order_id", provider_ref, is_paid, has_twin }
@@ -80,7 +79,7 @@ rows! {
         act_until, break_glass_from, plan
     }
     ResumeRequest {
-        number: "id", at, id: "key", order: "order_id", money: "amount", attempt, version, plan_hash, approval, operator, reason,
+        number: "id", action, provider_ref, at, id: "key", order: "order_id", money: "amount", attempt, version, plan_hash, approval, operator, reason,
         ticket, not_after, state, state_at, worker, detail
     }
     Report {

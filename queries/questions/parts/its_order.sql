@@ -1,17 +1,19 @@
--- The record $1, $2: its order `me`, and the payments `of_order` that carry its key or that order.
-me AS (
--- if reference
+-- After own_rows.sql: the order `me` of the operation, and the payments `of_order` of the operation or of that order.
+-- $4 is the order as a person or the provider named it, for an operation whose rows name none.
+me AS MATERIALIZED (
   SELECT coalesce(
-    (SELECT k.order_id FROM idempotency_keys k WHERE k.scope = $1::text AND k.key = $2::text),
-    (SELECT min(p.order_id) FROM payments p WHERE p.scope = $1::text AND p.key = $2::text)
-  ) AS order_id
--- else
-  SELECT p.order_id FROM payments p WHERE p.scope = $1::text AND p.key = {$2 as payments.key} LIMIT 1
+    (SELECT k.order_id FROM own_key k),
+    (SELECT min(p.order_id) FROM own_payments p),
+-- if payments.last, payments.provider_ref, idempotency_keys.provider_ref
+    (SELECT min(p.order_id) FROM payments p WHERE p.provider_ref_raw = {(SELECT k.provider_ref FROM own_key k) as payments.provider_ref}),
 -- end
+    $4::text,
+    (SELECT d.order_id FROM decided d)
+  ) AS order_id
 ),
 of_order AS (
-  SELECT p.id::text, p.order_id::text, p.scope, p.key::text, p.customer_id::text, p.status, p.status_word, p.amount, p.currency, p.provider,
-    p.provider_ref::text, p.created_at, p.changed_at
+  SELECT p.id, p.order_id, p.scope, p.key, p.has_record, p.customer_id, p.status, p.status_word, p.amount, p.currency, p.provider,
+    p.provider_ref, p.created_at, p.changed_at
   FROM payments p
-  WHERE (p.scope = $1::text AND p.key = {$2 as payments.key}) OR p.order_id = (SELECT me.order_id FROM me)
+  WHERE {payments p is $1, $2} OR p.order_id_raw = {(SELECT me.order_id FROM me) as payments.order_id}
 ),

@@ -1,8 +1,7 @@
--- The payment `pay` that a record `k` is about: the one that needs somebody most.
+-- The payment `pay` of a record `k`. Of several, it is the one that most needs attention.
 LEFT JOIN LATERAL (
-  SELECT p.* FROM linked_payments p
-  WHERE p.scope = k.scope AND p.key = k.key::text
-  ORDER BY CASE p.status WHEN 'unknown' THEN 0 WHEN 'pending' THEN 1 WHEN 'created' THEN 2 WHEN 'succeeded' THEN 3 ELSE 4 END,
-    p.created_at DESC, p.id
+  SELECT p.* FROM payments p
+  WHERE {payments p of k.scope, k.key}
+  ORDER BY p.urgency, p.created_at DESC, p.id_raw
   LIMIT 1
 ) pay ON true

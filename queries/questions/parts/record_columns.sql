@@ -1,36 +1,29 @@
--- A line of the lists, from a record `k`, a payment `pay` and its_history.sql. One of the two may be missing.
--- version is what an action is checked against: the record and every payment that carries its key, in order of id.
-  coalesce(pay.scope, k.scope) AS scope,
-  coalesce(pay.key::text, k.key::text) AS key,
-  coalesce(k.order_id::text, pay.order_id::text) AS order_id,
-  pay.status AS payment_status,
+-- One operation as the lists show it, from a record `k`, a payment `pay` and its_history.sql.
+-- status: an operation is `processing` while its record is open, or while its only payment is unfinished. It is `lost` when a payment
+-- names a record that should still exist and does not.
+-- version: what an action is checked against. It covers the record and all of its payments, each with its row version (xmin).
+  op.scope,
+  op.key,
+  coalesce(k.order_id, pay.order_id) AS order_id,
+  coalesce(pay.id, k.payment_id) AS payment_id,
+  CASE
+    WHEN k.is_open OR (k.is_done AND pay.is_unfinished AND same.payments = 1) THEN 'processing'
+    WHEN k.is_done THEN 'done'
+    WHEN k.key IS NOT NULL THEN coalesce(k.status, 'NULL')
+    WHEN pay.needs_record THEN 'lost'
+    WHEN pay.is_unfinished THEN 'processing'
+    ELSE 'done'
+  END AS status,
+  coalesce(pay.status, CASE WHEN k.is_open AND k.is_unknown THEN 'unknown' END) AS payment_status,
   k.recovery_point,
-  k.lease_until,
-  k.attempt::bigint AS attempt,
-  pay.amount,
-  pay.currency,
--- if reference, installed
-  hand.owner,
--- else
-  NULL::text AS owner,
--- end
--- if reference
-  pay.id AS payment_id,
-  coalesce(k.status, 'lost') AS status,
-  k.locked_by AS lease_holder,
-  coalesce(k.provider, pay.provider) AS provider,
+  coalesce(hold.until, lease.until) AS lease_until,
+  coalesce(hold.holder, lease.holder) AS lease_holder,
+  coalesce(k.attempt::bigint, pay.attempt::bigint) AS attempt,
+  coalesce(pay.amount, k.amount) AS amount,
+  CASE WHEN pay.amount IS NULL THEN coalesce(k.currency, pay.currency) ELSE pay.currency END AS currency,
+  coalesce(pay.provider, k.provider) AS provider,
   coalesce(k.provider_ref, pay.provider_ref) AS provider_ref,
-  least(k.created_at, same.first_at, asked.first_at, called.first_at, taken.first_at) AS first_key_use,
-  greatest(k.updated_at, same.changed_at) AS changed_at,
-  encode(sha256(convert_to(coalesce(k.row_text, '') || '|' || coalesce(same.row_text, ''), 'UTF8')), 'hex') AS version
--- else
-  coalesce(pay.id::text, k.payment_id::text) AS payment_id,
-  CASE WHEN pay.is_unfinished OR k.is_in_progress THEN 'processing' WHEN pay.id IS NOT NULL OR k.is_done THEN 'done'
-    ELSE coalesce(k.status, 'NULL') END AS status,
-  NULL::text AS lease_holder,
-  pay.provider,
-  pay.provider_ref::text AS provider_ref,
-  pay.created_at AS first_key_use,
-  greatest(pay.changed_at, k.changed_at, k.locked_at) AS changed_at,
-  encode(sha256(convert_to(coalesce(pay.row_text, k.row_text), 'UTF8')), 'hex') AS version
--- end
+  least(k.created_at, pay.created_at, same.first_at, asked.first_at, called.first_at, taken.first_at) AS first_key_use,
+  greatest(k.changed_at, k.locked_at, pay.changed_at, same.changed_at, CASE WHEN NOT hold.is_advisory THEN hold.at END) AS changed_at,
+  hand.owner,
+  encode(sha256(convert_to(coalesce(k.row_version, '') || '|' || coalesce(same.row_version, pay.row_version, ''), 'UTF8')), 'hex') AS version

@@ -10,6 +10,14 @@ use payments::time::Instant;
 pub(super) async fn run(args: &VerifyArgs, log: &Log, out: &mut Out<'_>) -> CommandResult {
     let (walked, at) = log.walk(args.head.clone(), out).await?;
     let code = print(&walked, at, out);
+    if let Ok(version) = log.store.schema_version().await
+        && let Some(mismatch) = version.mismatch()
+    {
+        out.line(&format!(
+            "{mismatch}. Until then its functions and rights are not compared."
+        ));
+        return Ok(code);
+    }
     // Rows are only as good as the functions that write them.
     Ok(match log.store.differences().await {
         Ok(none) if none.is_empty() => code,

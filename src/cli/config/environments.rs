@@ -6,9 +6,7 @@ use super::{EnvironmentConfig, Pooling, policy, responses, secrets};
 use payments::environment::{Environment, EnvironmentKind};
 use provider::declared::Section;
 use store::address::PasswordCommand;
-
-/// The tables that need no description.
-const REFERENCE: &str = "reference";
+use store::mapping::built_in;
 
 /// Reads every environment; `providers` and `schemas` are the names that may be listed.
 pub fn read(
@@ -66,7 +64,7 @@ fn one(
     }
     let password_command = section.parsed("password_command", PasswordCommand::new);
     let known = |name: &str| {
-        let known = name == REFERENCE || schemas.contains(&name);
+        let known = name == built_in::NAME || schemas.contains(&name);
         if known {
             Ok(name.to_owned())
         } else {

@@ -45,7 +45,6 @@ pub fn no_connection(error: &StoreError, settings: &Settings) -> Finding {
         StoreError::TimedOut { .. } => {
             "try again; if it stays so, ask who holds the locks".to_owned()
         }
-        StoreError::WrongRule { file, .. } => format!("correct {file}"),
         StoreError::Contract { .. } => "describe your tables: unstuck init".to_owned(),
         StoreError::CannotAnswer { .. } => {
             "is this the payment service's database? If it is: unstuck init".to_owned()
@@ -150,9 +149,12 @@ pub fn installed(differences: Result<Vec<String>, StoreError>) -> Finding {
         ),
         Ok(found) => Finding::wrong(
             format!("schema unstuck: {}", few(&found)),
-            "where it is newer or older than this console, install it again: unstuck install --apply; \
+            "if you changed the mapping, install it again: unstuck install --apply; \
              otherwise find out who changed it before anybody acts",
         ),
+        Err(StoreError::CannotAnswer { why }) => {
+            Finding::wrong("schema unstuck: it is not of this release", why)
+        }
         Err(why) => Finding::not_known(
             format!("schema unstuck: not compared ({why})"),
             "let the role read pg_catalog",

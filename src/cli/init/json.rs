@@ -74,8 +74,13 @@ fn one(name: &str, relation: &Relation, names: Names, unsure: &mut Vec<String>) 
 
 fn value(found: &[&Entry]) -> Value {
     let texts = |entry: &&Entry| match &entry.source {
-        Source::One(text) | Source::Value(text) | Source::Where(text) => vec![text.clone()],
         Source::Many(texts) => texts.clone(),
+        Source::One(_)
+        | Source::Value(_)
+        | Source::Where(_)
+        | Source::Sql(_)
+        | Source::Template(_)
+        | Source::Parts(_) => vec![super::show::text(&entry.source)],
     };
     match found {
         [] => Value::Null,

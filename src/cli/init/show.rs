@@ -125,8 +125,18 @@ fn states(payments: &Relation) -> String {
 /// What stands in a mapping, as text.
 pub fn text(source: &Source) -> String {
     match source {
-        Source::One(text) | Source::Value(text) | Source::Where(text) => text.clone(),
+        Source::One(text)
+        | Source::Value(text)
+        | Source::Where(text)
+        | Source::Sql(text)
+        | Source::Template(text) => text.clone(),
         Source::Many(texts) => texts.join(", "),
+        Source::Parts(parts) => {
+            let each = parts
+                .iter()
+                .map(|(part, texts)| format!("{part} = {}", texts.join(", ")));
+            each.collect::<Vec<_>>().join("; ")
+        }
     }
 }
 

@@ -131,6 +131,15 @@ fn written(source: &Source) -> Value {
         Source::Many(texts) => Value::Array(texts.iter().collect::<Array>()),
         Source::Value(text) => named("value", text),
         Source::Where(condition) => named("where", condition),
+        Source::Sql(expression) => named("sql", expression),
+        Source::Template(text) => named("template", text),
+        Source::Parts(parts) => {
+            let each = parts.iter().map(|(part, texts)| match texts.as_slice() {
+                [only] => (part, Value::from(only)),
+                several => (part, Value::Array(several.iter().collect())),
+            });
+            Value::InlineTable(each.collect())
+        }
     }
 }
 

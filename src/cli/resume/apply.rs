@@ -115,6 +115,9 @@ struct Run<'a> {
 impl Run<'_> {
     async fn apply(&self, step: &SavedStep) -> Result<StepResult, Stopped> {
         let context = &self.session.context;
+        if let Some(order) = &step.named_order {
+            self.session.store.name_order(&step.id, order.clone());
+        }
         let before = self.session.read(&step.id).await?;
         check_version(step, &before)?;
         let request = before

@@ -151,6 +151,10 @@ async fn approve(
         let way_out = "Ask an approver, who needs a login of their own.";
         return Err(Refused::new("Nobody approves their own plan.", way_out).into());
     }
+    // The asker may have named the order. It is shown with the request, and the approver vouches for it too.
+    if let Some(order) = &request.order {
+        session.store.name_order(&request.id, order.clone());
+    }
     let before = session.read(&request.id).await?;
     let (facts, _) = session.look_up(&before, Keeping::Stored).await?;
     // The id that the approver typed takes the place of the phrase.

@@ -15,7 +15,7 @@ use console::world::Acting;
 use guard::saved_plan::{Proposal, SavedPlan, restrict_to_batch};
 use payments::answer::Answer;
 use payments::evidence::LookupOutcome;
-use payments::ids::{PaymentId, RecordId};
+use payments::ids::{OrderId, PaymentId, RecordId};
 use store::address::Variable;
 use triage::search_term::SearchTerm;
 
@@ -43,7 +43,11 @@ pub async fn run(
         gaps: Vec::new(),
     };
     let proposals = match args.scope.as_ref().zip(args.key.as_ref()) {
-        Some((scope, key)) => vec![planner.plan_one(RecordId::new(scope, key)).await?],
+        Some((scope, key)) => vec![
+            planner
+                .plan_one(RecordId::new(scope, key), args.order.as_ref())
+                .await?,
+        ],
         None => planner.plan_all(out).await?,
     };
     if let Err(doubt) = session.store.sees_all_rows().await {
@@ -92,6 +96,22 @@ fn save(
     })
 }
 
+/// Saves the order that the operator named with the step, and fails if the rows name another.
+fn with_named_order(mut proposal: Proposal, named: Option<&OrderId>) -> Result<Proposal, Failure> {
+    if let (Some(named), Some(stored)) = (named, &proposal.record.order)
+        && named != stored
+    {
+        return Err(Failure::finding(format!(
+            "{} belongs to order {stored}, not {named}. Leave out --order.",
+            proposal.record.id
+        )));
+    }
+    if let Some(step) = &mut proposal.planned {
+        step.named_order = named.cloned();
+    }
+    Ok(proposal)
+}
+
 struct Planner<'a> {
     session: &'a Session,
     keeping: Keeping,
@@ -100,10 +120,17 @@ struct Planner<'a> {
 }
 
 impl Planner<'_> {
-    async fn plan_one(&mut self, typed: RecordId) -> Result<Proposal, Failure> {
+    async fn plan_one(
+        &mut self,
+        typed: RecordId,
+        order: Option<&OrderId>,
+    ) -> Result<Proposal, Failure> {
         let id = self.resolve(typed).await?;
+        if let Some(order) = order {
+            self.session.store.name_order(&id, order.clone());
+        }
         match self.propose(&id).await {
-            Ok(proposal) => Ok(proposal),
+            Ok(proposal) => with_named_order(proposal, order),
             Err(missing @ Stopped::NoRecord(_)) => {
                 let doubt = self.session.store.sees_all_rows().await;
                 doubt.map_err(Failure::no_answer)?;

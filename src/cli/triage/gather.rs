@@ -77,6 +77,7 @@ pub(super) async fn gather(
     };
     if args.lookup {
         look_up(
+            &store,
             &providers,
             &settings.operator,
             std::slice::from_mut(&mut inquiry),

@@ -206,7 +206,7 @@ impl Town {
 
     /// How many webhooks wait, as the console counts them.
     pub async fn waiting_webhooks(&self) -> i64 {
-        let reference = Profile::reference(Installed::No);
+        let reference = Profile::of(&store::mapping::built_in::schema(), Installed::No);
         let pulse = reference
             .question(Question::Pulse)
             .unwrap()
@@ -233,7 +233,7 @@ impl Town {
             "saga_limit_s": 3_600, "grace_s": 0,
         });
         let mut found = Vec::new();
-        for file in Profile::reference(Installed::No).rules {
+        for file in Profile::of(&store::mapping::built_in::schema(), Installed::No).rules {
             let (id, rule) = (file.rule.id, file.checked.sql());
             let mut query = sqlx::query(AssertSqlSafe(rule))
                 .bind(chrono::DateTime::UNIX_EPOCH)

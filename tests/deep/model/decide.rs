@@ -242,6 +242,7 @@ fn detail(s: Situation) -> RecordDetail {
     };
     let knows_ref = matches!(s.point, Point::Charged | Point::Succeeded);
     RecordDetail {
+        terms: payments::terms::OperationTerms::default(),
         record: record::Record {
             id: RecordId::new("shop-eu", "7Q4K-91ab"),
             order: Some(OrderId::new("ord_88213")),

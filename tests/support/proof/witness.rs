@@ -115,7 +115,12 @@ fn judge<'t>(transactions: impl Iterator<Item = &'t Transaction>) -> Seen {
         transaction.logged.is_empty() && transaction.changes.iter().all(own)
     };
     for transaction in transactions.filter(|one| !loads_a_report(one)) {
-        let [logged] = transaction.logged.as_slice() else {
+        // Any action may first close decisions that are over. Each gets a log row of its own.
+        let (closed, own): (Vec<&Logged>, Vec<&Logged>) = transaction
+            .logged
+            .iter()
+            .partition(|logged| logged.word == "decision_closed");
+        let [logged] = own.as_slice() else {
             let why = format!(
                 "{} log rows for {:?}",
                 transaction.logged.len(),
@@ -142,7 +147,13 @@ fn judge<'t>(transactions: impl Iterator<Item = &'t Transaction>) -> Seen {
                 logged.intent
             ));
         }
-        if !allowed(logged).contains(&transaction.changes) {
+        let closing =
+            (!closed.is_empty()).then(|| ("UPDATE".to_owned(), "unstuck.decision".to_owned()));
+        let is_allowed = allowed(logged).into_iter().any(|mut changes| {
+            changes.extend(closing.clone());
+            changes == transaction.changes
+        });
+        if !is_allowed {
             seen.broken
                 .push(format!("{name}: {:?}", transaction.changes));
         }
@@ -156,6 +167,7 @@ fn judge<'t>(transactions: impl Iterator<Item = &'t Transaction>) -> Seen {
 
 /// What finishing a record and its payment changes.
 const FINISHED: &[&str] = &[
+    "INSERT unstuck.decision",
     "UPDATE public.idempotency_keys",
     "INSERT public.payment_attempts",
     "UPDATE public.payments",
@@ -180,7 +192,7 @@ fn allowed(logged: &Logged) -> Vec<BTreeSet<(String, String)>> {
         ("outcome", "adopt" | "fail") if done => vec![set(FINISHED), approved(FINISHED)],
         ("outcome", "reverse" | "not_charged") if done => vec![approved(FINISHED)],
         // Asking, answering and handing back touch nothing of the service's.
-        ("outcome", "hand_back") if done => vec![approved(&["INSERT unstuck.resume_request"])],
+        ("outcome", "hand_back") if done => vec![approved(&["INSERT unstuck.decision"])],
         ("outcome", "ask") if done => vec![set(&["INSERT unstuck.approval_request"])],
         ("outcome", "approve" | "refuse") if done => {
             vec![set(&["INSERT unstuck.approval_decision"])]
@@ -188,7 +200,7 @@ fn allowed(logged: &Logged) -> Vec<BTreeSet<(String, String)>> {
         ("outcome", "withdraw") if done => {
             vec![
                 set(&["INSERT unstuck.approval_decision"]),
-                set(&["INSERT unstuck.resume_event"]),
+                set(&["UPDATE unstuck.decision"]),
             ]
         }
         ("outcome", "hold") if done => vec![set(&[

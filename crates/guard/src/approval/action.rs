@@ -70,12 +70,6 @@ fn ready(
 ) -> Result<(Phrase, EvidenceId), Refused> {
     answerable(request, context, facts.at)?;
     here(&context.environment, facts)?;
-    let Some(plan) = request.plan.as_ref().filter(|plan| plan.is_intact(request)) else {
-        return Err(Refused::new(
-            "The plan does not fit its hash: what you read may not be what would be done.",
-            "Refuse it, and tell the payments lead.",
-        ));
-    };
     let record = &facts.detail.record;
     if record.id != request.id
         || record.version != request.version
@@ -84,6 +78,22 @@ fn ready(
         return Err(Refused::new(
             "The record changed since the plan was made.",
             "Whoever asked must make a new plan.",
+        ));
+    }
+    let Some(plan) = request
+        .plan
+        .as_ref()
+        .filter(|plan| plan.is_intact(request, &facts.detail.terms))
+    else {
+        return Err(Refused::new(
+            "The plan does not fit its hash: what you read may not be what would be done.",
+            "Refuse it, and tell the payments lead.",
+        ));
+    };
+    if record.payment.is_none() && record.order != plan.record.order {
+        return Err(Refused::new(
+            "Your own look-up names another order than the plan.",
+            "Refuse it, or look again (a l).",
         ));
     }
     let asker = Holder::of_operator(&request.operator);

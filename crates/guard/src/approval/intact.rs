@@ -5,15 +5,16 @@
 
 use super::request::{ApprovalRequest, StoredPlan};
 use crate::action::Change;
-use crate::plan::{finished, finished_uncharged, hash_of, said_of};
+use crate::plan::{finished, finished_uncharged, hash_of, order_part, said_of};
 use crate::plan_line::PlanLine;
 use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
+use payments::terms::OperationTerms;
 
 impl StoredPlan {
     /// Whether the hash is over what stands in the plan, the plan is for this record, amount and action, and its
     /// words are those of its change.
-    pub(super) fn is_intact(&self, request: &ApprovalRequest) -> bool {
+    pub(super) fn is_intact(&self, request: &ApprovalRequest, terms: &OperationTerms) -> bool {
         let parts: Vec<&str> = self.hashed.iter().map(String::as_str).collect();
         let attempt = request
             .attempt
@@ -34,19 +35,21 @@ impl StoredPlan {
             && self.hashed.ends_with(&self.change.parts())
             && (&record.id, &record.version, record.attempt)
                 == (&request.id, &request.version, request.attempt)
-            && record.money == request.money
-            && self.words_fit()
+            && order_part(record).is_none_or(|order| self.hashed.contains(&order) && record.order == request.order)
+ // Where the rows have no amount, the request has that of the charge.
+ && (record.money == request.money || (record.money.is_none() && self.change.charge().is_some()))
+            && self.words_fit(terms)
     }
 
     /// Whether the words a person reads are the words of the change.
-    fn words_fit(&self) -> bool {
+    fn words_fit(&self, terms: &OperationTerms) -> bool {
         let wording = &self.wording;
         let said = [
             wording.will_not.as_str(),
             &wording.cannot_undo,
             &wording.if_it_fails,
         ];
-        said == said_of(&self.change) && self.promises_fit()
+        said == said_of(&self.change) && self.promises_fit(terms)
     }
 
     /// Whether the promises are those that a plan makes for this change. Only what the provider said is free text.
@@ -54,19 +57,20 @@ impl StoredPlan {
         clippy::wildcard_enum_match_arm,
         reason = "what is not listed cannot be approved"
     )]
-    fn promises_fit(&self) -> bool {
-        let attempt = self.record.attempt;
+    fn promises_fit(&self, terms: &OperationTerms) -> bool {
         let ends = |status: PaymentStatus, charge: &ProviderRef| {
             let names = |line: &&PlanLine| matches!(line, PlanLine::NoCharge { provider_ref, .. } if provider_ref == charge);
             let found = self.promises.iter().find(names).cloned();
-            found.is_some_and(|found| self.promises == finished(attempt, found, status, charge))
+            found.is_some_and(|found| {
+                self.promises == finished(&self.record, terms, found, status, charge)
+            })
         };
         match &self.change {
             Change::Adopt { provider_ref, .. } => ends(PaymentStatus::Succeeded, provider_ref),
             Change::Fail { provider_ref, .. } | Change::Reverse { provider_ref, .. } => {
                 ends(PaymentStatus::Failed, provider_ref)
             }
-            Change::NotCharged { .. } => self.promises == finished_uncharged(attempt),
+            Change::NotCharged { .. } => self.promises == finished_uncharged(&self.record, terms),
             Change::HandBack { .. } => {
                 matches!(self.promises.as_slice(), [PlanLine::HandedBack { .. }])
             }

@@ -9,7 +9,8 @@ use crate::record_facts::RecordFacts;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::evidence::Evidence;
 use payments::ids::{
-    ApprovalId, Attempt, EvidenceId, Operator, OrderId, PlanHash, RecordId, ResumeId, Version,
+    ApprovalId, Attempt, EvidenceId, Operator, OrderId, PlanHash, ProviderRef, RecordId, ResumeId,
+    Version,
 };
 use payments::money::Money;
 use payments::policy::Policy;
@@ -216,10 +217,40 @@ impl ResumeState {
     }
 }
 
-/// A record handed back to the service's recoverer, and what became of it.
+/// What people decided about an operation.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    strum::EnumString,
+    strum::IntoStaticStr,
+)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum DecisionKind {
+    Adopt,
+    Fail,
+    Reverse,
+    NotCharged,
+    /// The service may retry, which is the only kind that can charge.
+    #[default]
+    HandBack,
+}
+
+/// A decision that was left to the service, and what became of it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResumeRequest {
     pub number: ResumeId,
+    #[serde(default)]
+    pub action: DecisionKind,
+    /// The charge that the operation is to end with.
+    #[serde(default)]
+    pub provider_ref: Option<ProviderRef>,
     pub at: Instant,
     pub id: RecordId,
     pub order: Option<OrderId>,
@@ -227,7 +258,7 @@ pub struct ResumeRequest {
     pub attempt: Attempt,
     pub version: Version,
     pub plan_hash: PlanHash,
-    pub approval: ApprovalId,
+    pub approval: Option<ApprovalId>,
     pub operator: Operator,
     pub reason: String,
     pub ticket: Option<String>,

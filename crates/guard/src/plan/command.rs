@@ -149,7 +149,12 @@ impl Plan {
         };
         let money = claim.money.or(self.record.money.as_ref());
         let expect = Expect {
-            payment_id: Some(claim.payment.clone()),
+            payment_id: claim.payment.cloned(),
+            order_id: self
+                .record
+                .order
+                .clone()
+                .filter(|_| claim.payment.is_none()),
             provider_ref: self.change.charge().cloned(),
             amount: money.map(|money| money.minor),
             currency: money.map(|money| money.currency.code().to_owned()),

@@ -1,19 +1,20 @@
 //! Drawing up a plan: from a request and a re-read record to a change with its words.
 
 use super::super::action::{Change, KeyTerms, Proof, Request};
-use super::super::approval::request::approval_needed;
+use super::super::approval::request::{DecisionKind, approval_needed};
 use super::super::plan_line::PlanLine;
 use super::super::record_facts::RecordFacts;
-use super::{Phrase, Plan, Refused, hash_of};
+use super::{Phrase, Plan, Refused, finished, finished_uncharged, hash_of};
 use crate::plan::expect::Wording;
 use payments::environment::EnvironmentKind;
 use payments::evidence::Mode;
 use payments::evidence::{Absence, Evidence, LookupOutcome, Observed};
-use payments::ids::{Attempt, EvidenceId, Holder, ProviderRef};
+use payments::ids::{EvidenceId, Holder};
 use payments::payment::PaymentStatus;
 use payments::policy::Context;
-use payments::record::RecordStatus;
+use payments::record::{Record, RecordStatus};
 use payments::recovery::{self, Decision, Step};
+use payments::terms::{HoldKind, PaymentRow};
 use payments::time::{self, Instant, Now};
 
 /// What the recovery table says about a record, for the person at the console.
@@ -94,6 +95,7 @@ pub fn draw(
         env!("CARGO_PKG_VERSION").to_owned(),
         latest.map_or_else(|| "no look-up".to_owned(), said),
     ];
+    hashed.extend(order_part(&record));
     hashed.extend(change.parts());
     let hash = hash_of(&hashed.iter().map(String::as_str).collect::<Vec<&str>>());
     let need = approval_needed(&change, dossier, &context.environment, &context.policy);
@@ -114,6 +116,12 @@ pub fn draw(
         expires_at: context.policy.plan_life.after(now.0),
         phrase,
     })
+}
+
+/// The order of an operation without a payment row. A person or the provider may have named it, so the version does not cover it.
+pub(crate) fn order_part(record: &Record) -> Option<String> {
+    let order = record.order.as_ref().filter(|_| record.payment.is_none())?;
+    Some(format!("order {order}"))
 }
 
 fn written(what: &str, change: &Change, dossier: &RecordFacts) -> PlanLine {
@@ -189,6 +197,19 @@ fn not_handed_back(dossier: &RecordFacts) -> Result<(), Refused> {
     else {
         return Ok(());
     };
+    if resume.action != DecisionKind::HandBack {
+        return Err(Refused::new(
+            format!(
+                "The decision of {} ({}) is waiting for your service.",
+                time::clock(resume.at),
+                resume.number
+            ),
+            format!(
+                "Wait for it until {}, or withdraw it first (a w).",
+                time::clock(resume.not_after)
+            ),
+        ));
+    }
     Err(Refused::new(
         format!(
             "Left to the service at {} ({}): the recoverer may be charging.",
@@ -205,18 +226,13 @@ fn not_handed_back(dossier: &RecordFacts) -> Result<(), Refused> {
 fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
     not_handed_back(dossier)?;
     let record = &dossier.detail.record;
-    let unknown = |what: &str| Refused::new(format!("{what} is not known."), "Escalate it (a h).");
-    let money = || {
-        record
-            .money
-            .clone()
-            .ok_or_else(|| unknown("The payment's amount"))
-    };
-    let payment = || {
-        record
-            .payment
-            .clone()
-            .ok_or_else(|| unknown("The record's payment"))
+    let terms = &dossier.detail.terms;
+    let payment = || match (&record.payment, terms.payment_row) {
+        (None, PaymentRow::First) => Err(Refused::new(
+            "The record's payment is not known.",
+            "Escalate it (a h).",
+        )),
+        (payment, _) => Ok(payment.clone()),
     };
     // Ends the payment with a charge; `what` the look-up found comes before the charge's name.
     let ends = |charge: &Observed, what: &str, status: PaymentStatus| {
@@ -229,7 +245,7 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
         Ok::<_, Refused>((
             evidence,
             payment()?,
-            finished(record.attempt, found, status, &charge.provider_ref),
+            finished(record, terms, found, status, &charge.provider_ref),
         ))
     };
     // The database refuses the other mode whatever the policy says: better here than after the phrase.
@@ -287,8 +303,8 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
                 Change::Reverse {
                     evidence,
                     payment,
+                    money: record.money.clone().unwrap_or_else(|| charge.money()),
                     provider_ref: charge.provider_ref,
-                    money: money()?,
                 },
                 promises,
             ))
@@ -303,7 +319,7 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
                 Change::HandBack {
                     proof,
                     payment: payment()?,
-                    money: money()?,
+                    money: record.money.clone(),
                     terms,
                 },
                 promises,
@@ -314,10 +330,10 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
             let change = Change::NotCharged {
                 proof,
                 payment: payment()?,
-                money: money()?,
+                money: record.money.clone(),
                 terms,
             };
-            Ok((change, finished_uncharged(record.attempt)))
+            Ok((change, finished_uncharged(record, &dossier.detail.terms)))
         }
         Step::LookUpFirst { why } => Err(Refused::new(why, "Do l first.")),
         Step::Wait { why, look_again } if look_again <= dossier.at => {
@@ -376,47 +392,6 @@ fn not_taken_up(dossier: &RecordFacts) -> Result<(), Refused> {
     Ok(())
 }
 
-/// How a payment ends with a charge. Without lease and attempt the service's own code writes it, and a decision is stored.
-pub(crate) fn finished(
-    attempt: Option<Attempt>,
-    charge: PlanLine,
-    status: PaymentStatus,
-    provider_ref: &ProviderRef,
-) -> Vec<PlanLine> {
-    let Some(from) = attempt else {
-        return vec![charge, PlanLine::Decided { status }];
-    };
-    let code = if status == PaymentStatus::Succeeded {
-        201
-    } else {
-        402
-    };
-    let ends = PlanLine::PaymentEnds {
-        status,
-        provider_ref: provider_ref.clone(),
-    };
-    vec![
-        PlanLine::LeaseTaken { from },
-        charge,
-        ends,
-        PlanLine::RecordDone { code },
-    ]
-}
-
-/// How a payment ends for which nothing was charged.
-pub(crate) fn finished_uncharged(attempt: Option<Attempt>) -> Vec<PlanLine> {
-    let Some(from) = attempt else {
-        return vec![PlanLine::Decided {
-            status: PaymentStatus::Failed,
-        }];
-    };
-    vec![
-        PlanLine::LeaseTaken { from },
-        PlanLine::EndsUncharged,
-        PlanLine::RecordDone { code: 402 },
-    ]
-}
-
 /// The two stored look-ups that prove absence, and what the database function is told about the key.
 fn absence(dossier: &RecordFacts, context: &Context) -> Result<(Proof, KeyTerms), Refused> {
     own_look_up(dossier, context)?;
@@ -460,12 +435,7 @@ fn absence(dossier: &RecordFacts, context: &Context) -> Result<(Proof, KeyTerms)
 fn hold(dossier: &RecordFacts, context: &Context) -> Drawn {
     not_handed_back(dossier)?;
     let record = &dossier.detail.record;
-    if record.attempt.is_none() {
-        return Err(Refused::new(
-            "This schema keeps no lease: nobody can hold a payment.",
-            "Write a note (a n).",
-        ));
-    }
+
     let me = context.holder();
     if record.status != RecordStatus::Processing {
         return Err(Refused::new(
@@ -485,12 +455,16 @@ fn hold(dossier: &RecordFacts, context: &Context) -> Drawn {
     }
     let length = context.policy.hold_max;
     outlives_the_key(dossier, context, length)?;
-    let promises = vec![
-        PlanLine::LeaseTaken {
-            from: record.attempt.unwrap_or(Attempt(0)),
-        },
-        PlanLine::HeldBy { holder: me, length },
-    ];
+    let promises = match dossier.detail.terms.hold {
+        HoldKind::Lease => {
+            let taken = record.attempt.map(|from| PlanLine::LeaseTaken { from });
+            taken
+                .into_iter()
+                .chain([PlanLine::HeldBy { holder: me, length }])
+                .collect()
+        }
+        HoldKind::Advisory { .. } => vec![PlanLine::AdvisoryHold { holder: me, length }],
+    };
     Ok((Change::Hold { length }, promises))
 }
 

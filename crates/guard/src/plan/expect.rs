@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use payments::ids::{PaymentId, ProviderRef};
+use payments::ids::{OrderId, PaymentId, ProviderRef};
 
 /// What will and will not happen, in words.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,4 +24,7 @@ pub struct Expect {
     /// The amount in minor units.
     pub amount: Option<i64>,
     pub currency: Option<String>,
+    /// The order of an operation without a payment row, which its rows may not name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub order_id: Option<OrderId>,
 }

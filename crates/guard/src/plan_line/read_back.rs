@@ -1,7 +1,7 @@
 //! Whether what was promised has come true, read from the record afterwards.
 
 use super::super::approval;
-use super::super::approval::request::ResumeState;
+use super::super::approval::request::{DecisionKind, ResumeRequest, ResumeState};
 use super::super::record_facts::RecordFacts;
 use super::{PlanLine, ReadBack};
 use payments::evidence::LookupOutcome;
@@ -53,10 +53,20 @@ impl PlanLine {
                 Some(now) => ReadBack::No(format!("attempt is still {}", now.0)),
                 None => ReadBack::NotKnown("this schema keeps no attempt".to_owned()),
             },
-            Self::NoCharge { provider_ref, .. } => stored_ref(after, provider_ref),
+            Self::NoCharge { provider_ref, .. } => match waiting_decision(after) {
+                Some(decision) if decision.provider_ref.as_ref() == Some(provider_ref) => {
+                    ReadBack::Yes(format!("the decision names {provider_ref}"))
+                }
+                Some(_) | None => stored_ref(after, provider_ref),
+            },
             Self::PaymentEnds {
                 status,
                 provider_ref,
+            }
+            | Self::PaymentInserted {
+                status,
+                provider_ref,
+                ..
             } => match &record.payment_status {
                 Some(now) if now == status => match stored_ref(after, provider_ref) {
                     ReadBack::Yes(found) => ReadBack::Yes(format!("{now}, {found}")),
@@ -66,15 +76,10 @@ impl PlanLine {
                 Some(now) => ReadBack::No(format!("payment is {now}")),
                 None => ReadBack::NotKnown("no payment is readable".to_owned()),
             },
-            Self::Decided { status } => match &record.payment_status {
-                Some(now) if now == status => ReadBack::Yes(format!("payment is {now}")),
-                Some(now) => ReadBack::NotKnown(format!(
-                    "your service has not done it yet: payment is {now}"
-                )),
-                None => ReadBack::NotKnown("no payment is readable".to_owned()),
-            },
+            Self::Decided { status } => decided(after, status),
             Self::RecordDone { code } => match (&record.status, after.detail.response_code) {
-                (RecordStatus::Done, Some(stored)) if stored == *code => {
+                (RecordStatus::Done, _) if code.is_none() => ReadBack::Yes("done".to_owned()),
+                (RecordStatus::Done, Some(stored)) if Some(stored) == *code => {
                     ReadBack::Yes(format!("done, {stored}"))
                 }
                 (RecordStatus::Done, Some(stored)) => {
@@ -87,7 +92,7 @@ impl PlanLine {
                     ReadBack::No(format!("record is {}", record.status))
                 }
             },
-            Self::HeldBy { holder, .. } => {
+            Self::HeldBy { holder, .. } | Self::AdvisoryHold { holder, .. } => {
                 let live = record.lease.is_live(after.at);
                 match &record.lease.holder {
                     Some(now) if now == holder && live => {
@@ -158,6 +163,32 @@ impl PlanLine {
             Self::Answered { request, state } => approval::answered(*request, *state, after),
             Self::MayAct { request, .. } => approval::act_until(*request, after),
         }
+    }
+}
+
+/// The open decision that ends the operation, if the service has yet to carry it out.
+fn waiting_decision(after: &RecordFacts) -> Option<&ResumeRequest> {
+    after
+        .handed_back()
+        .filter(|decision| decision.action != DecisionKind::HandBack)
+}
+
+/// A stored decision that waits is a normal result: storing it is all that the console does.
+fn decided(after: &RecordFacts, status: &PaymentStatus) -> ReadBack {
+    let record = &after.detail.record;
+    if let Some(decision) = waiting_decision(after) {
+        return ReadBack::Yes(format!(
+            "{} is stored, waiting for your service",
+            decision.number
+        ));
+    }
+    match &record.payment_status {
+        Some(now) if now == status => ReadBack::Yes(format!("payment is {now}")),
+        Some(now) => ReadBack::NotKnown(format!(
+            "no open decision is readable, and the payment is {now}"
+        )),
+        None if record.status == RecordStatus::Done => ReadBack::Yes("record is done".to_owned()),
+        None => ReadBack::NotKnown("no open decision is readable".to_owned()),
     }
 }
 

@@ -49,6 +49,8 @@ pub fn handed_back(state: ResumeState, age: u64) -> ResumeRequest {
     };
     ResumeRequest {
         number: ResumeId(7),
+        action: guard::approval::DecisionKind::HandBack,
+        provider_ref: None,
         at: ago(age + 60),
         id: record.id,
         order: record.order,
@@ -56,7 +58,7 @@ pub fn handed_back(state: ResumeState, age: u64) -> ResumeRequest {
         attempt: Attempt(1),
         version: record.version,
         plan_hash: PlanHash::new("4c91"),
-        approval: ApprovalId(7),
+        approval: Some(ApprovalId(7)),
         operator: Operator::new("dana"),
         reason: "two look-ups found nothing".to_owned(),
         ticket: Some("INC-2291".to_owned()),

@@ -3,6 +3,7 @@
 use super::super::ids::{OrderId, PaymentId};
 use super::super::record::{RecordDetail, Sibling};
 use super::super::spelling::{Spelling, same_order};
+use super::super::terms::KeyOwner;
 use super::Observed;
 
 /// Whose charge it is, as far as the ids on it tell.
@@ -30,7 +31,8 @@ pub enum ChargeOwner {
 }
 
 impl Observed {
-    /// Whose charge this is. A key or ref that merely differs says nothing: services and providers make new ones.
+    /// Whose charge this is. A key or ref that merely differs says nothing, because services and providers make new
+    /// ones. A key that is another record's does.
     pub fn owner(&self, detail: &RecordDetail) -> ChargeOwner {
         let by_order = self.named_order(detail);
         match (self.ours(detail), self.named_payment(detail), &by_order) {
@@ -85,6 +87,18 @@ impl Observed {
         let by_id = |one: &&Sibling| reference == Some(&one.payment);
         if let Some(sibling) = others(detail).find(|one| by_id(one) || by_ref(one)) {
             return Some((Known::Sibling, named(&sibling.payment)));
+        }
+        let is_its_key = |owner: &&KeyOwner| {
+            self.provider_key.as_ref() == Some(&owner.provider_key) && owner.id != detail.record.id
+        };
+        if let Some(owner) = detail.terms.key_owners.iter().find(is_its_key) {
+            let is_same_order = owner.order.is_some() && owner.order == detail.record.order;
+            let known = if is_same_order {
+                Known::Sibling
+            } else {
+                Known::Not
+            };
+            return Some((known, format!("record {} {}", owner.id.scope, owner.id.key)));
         }
         let stored = detail
             .record

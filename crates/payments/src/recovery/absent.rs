@@ -2,7 +2,8 @@
 
 use super::super::evidence::Evidence;
 use super::super::payment::PaymentStatus;
-use super::super::record::MOST_SIBLINGS;
+use super::super::record::{MOST_SIBLINGS, RecoveryPoint};
+use super::super::terms::Orders;
 use super::super::time;
 use super::not_found::{NotFound, not_found};
 use super::{Case, Decision, HAND_OVER, Step, TRIAGE};
@@ -13,6 +14,13 @@ impl Case<'_> {
             return Decision::refuse(
                 14,
                 format!("We stored charge {stored}, but the provider does not know it."),
+                HAND_OVER,
+            );
+        }
+        if self.detail.record.recovery_point == Some(RecoveryPoint::Charged) {
+            return Decision::refuse(
+                14,
+                "The record says that it was charged, but the provider shows no charge.",
                 HAND_OVER,
             );
         }
@@ -65,9 +73,10 @@ impl Case<'_> {
     }
 
     /// Another payment that paid the order or still may, in words: a charge beside it could be the second one.
-    ///
-    /// Every order counts as paid once. What a schema says about orders that are paid several times belongs here.
     fn may_pay_the_order(&self) -> Option<String> {
+        if self.detail.terms.orders == Orders::PaidSeveralTimes {
+            return None;
+        }
         let siblings = &self.detail.siblings;
         if let Some(paid) = siblings
             .iter()

@@ -61,7 +61,16 @@ impl Case<'_> {
             | Class::Open
             | Class::Unrecognised => {}
         }
-        let Some(ours) = &self.detail.record.money else {
+        // Where our amount is not stored, a charge made with the record's own provider key supplies it.
+        let has_own_key =
+            self.detail.provider_key.is_some() && hit.provider_key == self.detail.provider_key;
+        let Some(ours) = &self
+            .detail
+            .record
+            .money
+            .clone()
+            .or_else(|| has_own_key.then(|| hit.money()))
+        else {
             return refuse(format!(
                 "Our own amount is not known, so {name} cannot be compared."
             ));

@@ -1,8 +1,8 @@
 //! Rows 4 and 7 to 13: the provider reports charges.
 
 use super::super::evidence::{Absence, ChargeOwner, Class, Evidence, Observed};
-use super::super::ids::Holder;
 use super::super::payment::PaymentStatus;
+use super::super::terms::{Finisher, Orders, PaymentRow, PaymentWrite, Writes};
 use super::super::time::{self, Instant, Seconds};
 use super::charge_match::given_back_whole;
 use super::{Case, Decision, HAND_OVER, PAUSE, Refused, Step, TRIAGE};
@@ -107,9 +107,9 @@ impl Found<'_> {
     fn settles_at(&self) -> Option<Instant> {
         let (detail, record) = (self.case.detail, &self.case.detail.record);
         let mut last_attempt = detail.last_possible_attempt(self.case.policy)?;
-        if record.lease.holder.as_ref().is_some_and(Holder::is_person) {
+        if detail.is_lease_held_by_person() {
             // A person sends nothing, and the lease before theirs was over when they took the record.
-            last_attempt = last_attempt.min(record.changed_at);
+            last_attempt = last_attempt.min(detail.workers_gone_at().unwrap_or(record.changed_at));
         }
         Some(
             self.case
@@ -128,6 +128,9 @@ impl Found<'_> {
     /// anything else of this payment that is not over, is for the later rows.
     fn order_already_paid(&self) -> Option<Decision> {
         let case = self.case;
+        if case.detail.terms.orders == Orders::PaidSeveralTimes {
+            return None;
+        }
         let siblings = &case.detail.siblings;
         let paid = siblings
             .iter()
@@ -204,6 +207,16 @@ impl Found<'_> {
     fn charged_twice(&self, own: &[&Observed]) -> Option<Refused> {
         let mut orders = self.owned_by(|owner| *owner == ChargeOwner::ThisOrder);
         orders.retain(|hit| hit.class != Class::Failed);
+        if self.case.detail.terms.orders == Orders::PaidSeveralTimes {
+            // A charge that another payment of the order stores is that payment's.
+            let stored = self
+                .case
+                .detail
+                .siblings
+                .iter()
+                .filter_map(|sibling| sibling.provider_ref.as_ref());
+            orders.retain(|hit| !stored.clone().any(|stored| hit.is(stored)));
+        }
         let moved: Vec<&Observed> = own
             .iter()
             .copied()
@@ -270,13 +283,45 @@ impl Found<'_> {
             .find(|sibling| holds(&sibling.provider_ref))
         {
             Some(other) => recorded_on(yes, other.payment.as_str(), 7),
-            None => Decision::new(
-                10,
-                Step::Adopt {
-                    charge: yes.clone(),
-                },
-            ),
+            None => self
+                .lacks_rows(yes, Orders::NotMapped != self.case.detail.terms.orders)
+                .unwrap_or_else(|| {
+                    Decision::new(
+                        10,
+                        Step::Adopt {
+                            charge: yes.clone(),
+                        },
+                    )
+                }),
         }
+    }
+
+    /// Row 9a: an operation without a payment row cannot be finished where the service writes that row first, or while an
+    /// order that is needed is not known.
+    fn lacks_rows(&self, hit: &Observed, needs_order: bool) -> Option<Decision> {
+        let detail = self.case.detail;
+        let name = &hit.provider_ref;
+        if detail.record.payment.is_some() {
+            return None;
+        }
+        if detail.terms.payment_row == PaymentRow::First {
+            let why = format!(
+                "{name} is this record's charge, but no payment row is linked to the record."
+            );
+            return Some(Decision::refuse(
+                9,
+                why,
+                "If the service has one, map `record` on the payments. Otherwise escalate it (a h).",
+            ));
+        }
+        (needs_order && detail.record.order.is_none()).then(|| {
+            let id = &detail.record.id;
+            Decision::refuse(
+                9,
+                format!("{name} is this record's charge, but neither the record nor the charge names the order."),
+                format!("Name it: unstuck resume {} {} --order ORDER. Or let the client retry.", id.scope, id.key),
+            )
+        })
     }
 
     /// Row 13: every charge of this payment is a final no.
@@ -317,6 +362,16 @@ impl Found<'_> {
                 why,
                 self.case.policy.not_found_gap.after(self.latest.started_at),
             );
+        }
+        let needs_order = matches!(
+            self.case.detail.terms.fail,
+            Finisher::Function(Writes {
+                payment: PaymentWrite::InsertWithOrder,
+                ..
+            })
+        );
+        if let Some(refusal) = self.lacks_rows(declined, needs_order) {
+            return refusal;
         }
         let reason = declined.raw.clone();
         Decision::new(

@@ -10,7 +10,7 @@ use crate::options::Pooling;
 use crate::postgres::PgStore;
 use crate::rows::Reader;
 use crate::statement::Checked;
-use crate::{calls, vouched};
+use crate::vouched;
 use guard::store_error::StoreError;
 use payments::fault::step;
 use payments::ids::LogId;
@@ -62,7 +62,7 @@ pub(crate) async fn call(
         .facts
         .read_only
         .clone()
-        .map_or_else(|| calls::call(function, bound.profile.calls_off), Err);
+        .map_or_else(|| bound.call(function), Err);
     let checked = checked.map_err(Failed::Nothing)?;
     let sending = send(&mut line.connection, &checked, order, line.pooling);
     let late = |_| Failed::Lost(format!("The database did not answer {function} in time."));

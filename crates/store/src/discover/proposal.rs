@@ -62,7 +62,12 @@ impl Relation {
     pub fn column(&self, role: &str) -> Option<&str> {
         match &self.get(role)?.source {
             Source::One(column) => Some(column),
-            Source::Many(_) | Source::Value(_) | Source::Where(_) => None,
+            Source::Many(_)
+            | Source::Value(_)
+            | Source::Where(_)
+            | Source::Sql(_)
+            | Source::Template(_)
+            | Source::Parts(_) => None,
         }
     }
 
@@ -74,7 +79,11 @@ impl Relation {
             match &entry.source {
                 Source::Many(some) => words.extend(some.iter().map(literal)),
                 Source::Where(condition) => conditions.push(condition.clone()),
-                Source::One(_) | Source::Value(_) => {}
+                Source::One(_)
+                | Source::Value(_)
+                | Source::Sql(_)
+                | Source::Template(_)
+                | Source::Parts(_) => {}
             }
         }
         if let Some(status) = self

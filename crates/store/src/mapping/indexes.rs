@@ -1,10 +1,11 @@
 //! Which indexes a team's tables lack. The planner is asked, so an index counts however it is written.
 
-use super::relation::{Bound, Types, UNFINISHED, quoted, source};
-use super::vet::vetted;
-use super::{Mapping, Relation, SAME_ROW, Source};
+use super::link::Link;
+use super::schema::source_sql;
+use super::sql::quoted;
+use super::{Relation, Schema, Source, UNFINISHED};
 use crate::indexes::Index;
-use crate::reading::Reading;
+use crate::reading::{Given, Reading};
 use crate::statement::Checked;
 use guard::store_error::StoreError;
 
@@ -28,6 +29,40 @@ const NEEDS: &[(Relation, &str, &[&str], &str)] = &[
         &[],
         "each look for a charge",
     ),
+    (
+        Relation::IdempotencyKeys,
+        "created_at",
+        &["unknown"],
+        "each poll",
+    ),
+    (
+        Relation::IdempotencyKeys,
+        "order_id",
+        &[],
+        "each look at an order",
+    ),
+    (
+        Relation::IdempotencyKeys,
+        "provider_ref",
+        &[],
+        "each resume",
+    ),
+    (Relation::Attempts, "key", &[], "each list"),
+    (Relation::ProviderCalls, "key", &[], "each list"),
+    (Relation::ApiRequests, "key", &[], "each list"),
+    (
+        Relation::Transitions,
+        "payment_id",
+        &[],
+        "each look at a payment",
+    ),
+    (Relation::Transitions, "at", &[], "rule I6"),
+    (
+        Relation::Refunds,
+        "payment_id",
+        &[],
+        "each look at a payment",
+    ),
     (Relation::ApiRequests, "at", &[], "each poll"),
     (Relation::ProviderCalls, "at", &[], "each poll"),
     (Relation::WebhookEvents, "applied_at", &[], "each poll"),
@@ -46,55 +81,160 @@ const ANY_INDEX: &str = "SELECT pg_catalog.set_config('enable_seqscan', 'off', t
 const PENALTY: f64 = 1e10;
 const SMALL: f64 = 200.0;
 
+const NAMED: &str = "SELECT c.relname::text AS name FROM pg_catalog.pg_class c \
+    WHERE c.relkind IN ('i', 'I') AND c.relname = ANY ($1)";
+
+/// An index that the queries need.
+struct Need<'s> {
+    relation: Relation,
+    /// Its columns or expressions.
+    over: Vec<Source>,
+    states: &'s [&'s str],
+    who: &'s str,
+}
+
 pub(crate) async fn missing_indexes(
-    mapping: &Mapping,
+    schema: &Schema,
     reading: &mut Reading,
 ) -> Result<Vec<Index>, StoreError> {
-    let mapping = vetted(mapping, reading).await?;
+    if let Some(script) = schema.shipped_indexes {
+        return if schema.remote_tables().is_empty() {
+            missing_by_name(script, reading).await
+        } else {
+            Ok(Vec::new())
+        };
+    }
     reading.own::<String>(ANY_INDEX, &[]).await?;
     let mut missing = Vec::new();
-    for (relation, role, states, who) in NEEDS {
-        let Some(table) = mapping
-            .tables
-            .get(relation)
-            .filter(|table| table.from != SAME_ROW)
-        else {
-            continue;
-        };
-        let Some(Source::One(column)) = table.source(role) else {
-            continue;
-        };
-        let (column, from) = (quoted(column), source(table));
-        let only = (!states.is_empty())
-            .then(|| Bound::new(&mapping, *relation, table, Types::new()).one_of(states));
-        let rows = only
-            .clone()
-            .unwrap_or_else(|| format!("{column} = (SELECT {column} FROM {from} WHERE false)"));
-        let plan = reading
-            .plan(&Checked::written(
-                role,
-                format!("SELECT t FROM {from} WHERE {rows}"),
-                "",
-            ))
-            .await?;
-        let only = only
-            .map(|only| format!(" WHERE {only}"))
-            .unwrap_or_default();
-        for read in plan.iter().filter_map(|line| read_whole(line)) {
-            // A view takes no index, and a partitioned table none without a lock on all of it.
-            let on = if table.from.rsplit('.').next() == Some(read) {
-                &table.from
-            } else {
-                read
-            };
-            let definition = format!("CREATE INDEX CONCURRENTLY ON {on} ({column}){only}");
-            missing.push(Index {
-                definition,
-                why: format!("without it {who} reads all of {on}"),
-            });
-        }
+    for need in needs(schema) {
+        missing.extend(missing_by_plan(schema, &need, reading).await?);
     }
     Ok(missing)
+}
+
+fn needs(schema: &Schema) -> Vec<Need<'static>> {
+    let by_role = NEEDS.iter().filter_map(|(relation, role, states, who)| {
+        let table = schema.table(*relation)?;
+        let scope = table.source("scope").filter(|_| *role == "key");
+        let over = scope
+            .into_iter()
+            .chain([table.source(role)?])
+            .cloned()
+            .collect();
+        (states.is_empty() || states.iter().any(|state| table.has(state))).then_some(Need {
+            relation: *relation,
+            over,
+            states,
+            who,
+        })
+    });
+    let mut needs: Vec<Need<'_>> = by_role.collect();
+    let link = |relation, over| Need {
+        relation,
+        over,
+        states: &[],
+        who: "each list",
+    };
+    match schema.link() {
+        Link::None => {}
+        Link::Key { scope, key } => needs.push(link(
+            Relation::Payments,
+            scope.into_iter().chain([Source::One(key)]).collect(),
+        )),
+        Link::Shared { role, column } => {
+            needs.push(link(Relation::Payments, vec![Source::One(column)]));
+            if role != "provider_ref" {
+                let over = schema
+                    .bound(Relation::IdempotencyKeys)
+                    .source(role)
+                    .cloned();
+                needs.push(link(Relation::IdempotencyKeys, over.into_iter().collect()));
+            }
+        }
+    }
+    needs
+}
+
+async fn missing_by_plan(
+    schema: &Schema,
+    need: &Need<'_>,
+    reading: &mut Reading,
+) -> Result<Vec<Index>, StoreError> {
+    let bound = schema.bound(need.relation);
+    let from = schema.named_t(bound.table);
+    let columns: Vec<String> = need
+        .over
+        .iter()
+        .filter_map(|source| {
+            if let Source::One(column) = source {
+                Some(quoted(column))
+            } else {
+                source_sql(source)
+            }
+        })
+        .collect();
+    if columns.is_empty() {
+        return Ok(Vec::new());
+    }
+    let only = (!need.states.is_empty()).then(|| bound.one_of(need.states));
+    let equal = columns
+        .iter()
+        .map(|column| format!("{column} = (SELECT {column} FROM {from} WHERE false)"));
+    let rows = only
+        .clone()
+        .unwrap_or_else(|| equal.collect::<Vec<_>>().join(" AND "));
+    let plan = reading
+        .plan(&Checked::written(
+            "an index",
+            format!("SELECT t FROM {from} WHERE {rows}"),
+            "",
+        ))
+        .await?;
+    let only = only
+        .map(|only| format!(" WHERE {only}"))
+        .unwrap_or_default();
+    let missing = plan.iter().filter_map(|line| read_whole(line)).map(|read| {
+        // A view takes no index, and a partitioned table none without a lock on all of it.
+        let on = if bound.table.from.rsplit('.').next() == Some(read) {
+            &bound.table.from
+        } else {
+            read
+        };
+        let definition = format!(
+            "CREATE INDEX CONCURRENTLY ON {on} ({}){only}",
+            columns.join(", ")
+        );
+        Index {
+            definition,
+            why: format!("without it {} reads all of {on}", need.who),
+        }
+    });
+    Ok(missing.collect())
+}
+
+/// The indexes of a script that the database lacks. The script has a comment and a statement for each.
+async fn missing_by_name(script: &str, reading: &mut Reading) -> Result<Vec<Index>, StoreError> {
+    let all = script
+        .lines()
+        .zip(script.lines().skip(1))
+        .filter_map(|(comment, statement)| {
+            let definition = statement.strip_suffix(';')?.to_owned();
+            let why = comment.strip_prefix("-- ")?.to_owned();
+            let name = statement
+                .split_once(" CONCURRENTLY ")?
+                .1
+                .split(' ')
+                .next()?;
+            Some((name.to_owned(), Index { definition, why }))
+        });
+    let (names, all): (Vec<String>, Vec<Index>) = all.unzip();
+    let found: Vec<String> = reading.own(NAMED, &[Given::Texts(names.clone())]).await?;
+    Ok(names
+        .iter()
+        .zip(all)
+        .filter(|(name, _)| !found.contains(name))
+        .map(|(_, index)| index)
+        .collect())
 }
 
 /// The large table of a line such as `Seq Scan on transfers t  (cost=0.00..2041.00 rows=3 width=9)`.

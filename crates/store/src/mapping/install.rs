@@ -1,200 +1,273 @@
-//! Schema `unstuck` for a mapped schema: the parts that name no table of a service, and functions made from the mapping.
-//!
-//! What reads the service's tables is one checked SELECT each. Nothing here can write them.
+//! The part of the install script that follows from a mapping: the rights on the service's tables, and the functions that
+//! read and write them. No other function of schema `unstuck` names a table of the service.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use super::profile::relations;
-use super::relation::quoted;
-use super::template::Tables;
-use super::vet::vetted;
-use super::{Mapping, SAME_ROW};
-use crate::install::Script;
-use crate::library;
-use crate::options::StoreOptions;
-use crate::profile::Installed;
-use crate::reading::{Given, Plans, Reading};
-use guard::store_error::StoreError;
+use strum::VariantArray as _;
 
-/// The files of `queries/install/mapped`, with what their functions take and give.
-const FUNCTIONS: &[(&str, &str, &str)] = &[
+use super::finish::{self, Statement, Step};
+use super::sql::{is_text, literal, quoted};
+use super::template::Templates;
+use super::vet::tables_read_by;
+use super::{Schema, catalog::CatalogTable};
+use crate::library;
+use crate::profile::Installed;
+
+/// The files of `queries/install/service` that are functions, with what they take and give. Each follows those that it calls.
+const READERS: &[(&str, &str, &str)] = &[
     ("service_version", "text, text", "text"),
     ("service_target", "text, text, text", "unstuck.target"),
     ("service_read_back", "text, text, text", "jsonb"),
-    ("service_ref_owner", "text, text", "text"),
-    ("service_order_paid_by", "text, text", "text"),
-    ("service_once", "text", "text"),
-    ("service_other_owner", "text, text, text, text", "text"),
+    ("service_last_sent", "text, text", "timestamptz"),
+    ("service_paid_by", "unstuck.target", "text"),
+    ("service_objection", "unstuck.target, text, text", "text"),
+    ("service_owner", "unstuck.target, jsonb", "text"),
+    ("service_agrees", "unstuck.decision", "boolean"),
+    (
+        "service_compare",
+        "bigint, text, timestamptz, timestamptz",
+        "SETOF unstuck.settlement_break",
+    ),
 ];
 
-/// As the console reads: a version is a hash over the row as text.
+/// The settings under which the console reads too: a version is a hash over rows as text.
 const AS_READ: &str = "SET search_path = pg_catalog, pg_temp SET timezone = 'UTC' SET datestyle = 'ISO, MDY' \
-    SET intervalstyle = 'postgres' SET extra_float_digits = 1 SET bytea_output = 'hex'";
+    SET intervalstyle = 'postgres' SET extra_float_digits = 1 SET bytea_output = 'hex' SET jit = off";
 
-/// How many minor units a whole one has: currencies with none, and with three decimals. All others have two.
-const MINOR_UNITS: &str = "CASE WHEN upper(p.currency) IN ('BIF', 'CLP', 'DJF', 'GNF', 'ISK', 'JPY', 'KMF', 'KRW', 'PYG', 'RWF', 'UGX', 'UYI', 'VND', \
-    'VUV', 'XAF', 'XOF', 'XPF') THEN 1 WHEN upper(p.currency) IN ('BHD', 'IQD', 'JOD', 'KWD', 'LYD', 'OMR', 'TND') THEN 1000 ELSE 100 END";
+/// The functions and rights that a mapping needs.
+#[derive(Debug)]
+pub(crate) struct Generated<'s> {
+    schema: &'s Schema,
+    functions: Vec<Function>,
+    statements: Vec<Statement>,
+    /// A hash over the functions, as a comment in each. A console acts only where the installed ones carry its own.
+    mark: String,
+}
 
-const WHOLE: &str = "SELECT n.nspname::text AS schema, c.relname::text AS name FROM pg_catalog.pg_class c \
-    JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = pg_catalog.to_regclass($1)";
+#[derive(Debug)]
+struct Function {
+    name: &'static str,
+    /// What stands between the name and the body.
+    head: String,
+    body: String,
+}
 
-/// The install script of a mapping. Its tables are looked at, nothing is changed.
-///
-/// # Errors
-/// No connection, a table or column that is not there, or a mapped SELECT, on which no right can be given.
-pub async fn script(mapping: &Mapping, options: &StoreOptions) -> Result<Script, StoreError> {
-    let work = async |reading: &mut Reading| {
-        let (grants, bodies) = bodies(mapping, reading).await?;
-        let mut functions = format!(
-            "\n-- Made from {} [schemas.{}].\n\n",
-            mapping.file, mapping.name
-        );
-        for ((name, takes, gives), (_, body)) in FUNCTIONS.iter().zip(bodies) {
-            let head =
-                format!("CREATE OR REPLACE FUNCTION unstuck.{name}({takes}) RETURNS {gives}");
+impl<'s> Generated<'s> {
+    pub(crate) fn new(schema: &'s Schema) -> Self {
+        // These functions may read nothing of schema `unstuck` but the settlement reports.
+        let templates = Templates::new(schema, Installed::No);
+        let mut functions = Vec::new();
+        for (name, takes, gives) in READERS {
+            let nothing = |_| {
+                format!(
+                    "SELECT (NULL::{}){} WHERE false",
+                    gives.trim_start_matches("SETOF "),
+                    if gives.starts_with("SETOF") { ".*" } else { "" }
+                )
+            };
+            let body = templates
+                .fill(&format!("install/service/{name}.sql"))
+                .map_or_else(nothing, |select| select.sql().to_owned());
+            functions.push(Function {
+                name,
+                head: format!(
+                    "({takes}) RETURNS {gives}\nLANGUAGE sql STABLE SECURITY DEFINER {AS_READ}"
+                ),
+                body,
+            });
+        }
+        let writer = format!("LANGUAGE plpgsql SECURITY DEFINER {AS_READ} SET lock_timeout = '3s'");
+        functions.push(Function {
+            name: "service_writes",
+            head: format!("(p_target unstuck.target, p_step text) RETURNS boolean\nLANGUAGE sql STABLE SECURITY DEFINER {AS_READ}"),
+            body: finish::writes_body(schema),
+        });
+        functions.push(Function {
+            name: "service_lock_rows",
+            head: format!("(text, text, text) RETURNS void\n{writer}"),
+            body: finish::lock_body(schema, &templates),
+        });
+        functions.push(Function {
+            name: "service_write",
+            head: format!(
+                "(p_target unstuck.target, p_step text, p_values jsonb) RETURNS text\n{writer}"
+            ),
+            body: finish::write_body(schema),
+        });
+        let bodies: Vec<&str> = functions
+            .iter()
+            .map(|function| function.body.as_str())
+            .collect();
+        let mark = format!("-- mapping {}", guard::plan::hash_of(&bodies));
+        let statements = Step::VARIANTS
+            .iter()
+            .flat_map(|step| finish::statements(schema, *step))
+            .collect();
+        Self {
+            schema,
+            functions,
+            statements,
+            mark,
+        }
+    }
+
+    pub(crate) fn mark(&self) -> &str {
+        &self.mark
+    }
+
+    /// The source of each function as the catalogue keeps it, by name.
+    pub(crate) fn sources(&self) -> BTreeMap<&'static str, String> {
+        self.functions
+            .iter()
+            .map(|function| (function.name, self.source(function)))
+            .collect()
+    }
+
+    fn source(&self, function: &Function) -> String {
+        format!("\n{}\n{}\n", self.mark, function.body.trim())
+    }
+
+    /// The rights to write the service's tables, as `installed.sql` lists them.
+    pub(crate) fn write_rights(&self) -> String {
+        let rights =
+            self.written_columns()
+                .into_iter()
+                .flat_map(|((privilege, _), (table, columns))| {
+                    columns.into_iter().map(move |column| {
+                        format!("unstuck_books {privilege} {} {column}", table.name)
+                    })
+                });
+        rights
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .collect::<Vec<_>>()
+            .join(",")
+    }
+
+    /// The columns that are written, by privilege and table.
+    fn written_columns(&self) -> BTreeMap<(&'static str, String), (&CatalogTable, BTreeSet<&str>)> {
+        let mut written = BTreeMap::new();
+        for statement in &self.statements {
+            let Some(table) = statement.found(self.schema) else {
+                continue;
+            };
+            let (_, columns) = written
+                .entry((statement.privilege(), table.whole_name()))
+                .or_insert_with(|| (table, BTreeSet::new()));
+            columns.extend(statement.row.values.keys().map(String::as_str));
+        }
+        written
+    }
+
+    /// The statements that create the functions.
+    pub(crate) fn functions(&self) -> String {
+        let mut script = "-- The functions that read and write the service's tables. They are generated from the mapping.\n\n".to_owned();
+        for function in &self.functions {
+            let source = self.source(function);
+            let quote = dollar_quote(&source);
             writeln!(
-                functions,
-                "{head}\nLANGUAGE sql STABLE SECURITY DEFINER {AS_READ}\nAS $body${body}$body$;\n"
+                script,
+                "CREATE OR REPLACE FUNCTION unstuck.{}{}\nAS {quote}{source}{quote};\n",
+                function.name, function.head
             )
             .ok();
         }
-        let before = library::install(&["roles", "log", "evidence", "actions"]);
-        Ok(Script {
-            text: [
-                before,
-                grants,
-                functions,
-                library::install(&["decisions", "rights"]),
-            ]
-            .join("\n"),
-        })
-    };
-    look(options, work).await
-}
-
-/// The rights of a script whose functions read none of the mapped tables.
-pub(crate) async fn grants_to_readers(
-    mapping: &Mapping,
-    options: &StoreOptions,
-) -> Result<String, StoreError> {
-    look(options, async |reading| {
-        Ok(named_whole(mapping, "unstuck_reader", reading).await?.1)
-    })
-    .await
-}
-
-async fn look<T>(
-    options: &StoreOptions,
-    work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
-) -> Result<T, StoreError> {
-    let mut line = Reading::open(options, Plans::AsNeeded).await?;
-    let seen = line
-        .read(options, options.read_within, "install", work)
-        .await;
-    line.close().await;
-    seen
-}
-
-/// The mapping with its tables' whole names: the functions have a search path of their own. With the grants for `readers`.
-async fn named_whole(
-    mapping: &Mapping,
-    readers: &str,
-    reading: &mut Reading,
-) -> Result<(Mapping, String), StoreError> {
-    let mut whole = mapping.clone();
-    let mut grants = "-- The service's tables: read, and nothing else.\n\n".to_owned();
-    for (relation, table) in &mut whole.tables {
-        if table.from == SAME_ROW || (relation.is_only_watched() && table.is_select()) {
-            continue;
-        }
-        let wrong = |why: &str| StoreError::CannotAnswer {
-            why: format!("{}:{}: {} {why}", mapping.file, table.line, table.from),
-        };
-        if table.is_select() {
-            return Err(wrong(
-                "is a SELECT, on which no right can be given. Make a view of it and name the view",
-            ));
-        }
-        let found: Option<(String, String)> = reading
-            .own(WHOLE, &[Given::Text(table.from.clone())])
-            .await?
-            .pop();
-        let (schema, name) =
-            found.ok_or_else(|| wrong("is not there, or this login may not see it"))?;
-        let (schema, name) = (
-            quoted(&schema),
-            format!("{}.{}", quoted(&schema), quoted(&name)),
-        );
-        let roles = if relation.is_only_watched() {
-            "unstuck_reader"
-        } else {
-            readers
-        };
-        writeln!(
-            grants,
-            "GRANT USAGE ON SCHEMA {schema} TO {roles};\nGRANT SELECT ON {name} TO {roles};"
-        )
-        .ok();
-        table.from = name;
+        script + &self.constants_fit()
     }
-    Ok((whole, grants))
+
+    /// A block that fails when a constant of `[finish]` does not fit its column, such as a word that an enum lacks.
+    fn constants_fit(&self) -> String {
+        let mut checks = String::new();
+        for statement in &self.statements {
+            for (name, value) in &statement.row.values {
+                let column = statement
+                    .found(self.schema)
+                    .and_then(|table| table.column(name))
+                    .filter(|column| !is_text(&column.type_name));
+                let (Some(column), Some(constant)) = (column, value.constant()) else {
+                    continue;
+                };
+                let place = format!(
+                    "{}:{}: the value of {name} does not fit its type {}",
+                    self.schema.mapping.file, statement.row.line, column.declared_type
+                );
+                writeln!(
+                    checks,
+                    "  BEGIN\n    PERFORM {}::{};\n  EXCEPTION WHEN data_exception OR check_violation THEN\n    RAISE EXCEPTION '%: %', {}, SQLERRM;\n  END;",
+                    literal(constant),
+                    column.declared_type,
+                    literal(&place)
+                )
+                .ok();
+            }
+        }
+        let quote = dollar_quote(&checks);
+        format!("DO {quote}\nBEGIN\n{checks}END\n{quote};\n")
+    }
+
+    /// The rights on the service's tables. Readers may read all that are mapped; the functions get what they use.
+    pub(crate) fn rights(&self) -> String {
+        let mut script = library::install(&["service/revoke"]) + "\n";
+        let names: BTreeSet<String> = self
+            .schema
+            .mapping
+            .tables
+            .values()
+            .flat_map(tables_read_by)
+            .collect();
+        for table in names
+            .iter()
+            .filter_map(|name| self.schema.catalog.get(name))
+        {
+            let name = table.whole_name();
+            let is_used = self
+                .functions
+                .iter()
+                .any(|function| function.body.contains(&name));
+            let roles = if is_used {
+                "unstuck_books, unstuck_reader"
+            } else {
+                "unstuck_reader"
+            };
+            writeln!(
+                script,
+                "GRANT USAGE ON SCHEMA {} TO {roles};\nGRANT SELECT ON {name} TO {roles};",
+                quoted(&table.schema)
+            )
+            .ok();
+        }
+        let mut written = Vec::new();
+        for ((privilege, name), (table, columns)) in self.written_columns() {
+            let columns: Vec<String> = columns.into_iter().map(quoted).collect();
+            writeln!(
+                script,
+                "GRANT USAGE ON SCHEMA {} TO unstuck_books;",
+                quoted(&table.schema)
+            )
+            .ok();
+            writeln!(
+                script,
+                "GRANT {privilege} ({}) ON {name} TO unstuck_books;",
+                columns.join(", ")
+            )
+            .ok();
+            written.push(format!("({}, '{privilege}')", literal(&name)));
+        }
+        if !written.is_empty() {
+            let check = library::install(&["service/granted"])
+                .replace("{written tables}", &written.join(", "));
+            write!(script, "\n{check}").ok();
+        }
+        script
+    }
 }
 
-/// The text of every function that reads the service's tables, by its name.
-type Bodies = Vec<(&'static str, String)>;
-
-/// The grants and the functions. What the mapping has no column for gives NULL.
-pub(crate) async fn bodies(
-    mapping: &Mapping,
-    reading: &mut Reading,
-) -> Result<(String, Bodies), StoreError> {
-    let (whole, grants) = named_whole(
-        &vetted(mapping, reading).await?,
-        "unstuck_books, unstuck_reader",
-        reading,
-    )
-    .await?;
-    let relations = relations(&whole, reading).await?;
-    let mut all = Vec::new();
-    for (name, _, gives) in FUNCTIONS {
-        let select = Tables::Mapped(&whole, &relations)
-            .fill(&format!("install/mapped/{name}.sql"), Installed::Yes);
-        let body = select.map_or_else(
-            |_| format!("SELECT NULL::{gives}"),
-            |select| select.sql().replace("{minor units}", MINOR_UNITS),
-        );
-        if body.contains("$body$") {
-            return Err(StoreError::CannotAnswer {
-                why: format!("{}: $body$ may not stand in it", mapping.file),
-            });
-        }
-        all.push((*name, format!("\n{}\n{}\n", mapping.mark(), body.trim())));
+/// A dollar quote that does not occur in a text.
+fn dollar_quote(text: &str) -> String {
+    let mut quote = "$body$".to_owned();
+    while text.contains(&quote) {
+        quote.insert(1, '_');
     }
-    Ok((grants, all))
-}
-
-#[cfg(test)]
-mod tests {
-    use payments::money::Currency;
-
-    #[test]
-    fn the_currencies_with_other_decimals_are_all_named() {
-        let named = |code: &str| {
-            super::MINOR_UNITS
-                .split_once("1000")
-                .is_some_and(|(few, _)| few.contains(code))
-        };
-        for (code, exponent) in [
-            ("JPY", 0),
-            ("KRW", 0),
-            ("EUR", 2),
-            ("USD", 2),
-            ("IDR", 2),
-            ("KWD", 3),
-            ("TND", 3),
-        ] {
-            assert_eq!(Currency::new(code).exponent(), Some(exponent), "{code}");
-            assert_eq!(named(code), exponent != 2, "{code}");
-        }
-    }
+    quote
 }

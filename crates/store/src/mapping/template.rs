@@ -1,42 +1,62 @@
-//! A question is written once, and filled in for the tables of each database. `queries/README.md` explains the places.
+//! A query is written once, and filled in for the tables of each database. `queries/README.md` explains the placeholders.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strum::VariantArray as _;
 
-use super::relation::{Bound, UNFINISHED};
-use super::{Mapping, Relation};
+use super::finish::{self, LateWorker};
+use super::link::Link;
+use super::relation::entry_name;
+use super::schema::OWN_KEY;
+use super::{Relation, Schema, Table, UNFINISHED};
 use crate::library;
 use crate::profile::Installed;
 use crate::statement::Checked;
 use triage::case::OrderPaid;
 
-pub(super) type Relations<'m> = BTreeMap<Relation, Bound<'m>>;
-
-/// The tables that a question is filled in for.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum Tables<'m> {
-    Reference,
-    Mapped(&'m Mapping, &'m Relations<'m>),
+/// Fills in the files below `queries/` for one schema.
+#[derive(Debug)]
+pub(crate) struct Templates<'s> {
+    schema: &'s Schema,
+    installed: Installed,
+    columns: BTreeMap<Relation, Vec<(String, String)>>,
 }
 
-impl Tables<'_> {
-    /// Returns the statement of a file below `queries/`, or what these tables lack for it.
-    pub(crate) fn fill(self, file: &str, installed: Installed) -> Result<Checked, String> {
-        let text = library::with_parts(file).ok_or_else(|| format!("{file} is missing"))?;
-        let roles = text
-            .lines()
-            .find_map(|line| line.strip_prefix("-- roles: "));
-        roles
+impl<'s> Templates<'s> {
+    pub(crate) fn new(schema: &'s Schema, installed: Installed) -> Self {
+        let columns = Relation::VARIANTS
             .iter()
-            .flat_map(|roles| roles.split(", "))
-            .try_for_each(|role| self.has(role))?;
-        let holds = |role: &str| match role {
-            "installed" => installed != Installed::No,
-            "reports" => installed == Installed::Yes,
-            _ => self.has(role).is_ok(),
-        };
-        let kept = kept_lines(&text, holds);
+            .map(|relation| (*relation, schema.bound(*relation).columns()));
+        Self {
+            schema,
+            installed,
+            columns: columns.collect(),
+        }
+    }
+
+    /// Returns the statement of a file, or what the mapping lacks for it.
+    pub(crate) fn fill(&self, file: &str) -> Result<Checked, String> {
+        let text = library::with_parts(file).ok_or_else(|| format!("{file} is missing"))?;
+        let header = |name: &str| text.lines().find_map(|line| line.strip_prefix(name));
+        if let Some(roles) = header("-- roles: ") {
+            roles.split(", ").try_for_each(|role| self.has(role))?;
+        }
+        let is_single = header("-- reads: ") == Some("single");
+        let mut kept = kept_lines(&text, |condition| {
+            if condition == "single" {
+                is_single
+            } else {
+                self.has(condition).is_ok()
+            }
+        });
+        for relation in Relation::VARIANTS {
+            for keyword in ["FROM", "JOIN"] {
+                kept = kept.replace(
+                    &format!("{keyword} {} ", relation.word()),
+                    &format!("{keyword} {} ", entry_name(*relation)),
+                );
+            }
+        }
         let mut places = kept.split('{');
         let mut own = places.next().unwrap_or_default().to_owned();
         for after in places {
@@ -45,136 +65,205 @@ impl Tables<'_> {
                 .and_then(|(place, rest)| Some(self.expression(place)? + rest));
             own.push_str(&known.unwrap_or_else(|| format!("{{{after}")));
         }
-        let entries = if roles == Some("reference") {
-            Vec::new()
-        } else {
-            self.entries(&mut own)
-        };
+        // The parameters are counted in the template, because a placeholder may leave one out.
         Ok(Checked::written(
             file,
-            with_entries(&entries, own.trim_end()),
-            &own,
+            with_entries(&self.entries(&own), own.trim_end()),
+            &(kept + &own),
         ))
     }
 
-    /// A sentence when a relation, or a role such as `payments.order_id`, has no column.
-    pub(super) fn has(self, wanted: &str) -> Result<(), String> {
+    /// Checks a condition such as `payments.order_id`, `outbox` or `not installed`. The error names what to map.
+    pub(crate) fn has(&self, wanted: &str) -> Result<(), String> {
         if let Some((one, other)) = wanted.split_once(" or ") {
-            return self.has(one).or_else(|_| self.has(other));
+            return self.has(one).or_else(|why| self.has(other).or(Err(why)));
         }
-        let (mapping, relations) = match (self, wanted) {
-            (Self::Reference, "mapped") => return Err("these are the reference tables".to_owned()),
-            (Self::Reference, _) | (_, "mapped") => return Ok(()),
-            (_, "reference") => {
-                return Err("it needs what only the reference tables have".to_owned());
-            }
-            (Self::Mapped(mapping, relations), _) => (mapping, relations),
-        };
-        let (relation, role) = wanted.split_once('.').unwrap_or((wanted, ""));
-        let Some(Bound { table, .. }) = relation
-            .parse()
-            .ok()
-            .and_then(|known| relations.get(&known))
-        else {
-            return Err(match relation {
-                "idempotency_keys" if mapping.key_is_on_payment() => {
-                    "the payment carries its own idempotency key".to_owned()
-                }
-                other => format!("no table of {} is mapped", other.replace('_', " ")),
+        if let Some(unwanted) = wanted.strip_prefix("not ") {
+            return self.has(unwanted).map_or(Ok(()), |()| {
+                Err(format!("it is not for tables with {unwanted}"))
             });
-        };
-        if role == "once" {
-            let several = mapping.order_paid() == OrderPaid::Several;
-            return if several {
-                Err("an order may be paid several times here".to_owned())
-            } else {
-                Ok(())
-            };
         }
-        let any_of = if role == "unfinished" {
-            UNFINISHED
+        let level = match wanted {
+            "installed" => Installed::Log,
+            "reports" => Installed::Reports,
+            "current" => Installed::Current,
+            _ => return self.schema.has(wanted),
+        };
+        if self.installed >= level {
+            Ok(())
         } else {
-            &[role]
-        };
-        if role.is_empty() || any_of.iter().any(|role| table.source(role).is_some()) {
-            return Ok(());
+            Err(self.installed.lack().to_owned())
         }
-        let role = any_of.join(", ");
-        Err(format!(
-            "{} has nothing mapped for {role} in [schemas.{}.tables.{relation}]",
-            table.from, mapping.name
-        ))
     }
 
-    /// The entries of the WITH list for the relations that a question names. Each gets a name that no table has: it would
-    /// hide that table from a mapping's own SQL.
-    fn entries(self, question: &mut String) -> Vec<String> {
+    /// The WITH entries for the relations that a query names, each with only the columns that are mentioned.
+    fn entries(&self, query: &str) -> Vec<String> {
+        let mut mentioned: BTreeSet<&str> = words(query).collect();
         let mut entries = Vec::new();
-        for (prefix, relation) in Relation::VARIANTS
-            .iter()
-            .flat_map(|one| [("", one), ("linked_", one)])
-        {
-            let (name, length) = (format!("{prefix}{}", relation.word()), question.len());
-            for word in ["FROM", "JOIN"] {
-                *question = question.replace(
-                    &format!("{word} {name} "),
-                    &format!("{word} unstuck_{name} "),
-                );
+        // A relation may refer to those before it.
+        for (relation, columns) in self.columns.iter().rev() {
+            let name = entry_name(*relation);
+            if !mentioned.contains(name.as_str()) {
+                continue;
             }
-            let select = match self {
-                _ if question.len() == length => continue,
-                Self::Reference => {
-                    library::text(&format!("reference/relations/{}.sql", relation.word()))
-                        .map(|text| kept_lines(text, |_| true))
-                }
-                Self::Mapped(_, relations) => relations
-                    .get(relation)
-                    .filter(|_| prefix.is_empty())
-                    .map(Bound::select),
-            };
-            let select = select.unwrap_or_else(|| Bound::empty(*relation).select());
-            entries.push(format!("unstuck_{name} AS NOT MATERIALIZED ({select})"));
+            let used: Vec<&(String, String)> = columns
+                .iter()
+                .filter(|(column, _)| mentioned.contains(column.as_str()))
+                .collect();
+            let list: Vec<String> = used
+                .iter()
+                .map(|(column, sql)| format!("{sql} AS {column}"))
+                .collect();
+            mentioned.extend(
+                used.into_iter()
+                    .filter(|(_, sql)| sql.contains(" linked "))
+                    .flat_map(|(_, sql)| words(sql)),
+            );
+            entries.push(format!(
+                "{name} AS NOT MATERIALIZED (SELECT {} {})",
+                list.join(", "),
+                self.schema.bound(*relation).rows()
+            ));
         }
+        entries.reverse();
         entries
     }
 
-    /// What stands for a place; `None` for braces that belong to the SQL.
-    fn expression(self, place: &str) -> Option<String> {
-        let (value, rest) = place.split_once(' ')?;
-        let (how, role) = rest.rsplit_once(' ')?;
-        let (relation, role) = role.split_once('.')?;
-        let plain = Bound::empty(relation.parse().ok()?);
-        let bound = if let Self::Mapped(_, relations) = self {
-            relations.get(&plain.relation)
-        } else {
-            None
-        };
-        let typed = |value: &str, role: &str| bound.unwrap_or(&plain).parameter(value, role);
-        // Each column is compared alone, so that its index is used.
-        let within = |role| {
-            format!(
-                "p.{role}_raw > {} AND p.{role}_raw <= {}",
-                typed("$1", role),
-                typed("$2", role)
-            )
-        };
-        match (how, self) {
-            ("as", _) => Some(typed(value, role)),
-            ("seconds before", _) => Some(typed(
-                &format!("(now() - interval '1 second' * {value}::bigint)"),
-                role,
-            )),
-            ("touched", Self::Reference) => Some(within(role)),
-            ("touched", Self::Mapped(..)) => {
-                Some(format!("({} OR {})", within("created_at"), within(role)))
-            }
+    /// What stands for a placeholder; `None` for braces that belong to the SQL.
+    fn expression(&self, place: &str) -> Option<String> {
+        if place == "worker life" {
+            return Some(self.schema.worker_life().to_string());
+        }
+        if let Some(condition) = place.strip_prefix("has ") {
+            return Some(self.has(condition).is_ok().to_string());
+        }
+        if let Some((one, other)) = place.split_once(" may be ") {
+            // As a CASE, the planner expects half of the rows to pass. It would expect almost none to pass a comparison.
+            return Some(format!(
+                "CASE WHEN lower({one}) <> lower({other}) THEN false ELSE true END"
+            ));
+        }
+        self.membership(place).or_else(|| self.conversion(place))
+    }
+
+    /// `{payments p of SCOPE, KEY}` and `{payments p is SCOPE, KEY}`.
+    fn membership(&self, place: &str) -> Option<String> {
+        let mut words = place.splitn(4, ' ');
+        let relation: Relation = words.next()?.parse().ok()?;
+        let alias = words.next()?;
+        let verb = words.next()?;
+        let (scope, key) = words.next()?.split_once(", ")?;
+        match verb {
+            "of" => Some(self.schema.belongs_to_record(relation, alias, scope, key)),
+            "is" => Some(self.schema.belongs_to_operation(alias, scope, key)),
             _ => None,
+        }
+    }
+
+    /// `{VALUE as payments.id}`, `{SECONDS seconds before payments.created_at}` and `{$1 touched payments.changed_at}`.
+    fn conversion(&self, place: &str) -> Option<String> {
+        let (how, role) = place.rsplit_once(' ')?;
+        let (relation, role) = role.split_once('.')?;
+        let bound = self.schema.bound(relation.parse().ok()?);
+        if let Some(value) = how.strip_suffix(" as") {
+            return Some(bound.parameter(value, role));
+        }
+        if let Some(seconds) = how.strip_suffix(" seconds before") {
+            return Some(bound.parameter(
+                &format!("(now() - interval '1 second' * {seconds}::bigint)"),
+                role,
+            ));
+        }
+        (how == "$1 touched").then(|| bound.touched())
+    }
+}
+
+impl Schema {
+    /// Checks that a relation, a role or a property such as `payments.unfinished` is mapped. The error names what to add.
+    pub(super) fn has(&self, wanted: &str) -> Result<(), String> {
+        match wanted {
+            "payments.once" if self.mapping.order_paid() == OrderPaid::Several => {
+                return Err(
+                    "an order may be paid several times here (order_paid = \"several\")".to_owned(),
+                );
+            }
+            "payments.once" => return Ok(()),
+            "payments.last" if self.writes_payment_last() => return Ok(()),
+            "payments.last" => return Err("the service writes its payment row first".to_owned()),
+            _ => {}
+        }
+        let (name, role) = wanted.split_once('.').unwrap_or((wanted, ""));
+        let relation: Relation = name
+            .parse()
+            .map_err(|_| format!("there is no relation {name}"))?;
+        let section = self.mapping.section(relation);
+        let has_own_key = self
+            .table(Relation::Payments)
+            .is_some_and(|payments| payments.has(OWN_KEY));
+        let Some(table) = self.table(relation) else {
+            if relation == Relation::IdempotencyKeys && has_own_key {
+                return Err("the payment carries its own idempotency key".to_owned());
+            }
+            return Err(format!(
+                "no table of {} is mapped: add {section}",
+                name.replace('_', " ")
+            ));
+        };
+        let (is_mapped, to_add) = match (relation, role) {
+            (_, "") => return Ok(()),
+            (_, "unfinished") => (table.has_unfinished_state(), UNFINISHED.join(", ")),
+            (_, "leased") => (table.has_lease(), "lease_until".to_owned()),
+            (Relation::Payments, "record_key") => (
+                matches!(self.link(), Link::Key { .. }),
+                "record = { key = … }".to_owned(),
+            ),
+            (Relation::Payments, "keyed") => (
+                table.has("order_id") && (table.has("record") || has_own_key),
+                "order_id and record".to_owned(),
+            ),
+            (Relation::Payments, "currency") => (
+                table.has(role) || self.has("orders.currency").is_ok(),
+                role.to_owned(),
+            ),
+            (Relation::Payments, _) => (table.has(role), role.to_owned()),
+            (_, "record") => (self.names_record(relation), "scope and key".to_owned()),
+            _ => (table.has(role), role.to_owned()),
+        };
+        if is_mapped {
+            Ok(())
+        } else {
+            Err(format!("nothing is mapped for {to_add} in {section}"))
+        }
+    }
+
+    /// Whether a record without a payment row is normal: the service writes the row when it finishes, or keeps none.
+    pub(super) fn writes_payment_last(&self) -> bool {
+        !self
+            .table(Relation::Payments)
+            .is_some_and(Table::has_unfinished_state)
+            || finish::inserts_payment_by_name(&self.mapping)
+    }
+
+    /// How many seconds after its lease a worker may still write without noticing a resume.
+    pub(super) fn worker_life(&self) -> u64 {
+        match self
+            .mapping
+            .finish
+            .as_ref()
+            .map(|finish| finish.late_worker)
+        {
+            Some(LateWorker::LivesFor(life)) => life.0,
+            Some(LateWorker::Guarded) | None => 0,
         }
     }
 }
 
+fn words(sql: &str) -> impl Iterator<Item = &str> {
+    sql.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_')
+}
+
 /// The statement with more entries at the head of its WITH list.
-pub(crate) fn with_entries(entries: &[String], sql: &str) -> String {
+fn with_entries(entries: &[String], sql: &str) -> String {
     match (entries.join(",\n"), sql.strip_prefix("WITH")) {
         (none, _) if none.is_empty() => sql.to_owned(),
         (entries, Some(rest)) => format!("WITH {entries},\n{}", rest.trim_start()),
@@ -184,7 +273,8 @@ pub(crate) fn with_entries(entries: &[String], sql: &str) -> String {
 
 /// The text without comments, and with those sides of `-- if`, `-- else` and `-- end` that hold.
 fn kept_lines(text: &str, holds: impl Fn(&str) -> bool) -> String {
-    let (mut open, mut kept) = (Vec::<bool>::new(), String::with_capacity(text.len()));
+    let mut open = Vec::<bool>::new();
+    let mut kept = String::with_capacity(text.len());
     for line in text.lines() {
         match (
             line.trim().strip_prefix("--").map(str::trim),

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use super::{Asking, Books};
 use crate::options::StoreOptions;
-use crate::profile::{Coverage, RuleFile};
+use crate::profile::RuleFile;
 use crate::reading::{Given, Reading};
 use crate::{clock, locked};
 use entry::Entry;
@@ -75,16 +75,8 @@ impl RuleBook {
             state: RuleState::Off { why: why.clone() },
         });
         let mut reports: Vec<RuleReport> = judged.chain(not_judged).collect();
-        // Built-in rules before the team's own, and I2 before I10.
-        reports.sort_by_key(|report| {
-            let id = &report.rule.id;
-            (
-                !id.starts_with('I'),
-                id.chars().next(),
-                id.len(),
-                id.clone(),
-            )
-        });
+        // I2 before I10.
+        reports.sort_by_key(|report| (report.rule.id.len(), report.rule.id.clone()));
         reports
     }
 
@@ -97,7 +89,7 @@ impl RuleBook {
     ) -> Option<(&'a RuleFile, Slice)> {
         rules
             .iter()
-            .filter(|file| file.unfit.is_none() && file.coverage == Coverage::Window)
+            .filter(|file| file.unfit.is_none())
             .filter_map(|file| {
                 let entry = self.entries.get(&file.rule.id)?;
                 Some((
@@ -249,11 +241,7 @@ pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books:
             .as_ref()
             .map_or(0, |_| began.elapsed().saturating_mul(10_000).as_secs());
         entry.tried = Some((now, Seconds(rest).min(LONGEST_REST)));
-        let found = found.map_err(|why| why.to_string());
-        match file.coverage {
-            Coverage::Window => entry.window(stretch, found, now),
-            Coverage::AllRows => entry.all_rows(stretch.until, found, now),
-        }
+        entry.window(stretch, found.map_err(|why| why.to_string()), now);
         entry.index = index;
     }
 }
@@ -271,7 +259,7 @@ mod tests {
     }
 
     fn reference() -> Vec<RuleFile> {
-        Profile::reference(Installed::Yes).rules
+        Profile::of(&crate::mapping::built_in::schema(), Installed::Current).rules
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::Reader;
-use guard::approval::{ApprovalState, ResumeState, StoredPlan};
+use guard::approval::{ApprovalState, DecisionKind, ResumeState, StoredPlan};
 use guard::store_error::StoreError;
 use payments::environment::EnvironmentKind;
 use payments::ids::{
@@ -121,6 +121,7 @@ checked! {
         _ => Self::Id,
     });
     ApprovalState: String, "a state of an approval" = |word: &String| word.parse().ok();
+    DecisionKind: String, "a kind of decision" = |word: &String| word.parse().ok();
     ResumeState: String, "a state of a hand back" = |word: &String| word.parse().ok();
     BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.word() == word);
 }

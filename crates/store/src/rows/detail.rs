@@ -16,7 +16,7 @@ use payments::record::Sibling;
 struct SiblingRow {
     payment_id: PaymentId,
     status: String,
-    amount: Option<serde_json::Number>,
+    amount: Option<i64>,
     currency: Option<String>,
     provider_ref: Option<ProviderRef>,
     scope: Scope,
@@ -26,22 +26,13 @@ struct SiblingRow {
 impl Field for Vec<Sibling> {
     fn field(reader: &Reader<'_>, column: &str) -> Result<Self, StoreError> {
         let rows: Vec<SiblingRow> = reader.document(column)?;
-        let is_whole = reader.is_whole("amount");
-        let money = |amount: serde_json::Number, currency: String| {
-            let whole = || Money::from_whole_text(&amount.to_string(), &currency);
-            if is_whole {
-                whole()
-            } else {
-                Some(Money::new(amount.as_i64()?, &currency))
-            }
-        };
         let sibling = |row: SiblingRow| Sibling {
             payment: row.payment_id,
             status: PaymentStatus::from(row.status.as_str()),
             money: row
                 .amount
                 .zip(row.currency)
-                .and_then(|(amount, currency)| money(amount, currency)),
+                .map(|(amount, currency)| Money::new(amount, currency)),
             provider_ref: row.provider_ref,
             scope: row.scope,
             key: row.key,

@@ -132,6 +132,7 @@ fn detail(row: &PgRow) -> Sql<RecordDetail> {
         version: Version::new(row.try_get::<String, _>("version")?),
     };
     Ok(RecordDetail {
+        terms: payments::terms::OperationTerms::default(),
         record,
         fingerprint: text("fingerprint")?,
         response_code: row.try_get("response_code")?,

@@ -15,7 +15,7 @@ use payments::time::Instant;
 /// A record that people handed back.
 #[derive(Debug, Clone, sqlx::FromRow)]
 pub(in crate::service) struct HandBack {
-    /// Its row in `unstuck.resume_request`.
+    /// Its row in `unstuck.decision`.
     pub(in crate::service) id: i64,
     scope: String,
     key: String,

@@ -68,6 +68,7 @@ impl View<'_> {
             .filter(|other| other.key == payment.key)
             .map(|other| other.made);
         RecordDetail {
+            terms: payments::terms::OperationTerms::default(),
             record: Record {
                 id: payment.id(),
                 order: Some(OrderId::new(order.name)),

@@ -1,0 +1,121 @@
+//! What a team's mapping means for one operation: who finishes it, what a hold does, and how its order is paid.
+//!
+//! The defaults describe a service with a record, an attempt counter and a payment row that is written first.
+
+use serde::{Deserialize, Serialize};
+
+use super::ids::{OrderId, ProviderKey, RecordId};
+use super::time::{Instant, Seconds};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OperationTerms {
+    pub adopt: Finisher,
+    /// Who finishes it as failed, as reversed or as not charged.
+    pub fail: Finisher,
+    pub hold: HoldKind,
+    pub orders: Orders,
+    pub payment_row: PaymentRow,
+    /// How long after its lease a worker may still overwrite a resume; `None` when its last write is guarded.
+    pub worker_life: Option<Seconds>,
+    /// Other operations whose provider key was seen on a charge that seemed to be this one's.
+    pub key_owners: Vec<KeyOwner>,
+}
+
+/// Who carries a decision out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Finisher {
+    /// The decision is stored and waits for the team's service.
+    Service,
+    /// The installed function writes the rows at once.
+    Function(Writes),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Writes {
+    pub raises_attempt: bool,
+    pub payment: PaymentWrite,
+    pub record: RecordWrite,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PaymentWrite {
+    None,
+    Update,
+    Insert,
+    /// The new row names its order, so the order must be known.
+    InsertWithOrder,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RecordWrite {
+    None,
+    /// The record becomes done, with this response code where the mapping sets one.
+    Done {
+        code: Option<i32>,
+    },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum HoldKind {
+    /// A hold is written into the service's lease and keeps its workers away.
+    Lease,
+    /// A hold keeps only operators and recoverers away.
+    Advisory {
+        /// The lease in the service's own rows, whatever hold is shown.
+        worker_lease: Option<Instant>,
+    },
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Orders {
+    NotMapped,
+    #[default]
+    PaidOnce,
+    /// Renewals, deposits and split tender: another paid payment of the order is normal.
+    PaidSeveralTimes,
+}
+
+/// When the service writes its payment row.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PaymentRow {
+    /// Before it calls the provider. A record without one cannot be finished.
+    #[default]
+    First,
+    LastOrNever,
+}
+
+/// The operation that a provider key belongs to.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyOwner {
+    pub provider_key: ProviderKey,
+    pub id: RecordId,
+    pub order: Option<OrderId>,
+}
+
+impl Default for OperationTerms {
+    fn default() -> Self {
+        let with_code = |code| {
+            let record = RecordWrite::Done { code: Some(code) };
+            Finisher::Function(Writes {
+                raises_attempt: true,
+                payment: PaymentWrite::Update,
+                record,
+            })
+        };
+        Self {
+            adopt: with_code(201),
+            fail: with_code(402),
+            hold: HoldKind::Lease,
+            orders: Orders::default(),
+            payment_row: PaymentRow::default(),
+            worker_life: None,
+            key_owners: Vec::new(),
+        }
+    }
+}

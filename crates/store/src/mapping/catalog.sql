@@ -1,0 +1,20 @@
+-- The tables and views $1 as one document, by the names that were asked for. A name that is not there is left out.
+-- is_remote: the rows are on another server, whole or in part.
+WITH RECURSIVE remote AS (
+  SELECT f.ftrelid AS id FROM pg_catalog.pg_foreign_table f
+  UNION
+  SELECT i.inhparent FROM pg_catalog.pg_inherits i JOIN remote ON remote.id = i.inhrelid
+)
+SELECT coalesce(pg_catalog.jsonb_object_agg(asked.name, pg_catalog.jsonb_build_object(
+  'schema', n.nspname, 'name', c.relname, 'is_table', c.relkind IN ('r', 'p'), 'is_remote', c.oid IN (SELECT remote.id FROM remote),
+  'columns', (
+    SELECT coalesce(pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object(
+      'name', a.attname, 'type_name', coalesce(base.typname, t.typname), 'declared_type', pg_catalog.format_type(a.atttypid, a.atttypmod),
+      'is_nullable', NOT a.attnotnull, 'has_default', a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL) ORDER BY a.attnum), '[]')
+    FROM pg_catalog.pg_attribute a
+    JOIN pg_catalog.pg_type t ON t.oid = a.atttypid
+    LEFT JOIN pg_catalog.pg_type base ON base.oid = t.typbasetype
+    WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped))), '{}') AS tables
+FROM pg_catalog.unnest($1::text[]) AS asked (name)
+JOIN pg_catalog.pg_class c ON c.oid = pg_catalog.to_regclass(asked.name) AND c.relkind IN ('r', 'p', 'v', 'm', 'f')
+JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace

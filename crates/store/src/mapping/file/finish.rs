@@ -1,0 +1,184 @@
+//! Reads `[schemas.NAME.finish]`.
+
+use std::collections::BTreeMap;
+
+use declared::Section;
+use strum::VariantArray as _;
+use toml::de::DeValue;
+
+use crate::mapping::finish::{Finish, Insert, LateWorker, Row, Step, Value, Writes};
+use crate::mapping::{Mapping, Relation, UNFINISHED};
+
+/// The relations whose rows a step may update.
+const UPDATED: &[Relation] = &[
+    Relation::IdempotencyKeys,
+    Relation::Payments,
+    Relation::Orders,
+    Relation::Attempts,
+];
+
+/// The key of an inserted row that limits it to some states of the payment.
+const ONLY_FROM: &str = "@from";
+
+const LATE_WORKER: &str = "say what a worker does that outlives its lease: late_worker = \"guarded\" if its last write checks the status, \
+    hits a unique index or is SERIALIZABLE; otherwise worker_life = \"15m\", the time after its lease by which it is certainly gone";
+
+pub(super) fn read(mapping: &Mapping, mut section: Section<'_>) -> Finish {
+    let guarded = section.parsed("late_worker", |word| {
+        if word == "guarded" {
+            Ok(())
+        } else {
+            Err(LATE_WORKER.to_owned())
+        }
+    });
+    let life = section.length("worker_life").map(toml::Spanned::into_inner);
+    if guarded.is_some() == life.is_some() {
+        section.wrong(
+            &section.place(),
+            format!(
+                "[schemas.{}.finish] needs one of two keys; {LATE_WORKER}",
+                mapping.name
+            ),
+        );
+    }
+    let steps = Step::VARIANTS
+        .iter()
+        .filter_map(|step| Some((*step, writes(mapping, section.section(step.word())?))));
+    let steps = steps.collect();
+    section.close();
+    Finish {
+        late_worker: life.map_or(LateWorker::Guarded, LateWorker::LivesFor),
+        steps,
+    }
+}
+
+/// The relation that a name stands for: its own name, or that of its table.
+fn relation_named(mapping: &Mapping, name: &str) -> Option<Relation> {
+    let by_name = name
+        .parse()
+        .ok()
+        .filter(|relation| mapping.tables.contains_key(relation));
+    let is_its_table = |from: &str| from == name || from.rsplit('.').next() == Some(name);
+    let relation = by_name.or_else(|| {
+        mapping
+            .tables
+            .iter()
+            .find(|(_, table)| is_its_table(&table.from))
+            .map(|(relation, _)| *relation)
+    })?;
+    Some(
+        if relation == Relation::IdempotencyKeys && mapping.key_is_on_payment() {
+            Relation::Payments
+        } else {
+            relation
+        },
+    )
+}
+
+fn writes(mapping: &Mapping, mut section: Section<'_>) -> Writes {
+    let mut writes = Writes {
+        line: section.line_of(&section.place()),
+        ..Writes::default()
+    };
+    for (name, rows) in section
+        .section("insert")
+        .map(Section::named_lists)
+        .unwrap_or_default()
+    {
+        let mapped = relation_named(mapping, name.get_ref())
+            .and_then(|relation| mapping.tables.get(&relation));
+        let table = mapped.map_or(name.get_ref(), |table| &table.from);
+        for mut section in rows {
+            let only_from = section.parsed_texts(ONLY_FROM, |state| {
+                if UNFINISHED.contains(&state) {
+                    Ok(state.to_owned())
+                } else {
+                    Err(format!("must list some of {}", UNFINISHED.join(", ")))
+                }
+            });
+            writes.inserts.push(Insert {
+                table: table.clone(),
+                row: row(section),
+                only_from,
+            });
+        }
+    }
+    for (name, section) in section.named_sections() {
+        let Some(relation) =
+            relation_named(mapping, name.get_ref()).filter(|relation| UPDATED.contains(relation))
+        else {
+            let known: Vec<&str> = UPDATED
+                .iter()
+                .filter(|relation| mapping.tables.contains_key(relation))
+                .map(|relation| relation.word())
+                .collect();
+            let name_text = name.get_ref();
+            section.wrong(
+                &name.span(),
+                format!(
+                    "a step updates {}. To add a row to another table, write insert.{name_text}",
+                    known.join(", ")
+                ),
+            );
+            continue;
+        };
+        let row = row(section);
+        let known = writes.updates.entry(relation).or_insert_with(|| Row {
+            line: row.line,
+            ..Row::default()
+        });
+        known.values.extend(row.values);
+    }
+    writes
+}
+
+fn row(mut section: Section<'_>) -> Row {
+    let line = section.line_of(&section.place());
+    let mut values = BTreeMap::new();
+    for (column, value) in section.rest("a value", |written| Some(value(written))) {
+        match value {
+            Ok(value) => drop(values.insert(column.into_inner(), value)),
+            Err(why) => section.wrong(&column.span(), format!("`{}`: {why}", column.get_ref())),
+        }
+    }
+    if values.is_empty() {
+        section.wrong(&section.place(), "name at least one column and its value");
+    }
+    Row { values, line }
+}
+
+fn value(written: &DeValue<'_>) -> Result<Value, String> {
+    let not_a_number = || "this number cannot be stored".to_owned();
+    match written {
+        DeValue::String(text) => Value::text(text),
+        DeValue::Integer(number) => {
+            let number = i64::from_str_radix(&number.as_str().replace('_', ""), number.radix());
+            number
+                .map(|number| Value::Scalar(number.to_string()))
+                .map_err(|_| not_a_number())
+        }
+        DeValue::Float(number) => {
+            let number = number
+                .as_str()
+                .parse::<f64>()
+                .ok()
+                .filter(|number| number.is_finite());
+            number
+                .map(|number| Value::Scalar(number.to_string()))
+                .ok_or_else(not_a_number)
+        }
+        DeValue::Boolean(flag) => Ok(Value::Scalar(flag.to_string())),
+        DeValue::Datetime(_) => Err("write a time as a text, or as \"{now}\"".to_owned()),
+        DeValue::Array(items) => items
+            .iter()
+            .map(|item| value(item.get_ref()))
+            .collect::<Result<_, _>>()
+            .map(Value::List),
+        DeValue::Table(fields) => {
+            let fields = fields
+                .iter()
+                .map(|(name, field)| Ok((name.get_ref().to_string(), value(field.get_ref())?)));
+            fields.collect::<Result<_, String>>().map(Value::Object)
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! `[finish]`: the columns that the installed function sets and the rows that it inserts.
+//!
+//! A team names columns and values. The WHERE clauses, the locks and the fencing are ours.
+
+mod check;
+mod function;
+mod statement;
+mod value;
+
+use std::collections::BTreeMap;
+
+use super::{Mapping, Relation};
+use payments::time::Seconds;
+
+pub(super) use check::check;
+pub(super) use function::{lock_body, write_body, writes_body};
+pub(super) use statement::{Statement, effects, leased_relation, payment_row, statements};
+pub use value::{Piece, Placeholder, Value, pieces};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Finish {
+    pub late_worker: LateWorker,
+    pub steps: BTreeMap<Step, Writes>,
+}
+
+/// What happens when a worker that lost its lease writes after a resume. The console cannot see this, so the mapping says it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LateWorker {
+    /// Its last write checks the status, hits a unique index or is SERIALIZABLE.
+    Guarded,
+    /// It would overwrite the resume, and is gone this long after its lease.
+    LivesFor(Seconds),
+}
+
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::VariantArray,
+)]
+#[strum(serialize_all = "snake_case")]
+pub enum Step {
+    Adopt,
+    /// Also finishes a payment as reversed or as not charged.
+    Fail,
+    Hold,
+    Release,
+}
+
+/// What one step writes.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Writes {
+    pub updates: BTreeMap<Relation, Row>,
+    pub inserts: Vec<Insert>,
+    pub line: usize,
+}
+
+/// Values by the names of their columns.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Row {
+    pub values: BTreeMap<String, Value>,
+    pub line: usize,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Insert {
+    /// The table as SQL names it.
+    pub table: String,
+    pub row: Row,
+    /// The states of the payment from which the row is inserted; empty for all.
+    pub only_from: Vec<String>,
+}
+
+impl Step {
+    pub fn word(self) -> &'static str {
+        self.into()
+    }
+}
+
+impl Finish {
+    /// The tables that rows are inserted into, each with its line.
+    pub(super) fn inserted_tables(&self) -> impl Iterator<Item = (usize, &str)> {
+        let inserts = self.steps.values().flat_map(|writes| &writes.inserts);
+        inserts.map(|insert| (insert.row.line, insert.table.as_str()))
+    }
+}
+
+/// The tables that `[finish]` inserts into, whether or not they are mapped.
+pub(super) fn other_tables(mapping: &Mapping) -> impl Iterator<Item = String> {
+    mapping
+        .finish
+        .iter()
+        .flat_map(Finish::inserted_tables)
+        .map(|(_, table)| table.to_owned())
+}
+
+/// Whether `[finish.adopt]` has `insert.payments`, which says that a record may have no payment row yet.
+pub(super) fn inserts_payment_by_name(mapping: &Mapping) -> bool {
+    let adopt = mapping
+        .finish
+        .as_ref()
+        .and_then(|finish| finish.steps.get(&Step::Adopt));
+    let payments = mapping.tables.get(&Relation::Payments);
+    adopt.zip(payments).is_some_and(|(adopt, payments)| {
+        adopt
+            .inserts
+            .iter()
+            .any(|insert| insert.table == payments.from)
+    })
+}

@@ -1,0 +1,111 @@
+//! Small pieces of SQL text: quoting, and converting a value to a column's type.
+
+use std::sync::LazyLock;
+
+use payments::money::Currency;
+
+pub(super) fn quoted(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+pub(super) fn literal(text: &str) -> String {
+    let doubled = text.replace('\'', "''");
+    // A backslash means the same whatever the server's settings are only in this notation.
+    if text.contains('\\') {
+        format!("E'{}'", doubled.replace('\\', "\\\\"))
+    } else {
+        format!("'{doubled}'")
+    }
+}
+
+/// Whether ids of this type are compared as they are. Others, such as an enum, become text.
+pub(super) fn has_own_type(type_name: &str) -> bool {
+    is_text(type_name) || is_integer(type_name) || ["uuid", "numeric"].contains(&type_name)
+}
+
+pub(super) fn is_text(type_name: &str) -> bool {
+    ["text", "varchar", "bpchar", "char"].contains(&type_name)
+}
+
+pub(super) fn is_integer(type_name: &str) -> bool {
+    ["int2", "int4", "int8"].contains(&type_name)
+}
+
+/// An id as a column's type, so that the column's index is used. A text that does not fit the type becomes NULL.
+pub(super) fn id_as(type_name: &str, value: &str) -> String {
+    let when = |fits: &str, cast: &str| {
+        format!("CASE WHEN {value}::text ~ '{fits}' THEN {value}::text::{cast} END")
+    };
+    match type_name {
+        "uuid" => when(
+            "^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$",
+            "uuid",
+        ),
+        "int2" | "int4" | "int8" => when("^-?[0-9]{1,18}$", "bigint"),
+        "numeric" => when("^-?[0-9]{1,38}$", "numeric"),
+        "bpchar" | "char" => format!("{value}::text::bpchar"),
+        _ => format!("{value}::text"),
+    }
+}
+
+/// An instant as a column's type. `zone` is a literal.
+pub(super) fn time_as(type_name: &str, zone: &str, value: &str) -> String {
+    match type_name {
+        "timestamp" => format!("({value}::timestamptz AT TIME ZONE {zone})"),
+        "date" => format!("({value}::timestamptz AT TIME ZONE {zone})::date"),
+        _ => format!("{value}::timestamptz"),
+    }
+}
+
+/// How many minor units a whole one of `currency` has; NULL for a code that ISO 4217 does not list.
+pub(super) fn minor_units(currency: &str) -> String {
+    static BY_EXPONENT: LazyLock<Vec<(u32, String)>> = LazyLock::new(|| {
+        let with = |exponent: u32| {
+            let currencies =
+                Currency::all().filter(|currency| currency.exponent() == Some(exponent));
+            currencies
+                .map(|currency| currency.code().to_owned())
+                .collect::<Vec<_>>()
+                .join(",")
+        };
+        [2, 0, 3, 4]
+            .into_iter()
+            .map(|exponent| (exponent, with(exponent)))
+            .collect()
+    });
+    let cases = BY_EXPONENT.iter().map(|(exponent, codes)| {
+        let units = 10_u64.pow(*exponent);
+        format!("WHEN upper({currency}) = ANY ('{{{codes}}}') THEN {units}")
+    });
+    format!("CASE {} END", cases.collect::<Vec<_>>().join(" "))
+}
+
+/// A numeric value as `bigint`; NULL when it has a fraction or is too large, because then the amount is not known.
+pub(super) fn whole_number(value: &str) -> String {
+    format!(
+        "(SELECT n.value::bigint FROM (SELECT {value} AS value) n WHERE n.value = round(n.value) AND abs(n.value) < 9e18)"
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_currency_has_the_minor_units_of_iso_4217() {
+        let cases = minor_units("c");
+        for (code, units) in [
+            ("JPY", 1),
+            ("EUR", 100),
+            ("IDR", 100),
+            ("KWD", 1_000),
+            ("CLF", 10_000),
+        ] {
+            let case = cases
+                .split("WHEN ")
+                .find(|case| case.contains(code))
+                .unwrap();
+            assert!(case.contains(&format!("THEN {units} ")), "{code}: {case}");
+        }
+    }
+}

@@ -1,0 +1,50 @@
+-- Every resume is one stored decision. The installed function carries it out at once where the mapping has [finish]. Otherwise it waits
+-- for the service: for a recoverer (docs/recoverer.md), or for anything else that makes the rows agree with it.
+
+CREATE TABLE IF NOT EXISTS unstuck.decision (
+  id             bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+  at             timestamptz NOT NULL,
+  action         text        NOT NULL CHECK (action IN ('adopt', 'fail', 'reverse', 'not_charged', 'hand_back')),
+  scope          text        NOT NULL,
+  key            text        NOT NULL,
+  payment_id     text,                                 -- NULL: there is no payment row yet
+  order_id       text,
+  provider       text,
+  provider_ref   text,
+  amount         bigint,                               -- minor units
+  currency       text,
+  version        text        NOT NULL,                 -- of the row that was decided on: another row is refused
+  words          text,                                 -- the provider's reason, or what the decision rests on
+  approval       bigint      REFERENCES unstuck.approval_request (id),
+  plan_hash      text        NOT NULL,
+  evidence_id    bigint      NOT NULL,
+  proof_id       bigint,
+  operator       text        NOT NULL,
+  session_role   text        NOT NULL,
+  reason         text        NOT NULL,
+  ticket         text,
+  not_after      timestamptz NOT NULL,
+  intent_id      bigint      NOT NULL,
+  state          text        NOT NULL DEFAULT 'open' CHECK (state IN ('open', 'taken', 'finished', 'refused', 'withdrawn', 'expired')),
+  state_at       timestamptz NOT NULL,
+  worker         text,
+  worker_role    text,
+  detail         text,
+  attempt        bigint      NOT NULL DEFAULT -1,      -- -1 where the schema counts none
+  carried_out_by text        NOT NULL DEFAULT 'service' CHECK (carried_out_by IN ('service', 'function'))
+);
+COMMENT ON TABLE unstuck.decision IS 'What people decided about payments. Rows stay; only their state moves on, and the log has every step.';
+CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_payment ON unstuck.decision (payment_id) WHERE state IN ('open', 'taken');
+CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_operation ON unstuck.decision (scope, key) WHERE state IN ('open', 'taken');
+CREATE INDEX IF NOT EXISTS ix_decision_operation ON unstuck.decision (scope, key, id);
+CREATE INDEX IF NOT EXISTS ix_decision_at ON unstuck.decision (at) WHERE carried_out_by = 'service';
+CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_ref ON unstuck.decision (provider, provider_ref) WHERE action = 'adopt' AND state IN ('open', 'taken', 'finished');
+-- Where an order may be paid several times, `give_back` leaves the order out.
+CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_order ON unstuck.decision (order_id) WHERE action = 'hand_back' AND state IN ('open', 'taken');
+
+REVOKE ALL ON unstuck.decision FROM PUBLIC;
+GRANT SELECT ON unstuck.decision TO unstuck_reader;
+GRANT SELECT, INSERT, UPDATE (state, state_at, worker, worker_role, detail) ON unstuck.decision TO unstuck_definer;
+CREATE OR REPLACE TRIGGER only_grows BEFORE DELETE OR TRUNCATE ON unstuck.decision
+  FOR EACH STATEMENT EXECUTE FUNCTION unstuck.refuse_change();
+ALTER TABLE unstuck.decision ENABLE ALWAYS TRIGGER only_grows;

@@ -1,0 +1,172 @@
+-- What the service's own code may call; nothing else of this schema. It listens on `unstuck_resume` (the payload is the id).
+
+-- The decisions that wait to be taken, the oldest first.
+CREATE OR REPLACE FUNCTION unstuck.recoverer_open()
+RETURNS TABLE (id bigint, action text, scope text, key text, attempt bigint, payment_id text, order_id text, provider_ref text, amount bigint, currency text,
+  words text, version text, not_after timestamptz)
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+  SELECT w.id, w.action, w.scope, w.key, greatest(w.attempt, 0), w.payment_id, w.order_id, w.provider_ref, w.amount, w.currency, w.words, w.version, w.not_after
+  FROM (SELECT d.*, d AS whole FROM unstuck.decision d WHERE d.state = 'open' AND d.not_after > pg_catalog.clock_timestamp() ORDER BY d.id OFFSET 0) w
+  WHERE NOT unstuck.service_agrees(w.whole)
+  LIMIT 50
+$body$;
+
+-- The same without scope, key and attempt.
+CREATE OR REPLACE FUNCTION unstuck.recoverer_decisions()
+RETURNS TABLE (id bigint, action text, payment_id text, order_id text, provider_ref text, amount bigint, currency text, words text, version text, not_after timestamptz)
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+  SELECT d.id, d.action, d.payment_id, d.order_id, d.provider_ref, d.amount, d.currency, d.words, d.version, d.not_after
+  FROM unstuck.recoverer_open() d
+  ORDER BY d.id
+$body$;
+
+-- Only the retries, for a recoverer that does nothing else.
+CREATE OR REPLACE FUNCTION unstuck.recoverer_waiting()
+RETURNS TABLE (id bigint, scope text, key text, attempt bigint, version text, not_after timestamptz)
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+  SELECT d.id, d.scope, d.key, greatest(d.attempt, 0), d.version, d.not_after
+  FROM unstuck.decision d
+  WHERE d.action = 'hand_back' AND d.state = 'open' AND d.not_after > pg_catalog.clock_timestamp()
+  ORDER BY d.id
+  LIMIT 50
+$body$;
+
+-- What the look-ups said that a decision rests on, the first of its proof and all since.
+CREATE OR REPLACE FUNCTION unstuck.recoverer_evidence(p_id bigint)
+RETURNS TABLE (id bigint, operator text, provider text, started_at timestamptz, outcome text, definitive boolean, observed jsonb)
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+  SELECT e.id, e.operator, e.provider, least(e.started_at, e.at), e.outcome, e.definitive, e.observed
+  FROM unstuck.decision d
+  JOIN unstuck.evidence e ON e.scope = d.scope AND e.key = d.key AND e.id >= least(d.proof_id, d.evidence_id)
+  WHERE d.id = p_id
+  ORDER BY e.id DESC
+  LIMIT 50
+$body$;
+
+-- What this login took and nobody ended: where a restarted worker begins.
+CREATE OR REPLACE FUNCTION unstuck.recoverer_unfinished()
+RETURNS TABLE (id bigint, scope text, key text, attempt bigint, worker text, not_after timestamptz)
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+  SELECT d.id, d.scope, d.key, greatest(d.attempt, 0), d.worker, d.not_after
+  FROM unstuck.decision d
+  WHERE d.state IN ('taken', 'expired') AND d.worker_role = session_user
+  ORDER BY d.id
+  LIMIT 50
+$body$;
+
+-- Takes a decision, once. To be called in the transaction in which the service takes the lease or writes its rows, before it does so.
+CREATE OR REPLACE FUNCTION unstuck.recoverer_take(
+  p_id bigint, p_worker text, OUT outcome text, OUT why text, OUT scope text, OUT key text, OUT attempt bigint, OUT not_after timestamptz
+)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+DECLARE
+  d      unstuck.decision;
+  t      unstuck.target;
+  moment timestamptz;
+BEGIN
+  outcome := 'refused';
+  IF pg_catalog.current_setting('transaction_isolation') <> 'read committed' THEN
+    why := 'A take must run in READ COMMITTED.';
+    RETURN;
+  END IF;
+  SELECT x.* INTO d FROM unstuck.decision x WHERE x.id = p_id;
+  IF NOT FOUND OR coalesce(pg_catalog.btrim(p_worker), '') = '' OR pg_catalog.length(p_worker) > 500 THEN
+    why := 'There is no such decision, or the worker has no name (of at most 500 characters).';
+    RETURN;
+  END IF;
+  scope := d.scope;
+  key := d.key;
+  attempt := greatest(d.attempt, 0);
+  not_after := d.not_after;
+  BEGIN
+    PERFORM unstuck.service_lock_rows(d.scope, d.key, d.order_id);
+    PERFORM unstuck.lock_log();
+    SELECT x.* INTO d FROM unstuck.decision x WHERE x.id = p_id;
+    t := unstuck.target_of(d.scope, d.key, d.payment_id);
+    t.order_id := coalesce(t.order_id, d.order_id);
+    moment := pg_catalog.clock_timestamp();
+    IF d.state <> 'open' AND (d.state <> 'expired' OR d.worker IS NOT NULL) THEN
+      why := pg_catalog.format('Decision %s was %s%s already.', d.id, d.state, ' by ' || d.worker);
+    ELSIF moment > d.not_after THEN
+      why := pg_catalog.format('Decision %s was to be taken until %s.', d.id, pg_catalog.to_char(d.not_after AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
+    ELSIF t.scope IS NULL OR t.payment_id IS DISTINCT FROM d.payment_id OR t.status <> 'processing' OR d.version NOT IN (t.version, t.content_version) THEN
+      why := 'The payment is not what was decided on any more: its row changed (another attempt, done, or written again).';
+    ELSIF unstuck.any_disputed(d.scope, d.key) IS NOT NULL AND d.action <> 'adopt' THEN
+      why := pg_catalog.format('Look-up %s is disputed: a person decides about this payment, and nothing may be charged.', unstuck.any_disputed(d.scope, d.key));
+    ELSIF d.action = 'hand_back' AND unstuck.service_paid_by(t) IS NOT NULL THEN
+      why := pg_catalog.format('Payment %s has paid the order: nothing may be charged.', unstuck.service_paid_by(t));
+    ELSIF t.locked_until > moment THEN
+      outcome := 'conflict';
+      why := pg_catalog.format('%s holds the lease.', coalesce(t.locked_by, 'Somebody'));
+    ELSE
+      why := unstuck.service_objection(t, d.provider_ref, CASE WHEN d.action IN ('adopt', 'hand_back') THEN 'succeeded' ELSE 'failed' END);
+    END IF;
+    IF why IS NULL THEN
+      UPDATE unstuck.decision x SET state = 'taken', state_at = moment, worker = p_worker, worker_role = session_user WHERE x.id = d.id;
+      outcome := 'taken';
+    END IF;
+    PERFORM unstuck.append('event', pg_catalog.jsonb_build_object('action', 'recoverer_take', 'scope', d.scope, 'key', d.key, 'operator', p_worker,
+      'plan_hash', d.plan_hash), outcome, why, NULL, pg_catalog.jsonb_build_object('resume_id', d.id, 'decision', d.action, 'attempt', attempt));
+  EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN
+    outcome := 'conflict';
+    why := pg_catalog.format('Somebody else is working on this payment or on the log%s. Try again in a moment.', unstuck.log_holder());
+  END;
+END
+$body$;
+
+-- Says what became of a decision. `finished` counts only when the rows read back so. A retry under an attempt counter is exempt:
+-- its taker's writes are fenced, and it may say so before it commits them.
+CREATE OR REPLACE FUNCTION unstuck.recoverer_close(p_id bigint, p_worker text, p_outcome text, p_detail text, OUT outcome text, OUT why text)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+DECLARE
+  d     unstuck.decision;
+  t     unstuck.target;
+  -- Cut, not refused: a long story must not keep a decision open.
+  story text := pg_catalog.left(p_detail, 4000);
+BEGIN
+  outcome := 'refused';
+  IF coalesce(p_outcome, '') NOT IN ('finished', 'refused') OR coalesce(pg_catalog.btrim(p_worker), '') = '' OR pg_catalog.length(p_worker) > 500 THEN
+    why := 'A decision ends finished or refused, said by a worker with a name (of at most 500 characters).';
+    RETURN;
+  END IF;
+  BEGIN
+    PERFORM unstuck.lock_log();
+    SELECT x.* INTO d FROM unstuck.decision x WHERE x.id = p_id;
+    t := unstuck.service_target(d.scope, d.key, d.payment_id);
+    IF d.id IS NULL THEN
+      why := 'There is no such decision.';
+    ELSIF d.state IN ('finished', 'refused', 'withdrawn') THEN
+      outcome := 'conflict';
+      why := pg_catalog.format('Decision %s ended already: %s.', d.id, d.state);
+    ELSIF d.worker IS NULL AND p_outcome = 'finished' THEN
+      why := pg_catalog.format('Decision %s was not taken.', d.id);
+    ELSIF d.worker IS NOT NULL AND (d.worker <> p_worker OR d.worker_role <> session_user) THEN
+      why := pg_catalog.format('Decision %s was taken by %s.', d.id, d.worker);
+    ELSIF p_outcome = 'finished' AND NOT coalesce(CASE
+        WHEN d.action = 'hand_back' THEN d.attempt >= 0 OR t.status = 'done'
+        WHEN d.payment_id IS NULL THEN t.status = 'done'
+        WHEN d.action = 'adopt' THEN t.payment_status = 'succeeded' AND coalesce(t.provider_ref, d.provider_ref) IS NOT DISTINCT FROM d.provider_ref
+        ELSE t.payment_status IN ('failed', 'refunded') END, false) THEN
+      why := pg_catalog.format('Payment %s reads back as %s, charge %s: decision %s is not carried out.', coalesce(d.payment_id, d.key),
+        coalesce(t.payment_status, t.status, '(not there)'),
+        coalesce(t.provider_ref, '(none)'), d.id);
+    ELSE
+      UPDATE unstuck.decision x SET state = p_outcome, state_at = pg_catalog.clock_timestamp(), worker = p_worker, worker_role = session_user, detail = story
+        WHERE x.id = d.id;
+      PERFORM unstuck.append('event', pg_catalog.jsonb_build_object('action', 'recoverer_close', 'scope', d.scope, 'key', d.key, 'operator', p_worker,
+        'plan_hash', d.plan_hash), p_outcome, story, NULL, pg_catalog.jsonb_build_object('resume_id', d.id, 'decision', d.action));
+      outcome := 'done';
+    END IF;
+  EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN
+    outcome := 'conflict';
+    why := pg_catalog.format('The log is busy%s. Try again in a moment.', unstuck.log_holder());
+  END;
+END
+$body$;

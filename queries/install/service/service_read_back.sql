@@ -1,0 +1,13 @@
+-- What the rows of an operation say now. It is stored in the log with the outcome of every action.
+-- $1 text: scope; $2 text: key; $3 text: a payment's id, or NULL.
+WITH
+{own_rows}
+line AS (
+  SELECT jsonb_build_object(
+    'record_status', CASE WHEN k.is_open THEN 'processing' WHEN k.is_done THEN 'done' ELSE k.status END, 'recovery_point', k.recovery_point,
+    'attempt', coalesce(k.attempt::bigint, pay.attempt::bigint), 'lease_until', coalesce(k.lease_until, pay.lease_until),
+    'lease_holder', coalesce(k.lease_holder, pay.lease_holder), 'response_code', k.response_code, 'payment_id', pay.id, 'payment_status', pay.status,
+    'provider_ref', coalesce(pay.provider_ref, k.provider_ref), 'amount', pay.amount, 'currency', pay.currency, 'failure_reason', pay.failure_reason) AS read_back
+  {named_rows}
+)
+SELECT l.read_back FROM line l LIMIT 1

@@ -1,0 +1,24 @@
+-- An operation as an action is checked against it. The columns are those of the type unstuck.target.
+-- $1 text: scope; $2 text: key; $3 text: the payment that the plan names, or NULL.
+-- reads: single
+WITH
+{own_rows}
+line AS (
+  SELECT k.order_id AS record_order, pay.order_id AS payment_order, pay.id AS own_payment, pay.status AS own_status, pay.provider_ref AS own_ref,
+    coalesce(pay.provider, k.provider) AS own_provider, nullif(coalesce(k.provider_key, pay.provider_key), '') AS provider_key,
+    CASE WHEN lease.until IS NOT NULL THEN greatest(k.created_at, lease.until, called.last_at, taken.last_at) END AS last_attempt,
+    CASE WHEN k.is_open THEN 'open' WHEN k.key IS NOT NULL THEN 'done' END AS record_state,
+    CASE WHEN k.key IS NULL THEN pay.row_text ELSE k.row_text || '|' || coalesce(same.row_text, '') END AS content,
+  {record_columns}
+  {named_rows}
+  {its_history}
+  WHERE k.key IS NOT NULL OR NOT pay.needs_record
+)
+SELECT l.scope, l.key, l.status, l.record_order, l.provider_ref, l.provider_key, coalesce(l.attempt, -1), l.lease_holder, l.lease_until,
+  l.first_key_use, l.last_attempt + interval '1 second' * {worker life}, l.version, l.own_payment, coalesce(l.payment_order, l.record_order), l.own_status,
+  l.amount, upper(l.currency), l.own_provider, l.own_ref,
+  l.record_state, EXISTS (SELECT 1 FROM own_payments), {has payments.last}, {has payments.order_id or idempotency_keys.order_id}, {has payments.once},
+  l.changed_at, {worker life}::bigint, greatest(l.lease_until, l.changed_at) + interval '1 second' * {worker life},
+  encode(sha256(convert_to(l.content, 'UTF8')), 'hex')
+FROM line l
+LIMIT 1

@@ -1,0 +1,21 @@
+-- The rows of the operation $1, $2: its record `own_key` and its payments `own_payments`.
+own_key AS (
+  SELECT k.* FROM idempotency_keys k WHERE {idempotency_keys k of $1, $2} LIMIT 1
+),
+own_payments AS (
+  SELECT p.* FROM payments p WHERE {payments p is $1, $2}
+),
+-- if current
+-- What people last decided about it. Where no column links record and payment, only this names the payment that a resume inserted.
+decided AS MATERIALIZED (
+  SELECT d.state, d.payment_id, d.order_id, d.provider_ref
+  FROM unstuck.decision d
+  WHERE d.scope = $1::text AND d.key = $2::text AND d.action <> 'hand_back' AND d.state IN ('open', 'taken', 'finished')
+  ORDER BY d.id DESC
+  LIMIT 1
+),
+-- else
+decided AS (
+  SELECT NULL::text AS state, NULL::text AS payment_id, NULL::text AS order_id, NULL::text AS provider_ref WHERE false
+),
+-- end

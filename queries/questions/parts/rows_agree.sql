@@ -1,0 +1,28 @@
+-- Whether the service's rows say what the decision `d` says (`agreement.holds`), whoever wrote them. Only looked at where `d.is_asked`.
+LEFT JOIN LATERAL (
+  SELECT k.* FROM idempotency_keys k WHERE d.is_asked AND {idempotency_keys k of d.scope, d.key} LIMIT 1
+) k ON true
+LEFT JOIN LATERAL (
+  SELECT p.* FROM payments p
+  WHERE d.is_asked AND (p.id_raw = {d.payment_id as payments.id} OR (d.payment_id IS NULL AND {payments p of d.scope, d.key}))
+  ORDER BY p.urgency
+  LIMIT 1
+) pay ON true
+CROSS JOIN LATERAL (
+  SELECT (
+    CASE WHEN k.key IS NULL THEN pay.id IS NOT NULL ELSE k.is_open IS NOT TRUE AND (k.is_done OR k.is_failed) END
+    AND CASE
+      WHEN d.action = 'hand_back' THEN pay.is_unfinished IS NOT TRUE
+      WHEN pay.id IS NOT NULL AND d.action = 'adopt' THEN pay.status IN ('succeeded', 'refunded')
+      WHEN pay.id IS NOT NULL THEN pay.status IN ('failed', 'refunded')
+      WHEN d.payment_id IS NOT NULL THEN false
+      WHEN d.action = 'adopt' THEN k.is_done AND coalesce(k.response_code, 200) BETWEEN 200 AND 299
+      ELSE coalesce(k.response_code, 400) NOT BETWEEN 200 AND 299
+    END
+    AND (d.action <> 'adopt' OR coalesce(pay.provider_ref, k.provider_ref, d.provider_ref) = d.provider_ref)
+-- if orders.paid
+    AND (d.action <> 'adopt' OR NOT EXISTS (
+      SELECT 1 FROM orders o WHERE o.id_raw = {coalesce(pay.order_id, d.order_id) as orders.id} AND o.is_paid IS NOT TRUE))
+-- end
+  ) IS TRUE AS holds
+) agreement

@@ -1,0 +1,172 @@
+//! A mapping that is wrong or incomplete is refused with its line and what to write, and nothing is installed.
+
+use sqlx::ConnectOptions as _;
+
+use crate::support::command::Place;
+use crate::support::store::{Ground, Tables};
+
+const EXAMPLE: &str = include_str!("../../examples/c_recovery_point/unstuck.toml");
+
+const TABLES: &str = "
+    DROP SCHEMA public CASCADE;
+    CREATE SCHEMA public;
+    CREATE TABLE idempotency_keys (scope text, key text, fingerprint text NOT NULL, status text NOT NULL, recovery_point text NOT NULL,
+      locked_until timestamptz NOT NULL, response_code int, response_body jsonb, provider_ref text, created_at timestamptz NOT NULL,
+      PRIMARY KEY (scope, key));
+    CREATE TABLE payments (id bigserial PRIMARY KEY, scope text NOT NULL, idempotency_key text NOT NULL, order_id text NOT NULL,
+      amount bigint NOT NULL, currency text NOT NULL, status text NOT NULL, provider_ref text, created_at timestamptz NOT NULL);
+    CREATE TABLE events (id bigserial PRIMARY KEY, topic text NOT NULL, body jsonb NOT NULL)";
+
+const APPLY: [&str; 6] = [
+    "install",
+    "--apply",
+    "--environment",
+    "staging",
+    "--kind",
+    "staging",
+];
+
+const LINK: &str = "record = { scope = \"scope\", key = \"idempotency_key\" }";
+const ADOPTED_PAYMENT: &str = "payments = { status = \"succeeded\", provider_ref = \"{ref}\" }";
+
+/// One text of the example is replaced by another. The error must name the line that has `line_with`, and give the advice.
+struct Mistake {
+    right: &'static str,
+    wrong: &'static str,
+    line_with: &'static str,
+    advice: &'static str,
+}
+
+const MISTAKES: &[Mistake] = &[
+    Mistake {
+        right: LINK,
+        wrong: "record = { key = \"idempotency_key\" }",
+        line_with: "record = ",
+        advice: "write record = { scope = \"column\", key = \"column\" }",
+    },
+    Mistake {
+        right: LINK,
+        wrong: "record = { scope = \"scope\", key = \"idem_key\" }",
+        line_with: "record = ",
+        advice: "idempotency_key",
+    },
+    Mistake {
+        right: LINK,
+        wrong: "",
+        line_with: "finish.adopt]",
+        advice: "Add record = ",
+    },
+    Mistake {
+        right: "pay:{scope}:{key}",
+        wrong: "pay:{tenant}:{key}",
+        line_with: "provider_key = ",
+        advice: "There are scope, key, payment, order",
+    },
+    Mistake {
+        right: "pay:{scope}:{key}",
+        wrong: "pay:{scope}",
+        line_with: "provider_key = ",
+        advice: "every payment would have the same key",
+    },
+    Mistake {
+        right: "lease_until = \"locked_until\"",
+        wrong: "lease = \"60s\"",
+        line_with: "lease = ",
+        advice: "needs `locked_at`",
+    },
+    Mistake {
+        right: "lease_until = \"locked_until\"",
+        wrong: "locked_at = \"locked_until\"",
+        line_with: "finish.adopt]",
+        advice: "Add lease = ",
+    },
+    Mistake {
+        right: "late_worker = \"guarded\"",
+        wrong: "",
+        line_with: "service.finish]",
+        advice: "worker_life",
+    },
+    Mistake {
+        right: ADOPTED_PAYMENT,
+        wrong: "payments = { status = \"paid\" }",
+        line_with: "\"paid\"",
+        advice: "to \"succeeded\"",
+    },
+    Mistake {
+        right: ADOPTED_PAYMENT,
+        wrong: "payments = { status = \"succeeded\", charge = \"{ref}\" }",
+        line_with: "charge = ",
+        advice: "has no column charge; it has",
+    },
+    Mistake {
+        right: ADOPTED_PAYMENT,
+        wrong: "payments = { status = \"succeeded\", provider_ref = \"{charge}\" }",
+        line_with: "{charge}",
+        advice: "ref",
+    },
+    Mistake {
+        right: ADOPTED_PAYMENT,
+        wrong: "",
+        line_with: "finish.adopt]",
+        advice: "the payment would stay unfinished",
+    },
+    Mistake {
+        right: ADOPTED_PAYMENT,
+        wrong: "payments = { status = \"succeeded\" }\ninsert.events = { topic = \"paid\" }",
+        line_with: "insert.events",
+        advice: "needs a value for body",
+    },
+    Mistake {
+        right: ADOPTED_PAYMENT,
+        wrong: "payments = { status = \"succeeded\" }\nevents = { topic = \"paid\" }",
+        line_with: "events = ",
+        advice: "write insert.events",
+    },
+];
+
+fn place(ground: &Ground, configuration: &str) -> Place {
+    let owner = ground.database.admin_options().to_url_lossy();
+    // Installing asks no provider.
+    let configuration = configuration.replace("PROVIDER_URL", "http://127.0.0.1:9");
+    Place::new()
+        .file("unstuck.toml", &configuration)
+        .with("UNSTUCK_INSTALL_DATABASE_URL", owner.as_str())
+        .with("UNSTUCK_DATABASE_URL", &ground.url())
+}
+
+#[tokio::test]
+async fn each_mistake_names_its_line_and_installs_nothing() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    ground.run(TABLES).await;
+    let installed = "SELECT count(*) FROM pg_namespace WHERE nspname = 'unstuck'";
+    for mistake in MISTAKES {
+        assert!(EXAMPLE.contains(mistake.right), "{}", mistake.right);
+        let configuration = EXAMPLE.replace(mistake.right, mistake.wrong);
+        let line = configuration
+            .lines()
+            .position(|line| line.contains(mistake.line_with))
+            .unwrap()
+            + 1;
+        let ran = place(&ground, &configuration).run(&APPLY);
+        let error = ran
+            .complained
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ");
+        let names_line = [format!("unstuck.toml:{line}"), format!("line {line}")]
+            .iter()
+            .any(|place| error.contains(place));
+        assert!(
+            ran.code != 0 && names_line && error.contains(mistake.advice),
+            "{} on line {line}: {ran:?}",
+            mistake.wrong
+        );
+        assert_eq!(ground.number(installed).await, 0, "{}", mistake.wrong);
+    }
+    let ran = place(&ground, EXAMPLE).run(&APPLY);
+    assert_eq!(
+        (ran.code, ground.number(installed).await),
+        (0, 1),
+        "{ran:?}"
+    );
+}
