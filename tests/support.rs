@@ -4,6 +4,7 @@ pub mod acting;
 pub mod cluster;
 pub mod command;
 pub mod console;
+pub mod decisions;
 pub mod demo;
 pub mod desk;
 pub mod face;

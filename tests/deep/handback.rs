@@ -68,7 +68,7 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
     assert_eq!(scene.desk().charges(&stuck.order).len(), 0);
     assert_eq!(
         scene
-            .number("SELECT count(*) FROM unstuck.resume_event WHERE event = 'withdrawn'")
+            .number("SELECT count(*) FROM unstuck.decision WHERE state = 'withdrawn'")
             .await,
         1
     );

@@ -308,7 +308,7 @@ async fn a_hand_back_is_asked_for_approved_and_stored() {
     );
     assert_eq!(
         scene
-            .number("SELECT count(*) FROM unstuck.resume_request")
+            .number("SELECT count(*) FROM unstuck.decision WHERE action = 'hand_back'")
             .await,
         1
     );

@@ -159,7 +159,9 @@ impl Action {
             Self::Adopt | Self::Fail | Self::Reverse | Self::NotCharged => {
                 "SELECT count(*) FROM outbox WHERE payment_id = 'pay_' || $1"
             }
-            Self::HandBack => "SELECT count(*) FROM unstuck.resume_request WHERE key = $1",
+            Self::HandBack => {
+                "SELECT count(*) FROM unstuck.decision WHERE action = 'hand_back' AND key = $1"
+            }
             Self::Hold => {
                 "SELECT count(*) FROM payment_attempts WHERE key = $1 AND outcome = 'held'"
             }
@@ -172,7 +174,7 @@ impl Action {
                 "SELECT count(*) FROM unstuck.approval_decision d JOIN unstuck.approval_request r ON r.id = d.request WHERE r.key = $1"
             }
             Self::TakeBack => {
-                "SELECT count(*) FROM unstuck.resume_event e JOIN unstuck.resume_request r ON r.id = e.request WHERE r.key = $1"
+                "SELECT count(*) FROM unstuck.decision WHERE state = 'withdrawn' AND key = $1"
             }
         }
     }

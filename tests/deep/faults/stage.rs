@@ -97,11 +97,10 @@ impl Stage {
     /// The service's recoverer comes, and takes up everything that was handed back: each is charged once.
     pub async fn take_up(&mut self) {
         self.scene.service.revive_recoverer();
-        let waiting = "SELECT count(*) FROM unstuck.resume_request q WHERE NOT EXISTS \
-            (SELECT 1 FROM unstuck.resume_event e WHERE e.request = q.id AND e.event = 'finished')";
+        let waiting = "SELECT count(*) FROM unstuck.decision WHERE action = 'hand_back' AND state <> 'finished'";
         self.scene.until(waiting, 0).await;
-        let handed = "SELECT k.key, k.status, k.order_id, p.status, p.provider_ref FROM unstuck.resume_request q \
-            JOIN idempotency_keys k ON k.key = q.key JOIN payments p ON p.key = q.key";
+        let handed = "SELECT k.key, k.status, k.order_id, p.status, p.provider_ref FROM unstuck.decision q \
+            JOIN idempotency_keys k ON k.key = q.key JOIN payments p ON p.key = q.key WHERE q.action = 'hand_back'";
         let rows: Vec<(String, String, String, String, Option<String>)> = sqlx::query_as(handed)
             .fetch_all(&mut self.admin)
             .await

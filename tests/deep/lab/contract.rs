@@ -9,6 +9,7 @@ use sqlx::PgPool;
 use sqlx::postgres::PgPoolOptions;
 
 use super::port::{Seen, Yours, serve};
+use crate::support::decisions::STEPS;
 use crate::support::handing::{Two, brisk_service, never_arrived};
 use crate::support::scene::{Scene, Stuck};
 
@@ -173,8 +174,13 @@ async fn opened(names: &[&str]) -> (Scene, Two, Ours, Vec<Stuck>) {
 }
 
 async fn events(scene: &Scene, id: i64) -> String {
-    let query = "SELECT coalesce(string_agg(event || ': ' || coalesce(detail, ''), ', ' ORDER BY id), '') FROM unstuck.resume_event WHERE request = ";
-    scene.text(&format!("{query}{id}")).await
+    let listed =
+        "coalesce(string_agg(event || ': ' || coalesce(detail, ''), ', ' ORDER BY id), '')";
+    scene
+        .text(&format!(
+            "SELECT {listed} FROM {STEPS} s WHERE decision = {id}"
+        ))
+        .await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -5,6 +5,7 @@ use demo::service::{Recoverer, ServiceOptions, StallPoint};
 
 use super::{every_intent_ended, paid_once};
 use crate::support::PATIENCE;
+use crate::support::decisions::STEPS;
 use crate::support::handing::{Two, brisk_service, never_arrived};
 use crate::support::scene::{Scene, Stuck};
 
@@ -36,15 +37,14 @@ async fn events(scene: &Scene, id: i64) -> String {
     scene
         .text(&format!(
             "SELECT coalesce(string_agg(event || ' ' || worker || coalesce(': ' || detail, ''), ', ' ORDER BY id), '') \
-             FROM unstuck.resume_event WHERE request = {id}"
+             FROM {STEPS} s WHERE decision = {id}"
         ))
         .await
 }
 
 async fn until_ended(scene: &Scene, id: i64) -> String {
-    let ended = format!(
-        "SELECT count(*) FROM unstuck.resume_event WHERE request = {id} AND event <> 'taken'"
-    );
+    let ended =
+        format!("SELECT count(*) FROM {STEPS} s WHERE decision = {id} AND event <> 'taken'");
     scene.until(&ended, 1).await;
     events(scene, id).await
 }
@@ -73,8 +73,8 @@ async fn a_record_that_was_handed_back_is_charged_once_by_the_recoverer() {
         Some("pay:shop-eu:one-ABCD")
     );
     // Its login is its own, and it says in the service's events what it did.
-    let who = "SELECT count(*) FROM unstuck.resume_event WHERE session_role NOT LIKE 'recoverer%'";
-    assert_eq!(scene.number(who).await, 0);
+    let who = format!("SELECT count(*) FROM {STEPS} s WHERE session_role NOT LIKE 'recoverer%'");
+    assert_eq!(scene.number(&who).await, 0);
     let noted = "SELECT string_agg(left(what, 12), ', ' ORDER BY id) FROM service_events WHERE kind = 'recoverer'";
     assert_eq!(
         scene.text(noted).await,
@@ -158,7 +158,7 @@ async fn past_its_time_nothing_is_charged() {
     );
     let over = |id: i64| {
         format!(
-            "SELECT count(*) FROM unstuck.resume_request WHERE id = {id} AND not_after < clock_timestamp()"
+            "SELECT count(*) FROM unstuck.decision WHERE id = {id} AND not_after < clock_timestamp()"
         )
     };
     scene.until(&over(taken), 1).await;
@@ -291,7 +291,7 @@ async fn when_it_is_down_nobody_answers() {
         .await;
     let id = two.hand_back(&records[0]).await;
     let unanswered = format!(
-        "SELECT count(*) FROM unstuck.resume_request WHERE id = {id} AND at < clock_timestamp() - interval '1 second'"
+        "SELECT count(*) FROM unstuck.decision WHERE id = {id} AND at < clock_timestamp() - interval '1 second'"
     );
     scene.until(&unanswered, 1).await;
     let state = two.kim.read(&records[0]).await.resumes[0].state;

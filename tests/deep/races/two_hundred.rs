@@ -14,6 +14,7 @@ use guard::log::Outcome;
 use guard::plan::Armed;
 
 use super::{every_intent_ended, insist, is_done, is_no, paid_once};
+use crate::support::decisions::STEPS;
 use crate::support::handing::{Two, brisk_service, never_arrived};
 use crate::support::scene::{Console, Scene, Stuck, Told};
 
@@ -193,7 +194,9 @@ async fn handed_back(
         .unwrap_or_else(|no| panic!("{no}"));
     // Once the hand back is there, once the hold is on its way, once all together.
     let key = &stuck.id.key;
-    let there = format!("SELECT count(*) FROM unstuck.resume_request WHERE key = '{key}'");
+    let there = format!(
+        "SELECT count(*) FROM unstuck.decision WHERE action = 'hand_back' AND key = '{key}'"
+    );
     let holding = format!(
         "SELECT count(*) FROM unstuck.action_log WHERE key = '{key}' AND entry = 'intent' AND action = 'hold'"
     );
@@ -250,13 +253,15 @@ async fn handed_back(
 
 /// Every hand back ends, and says `finished` by its own doing exactly where the recoverer finished the payment.
 async fn hand_backs_ended(scene: &Scene) {
-    let open = "SELECT count(*) FROM unstuck.resume_request q WHERE 1 <> \
-        (SELECT count(*) FROM unstuck.resume_event v WHERE v.request = q.id AND v.event <> 'taken')";
-    scene.until(open, 0).await;
-    let wrong = "SELECT count(*) FROM unstuck.resume_request q \
-        JOIN unstuck.resume_event v ON v.request = q.id AND v.event <> 'taken' \
+    let open = format!(
+        "SELECT count(*) FROM unstuck.decision q WHERE q.action = 'hand_back' AND 1 <> \
+        (SELECT count(*) FROM {STEPS} v WHERE v.decision = q.id AND v.event <> 'taken')"
+    );
+    scene.until(&open, 0).await;
+    let wrong = "SELECT count(*) FROM unstuck.decision q \
         JOIN payment_transitions t ON t.payment_id = q.payment_id AND t.to_status = 'succeeded' \
-        WHERE (t.actor = 'recoverer') <> (v.event = 'finished' AND v.detail NOT LIKE 'found it done%')";
+        WHERE q.action = 'hand_back' \
+        AND (t.actor = 'recoverer') <> (q.state = 'finished' AND q.worker IS NOT NULL AND q.detail NOT LIKE 'found it done%')";
     assert_eq!(
         scene.number(wrong).await,
         0,
