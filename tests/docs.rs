@@ -163,7 +163,9 @@ fn unknown_commands(text: &str) -> Vec<String> {
     let mut wrong = Vec::new();
     for typed in command_lines(text) {
         let words: Vec<&str> = typed.split_whitespace().collect();
-        let ours = matches!(words.first(), Some(&"unstuck")) || typed.starts_with("--");
+        let is_sql_comment = words.first() == Some(&"--");
+        let ours =
+            matches!(words.first(), Some(&"unstuck")) || typed.starts_with("--") && !is_sql_comment;
         for option in words
             .iter()
             .filter_map(|word| word.strip_prefix("--"))

@@ -35,6 +35,8 @@ mod layers;
 #[cfg(test)]
 mod mapped;
 #[cfg(test)]
+mod own_rules;
+#[cfg(test)]
 mod postgres;
 #[cfg(test)]
 mod proof;

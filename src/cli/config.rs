@@ -6,6 +6,7 @@ mod environments;
 mod policy;
 mod providers;
 mod responses;
+mod rules;
 mod secrets;
 mod source;
 mod team;
@@ -24,6 +25,7 @@ use provider::Adapter;
 use provider::declared::{Mistake, Reading, Section};
 use store::address::PasswordCommand;
 use store::mapping::Mapping;
+use store::own_rules::RuleSettings;
 
 use super::args::values::NO_QUERIES;
 use crate::shell::responses::ResponsesConfig;
@@ -41,6 +43,8 @@ pub struct Config {
     /// The environments, by name.
     pub environments: Vec<EnvironmentConfig>,
     pub policy: Policy,
+    /// The team's own rules, and those that are switched off.
+    pub rules: RuleSettings,
     /// What is normal, by signal.
     pub normals: Normals,
     /// The schemas that a team described, by name.
@@ -233,6 +237,10 @@ fn whole(
     let providers = top.section("providers").map_or_else(Vec::new, |section| {
         providers::read(file, section, read_file, others)
     });
+    let rules = top
+        .section("rules")
+        .map(|section| rules::read(file, section, read_file, others))
+        .unwrap_or_default();
     let known: Vec<&str> = providers.iter().map(|known| known.name.as_str()).collect();
     let file_name = file.file_name().unwrap_or_default().to_string_lossy();
     let schemas = top.section("schemas").map_or_else(Vec::new, |section| {
@@ -263,6 +271,7 @@ fn whole(
         default_environment: default.map(toml::Spanned::into_inner),
         environments,
         policy,
+        rules,
         normals,
         schemas,
         providers: providers

@@ -2,6 +2,7 @@
 
 mod database;
 mod responses;
+mod rules;
 
 use super::out::{ExitCode, Out};
 use super::settings::{OPERATOR, Settings, connect};
@@ -160,6 +161,7 @@ async fn database(settings: &Settings) -> Vec<Finding> {
             if settings.responses.is_none() {
                 findings.extend(responses::how_to_turn_on(&snapshot));
             }
+            findings.extend(rules::findings(&settings.rules, &facts, &snapshot.rules));
             findings.extend(
                 snapshot
                     .unanswered()

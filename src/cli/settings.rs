@@ -28,6 +28,7 @@ use payments::time::Seconds;
 use provider::Adapter;
 use store::address::{Address, AddressError, Variable};
 use store::mapping::Mapping;
+use store::own_rules::RuleSettings;
 
 /// The variable with the database's address when the environment names none.
 pub const DATABASE_URL: &str = "UNSTUCK_DATABASE_URL";
@@ -51,6 +52,8 @@ pub struct Settings {
     pub database: Result<Address, SettingsError>,
     /// The team's own schema, when the configuration describes it.
     pub mapping: Option<Mapping>,
+    /// The team's own rules, and those that are switched off.
+    pub rules: RuleSettings,
     /// What stands before the server.
     pub pooling: Pooling,
     /// The team's numbers, with this environment's mode.
@@ -237,6 +240,7 @@ impl Settings {
         Ok(Self {
             file: config.file,
             mapping,
+            rules: config.rules,
             database_variable,
             database,
             pooling: place

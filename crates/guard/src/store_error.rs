@@ -27,6 +27,13 @@ pub enum StoreError {
         expected: String,
         found: String,
     },
+    /// A team's own rule does not fit the database.
+    #[error("{file}:{line}: {message}")]
+    WrongRule {
+        file: String,
+        line: usize,
+        message: String,
+    },
     /// The profile cannot answer this question.
     #[error("{why}")]
     CannotAnswer {

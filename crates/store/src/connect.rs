@@ -136,6 +136,7 @@ pub(super) async fn glance(
     let schema = mapping::resolve(options.mapping.as_deref(), writes, reading).await?;
     let mut profile = Profile::of(&schema, installed);
     profile.turn_off_unconfigured(&options.policy.rules);
+    crate::own_rules::apply(&options.rules, &mut profile, reading).await;
     let not_yet = "The tables were not looked at yet.";
     let facts = ServerFacts {
         profile: profile.name.clone(),
@@ -273,6 +274,9 @@ impl Bound {
             }
         }
         for file in &mut self.profile.rules {
+            if file.unfit.is_some() {
+                continue;
+            }
             let name = format!("rules {}: {}", file.rule.id, file.rule.sentence);
             sql.insert(name, Arc::clone(&file.checked.sql));
             file.unfit = reading.plan(&file.checked).await.err();
@@ -298,6 +302,7 @@ impl Bound {
             self.standing = self.standing.max(match why {
                 StoreError::TimedOut { .. } | StoreError::Unreachable { .. } => Standing::CutShort,
                 StoreError::Contract { .. }
+                | StoreError::WrongRule { .. }
                 | StoreError::Database { .. }
                 | StoreError::Denied { .. } => Standing::Unfit,
                 StoreError::CannotAnswer { .. } => Standing::Whole,

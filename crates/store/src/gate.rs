@@ -1,4 +1,4 @@
-//! The gate: what a mapping may say in SQL. It is the only text of others that becomes part of a question.
+//! The gate: what a mapping or a team's own rule may say in SQL. No other text of theirs becomes part of a statement.
 //!
 //! A text is one SELECT, one condition, or the name of a table, cut into words and understood by a parser. What is sent is
 //! put together from these words, so comments hide nothing. Functions are listed here and looked up in the server's
@@ -14,12 +14,23 @@ pub enum Form {
     Condition,
     /// The name of a table or view.
     Table,
+    /// A rule file: one SELECT that may use `$1`, `$2` and `$3`, and may end with a semicolon.
+    Rule,
 }
+
+/// The parameters of a rule: number, name and type.
+const RULE_PARAMETERS: &[(u16, &str, &str)] = &[
+    (1, "$1", "timestamptz"),
+    (2, "$2", "timestamptz"),
+    (3, "$3", "jsonb"),
+];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Passed {
     pub text: String,
     pub calls: Vec<Call>,
+    /// The numbers of the parameters that it uses. Only a rule has any.
+    pub parameters: Vec<u16>,
 }
 
 /// A name with a parenthesis after it: a function, if the catalogue knows one.
@@ -52,7 +63,7 @@ const DEEPEST: usize = 12;
 const VERBS: &str =
     "CALL COPY DELETE DO EXECUTE INSERT INTO MERGE OPERATOR PREPARE SHARE TRUNCATE UPDATE";
 
-/// Reads a text of a mapping.
+/// Reads a text of a mapping, or a rule file.
 ///
 /// # Errors
 /// It is not one SELECT, condition or name, or holds what PostgreSQL could read in another way.
@@ -61,14 +72,45 @@ pub fn read(form: Form, text: &str) -> Result<Passed, Refused> {
     let tokens = Tokenizer::new(&PostgreSqlDialect {}, text)
         .with_unescape(false)
         .tokenize_with_location();
-    let tokens = tokens.map_err(|error| refused(error.location, error.message))?;
+    let mut tokens = tokens.map_err(|error| refused(error.location, error.message))?;
+    if form == Form::Rule {
+        remove_final_semicolon(&mut tokens);
+    }
     small_enough(&tokens)?;
     let passed = Passed {
-        text: joined(&tokens)?,
+        text: joined(form, &tokens)?,
         calls: calls(&tokens),
+        parameters: tokens
+            .iter()
+            .filter_map(|token| parameter(form, &token.token))
+            .map(|(number, ..)| number)
+            .collect(),
     };
     parse(form, tokens)?;
     Ok(passed)
+}
+
+fn remove_final_semicolon(tokens: &mut Vec<TokenWithSpan>) {
+    let last = tokens
+        .iter()
+        .enumerate()
+        .rfind(|(_, token)| !matches!(token.token, Token::Whitespace(_)));
+    if let Some((position, token)) = last
+        && token.token == Token::SemiColon
+    {
+        tokens.truncate(position);
+    }
+}
+
+/// The parameter that a token stands for, if this form may have it.
+fn parameter(form: Form, token: &Token) -> Option<(u16, &'static str, &'static str)> {
+    let (Form::Rule, Token::Placeholder(written)) = (form, token) else {
+        return None;
+    };
+    RULE_PARAMETERS
+        .iter()
+        .find(|(_, name, _)| name == written)
+        .copied()
 }
 
 fn refused(at: Location, why: impl Into<String>) -> Refused {
@@ -83,7 +125,10 @@ fn refused(at: Location, why: impl Into<String>) -> Refused {
 
 fn small_enough(tokens: &[TokenWithSpan]) -> Result<(), Refused> {
     let mut depth = 0_usize;
-    for (nth, token) in tokens.iter().enumerate() {
+    let words = tokens
+        .iter()
+        .filter(|token| !matches!(token.token, Token::Whitespace(_)));
+    for (nth, token) in words.enumerate() {
         if matches!(token.token, Token::LParen | Token::LBracket) {
             depth = depth.saturating_add(1);
         } else if matches!(token.token, Token::RParen | Token::RBracket) {
@@ -100,7 +145,7 @@ fn small_enough(tokens: &[TokenWithSpan]) -> Result<(), Refused> {
 }
 
 /// The words as one text, when PostgreSQL cuts it in the same way whatever its settings are.
-fn joined(tokens: &[TokenWithSpan]) -> Result<String, Refused> {
+fn joined(form: Form, tokens: &[TokenWithSpan]) -> Result<String, Refused> {
     let (mut text, mut unquoted) = (String::new(), String::new());
     for token in tokens {
         let wrong = |why: String| Err(refused(token.span.start, why));
@@ -112,12 +157,14 @@ fn joined(tokens: &[TokenWithSpan]) -> Result<String, Refused> {
         );
         let word = if comment {
             " ".to_owned()
+        } else if let Some((_, name, kind)) = parameter(form, &token.token) {
+            // With its type, a parameter means the same whether or not a value is bound to it.
+            format!("{name}::{kind} ")
+        } else if let Some(why) = doubt(form, &token.token, &unquoted) {
+            return wrong(why);
         } else {
             token.token.to_string()
         };
-        if let Some(why) = doubt(&token.token, &unquoted) {
-            return wrong(why);
-        }
         text.push_str(&word);
         unquoted.push_str(if word.starts_with(['\'', '"']) {
             "''"
@@ -132,7 +179,13 @@ fn joined(tokens: &[TokenWithSpan]) -> Result<String, Refused> {
 }
 
 /// Why a word may mean more than it shows, or does not belong here; `before` is what stands before it.
-fn doubt(token: &Token, before: &str) -> Option<String> {
+fn doubt(form: Form, token: &Token, before: &str) -> Option<String> {
+    if form == Form::Rule && *token == Token::SemiColon {
+        return Some("a rule is one SELECT. Put a second query into a file of its own".to_owned());
+    }
+    if form == Form::Rule && matches!(token, Token::Placeholder(_)) {
+        return Some(format!("a rule has no parameter {token}. Use $1, $2 or $3"));
+    }
     if let Token::SingleQuotedString(text) = token {
         let why = "a backslash in a text means different things: write [0-9] instead of \\d";
         return text.contains(['\\', '\0']).then(|| why.to_owned());
@@ -147,10 +200,16 @@ fn doubt(token: &Token, before: &str) -> Option<String> {
             .then(|| "write the name itself, without U&".to_owned());
     }
     let word = word.value.to_uppercase();
-    VERBS
-        .split(' ')
-        .any(|verb| verb == word)
-        .then(|| format!("{word} does not belong here: a description only reads. Put a column of that name in quotes"))
+    let what = if form == Form::Rule {
+        "rule"
+    } else {
+        "description"
+    };
+    VERBS.split(' ').any(|verb| verb == word).then(|| {
+        format!(
+            "{word} does not belong here: a {what} only reads. Put a column of that name in quotes"
+        )
+    })
 }
 
 /// What may stand between names, numbers and texts: no semicolon, no parameter, no operator of others.
@@ -205,7 +264,7 @@ fn calls(tokens: &[TokenWithSpan]) -> Vec<Call> {
 fn parse(form: Form, tokens: Vec<TokenWithSpan>) -> Result<(), Refused> {
     let mut parser = Parser::new(&PostgreSqlDialect {}).with_tokens_with_locations(tokens);
     let (parsed, wanted) = match form {
-        Form::Select => (parser.parse_query().map(drop), "one SELECT"),
+        Form::Select | Form::Rule => (parser.parse_query().map(drop), "one SELECT"),
         Form::Condition => (parser.parse_expr().map(drop), "one condition"),
         Form::Table => (
             parser.parse_object_name(false).map(drop),

@@ -27,6 +27,7 @@ mod known;
 pub mod library;
 pub mod mapping;
 pub mod options;
+pub mod own_rules;
 mod poll;
 pub mod postgres;
 pub mod profile;

@@ -7,6 +7,7 @@ use sqlx::postgres::PgConnectOptions;
 
 use super::address::{self, Address, Session};
 use super::mapping::Mapping;
+use super::own_rules::RuleSettings;
 use guard::store_error::StoreError;
 use payments::environment::Environment;
 use payments::policy::Policy;
@@ -46,6 +47,8 @@ pub struct StoreOptions {
     pub environment: Option<Environment>,
     /// The mapping that the configuration gives. Without one, the database must have the tables of a built-in mapping.
     pub mapping: Option<Arc<Mapping>>,
+    /// The team's own rules, and those that it switched off.
+    pub rules: RuleSettings,
     /// For one connection to be made.
     pub connect_within: Duration,
     pub poll_within: Duration,
@@ -96,6 +99,7 @@ impl StoreOptions {
             policy: Policy::default(),
             environment: None,
             mapping: None,
+            rules: RuleSettings::default(),
             connect_within: Duration::from_secs(5),
             poll_within: Duration::from_millis(1_500),
             read_within: Duration::from_secs(3),

@@ -1,6 +1,6 @@
 //! The queries and rules as one database is asked them.
 
-mod header;
+pub(crate) mod header;
 
 use std::collections::BTreeMap;
 
@@ -30,8 +30,18 @@ pub struct RuleFile {
     pub checked: Checked,
     /// The index with which no row can break it.
     pub proof: Option<Proof>,
+    pub coverage: Coverage,
     /// Why the server does not take the query.
     pub(super) unfit: Option<StoreError>,
+}
+
+/// The rows that one run of a rule's query checks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Coverage {
+    /// Those touched between `$1` and `$2`. Older rows are checked in the background.
+    Window,
+    /// All of them, because the query does not use `$1`.
+    AllRows,
 }
 
 /// A unique index that proves a rule. One over fewer of the columns, or over all rows, proves it too.
@@ -132,6 +142,7 @@ impl Profile {
                     needs,
                     checked,
                     proof,
+                    coverage: Coverage::Window,
                     unfit: None,
                 }),
                 Err(why) => rules_off.push((rule, why)),

@@ -59,7 +59,7 @@ fn runbook(name: &str, text: &str) -> Result<String, String> {
     ]
     .concat();
     let is_rule = name
-        .strip_prefix(['I', 'P'])
+        .strip_prefix(|letter: char| letter.is_ascii_uppercase())
         .is_some_and(|number| number.parse::<u8>().is_ok());
     if is_rule || alarms.contains(&name) {
         Ok(text.to_owned())

@@ -45,6 +45,7 @@ pub fn no_connection(error: &StoreError, settings: &Settings) -> Finding {
         StoreError::TimedOut { .. } => {
             "try again; if it stays so, ask who holds the locks".to_owned()
         }
+        StoreError::WrongRule { file, .. } => format!("correct {file}"),
         StoreError::Contract { .. } => "describe your tables: unstuck init".to_owned(),
         StoreError::CannotAnswer { .. } => {
             "is this the payment service's database? If it is: unstuck init".to_owned()

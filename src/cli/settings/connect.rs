@@ -36,6 +36,7 @@ fn store_options(settings: &Settings) -> Result<StoreOptions, SettingsError> {
     options.policy = settings.policy.clone();
     options.environment.clone_from(&settings.environment);
     options.mapping = settings.mapping.clone().map(Arc::new);
+    options.rules = settings.rules.clone();
     // A poll may take three quarters of the time between two, so that they never overlap.
     options.poll_within =
         Duration::from_millis(settings.poll.0.saturating_mul(750)).min(Duration::from_secs(10));

@@ -368,7 +368,7 @@ fn breaches(
     let (_, area) = top(area, u16::from(area.height > 6));
     let full = Line::new(Role::Heading, format!(" {}  ", report.rule.id))
         .then(report.rule.sentence.clone());
-    let source = Some(&report.rule.file).filter(|_| report.rule.id.starts_with('P'));
+    let source = Some(&report.rule.file).filter(|_| !report.rule.id.starts_with('I'));
     let full = full.and(
         Role::Dim,
         source

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use super::{Asking, Books};
 use crate::options::StoreOptions;
-use crate::profile::RuleFile;
+use crate::profile::{Coverage, RuleFile};
 use crate::reading::{Given, Reading};
 use crate::{clock, locked};
 use entry::Entry;
@@ -75,8 +75,16 @@ impl RuleBook {
             state: RuleState::Off { why: why.clone() },
         });
         let mut reports: Vec<RuleReport> = judged.chain(not_judged).collect();
-        // I2 before I10.
-        reports.sort_by_key(|report| (report.rule.id.len(), report.rule.id.clone()));
+        // Built-in rules before the team's own, and I2 before I10.
+        reports.sort_by_key(|report| {
+            let id = &report.rule.id;
+            (
+                !id.starts_with('I'),
+                id.chars().next(),
+                id.len(),
+                id.clone(),
+            )
+        });
         reports
     }
 
@@ -89,7 +97,7 @@ impl RuleBook {
     ) -> Option<(&'a RuleFile, Slice)> {
         rules
             .iter()
-            .filter(|file| file.unfit.is_none())
+            .filter(|file| file.unfit.is_none() && file.coverage == Coverage::Window)
             .filter_map(|file| {
                 let entry = self.entries.get(&file.rule.id)?;
                 Some((
@@ -241,7 +249,11 @@ pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books:
             .as_ref()
             .map_or(0, |_| began.elapsed().saturating_mul(10_000).as_secs());
         entry.tried = Some((now, Seconds(rest).min(LONGEST_REST)));
-        entry.window(stretch, found.map_err(|why| why.to_string()), now);
+        let found = found.map_err(|why| why.to_string());
+        match file.coverage {
+            Coverage::Window => entry.window(stretch, found, now),
+            Coverage::AllRows => entry.all_rows(stretch.until, found, now),
+        }
         entry.index = index;
     }
 }

@@ -5,10 +5,10 @@ use payments::rule::Rule;
 use payments::time::Seconds;
 
 /// What a rule's header says: the rule, the policy values it cannot be judged without, and the index that proves it.
-pub(super) type Header = (Rule, Vec<String>, Option<Proof>);
+pub(crate) type Header = (Rule, Vec<String>, Option<Proof>);
 
 /// Reads a rule's header; `None` when it is not whole.
-pub(super) fn parse(file: &str, text: &str) -> Option<Header> {
+pub(crate) fn parse(file: &str, text: &str) -> Option<Header> {
     let said = |word: &str| {
         text.lines().find_map(|line| {
             line.strip_prefix("-- ")?

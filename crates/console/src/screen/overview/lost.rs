@@ -49,7 +49,7 @@ fn short(error: &StoreError) -> &'static str {
         E::Unreachable { .. } => "unreachable",
         E::Denied { .. } => "denied",
         E::TimedOut { .. } => "timed out",
-        E::Contract { .. } => "contract",
+        E::Contract { .. } | E::WrongRule { .. } => "contract",
         E::CannotAnswer { .. } => "cannot answer",
         E::Database { .. } => "refused",
     }

@@ -64,8 +64,11 @@ struct Seen {
 
 /// What makes two sightings the same breach: a detail such as "for 12 s" changes with every look.
 fn same(a: &Breach, b: &Breach) -> bool {
-    (&a.scope, &a.key, &a.order, &a.payment, &a.reference)
-        == (&b.scope, &b.key, &b.order, &b.payment, &b.reference)
+    let ids = (&a.scope, &a.key, &a.order, &a.payment, &a.reference);
+    // A team's own rule may return no id at all. Only the detail tells its rows apart.
+    let has_id = ids != (&None, &None, &None, &None, &None);
+    ids == (&b.scope, &b.key, &b.order, &b.payment, &b.reference)
+        && (has_id || a.detail == b.detail)
 }
 
 #[derive(Default)]
@@ -132,6 +135,21 @@ impl Entry {
                 self.window_failed = Some(why);
             }
         }
+    }
+
+    /// Records the result of a query that checks all rows at once. It replaces every earlier result.
+    pub(super) fn all_rows(
+        &mut self,
+        until: Instant,
+        found: Result<Vec<Breach>, String>,
+        now: Instant,
+    ) {
+        if found.is_ok() {
+            self.seen.clear();
+            self.passed_at = Some(now);
+        }
+        let since = EARLIEST;
+        self.window(Stretch { since, until }, found, now);
     }
 
     /// What to ask about next: what no slice of this pass has read, and every fourth time what broke the rule.

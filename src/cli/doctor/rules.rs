@@ -1,0 +1,34 @@
+//! The doctor's lines about a team's own rules.
+
+use super::Finding;
+use guard::snapshot::ServerFacts;
+use payments::rule::{RuleReport, RuleState};
+use store::own_rules::RuleSettings;
+
+/// One line for each own rule. Those that are off or do not fit the tables are already listed with the server's facts.
+pub fn findings(
+    settings: &RuleSettings,
+    facts: &ServerFacts,
+    reports: &[RuleReport],
+) -> Vec<Finding> {
+    let is_own = |id: &String| settings.own.iter().any(|own| own.rule.id == *id);
+    let is_listed = |id: &String| facts.off.iter().any(|off| off.question == *id);
+    reports
+        .iter()
+        .filter(|report| is_own(&report.rule.id) && !is_listed(&report.rule.id))
+        .map(finding)
+        .collect()
+}
+
+fn finding(report: &RuleReport) -> Finding {
+    let name = format!("rule {} ({})", report.rule.id, report.rule.file);
+    match &report.state {
+        RuleState::Holds { .. } | RuleState::Violated { .. } => {
+            Finding::good(format!("{name}: the query runs"))
+        }
+        RuleState::NotKnown { why } | RuleState::Off { why } => Finding::not_known(
+            format!("{name}: {why}"),
+            "correct what the reason names; a slow rule needs an index, or $1 and $2 to read fewer rows",
+        ),
+    }
+}
