@@ -1,5 +1,7 @@
 //! `unstuck init` on databases that nobody described: what it finds, what it is sure of, and what it writes.
 
+mod recovery;
+
 use demo::cluster::LabDatabase;
 use demo::sql;
 use sqlx::postgres::PgConnectOptions;
@@ -61,7 +63,12 @@ fn said(proposal: &Proposal, what: &str) -> String {
                 | Source::Where(text)
                 | Source::Sql(text)
                 | Source::Template(text) => text.clone(),
-                Source::Parts(parts) => format!("{parts:?}"),
+                Source::Parts(parts) => {
+                    let parts = parts
+                        .iter()
+                        .map(|(name, words)| format!("{name}:{}", words.join(",")));
+                    parts.collect::<Vec<_>>().join(" ")
+                }
                 Source::Many(texts) => texts.join(" "),
             };
             (text, entry.certainty)

@@ -3,6 +3,7 @@
 //! It only reads the database. What a person wrote in the configuration stays.
 
 mod ask;
+mod commented;
 mod json;
 mod show;
 mod write;
@@ -21,7 +22,7 @@ use store::discover::Discovery;
 
 /// What is written at the top of a new configuration.
 const NEW_FILE: &str =
-    "# What the console knows of this database: written by unstuck init, yours to change.\n\n";
+    "## What the console knows of this database: written by unstuck init, yours to change.\n\n";
 
 /// Looks, asks, writes, and says how many payments are open right now.
 pub async fn run(
@@ -31,7 +32,8 @@ pub async fn run(
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let mut found = connect::store(settings)?.discover().await?;
+    let store = connect::store(settings)?;
+    let mut found = store.discover().await?;
     if args.json {
         out.json(&json::document(&found.proposal));
         return Ok(ExitCode::Ok);
@@ -43,15 +45,16 @@ pub async fn run(
         out.line(&line);
     }
     if !args.yes && !args.print {
-        ask::all(
-            &mut found,
-            &mut Answers {
-                input: &mut std::io::stdin().lock(),
-            },
-            out,
-        );
+        let mut answers = Answers {
+            input: &mut std::io::BufReader::new(std::io::stdin()),
+        };
+        if let Some(table) = ask::payments_table(&mut found, &mut answers, out) {
+            store.propose_mapping(&mut found, Some(&table)).await;
+        }
+        ask::all(&mut found, &mut answers, out);
     }
     found.keep_unnamed();
+    let finish = store.propose_finish(&found).await;
 
     let file = config::find(common.config.as_deref(), &ConfigInputs::usual(variable));
     let before = file
@@ -64,10 +67,17 @@ pub async fn run(
         || schema_name(&found.database),
         |mapping| mapping.name.clone(),
     );
-    let (text, added) = write::add(before.as_deref().unwrap_or(""), &name, &found.proposal)
-        .map_err(|why| {
-            Failure::finding(format!("{}: nothing was changed: {why}", place.display()))
-        })?;
+    let write::Merged {
+        text,
+        added,
+        suggestions,
+    } = write::add(
+        before.as_deref().unwrap_or(""),
+        &name,
+        &found.proposal,
+        &finish,
+    )
+    .map_err(|why| Failure::finding(format!("{}: nothing was changed: {why}", place.display())))?;
     let text = if before.is_none() {
         [NEW_FILE, &text].concat()
     } else {
@@ -84,6 +94,10 @@ pub async fn run(
             "What is open right now, and at what cost, is not known: {why}"
         ));
     }
+    if !suggestions.is_empty() {
+        out.line("Resume can also use these lines. They were not written; copy those that fit:");
+        out.block(&suggestions);
+    }
     if added.is_empty() {
         out.line(&format!(
             "{} describes this database already; nothing was changed.",
@@ -93,6 +107,11 @@ pub async fn run(
         let failed =
             |why| Failure::finding(format!("{}: nothing was changed: {why}", place.display()));
         write::save(&place, &text).map_err(failed)?;
+        if text.contains(&format!("# {}]", commented::finish_heading(&name))) {
+            out.line(
+                "Resume writes nothing to your tables until you turn on the commented-out lines.",
+            );
+        }
         out.line(&format!(
             "Added to {}. Start the console: unstuck",
             place.display()

@@ -4,14 +4,19 @@
 
 mod catalogue;
 mod evidence;
+mod examples;
+mod finish;
 mod lexicon;
+mod link;
 mod names;
 mod outbox;
 mod payments;
 mod proposal;
 mod read;
 mod records;
+mod recovery;
 mod roles;
+mod row;
 mod sample;
 mod states;
 
@@ -19,7 +24,9 @@ use std::time::Duration;
 
 pub use catalogue::{Column, Table};
 pub use evidence::Certainty;
+pub use finish::{Assignments, FILL_IN, Finish, FinishStep};
 pub use proposal::{Entry, Proposal, Relation};
+pub use sample::Orders;
 
 use super::mapping::Source;
 use super::postgres::PgStore;
@@ -31,6 +38,8 @@ const CATALOGUE: Duration = Duration::from_secs(30);
 /// For the rows of one table. What is not seen in that time is not known.
 const ROWS: Duration = Duration::from_secs(8);
 
+const WHAT: &str = "looking for payments";
+
 /// What a look at a database found.
 #[derive(Debug, Clone)]
 pub struct Discovery {
@@ -40,6 +49,8 @@ pub struct Discovery {
     /// Those that were read closely.
     pub tables: Vec<Table>,
     pub proposal: Proposal,
+    /// What a sample of paid payments showed about their orders.
+    pub orders: Orders,
 }
 
 impl Discovery {
@@ -48,6 +59,22 @@ impl Discovery {
         self.tables
             .iter()
             .find(|table| table.written == relation.from)
+    }
+
+    fn payments(&self) -> Option<(&Table, &Relation)> {
+        self.with_table(self.proposal.payments.as_ref()?)
+    }
+
+    fn separate_records(&self) -> Option<(&Table, &Relation)> {
+        self.with_table(self.proposal.separate_records()?)
+    }
+
+    fn outbox(&self) -> Option<(&Table, &Relation)> {
+        self.with_table(self.proposal.outbox.as_ref()?)
+    }
+
+    fn with_table<'a>(&'a self, relation: &'a Relation) -> Option<(&'a Table, &'a Relation)> {
+        Some((self.table(relation)?, relation))
     }
 
     /// Keeps the words that rows have and nobody gave a state in the proposal, so that the console says so.
@@ -78,11 +105,6 @@ impl Discovery {
             }
         }
     }
-
-    /// Proposes anew, with this table for the payments when a person chose it.
-    pub fn propose(&mut self, payments: Option<&str>) {
-        self.proposal = propose(&self.tables, payments);
-    }
 }
 
 impl PgStore {
@@ -91,22 +113,20 @@ impl PgStore {
     /// # Errors
     /// No connection, or no answer in time.
     pub async fn discover(&self) -> Result<Discovery, StoreError> {
-        const WHAT: &str = "looking for payments";
         let mut found = self
             .at_desk(CATALOGUE, WHAT, async |reading| {
                 read::everything(reading).await
             })
             .await?;
-        found.propose(None);
-        // The words decide which state is which, so they are looked at before the last word is said.
-        let relations: Vec<Relation> = found
-            .proposal
-            .payments
-            .iter()
-            .chain(&found.proposal.records)
-            .cloned()
-            .collect();
-        for relation in relations {
+        self.propose_mapping(&mut found, None).await;
+        Ok(found)
+    }
+
+    /// Makes the proposal from the catalogue and a sample of rows, with this table for the payments if a person chose it.
+    pub async fn propose_mapping(&self, found: &mut Discovery, payments: Option<&str>) {
+        // The first proposal says which columns to sample. Their words then decide which state is which.
+        let first = propose(&found.tables, payments);
+        for relation in first.payments.iter().chain(&first.records) {
             let Some(table) = found
                 .tables
                 .iter_mut()
@@ -114,22 +134,31 @@ impl PgStore {
             else {
                 continue;
             };
-            let looked = self.at_desk(ROWS, WHAT, async |reading| {
-                sample::look(table, &relation, reading).await
-            });
-            not_seen(looked.await);
+            for role in ["status", "recovery_point"] {
+                if relation.column(role).is_some() {
+                    let looked = self.at_desk(ROWS, WHAT, async |reading| {
+                        sample::look(table, relation, role, reading).await
+                    });
+                    not_seen(looked.await);
+                }
+            }
         }
-        found.propose(None);
-        if let Some(payments) = found.proposal.payments.clone()
-            && let Some(table) = found.table(&payments)
-        {
+        found.proposal = propose(&found.tables, payments);
+        self.find_link_in_rows(found).await;
+        if let Some((table, payments)) = found.payments() {
             let asked = self.at_desk(ROWS, WHAT, async |reading| {
-                sample::orders(table, &payments, reading).await
+                sample::orders(table, payments, reading).await
             });
-            let orders = not_seen(asked.await).unwrap_or_default();
-            found.proposal.payments = Some(payments::with_orders(payments, &orders));
+            found.orders = not_seen(asked.await).unwrap_or_default();
         }
-        Ok(found)
+        if let Some(payments) = &mut found.proposal.payments {
+            payments::put_order_paid(payments, found.orders);
+        }
+    }
+
+    /// Proposes what resume should write, from rows that the service finished itself. Call it once the mapping is settled.
+    pub async fn propose_finish(&self, found: &Discovery) -> Finish {
+        finish::propose(found, &self.read_samples(found).await)
     }
 }
 
@@ -144,9 +173,20 @@ fn not_seen<T>(looked: Result<T, StoreError>) -> Option<T> {
 fn propose(tables: &[Table], payments: Option<&str>) -> Proposal {
     let payments = payments::find(tables, payments);
     let records = records::find(tables, payments.as_ref());
-    Proposal {
+    let mut proposal = Proposal {
         outbox: outbox::find(tables),
         records,
         payments,
+    };
+    if let Some((mut records, mut payments)) = proposal.sides(tables) {
+        link::from_catalogue(&mut records, &mut payments);
     }
+    if proposal.separate_records().is_some()
+        && !proposal.has_unfinished_payments()
+        && let Some(records) = &mut proposal.records
+        && let Some(table) = tables.iter().find(|table| table.written == records.from)
+    {
+        recovery::put_unknown(records, table);
+    }
+    proposal
 }

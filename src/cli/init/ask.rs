@@ -1,5 +1,7 @@
 //! Asks a person about what is not sure, one plain question a line, with the answer of an empty line in brackets.
 
+mod recovery;
+
 use std::io::BufRead;
 
 use store::discover::{Certainty, Discovery, Entry, Relation, Table};
@@ -27,6 +29,12 @@ impl Answers<'_> {
                 said.to_owned()
             }
         })
+    }
+
+    /// Asks a question whose proposed answer is yes.
+    fn confirm(&mut self, question: &str, out: &mut Out<'_>) -> Option<bool> {
+        let said = self.choose(question, "yes", &["yes", "y", "no", "n"], out)?;
+        Some(said.starts_with('y'))
     }
 
     /// Asks until the answer is one of these.
@@ -64,6 +72,10 @@ const QUESTIONS: &[(&str, &str)] = &[
         "provider_ref",
         "Which column holds the provider's id of the payment?",
     ),
+    (
+        "provider_key",
+        "Which column holds the idempotency key that is sent to the provider?",
+    ),
     ("created_at", "Which column says when the row was made?"),
     ("key", "Which column holds the idempotency key?"),
     ("id", "Which column identifies a row?"),
@@ -73,7 +85,8 @@ const QUESTIONS: &[(&str, &str)] = &[
     ),
     (
         "order_paid",
-        "Some orders have two paid payments. Is an order paid once, or several times, as with renewals?",
+        "Some orders have more than one paid payment. Is an order paid once, so that these are double payments, or \
+         several times, as with renewals? \"several\" turns the double-payment rule off.",
     ),
 ];
 
@@ -88,7 +101,6 @@ const STATES: &[&str] = &[
 
 /// Asks what is not sure, and puts the answers in the place of the proposals.
 pub fn all(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) {
-    table(found, answers, out);
     let tables = &found.tables;
     if let Some(payments) = &mut found.proposal.payments {
         columns(payments, tables, answers, out);
@@ -105,25 +117,30 @@ pub fn all(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) 
         );
         match answers.ask(&question, "yes", out).as_deref() {
             Some("yes" | "y") => records.certainty = Certainty::Sure,
-            Some(_) => found.proposal.records = None,
+            Some(_) => {
+                found.proposal.remove_link();
+                found.proposal.records = None;
+            }
             None => {}
         }
     }
     if let Some(records) = &mut found.proposal.records {
         columns(records, tables, answers, out);
     }
+    recovery::all(&mut found.proposal, answers, out);
 }
 
-/// Another table for the payments brings its own columns.
-fn table(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) {
-    let Some(payments) = found
+/// Asks which table holds the payments, if that is not sure. The proposal has to be made again for the answer.
+pub fn payments_table(
+    found: &mut Discovery,
+    answers: &mut Answers<'_>,
+    out: &mut Out<'_>,
+) -> Option<String> {
+    let payments = found
         .proposal
         .payments
         .as_ref()
-        .filter(|found| found.certainty == Certainty::Unsure)
-    else {
-        return;
-    };
+        .filter(|found| found.certainty == Certainty::Unsure)?;
     let known: Vec<&str> = found
         .tables
         .iter()
@@ -134,12 +151,13 @@ fn table(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) {
         &payments.from,
         &known,
         out,
-    );
-    match chosen.as_deref() {
-        Some(NONE) => found.proposal.payments = None,
-        Some(chosen) => found.propose(Some(chosen)),
-        None => {}
+    )?;
+    if chosen == NONE {
+        found.proposal.remove_link();
+        found.proposal.payments = None;
+        return None;
     }
+    Some(chosen)
 }
 
 fn columns(

@@ -21,6 +21,7 @@ const PAYMENTS: Names = &[
     ("provider", &["provider"]),
     ("provider_ref", &["provider_ref"]),
     ("created", &["created_at"]),
+    ("record", &["record"]),
 ];
 
 const RECORDS: Names = &[
@@ -33,6 +34,10 @@ const RECORDS: Names = &[
     ("locked_at", &["locked_at"]),
     ("attempt", &["attempt"]),
     ("recovery_point", &["recovery_point"]),
+    ("points", &["points"]),
+    ("unknown", &["unknown"]),
+    ("payment_id", &["payment_id"]),
+    ("provider_ref", &["provider_ref"]),
     ("fingerprint", &["fingerprint"]),
     ("response_code", &["response_code"]),
     ("response_body", &["response_body"]),
@@ -73,23 +78,27 @@ fn one(name: &str, relation: &Relation, names: Names, unsure: &mut Vec<String>) 
 }
 
 fn value(found: &[&Entry]) -> Value {
-    let texts = |entry: &&Entry| match &entry.source {
-        Source::Many(texts) => texts.clone(),
-        Source::One(_)
-        | Source::Value(_)
-        | Source::Where(_)
-        | Source::Sql(_)
-        | Source::Template(_)
-        | Source::Parts(_) => vec![super::show::text(&entry.source)],
-    };
     match found {
         [] => Value::Null,
-        [
-            Entry {
-                source: Source::One(text) | Source::Value(text) | Source::Where(text),
-                ..
-            },
-        ] => json!(text),
-        several => several.iter().flat_map(texts).collect(),
+        [only] => match &only.source {
+            Source::One(text)
+            | Source::Value(text)
+            | Source::Where(text)
+            | Source::Sql(text)
+            | Source::Template(text) => json!(text),
+            Source::Many(texts) => json!(texts),
+            Source::Parts(parts) => json!(parts),
+        },
+        several => several
+            .iter()
+            .flat_map(|entry| match value(&[entry]) {
+                Value::Array(words) => words,
+                condition @ (Value::Null
+                | Value::Bool(_)
+                | Value::Number(_)
+                | Value::String(_)
+                | Value::Object(_)) => vec![condition],
+            })
+            .collect(),
     }
 }

@@ -1,6 +1,6 @@
 //! What was found, as a table for a person.
 
-use store::discover::{Certainty, Discovery, Relation};
+use store::discover::{Certainty, Discovery, Orders, Proposal, Relation};
 use store::mapping::Source;
 
 /// The rows of the table: a role of the payments, and what people call it.
@@ -52,8 +52,19 @@ pub fn lines(found: &Discovery) -> Vec<String> {
                 &key,
                 sure(records.certainty),
             ));
+            lines.extend(recovery(proposal, records));
         }
         None => {}
+    }
+    if found.orders.several > 0 {
+        let Orders { several, paid } = found.orders;
+        let count = format!("{several} of {paid} paid orders");
+        lines.push(row(
+            "paid twice",
+            &count,
+            "the double-payment rule stays on",
+            "",
+        ));
     }
     if let Some(outbox) = &proposal.outbox {
         let unsent = outbox.get("unsent").map_or_else(String::new, |entry| {
@@ -62,6 +73,53 @@ pub fn lines(found: &Discovery) -> Vec<String> {
         lines.push(row("outbox", &outbox.from, &unsent, sure(outbox.certainty)));
     }
     lines
+}
+
+/// The rows about what resume needs from a record.
+fn recovery(proposal: &Proposal, records: &Relation) -> Vec<String> {
+    let roles = [
+        ("lease_until", "  lease until"),
+        ("locked_at", "  locked at"),
+        ("points", "  recovery points"),
+        ("unknown", "  outcome unknown"),
+    ];
+    let mut lines: Vec<String> = roles
+        .into_iter()
+        .filter_map(|(role, label)| {
+            let entry = records.get(role)?;
+            Some(row(label, &text(&entry.source), "", sure(entry.certainty)))
+        })
+        .collect();
+    if let Some(payments) = &proposal.payments {
+        let certainty = payments.get("record").map(|entry| sure(entry.certainty));
+        let link = link(proposal).unwrap_or_else(|| "no link was found".to_owned());
+        lines.push(row(
+            "  its payment",
+            &link,
+            "",
+            certainty.unwrap_or_default(),
+        ));
+    }
+    lines
+}
+
+/// The link between record and payment as equations, with the record's side on the left.
+pub fn link(proposal: &Proposal) -> Option<String> {
+    let records = proposal.records.as_ref()?;
+    let Source::Parts(parts) = &proposal.payments.as_ref()?.get("record")?.source else {
+        return None;
+    };
+    let equations: Option<Vec<String>> = parts
+        .iter()
+        .map(|(role, columns)| {
+            let on_record = text(&records.get(role)?.source);
+            Some(format!(
+                "{on_record} = the payment's {}",
+                columns.join(", ")
+            ))
+        })
+        .collect();
+    Some(equations?.join(" and "))
 }
 
 fn payment_role(
@@ -132,10 +190,10 @@ pub fn text(source: &Source) -> String {
         | Source::Template(text) => text.clone(),
         Source::Many(texts) => texts.join(", "),
         Source::Parts(parts) => {
-            let each = parts
+            let parts = parts
                 .iter()
-                .map(|(part, texts)| format!("{part} = {}", texts.join(", ")));
-            each.collect::<Vec<_>>().join("; ")
+                .map(|(name, words)| format!("{name}: {}", words.join(", ")));
+            parts.collect::<Vec<_>>().join(" · ")
         }
     }
 }

@@ -5,11 +5,35 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::path::Path;
 
-use store::discover::{Certainty, Proposal, Relation};
+use store::discover::{Certainty, Finish, Proposal, Relation};
 use store::mapping::{self, SAME_ROW, Source};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
-/// Adds the schema to a configuration's text, and gives the tables that were new to it.
+use super::commented;
+
+/// The roles that resume needs, which a mapping from an earlier version does not have.
+const RECOVERY_ROLES: &[&str] = &[
+    "record",
+    "id",
+    "payment_id",
+    "provider_ref",
+    "points",
+    "unknown",
+    "lease",
+    "provider_key",
+];
+
+/// A configuration with a proposal added to it.
+#[derive(Debug)]
+pub struct Merged {
+    pub text: String,
+    /// The tables that were new to it.
+    pub added: Vec<&'static str>,
+    /// Proposed lines that were not written, because their sections exist and belong to a person.
+    pub suggestions: String,
+}
+
+/// Adds the tables that a configuration's text does not have yet. A new schema also gets a commented-out `[finish]`.
 ///
 /// # Errors
 /// A text that is no TOML, or has the schema in another form than sections.
@@ -17,20 +41,37 @@ pub fn add(
     text: &str,
     schema: &str,
     proposal: &Proposal,
-) -> Result<(String, Vec<&'static str>), String> {
+    finish: &Finish,
+) -> Result<Merged, String> {
     let mut document: DocumentMut = text
         .parse()
         .map_err(|error: toml_edit::TomlError| error.to_string())?;
-    let (mut added, mut unsure) = (Vec::new(), Vec::new());
     let described = section(section(document.as_table_mut(), "schemas")?, schema)?;
+    let has_finish =
+        described.contains_key("finish") || text.contains(&commented::finish_heading(schema));
     let tables = section(described, "tables")?;
-    for (name, relation) in relations(proposal)
-        .filter(|(name, _)| !tables.contains_key(name))
-        .collect::<Vec<_>>()
-    {
-        let (table, open) = table(name, relation, proposal);
+    let is_new = !tables.contains_key("payments") && !tables.contains_key("idempotency_keys");
+    let mut added = Vec::new();
+    let mut unsure = Vec::new();
+    let mut suggestions = String::new();
+    let mut same_tables = true;
+    for (name, relation) in relations(proposal) {
+        let (mut table, mut unconfirmed) = table(name, relation, proposal);
+        if let Some(existing) = tables.get(name) {
+            if is_same_table(existing, &table) {
+                suggestions.push_str(&missing_roles(schema, name, existing, &table));
+            } else {
+                same_tables = false;
+            }
+            continue;
+        }
+        // The link names roles of the other table, which a person may have mapped differently.
+        if !is_new && table.remove("record").is_some() {
+            unconfirmed.retain(|role| role != "payments.record");
+        }
+        append_comments(&mut table, &commented::section_lines(name, proposal));
         tables.insert(name, Item::Table(table));
-        unsure.extend(open);
+        unsure.extend(unconfirmed);
         added.push(name);
     }
     if !unsure.is_empty() {
@@ -41,7 +82,52 @@ pub fn add(
             .ok_or("not_confirmed must be a list")?
             .extend(unsure);
     }
-    Ok((document.to_string(), added))
+    let mut text = document.to_string();
+    if !same_tables {
+        suggestions.clear();
+    } else if !has_finish {
+        let place = if is_new { &mut text } else { &mut suggestions };
+        place.push('\n');
+        place.push_str(&commented::finish_block(schema, proposal, finish));
+    }
+    Ok(Merged {
+        text,
+        added,
+        suggestions,
+    })
+}
+
+fn is_same_table(existing: &Item, proposed: &Table) -> bool {
+    let name = |from: Option<&Item>| {
+        let from = from?.as_str()?;
+        Some(from.strip_prefix("public.").unwrap_or(from).to_owned())
+    };
+    name(existing.get("from")) == name(proposed.get("from"))
+}
+
+/// The proposed recovery roles that an existing section lacks, under its heading.
+fn missing_roles(schema: &str, name: &str, existing: &Item, proposed: &Table) -> String {
+    let lines: Vec<String> = RECOVERY_ROLES
+        .iter()
+        .filter(|role| existing.get(role).is_none())
+        .filter_map(|role| Some(format!("{role} = {}\n", proposed.get(role)?)))
+        .collect();
+    if lines.is_empty() {
+        return String::new();
+    }
+    format!("\n[schemas.{schema}.tables.{name}]\n{}", lines.concat())
+}
+
+/// Puts comment lines below a section's last setting.
+fn append_comments(table: &mut Table, lines: &str) {
+    let last = table.iter_mut().last();
+    if let Some(value) = last.and_then(|(_, item)| item.as_value_mut())
+        && !lines.is_empty()
+    {
+        value
+            .decor_mut()
+            .set_suffix(format!("\n{}", lines.trim_end()));
+    }
 }
 
 /// Replaces the file whole or not at all: a full disk must not cost a person their configuration.
@@ -115,12 +201,12 @@ fn table(name: &str, relation: &Relation, proposal: &Proposal) -> (Table, Vec<St
         if entry.certainty == Certainty::Unsure {
             unsure.push(format!("{name}.{}", entry.role));
         }
-        table.insert(entry.role, Item::Value(written(&entry.source)));
+        table.insert(entry.role, Item::Value(written(entry.role, &entry.source)));
     }
     (table, unsure)
 }
 
-fn written(source: &Source) -> Value {
+fn written(role: &str, source: &Source) -> Value {
     let named = |name: &str, text: &str| {
         let mut table = InlineTable::new();
         table.insert(name, text.into());
@@ -128,17 +214,26 @@ fn written(source: &Source) -> Value {
     };
     match source {
         Source::One(text) => text.into(),
+        // A list of columns is compared as joined text, which no index has.
+        Source::Many(columns) if let ("scope", [column]) = (role, columns.as_slice()) => {
+            column.into()
+        }
         Source::Many(texts) => Value::Array(texts.iter().collect::<Array>()),
         Source::Value(text) => named("value", text),
         Source::Where(condition) => named("where", condition),
         Source::Sql(expression) => named("sql", expression),
-        Source::Template(text) => named("template", text),
+        Source::Template(template) => named("template", template),
         Source::Parts(parts) => {
-            let each = parts.iter().map(|(part, texts)| match texts.as_slice() {
-                [only] => (part, Value::from(only)),
-                several => (part, Value::Array(several.iter().collect())),
-            });
-            Value::InlineTable(each.collect())
+            let part = |words: &Vec<String>| match words.as_slice() {
+                [column] if role == "record" => Value::from(column),
+                _ => Value::Array(words.iter().collect()),
+            };
+            Value::InlineTable(
+                parts
+                    .iter()
+                    .map(|(name, words)| (name, part(words)))
+                    .collect(),
+            )
         }
     }
 }
@@ -175,20 +270,23 @@ mod tests {
 
     #[test]
     fn a_new_schema_stands_below_what_a_person_wrote() {
-        let (text, added) = add("# ours\npoll = \"5s\" # slow\n", "shop", &proposal()).unwrap();
+        let before = "# ours\npoll = \"5s\" # slow\n";
+        let Merged { text, added, .. } =
+            add(before, "shop", &proposal(), &Finish::default()).unwrap();
         assert_eq!(added, ["payments"]);
         let expected = "# ours\npoll = \"5s\" # slow\n\n[schemas.shop]\nnot_confirmed = [\"payments.provider_ref\"]\n\n\
             [schemas.shop.tables.payments]\nfrom = 'public.\"Payment\"'\nid = \"id\"\nprovider_ref = \"ref\"\ncreated_at = \"made\"\n";
-        assert_eq!(text, expected);
+        assert!(text.starts_with(expected), "{text}");
     }
 
     #[test]
     fn a_table_that_is_there_stays_as_it_is() {
         let mine = "[schemas.shop.tables.payments]\nfrom = \"mine\" # changed\n";
-        let (text, added) = add(mine, "shop", &proposal()).unwrap();
+        let Merged { text, added, .. } =
+            add(mine, "shop", &proposal(), &Finish::default()).unwrap();
         assert_eq!((text.as_str(), added.len()), (mine, 0));
         assert!(
-            add("schemas = 3", "shop", &proposal())
+            add("schemas = 3", "shop", &proposal(), &Finish::default())
                 .unwrap_err()
                 .contains("schemas")
         );

@@ -27,6 +27,8 @@ pub struct Column {
     pub labels: Option<Vec<String>>,
     pub required: bool,
     pub default: Option<String>,
+    /// An identity column or a generated one: the server supplies its value.
+    pub generated: bool,
     pub comment: Option<String>,
     /// CHECK constraints on this column alone.
     pub checks: Vec<String>,
@@ -44,12 +46,27 @@ pub struct Seen {
     pub word: String,
     /// Rows have it for a short time only.
     pub passes: bool,
+    pub responses: Responses,
+}
+
+/// Whether the records with one status have a stored response.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Responses {
+    Always,
+    Never,
+    /// Some have one, or the table cannot tell.
+    #[default]
+    Unclear,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
 pub struct Link {
     pub columns: Vec<String>,
     pub table: String,
+    /// The other table's schema and name as SQL has to write them.
+    pub written: String,
+    /// The other table's columns, in the order of `columns`.
+    pub targets: Vec<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
@@ -95,6 +112,25 @@ impl Table {
             .map(Column::kind)
     }
 
+    /// The column that is the primary key by itself.
+    pub fn primary_column(&self) -> Option<&Column> {
+        let primary = self.indexes.iter().find(|index| index.primary)?;
+        match primary.columns.as_slice() {
+            [Some(name)] => self.column(name),
+            _ => None,
+        }
+    }
+
+    /// The column of another table that a foreign key makes this column refer to.
+    pub fn reference(&self, column: &Column, other: &Self) -> Option<&str> {
+        self.links
+            .iter()
+            .filter(|link| link.written == other.written)
+            .flat_map(|link| link.columns.iter().zip(&link.targets))
+            .find(|(own, _)| **own == column.name)
+            .map(|(_, target)| target.as_str())
+    }
+
     pub fn is_link(&self, column: &Column) -> bool {
         self.links
             .iter()
@@ -137,6 +173,25 @@ impl Column {
         } else {
             declared
         }
+    }
+
+    /// The same with the default, which no row of a healthy service may have at the moment.
+    pub fn words_with_default(&self) -> Vec<String> {
+        let mut words = self.words();
+        words.extend(self.default_word().filter(|word| !words.contains(word)));
+        words
+    }
+
+    pub fn responses(&self, word: &str) -> Responses {
+        let seen = self.seen.iter().find(|seen| seen.word == word);
+        seen.map(|seen| seen.responses).unwrap_or_default()
+    }
+
+    /// The SQL condition that this column has one of these words.
+    pub fn is_one_of(&self, words: &[String]) -> String {
+        let literal = |word: &String| ["'", &word.replace('\'', "''"), "'"].concat();
+        let literals: Vec<String> = words.iter().map(literal).collect();
+        [&self.written, " IN (", &literals.join(", "), ")"].concat()
     }
 
     /// The words of `CHECK (status IN ('a', 'b'))`, whatever the server made of it.

@@ -123,6 +123,7 @@ fn columns(table: &Table, certainty: Certainty) -> Relation {
 
 fn relation(table: &Table, certainty: Certainty) -> Relation {
     let mut relation = columns(table, certainty);
+    relation.put_provider_key(table);
     let column = |name: Option<&str>| table.column(name?);
     if let Some(amount) = column(relation.column("amount")) {
         let (unit, certainty) = unit(amount);
@@ -138,14 +139,12 @@ fn relation(table: &Table, certainty: Certainty) -> Relation {
     relation
 }
 
-/// Says whether an order is paid once. A few with two are what the console looks for; many are renewals.
-pub(super) fn with_orders(mut payments: Relation, orders: &Orders) -> Relation {
-    let renewals = orders.several.saturating_mul(20) > orders.paid;
+/// Orders that were paid twice may be renewals or the very incident that the console is for, and rows cannot tell which.
+/// So the proposal keeps the double-payment rule on and leaves the choice to a person.
+pub(super) fn put_order_paid(payments: &mut Relation, orders: Orders) {
     if orders.several > 0 {
-        let often = if renewals { "several" } else { "once" };
-        payments.set("order_paid", Source::One(often.to_owned()), Unsure);
+        payments.set("order_paid", Source::One("once".to_owned()), Unsure);
     }
-    payments
 }
 
 /// What the amount counts. A whole number is minor units where its name or comment says so.

@@ -2,13 +2,44 @@
 
 use super::catalogue::Table;
 use super::evidence::{Certainty, Role, choose};
+use super::link::{Side, is_provider_key};
 use crate::mapping::Source;
+
+/// The states of a payment whose outcome is not stored yet.
+pub(super) const UNFINISHED: &[&str] = &["created", "open", "unknown"];
+
+/// The roles whose values are status words or settings, and not the names of columns.
+const NOT_COLUMNS: &[&str] = &[
+    "created",
+    "open",
+    "unknown",
+    "succeeded",
+    "refunded",
+    "failed",
+    "in_progress",
+    "done",
+    "not_named",
+    "amount_unit",
+    "order_paid",
+    "time_zone",
+    "lease",
+];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
     pub role: &'static str,
     pub source: Source,
     pub certainty: Certainty,
+}
+
+impl Entry {
+    /// One part of a `record` link or of `points`.
+    pub fn part(&self, name: &str) -> Option<&[String]> {
+        let Source::Parts(parts) = &self.source else {
+            return None;
+        };
+        parts.get(name).map(Vec::as_slice)
+    }
 }
 
 /// A relation of the reference schema, and where it was found.
@@ -41,6 +72,71 @@ impl Proposal {
             .zip(self.payments.as_ref())
             .is_some_and(|(records, payments)| records.from == payments.from)
     }
+
+    /// The idempotency keys, if they have a table of their own.
+    pub fn separate_records(&self) -> Option<&Relation> {
+        self.records.as_ref().filter(|_| !self.key_is_on_payment())
+    }
+
+    pub(super) fn has_unfinished_payments(&self) -> bool {
+        self.payments
+            .as_ref()
+            .is_some_and(|payments| UNFINISHED.iter().any(|state| payments.get(state).is_some()))
+    }
+
+    /// Whether the service seems to write its payment row only when it finishes.
+    pub fn inserts_payment(&self) -> bool {
+        self.has_both_tables() && !self.has_unfinished_payments()
+    }
+
+    pub fn lacks_link(&self) -> bool {
+        let link = self.payments.as_ref().and_then(|found| found.get("record"));
+        self.has_both_tables() && link.is_none()
+    }
+
+    fn has_both_tables(&self) -> bool {
+        self.payments.is_some() && self.separate_records().is_some()
+    }
+
+    /// Whether the records say when a lease began, but nothing says how long it lasts.
+    pub fn needs_lease_duration(&self) -> bool {
+        self.separate_records().is_some_and(|records| {
+            let has = |role| records.get(role).is_some();
+            has("locked_at") && !has("lease_until") && !has("lease")
+        })
+    }
+
+    pub fn has_provider_key(&self) -> bool {
+        let mut relations = self.payments.iter().chain(&self.records);
+        relations.any(|relation| relation.get("provider_key").is_some())
+    }
+
+    /// Removes the link, and the role of the records that was guessed for its sake.
+    pub fn remove_link(&mut self) {
+        let link = self
+            .payments
+            .as_mut()
+            .and_then(|payments| payments.remove("record"));
+        if let Some((link, records)) = link.zip(self.records.as_mut()) {
+            for role in ["id", "payment_id"] {
+                if link.part(role).is_some() {
+                    records.remove(role);
+                }
+            }
+        }
+    }
+
+    /// The records and the payments, if they are two tables.
+    pub(super) fn sides<'a>(&'a mut self, tables: &'a [Table]) -> Option<(Side<'a>, Side<'a>)> {
+        if self.key_is_on_payment() {
+            return None;
+        }
+        let side = |relation: &'a mut Relation| {
+            let table = tables.iter().find(|table| table.written == relation.from)?;
+            Some(Side { table, relation })
+        };
+        side(self.records.as_mut()?).zip(side(self.payments.as_mut()?))
+    }
 }
 
 impl Relation {
@@ -60,30 +156,38 @@ impl Relation {
 
     /// The column that stands for a role.
     pub fn column(&self, role: &str) -> Option<&str> {
-        match &self.get(role)?.source {
-            Source::One(column) => Some(column),
-            Source::Many(_)
-            | Source::Value(_)
-            | Source::Where(_)
-            | Source::Sql(_)
-            | Source::Template(_)
-            | Source::Parts(_) => None,
-        }
+        let Source::One(column) = &self.get(role)?.source else {
+            return None;
+        };
+        Some(column)
+    }
+
+    /// The columns or status words of a role; none if it is not proposed.
+    pub fn words(&self, role: &str) -> &[String] {
+        self.get(role).map_or(&[], |entry| entry.source.words())
+    }
+
+    /// The column of a role as SQL has to write it.
+    pub(super) fn expression(&self, table: &Table, role: &str) -> Option<String> {
+        Some(table.column(self.column(role)?)?.written.clone())
+    }
+
+    pub(super) fn role_of(&self, column: &str) -> Option<&'static str> {
+        self.entries
+            .iter()
+            .filter(|entry| !NOT_COLUMNS.contains(&entry.role))
+            .find(|entry| entry.source.words().iter().any(|name| name == column))
+            .map(|entry| entry.role)
     }
 
     /// The condition under which a row is in one of these states.
     pub fn condition(&self, table: &Table, states: &[&str]) -> Option<String> {
-        let literal = |word: &String| ["'", &word.replace('\'', "''"), "'"].concat();
-        let (mut words, mut conditions) = (Vec::new(), Vec::new());
+        let mut words = Vec::new();
+        let mut conditions = Vec::new();
         for entry in states.iter().filter_map(|state| self.get(state)) {
-            match &entry.source {
-                Source::Many(some) => words.extend(some.iter().map(literal)),
-                Source::Where(condition) => conditions.push(condition.clone()),
-                Source::One(_)
-                | Source::Value(_)
-                | Source::Sql(_)
-                | Source::Template(_)
-                | Source::Parts(_) => {}
+            words.extend_from_slice(entry.source.words());
+            if let Source::Where(condition) = &entry.source {
+                conditions.push(condition.clone());
             }
         }
         if let Some(status) = self
@@ -91,17 +195,57 @@ impl Relation {
             .and_then(|status| table.column(status))
             .filter(|_| !words.is_empty())
         {
-            conditions.push([&status.written, " IN (", &words.join(", "), ")"].concat());
+            conditions.push(status.is_one_of(&words));
         }
         (!conditions.is_empty()).then(|| conditions.join(" OR "))
     }
 
-    pub(super) fn set(&mut self, role: &'static str, source: Source, certainty: Certainty) {
+    /// Proposes a role, in place of an earlier proposal for it.
+    pub fn set(&mut self, role: &'static str, source: Source, certainty: Certainty) {
+        self.remove(role);
         self.entries.push(Entry {
             role,
             source,
             certainty,
         });
+    }
+
+    /// Proposes the status words of a state. Without any, the state is removed.
+    pub fn set_words(&mut self, state: &'static str, words: Vec<String>, certainty: Certainty) {
+        if words.is_empty() {
+            self.remove(state);
+        } else {
+            self.set(state, Source::Many(words), certainty);
+        }
+    }
+
+    pub fn remove(&mut self, role: &str) -> Option<Entry> {
+        let position = self.entries.iter().position(|entry| entry.role == role)?;
+        Some(self.entries.remove(position))
+    }
+
+    /// Takes a column's role away, so that it can be given another.
+    pub(super) fn remove_column(&mut self, column: &str) {
+        if let Some(role) = self.role_of(column) {
+            self.remove(role);
+        }
+    }
+
+    /// Looks for a column with the idempotency key that was sent to the provider.
+    pub(super) fn put_provider_key(&mut self, table: &Table) {
+        let column = table
+            .columns
+            .iter()
+            .find(|column| is_provider_key(column) && self.role_of(&column.name).is_none());
+        if let Some(column) = column {
+            // `gateway_key` may just as well name the gateway.
+            let certainty = if super::records::says_idempotency(column) {
+                Certainty::Sure
+            } else {
+                Certainty::Unsure
+            };
+            self.set("provider_key", Source::One(column.name.clone()), certainty);
+        }
     }
 
     /// Looks for the column of each role; a column has one role.

@@ -93,5 +93,6 @@ pub(super) async fn everything(reading: &mut Reading) -> Result<Discovery, Store
         all,
         tables,
         proposal: Proposal::default(),
+        orders: super::Orders::default(),
     })
 }

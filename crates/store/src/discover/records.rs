@@ -6,6 +6,7 @@ use super::evidence::{Bar, Fact, Role, choose, facts, heaviest};
 use super::lexicon::Sense as S;
 use super::names::{senses, weigh};
 use super::proposal::Relation;
+use super::recovery;
 use super::roles;
 use super::states::{State, Words};
 use crate::mapping::Source;
@@ -145,13 +146,16 @@ fn apart(table: &Table, certainty: Certainty) -> Relation {
             &roles::PAYMENT,
         ],
     );
+    relation.put_provider_key(table);
+    relation.fill(table, &[&roles::PROVIDER_REF_OF_RECORD]);
+    recovery::put_points(&mut relation, table);
     // Without a lease a counter counts something else.
     if relation
         .get("lease_until")
         .or(relation.get("locked_at"))
         .is_some()
     {
-        relation.fill(table, &[&roles::ATTEMPT]);
+        relation.fill(table, &[&roles::ATTEMPT, &roles::LEASE_HOLDER]);
     }
     let column = |name: Option<&str>| table.column(name?);
     // A table that only remembers requests may keep a failed one to try it again.

@@ -377,6 +377,15 @@ pub const LOCKED_AT: Role = Role {
     ..ROLE
 };
 
+/// The worker that holds the lease: `locked_by`, `lease_owner`, `worker_id`.
+pub const LEASE_HOLDER: Role = Role {
+    name: "lease_holder",
+    kinds: &[(Kind::Text, 0), (Kind::Uuid, 0)],
+    words: &[(6, &[S::Lock, S::Worker]), (0, &[S::Id, S::Name])],
+    facts: &[(Fact::InPrimary, -9), (Fact::InUnique, -9)],
+    ..ROLE
+};
+
 pub const ATTEMPT: Role = Role {
     name: "attempt",
     kinds: &[(Kind::Whole, 0)],
@@ -411,6 +420,12 @@ pub const PAYMENT: Role = Role {
 
 /// `order_id` beside a key.
 pub const ORDER_OF_RECORD: Role = Role { ask: None, ..ORDER };
+
+/// The provider's id of the charge beside a key.
+pub const PROVIDER_REF_OF_RECORD: Role = Role {
+    ask: None,
+    ..PROVIDER_REF
+};
 
 /// Whose keys they are, where no index tells.
 pub const SCOPE: Role = Role {

@@ -4,7 +4,7 @@
 
 use chrono::TimeDelta;
 
-use super::catalogue::{Kind, Seen, Table};
+use super::catalogue::{Kind, Responses, Seen, Table};
 use super::proposal::Relation;
 use crate::reading::Reading;
 use crate::rows::rows;
@@ -13,8 +13,9 @@ use guard::store_error::StoreError;
 use payments::time::Instant;
 
 /// Each word of a status, the most frequent first, and from when its rows are.
-const WORDS: &str = "SELECT s.word, min(s.made)::timestamptz AS oldest, max(s.made)::timestamptz AS newest \
-    FROM (SELECT {status}::text AS word, {made} AS made FROM {from}{part}) AS s \
+const WORDS: &str = "SELECT s.word, min(s.made)::timestamptz AS oldest, max(s.made)::timestamptz AS newest, \
+    NOT bool_or(NOT s.answered) AS all_answered, bool_or(s.answered) AS any_answered \
+    FROM (SELECT {status}::text AS word, {made} AS made, {answered} AS answered FROM {from}{part}) AS s \
     WHERE s.word IS NOT NULL GROUP BY s.word ORDER BY count(*) DESC LIMIT 41";
 
 /// How many orders have a paid payment, and how many have several.
@@ -33,34 +34,50 @@ struct Word {
     word: String,
     oldest: Option<Instant>,
     newest: Option<Instant>,
+    all_answered: Option<bool>,
+    any_answered: Option<bool>,
 }
 
-#[derive(Debug, Default)]
-pub(super) struct Orders {
-    pub(super) paid: i64,
-    pub(super) several: i64,
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Orders {
+    /// How many orders have a paid payment.
+    pub paid: i64,
+    /// How many of them have more than one.
+    pub several: i64,
 }
 
-rows! { Word { word, oldest, newest } Orders { paid, several } }
+rows! { Word { word, oldest, newest, all_answered, any_answered } Orders { paid, several } }
 
-/// Fills in what was seen in the status of a relation, and how far its clock is ahead.
+/// Fills in the words that the column of a role has, and how far the table's clock is ahead.
 pub(super) async fn look(
     table: &mut Table,
     relation: &Relation,
+    role: &str,
     reading: &mut Reading,
 ) -> Result<(), StoreError> {
-    let (Some(status), Some(made)) = (relation.column("status"), relation.column("created_at"))
-    else {
+    let (Some(status), Some(made)) = (relation.column(role), relation.column("created_at")) else {
         return Ok(());
     };
     let (Some(state), Some(time)) = (table.column(status), table.column(made)) else {
         return Ok(());
     };
-    let text = WORDS
-        .replace("{status}", &state.written)
-        .replace("{made}", &time.written)
-        .replace("{part}", &part(table))
-        .replace("{from}", &table.written);
+    let answered = ["response_code", "response_body"]
+        .into_iter()
+        .filter_map(|role| table.column(relation.column(role)?))
+        .find(|column| !column.required)
+        .map_or("NULL::boolean".to_owned(), |column| {
+            format!("{} IS NOT NULL", column.written)
+        });
+    let text = fill(
+        WORDS,
+        &[
+            ("status", &state.written),
+            ("made", &time.written),
+            ("answered", &answered),
+            ("part", &part(table)),
+            ("from", &table.written),
+        ],
+    );
     let words: Vec<Word> = reading
         .ask(&Checked::written("the words of a status", text, ""), &[])
         .await?;
@@ -96,10 +113,14 @@ pub(super) async fn orders(
     let (Some(order), Some(paid)) = (order, payments.condition(table, &["succeeded"])) else {
         return Ok(Orders::default());
     };
-    let text = ORDERS
-        .replace("{order}", &order.written)
-        .replace("{paid}", &paid)
-        .replace("{from}", &table.written);
+    let text = fill(
+        ORDERS,
+        &[
+            ("order", &order.written),
+            ("paid", &paid),
+            ("from", &table.written),
+        ],
+    );
     Ok(reading
         .ask(&Checked::written("paid orders", text, ""), &[])
         .await?
@@ -107,8 +128,20 @@ pub(super) async fn orders(
         .unwrap_or_default())
 }
 
+/// Replaces each `{name}` of a statement in one pass, so that braces in a column's name or a status word stay as they are.
+pub(super) fn fill(statement: &str, values: &[(&str, &str)]) -> String {
+    let mut filled = String::new();
+    for piece in statement.split('{') {
+        let (name, rest) = piece.split_once('}').unwrap_or(("", piece));
+        let value = values.iter().find(|(known, _)| *known == name);
+        filled.extend(value.map(|(_, value)| *value));
+        filled.push_str(rest);
+    }
+    filled
+}
+
 /// What is read of a large table: its newest rows, where an index has them in order.
-fn part(table: &Table) -> String {
+pub(super) fn part(table: &Table) -> String {
     if table.rows < WHOLE {
         return String::new();
     }
@@ -143,6 +176,11 @@ fn seen(words: &[Word]) -> Vec<Seen> {
         .map(|word| Seen {
             word: word.word.clone(),
             passes: passes(word),
+            responses: match (word.all_answered, word.any_answered) {
+                (Some(true), _) => Responses::Always,
+                (_, Some(false)) => Responses::Never,
+                _ => Responses::Unclear,
+            },
         })
         .collect()
 }

@@ -1,6 +1,6 @@
 //! What the words of a status mean for the money.
 
-use super::catalogue::{Column, Kind};
+use super::catalogue::{Column, Kind, Responses};
 use super::evidence::Certainty::{self, Sure, Unsure};
 use super::names::words;
 
@@ -105,6 +105,9 @@ impl Words {
                 certainty: Unsure,
             };
         }
+        if explained.is_empty() {
+            said = column.words_with_default();
+        }
         let meaning = |word: &String| {
             explained
                 .iter()
@@ -112,7 +115,13 @@ impl Words {
                 .map_or_else(|| word.clone(), |(_, means)| means.clone())
         };
         let means: Vec<String> = said.iter().map(meaning).collect();
-        let states = states(&means);
+        let mut states = states(&means);
+        // Whatever it is called, a record's status means finished if all its rows have a response to replay.
+        for (word, state) in said.iter().zip(&mut states) {
+            if state.is_none() && column.responses(word) == Responses::Always {
+                *state = Some(State::Succeeded);
+            }
+        }
         // A word that could be anything may belong to any of the states.
         let certainty = if states.contains(&None) { Unsure } else { Sure };
         let passing = |word: &String| {

@@ -8,6 +8,7 @@ WITH columns AS (
       FROM pg_catalog.pg_enum e WHERE e.enumtypid = b.oid),
     'required', a.attnotnull OR t.typnotnull,
     'default', pg_catalog.pg_get_expr(d.adbin, d.adrelid),
+    'generated', a.attidentity <> '' OR a.attgenerated <> '',
     'comment', pg_catalog.col_description(a.attrelid, a.attnum),
     'checks', pg_catalog.to_json(ARRAY(
         SELECT pg_catalog.pg_get_constraintdef(k.oid) FROM pg_catalog.pg_constraint k
@@ -25,8 +26,12 @@ WITH columns AS (
 ),
 links AS (
   SELECT c.conrelid, pg_catalog.json_agg(pg_catalog.json_build_object('columns', (
-      SELECT pg_catalog.json_agg(a.attname) FROM pg_catalog.pg_attribute a
-      WHERE a.attrelid = c.conrelid AND a.attnum = ANY (c.conkey)),
+      SELECT pg_catalog.json_agg(a.attname ORDER BY pg_catalog.array_position(c.conkey, a.attnum))
+      FROM pg_catalog.pg_attribute a WHERE a.attrelid = c.conrelid AND a.attnum = ANY (c.conkey)),
+    'targets', (
+      SELECT pg_catalog.json_agg(a.attname ORDER BY pg_catalog.array_position(c.confkey, a.attnum))
+      FROM pg_catalog.pg_attribute a WHERE a.attrelid = c.confrelid AND a.attnum = ANY (c.confkey)),
+    'written', pg_catalog.quote_ident(n.nspname) || '.' || pg_catalog.quote_ident(f.relname),
     'schema', n.nspname, 'table', f.relname)) AS list
   FROM pg_catalog.pg_constraint c
   JOIN pg_catalog.pg_class f ON f.oid = c.confrelid

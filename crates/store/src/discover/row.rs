@@ -1,0 +1,67 @@
+//! A sampled row as JSON. Rows hold customers' data, so they never leave `discover`.
+
+use serde_json::{Map, Value};
+
+/// The values of a row by column name.
+pub(super) type Row = Map<String, Value>;
+
+/// A string or a number as PostgreSQL would write it.
+pub(super) fn text(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) => Some(text.clone()),
+        Value::Number(number) => Some(number.to_string()),
+        Value::Null | Value::Bool(_) | Value::Array(_) | Value::Object(_) => None,
+    }
+}
+
+pub(super) fn column_text(row: &Row, column: &str) -> Option<String> {
+    text(row.get(column)?)
+}
+
+pub(super) fn is_null(row: &Row, column: &str) -> bool {
+    row.get(column).is_none_or(Value::is_null)
+}
+
+/// The JSON document that a text column holds, or else the value itself.
+pub(super) fn parsed(value: &Value) -> Value {
+    value
+        .as_str()
+        .and_then(|text| serde_json::from_str::<Row>(text).ok())
+        .map_or_else(|| value.clone(), Value::Object)
+}
+
+/// The keys that lead to each value of a document that is not an object itself.
+pub(super) fn paths(value: &Value) -> Vec<Vec<String>> {
+    let mut found = Vec::new();
+    for (key, inner) in value.as_object().into_iter().flatten() {
+        let tails = if inner.is_object() {
+            paths(inner)
+        } else {
+            vec![Vec::new()]
+        };
+        found.extend(
+            tails
+                .into_iter()
+                .map(|tail| [vec![key.clone()], tail].concat()),
+        );
+    }
+    found
+}
+
+/// Whether a value, or a field at any depth of it, equals this text.
+pub(super) fn contains(value: &Value, wanted: &str) -> bool {
+    match value.as_object() {
+        Some(fields) => fields.values().any(|inner| contains(inner, wanted)),
+        None => text(value).is_some_and(|text| text == wanted),
+    }
+}
+
+/// Whether a JSON key looks like a name from source code. The keys of a map may be ids or addresses instead.
+pub(super) fn is_field_name(key: &str) -> bool {
+    key.len() <= 40
+        && key.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
+        && key
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '-')
+        && key.chars().filter(char::is_ascii_digit).count() <= 1
+}

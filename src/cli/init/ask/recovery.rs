@@ -1,0 +1,161 @@
+//! The questions about recovery: the link, unknown outcomes, recovery points, the lease and the provider key.
+
+use std::collections::BTreeMap;
+
+use store::discover::{Certainty, Proposal, Relation};
+use store::mapping::Source;
+
+use super::{Answers, NONE};
+use crate::cli::init::show::text;
+use crate::cli::out::Out;
+
+const STAGES: &[&str] = &["not_sent", "maybe_sent", "charged"];
+
+pub fn all(proposal: &mut Proposal, answers: &mut Answers<'_>, out: &mut Out<'_>) {
+    link(proposal, answers, out);
+    let needs_lease = proposal.needs_lease_duration();
+    let needs_provider_key = !proposal.has_provider_key();
+    let placeholders = key_placeholders(proposal);
+    let is_separate = proposal.separate_records().is_some();
+    let Some(records) = proposal.records.as_mut().filter(|_| is_separate) else {
+        return;
+    };
+    unknown(records, answers, out);
+    points(records, answers, out);
+    if needs_lease {
+        lease(records, answers, out);
+    }
+    if needs_provider_key {
+        provider_key(records, &placeholders, answers, out);
+    }
+}
+
+fn unsure_source(relation: &Relation, role: &str) -> Option<Source> {
+    let entry = relation.get(role)?;
+    (entry.certainty == Certainty::Unsure).then(|| entry.source.clone())
+}
+
+fn link(proposal: &mut Proposal, answers: &mut Answers<'_>, out: &mut Out<'_>) {
+    let description = crate::cli::init::show::link(proposal);
+    let Some((payments, description)) = proposal.payments.as_mut().zip(description) else {
+        return;
+    };
+    let Some(source) = unsure_source(payments, "record") else {
+        return;
+    };
+    let question = format!("Does a payment belong to the record with {description}?");
+    match answers.confirm(&question, out) {
+        Some(true) => payments.set("record", source, Certainty::Sure),
+        Some(false) => proposal.remove_link(),
+        None => {}
+    }
+}
+
+/// Failed records without a stored response were proposed as `unknown`.
+fn unknown(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
+    let Some(source @ Source::Many(_)) = unsure_source(records, "unknown") else {
+        return;
+    };
+    let question = format!(
+        "Records with status {} have no stored response. Can a provider timeout leave that status?",
+        text(&source)
+    );
+    match answers.confirm(&question, out) {
+        Some(true) => records.set("unknown", source, Certainty::Sure),
+        Some(false) => {
+            let failed = [records.words("failed"), source.words()].concat();
+            records.set_words("failed", failed, Certainty::Sure);
+            records.remove("unknown");
+        }
+        None => {}
+    }
+}
+
+fn points(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
+    let Some(Source::Parts(proposed)) = unsure_source(records, "points") else {
+        return;
+    };
+    let mut points: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (stage, names) in proposed {
+        for point in names {
+            let question = format!(
+                "If a worker dies at recovery point {point}, is the charge {}?",
+                STAGES.join(", ")
+            );
+            match answers.choose(&question, &stage, STAGES, out) {
+                Some(none) if none == NONE => {}
+                Some(stage) => points.entry(stage).or_default().push(point),
+                None => return,
+            }
+        }
+    }
+    if points.is_empty() {
+        records.remove("points");
+    } else {
+        records.set("points", Source::Parts(points), Certainty::Sure);
+    }
+}
+
+fn lease(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
+    let question = format!(
+        "How long after {} may a retry take the record, such as 60s?",
+        records.column("locked_at").unwrap_or_default()
+    );
+    while let Some(answer) = answers
+        .ask(&question, NONE, out)
+        .filter(|said| said != NONE)
+    {
+        if provider::declared::length(&answer).is_ok_and(|duration| duration.0 > 0) {
+            return records.set("lease", Source::One(answer), Certainty::Sure);
+        }
+        out.line(
+            "  Write a duration with its unit, such as 60s or 5m, or - if you do not know it.",
+        );
+    }
+}
+
+/// The placeholders that a provider key template can have with this mapping.
+fn key_placeholders(proposal: &Proposal) -> Vec<&'static str> {
+    let linked_payments = proposal
+        .payments
+        .as_ref()
+        .filter(|_| !proposal.lacks_link());
+    let sources = [
+        ("{scope}", proposal.records.as_ref(), "scope"),
+        ("{key}", proposal.records.as_ref(), "key"),
+        ("{payment}", linked_payments, "id"),
+        ("{order}", linked_payments, "order_id"),
+    ];
+    sources
+        .into_iter()
+        .filter(|(_, relation, role)| relation.is_some_and(|found| found.get(role).is_some()))
+        .map(|(placeholder, ..)| placeholder)
+        .collect()
+}
+
+fn provider_key(
+    records: &mut Relation,
+    placeholders: &[&str],
+    answers: &mut Answers<'_>,
+    out: &mut Out<'_>,
+) {
+    let question = format!(
+        "Which idempotency key does your service send to the provider? Write it with {}.",
+        placeholders.join(", ")
+    );
+    while let Some(answer) = answers
+        .ask(&question, NONE, out)
+        .filter(|said| said != NONE)
+    {
+        let without_scope = answer.replace("{scope}", "");
+        let fixed_text = placeholders
+            .iter()
+            .fold(answer.clone(), |text, placeholder| {
+                text.replace(placeholder, "")
+            });
+        if without_scope.contains('{') && !fixed_text.contains(['{', '}']) {
+            return records.set("provider_key", Source::Template(answer), Certainty::Sure);
+        }
+        out.line("  Write a template such as pay:{key}, or - if you do not know it.");
+    }
+}
