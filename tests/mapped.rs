@@ -2,7 +2,11 @@
 
 mod beside;
 mod decided;
+mod holds;
 mod mistakes;
+mod service;
+mod settlement;
+mod waiting;
 
 use std::sync::Arc;
 

@@ -4,7 +4,7 @@ mod apply;
 mod approval;
 mod list;
 mod plan;
-mod provider;
+pub mod provider;
 
 use serde_json::Value;
 use sqlx::ConnectOptions as _;

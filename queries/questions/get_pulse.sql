@@ -12,13 +12,17 @@
 WITH open_payments AS NOT MATERIALIZED (
   SELECT p.scope, p.key, p.currency, p.amount, p.created_at AS at,
 -- if payments.unknown
-    p.is_unknown
+    p.is_unknown OR
+    {record_says_unknown}
+    AS is_unknown
   FROM payments p
   WHERE p.is_unfinished
 -- else
     true AS is_unknown
   FROM payments p
-  WHERE p.is_unfinished AND p.created_at_raw < {$1 seconds before payments.created_at}
+  WHERE p.is_unfinished AND (p.created_at_raw < {$1 seconds before payments.created_at} OR
+    {record_says_unknown}
+  )
 -- end
   ORDER BY p.created_at_raw
   LIMIT 20001

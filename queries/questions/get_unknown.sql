@@ -1,11 +1,15 @@
 -- Operations whose outcome is not stored, oldest first: unfinished payments with their record, and records that say "unknown" themselves.
 -- $1 bigint: how many at most.
 -- There is one row per payment. A payment whose record is gone has status `lost` and no lease.
+-- An unfinished payment is listed as unknown when its record says so, because the service may not update the payment after a timeout.
 -- roles: payments.unfinished or idempotency_keys.unknown
-SELECT u.*
+SELECT u.created_at, u.scope, u.key, u.order_id, u.payment_id, u.status,
+  CASE WHEN u.says_unknown THEN 'unknown' ELSE u.payment_status END AS payment_status,
+  u.recovery_point, u.lease_until, u.lease_holder, u.attempt, u.amount, u.currency, u.provider, u.provider_ref, u.first_key_use, u.changed_at,
+  u.owner, u.version
 FROM (
 -- if payments.unfinished
-  SELECT pay.created_at,
+  SELECT pay.created_at, k.is_open AND k.is_unknown AND (k.lease_until > now()) IS NOT TRUE AS says_unknown,
   {record_columns}
   FROM (SELECT p.* FROM payments p WHERE p.is_unfinished ORDER BY p.created_at_raw, p.id_raw LIMIT $1::bigint) pay
   LEFT JOIN idempotency_keys k ON pay.has_record AND {idempotency_keys k of pay.scope, pay.key}
@@ -15,7 +19,7 @@ FROM (
   UNION ALL
 -- end
 -- if idempotency_keys.unknown
-  SELECT k.created_at,
+  SELECT k.created_at, true AS says_unknown,
   {record_columns}
   FROM (
     SELECT k.* FROM idempotency_keys k WHERE

@@ -20,7 +20,7 @@ use console::Setup;
 use console::signals::alarm::{self, Assessment, Level};
 use console::signals::cause::{self, Group};
 use console::signals::together::{self, Part};
-use guard::approval::{waiting, waiting_sentence};
+use guard::approval::{waiting, waiting_for_service, waiting_sentence};
 use guard::snapshot::Snapshot;
 use guard::store_error::StoreError;
 use payments::money::{AtRisk, Totals};
@@ -132,6 +132,7 @@ impl Verdict {
         let more = why
             .into_iter()
             .chain(waiting_sentence(&snapshot, snapshot.db_now));
+        let more = more.chain(alarm::decided::remark(&snapshot, &assessment));
         let worst = alarm::check_line(&assessment, snapshot.db_now);
         let more = more.chain(responses::sentence(&snapshot, &worst));
         let more = more.chain(snapshot.remarks.clone());
@@ -173,6 +174,11 @@ impl Verdict {
         Some(waiting(self.snapshot()?)?.len())
     }
 
+    /// The number of decisions that the team's service has yet to carry out; `None` when that is not known.
+    fn waiting_for_service(&self) -> Option<usize> {
+        Some(waiting_for_service(self.snapshot()?)?.len())
+    }
+
     /// The same as an object. What is not known is null, never zero and never an empty list.
     fn as_json(&self) -> Value {
         let part = self.part();
@@ -197,6 +203,7 @@ impl Verdict {
             "environment": self.environment,
             "as_of": self.snapshot().map(|snapshot| snapshot.db_now),
             "waiting_for_approval": self.waiting(),
+            "waiting_for_service": self.waiting_for_service(),
             "responses": self.snapshot().map(responses::as_json),
             "at_risk": part.assessment.map(|all| risk(&all.at_risk)),
             "alarms": part.assessment.map(|all| all.alarms.iter().map(alarm).collect::<Value>()),

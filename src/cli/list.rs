@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::{Settings, connect};
 use guard::action::next_word;
-use guard::approval::ResumeState;
+use guard::approval::{ResumeState, WAITING_FOR_SERVICE};
 use guard::backlog::{Backlog, List, MOST_ROWS};
 use guard::plan::step_of;
 use guard::record_facts::RecordFacts;
@@ -100,6 +100,9 @@ async fn next(
 }
 
 fn next_from_facts(facts: &RecordFacts, context: &Context) -> &'static str {
+    if facts.waiting_decision().is_some() {
+        return WAITING_FOR_SERVICE;
+    }
     match facts.handed_back().map(|request| request.state) {
         Some(ResumeState::Waiting) => "at service",
         Some(ResumeState::Unanswered) => "NO ANSWER",

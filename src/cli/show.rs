@@ -99,6 +99,12 @@ fn as_json(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>) 
         "evidence": dossier.evidence,
         "timeline": dossier.timeline.value(),
         "timeline_not_known": dossier.timeline.why_not(),
+        "waiting_for_service": dossier.waiting_decision().map(|waiting| json!({
+            "decision": waiting.number,
+            "action": waiting.action,
+            "provider_ref": waiting.provider_ref,
+            "not_after": waiting.not_after,
+        })),
         "next_step": {
             "row": decision.row,
             "word": action::next_word(&decision.step),

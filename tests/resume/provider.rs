@@ -49,6 +49,13 @@ impl Provider {
         }));
     }
 
+    /// A charge that names its order.
+    pub fn charge_order(&self, id: &str, key: &str, order: &str, amount: i64) {
+        self.charge(id, key, amount);
+        let mut account = self.account.lock().unwrap();
+        account.charges.last_mut().unwrap()["order_id"] = json!(order);
+    }
+
     pub fn decline(&self, id: &str, key: &str, amount: i64) {
         self.charge(id, key, amount);
         let mut account = self.account.lock().unwrap();

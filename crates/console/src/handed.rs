@@ -1,13 +1,16 @@
 //! What is said about a hand back, in the same words wherever it is said: on the record, on the result page, in the
 //! NEXT column, on the Overview and on the Audit screen.
 
+use crate::decision;
 use crate::screen::record::next_lines;
 use crate::sides::{Meant, sides};
 use crate::ui::widgets::rows::not_known;
 use crate::ui::{Line, Role, Span};
 use crate::world::World;
 use crate::world::hand_backs::Seen;
-use guard::approval::{CameOf, ResumeRequest, ResumeState, hand_back_result};
+use guard::approval::{
+    CameOf, ResumeRequest, ResumeState, WAITING_FOR_SERVICE, decision_result, hand_back_result,
+};
 use guard::snapshot::Snapshot;
 use payments::ids::{RecordId, ResumeId};
 use payments::time::{Now, Seconds, age, clock, until, words};
@@ -37,7 +40,7 @@ pub fn made_lines(
         .filter(|seen| Some(seen.request.number) > before)
     else {
         return vec![not_known(
-            "the service retry",
+            "what was left to the service",
             "it was not in what was read since",
         )];
     };
@@ -46,7 +49,9 @@ pub fn made_lines(
     if seen.request.state == ResumeState::Unanswered {
         lines.extend(next_lines(world, id, now));
     }
-    if seen.request.state.is_open() {
+    if seen.request.waits_for_service() {
+        lines.extend(decision::advice_line(world, id));
+    } else if seen.request.state.is_open() {
         lines.push(Line::new(
             Role::Dim,
             "   You can close this page: a notice tells when it ends. The record shows it too.",
@@ -60,16 +65,22 @@ fn lines_of(world: &World, seen: &Seen, now: Now) -> Vec<Line> {
         return known_lines(world, &seen.request, now);
     };
     let last = format!("{} at {}", seen.request.state.word(), clock(seen.read_at));
+    let risk = if seen.request.is_retry() {
+        " It may be charging."
+    } else {
+        ""
+    };
     vec![
         Line::new(Role::Unknown, " ? Left to the service, and now NOT KNOWN")
             .then(format!("  {}: {why}.", seen.request.number)),
-        Line::plain(format!(
-            "   Last seen {last}. It may be charging. Do not charge by hand."
-        )),
+        Line::plain(format!("   Last seen {last}.{risk} Do not charge by hand.")),
     ]
 }
 
 fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
+    if !request.is_retry() {
+        return decision::state_lines(request, world.db_now(now));
+    }
     let (at, number) = (world.db_now(now), request.number);
     let (worker, ago) = (
         request.worker.as_deref().unwrap_or("a recoverer"),
@@ -113,6 +124,9 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
                 words(age(request.state_at, at))
             )),
             Line::plain("   It cannot be withdrawn any more. Do not charge by hand."),
+        ],
+        ResumeState::Finished if request.worker.is_none() => vec![
+            Line::new(Role::Good, "ok FINISHED").then(format!("  {number}: your tables show that the payment has ended.")),
         ],
         ResumeState::Finished => vec![
             Line::new(Role::Good, "ok FINISHED")
@@ -184,7 +198,9 @@ pub fn came_of_lines(world: &World, id: &RecordId, width: usize, now: Now) -> Ve
     let request = &seen.request;
     // What nobody took needs no reading back: nothing was asked of anybody.
     let came_to_something = match request.state {
-        ResumeState::Finished | ResumeState::Refused => true,
+        // A decision that nobody took is finished only because the rows agree with it.
+        ResumeState::Finished => request.is_retry() || request.worker.is_some(),
+        ResumeState::Refused => true,
         ResumeState::Expired => request.worker.is_some(),
         ResumeState::Waiting
         | ResumeState::Unanswered
@@ -202,7 +218,12 @@ pub fn came_of_lines(world: &World, id: &RecordId, width: usize, now: Now) -> Ve
         let why = world.trouble_of(id).unwrap_or("it is being read again");
         return vec![not_known("what the record says now", why)];
     };
-    let rows: Vec<_> = hand_back_result(request, after)
+    let (title, results) = if request.is_retry() {
+        ("ASKED OF THE RECOVERER", hand_back_result(request, after))
+    } else {
+        ("ASKED OF YOUR SERVICE", decision_result(request, after))
+    };
+    let rows: Vec<_> = results
         .into_iter()
         .map(|CameOf { asked, said }| (asked, said))
         .collect();
@@ -211,7 +232,7 @@ pub fn came_of_lines(world: &World, id: &RecordId, width: usize, now: Now) -> Ve
     } else {
         Meant::NotDone
     };
-    sides("ASKED OF THE RECOVERER", &rows, meant, width)
+    sides(title, &rows, meant, width)
 }
 
 /// What the NEXT column says instead of a step, while a record is handed back.
@@ -220,6 +241,9 @@ pub fn next_word(world: &World, id: &RecordId, now: Now) -> Option<Span> {
     let span = |role: Role, text: String| Some(Span { role, text });
     if world.hand_back_doubt(seen, now).is_some() {
         return span(Role::Unknown, "at service ?".to_owned());
+    }
+    if seen.request.waits_for_service() {
+        return span(Role::Info, WAITING_FOR_SERVICE.to_owned());
     }
     let at = world.db_now(now);
     match seen.request.state {
@@ -257,7 +281,7 @@ pub fn overview_line(world: &World, snapshot: &Snapshot, now: Now) -> Option<Lin
         .resumes
         .value()?
         .iter()
-        .filter(|one| one.state.is_open())
+        .filter(|one| one.is_retry() && one.state.is_open())
         .collect();
     let oldest = open.iter().map(|one| one.at).min()?;
     let many = |state: ResumeState| open.iter().filter(|one| one.state == state).count();
@@ -306,6 +330,8 @@ pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
             };
             let state = if doubt {
                 format!("{}?", request.state.word())
+            } else if request.waits_for_service() && request.worker.is_none() {
+                WAITING_FOR_SERVICE.to_owned()
             } else {
                 request.state.word().to_owned()
             };
@@ -313,8 +339,13 @@ pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
                 .worker
                 .as_ref()
                 .map_or_else(String::new, |worker| format!(" by {worker}"));
+            let what = if request.is_retry() {
+                "left to the service".to_owned()
+            } else {
+                format!("{}, decided", request.task())
+            };
             Line::new(role, format!("{sign} {} {state}", request.number)).then(format!(
-                "{by}, {}: {}, left to the service by {}",
+                "{by}, {}: {}, {what} by {}",
                 words(age(request.state_at, at)),
                 request.id,
                 request.operator
@@ -324,7 +355,7 @@ pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
     if let Some(more) = all.len().checked_sub(LISTED).filter(|more| *more > 0) {
         lines.push(Line::new(
             Role::Dim,
-            format!("   {more} more service retries in the last day."),
+            format!("   {more} more were left to the service in the last day."),
         ));
     }
     lines

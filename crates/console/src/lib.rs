@@ -7,6 +7,7 @@
 //! For the shell: after each frame that was written, send [`msg::Msg::Drawn`]; sleep no longer than
 //! until `Model::next_wake`, then send [`msg::Msg::Wake`]; run the effects; never await one.
 
+pub mod decision;
 pub mod dialog;
 pub mod drill;
 pub mod effect;

@@ -92,8 +92,13 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
 }
 
 fn record(model: &mut Model, id: RecordId, read: Read, now: Now) -> Out {
+    let mut has_changed = false;
     model.world.trouble = match read {
         Ok(Some(mut facts)) => {
+            let before = model.world.records.get(&id);
+            has_changed = model.place.record() == Some(&id)
+                && before
+                    .is_some_and(|old| old.detail.record.version != facts.detail.record.version);
             model.world.keep(&mut facts);
             model.screens.answer.judge_again(&model.world);
             None
@@ -101,7 +106,8 @@ fn record(model: &mut Model, id: RecordId, read: Read, now: Now) -> Out {
         Ok(None) => Some((id, "there is no record with this scope and key".to_owned())),
         Err(error) => Some((id, error.to_string())),
     };
-    polls::hand_back_news(model, now)
+    // The answer for the customer rests on the same rows, and must not lag behind the record above it.
+    polls::hand_back_news(model, now).and(model.read_case().filter(|_| has_changed))
 }
 
 fn found(model: &mut Model, text: &str, found: Result<&[Candidate], &StoreError>, now: Now) -> Out {

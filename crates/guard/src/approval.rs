@@ -5,6 +5,7 @@
 
 mod action;
 mod asked;
+mod decision;
 mod hand_back_result;
 mod intact;
 mod progress;
@@ -15,6 +16,7 @@ pub use action::{
     ApprovalAction, approvable, approve, dispute, refuse, withdraw, withdraw_hand_back,
 };
 pub(super) use asked::{act_until, answered, kept};
+pub use decision::{MOST_DECISIONS, WAITING_FOR_SERVICE, decision_result, waiting_for_service};
 pub use hand_back_result::{Line as CameOf, hand_back_result};
 pub use progress::{ApprovalProgress, newest_of};
 pub use request::{

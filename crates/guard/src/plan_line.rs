@@ -44,7 +44,12 @@ pub enum PlanLine {
         order: Option<OrderId>,
     },
     /// A decision is stored; the service's own code ends the payment in this state.
-    Decided { status: PaymentStatus },
+    Decided {
+        status: PaymentStatus,
+        /// The operation's newest decision before this one.
+        #[serde(default)]
+        newest: Option<ResumeId>,
+    },
     /// The record is done and replays this code.
     RecordDone {
         /// The code clients get from now on, where the mapping sets one.
@@ -56,6 +61,8 @@ pub enum PlanLine {
     AdvisoryHold { holder: Holder, length: Seconds },
     /// Nobody holds the lease.
     LeaseFree,
+    /// An advisory hold ends. The service's lease is not touched.
+    AdvisoryHoldEnds,
     /// Text was appended to the log.
     Written {
         what: String,
@@ -73,6 +80,8 @@ pub enum PlanLine {
     },
     /// No recoverer takes it up any more.
     Withdrawn { resume: ResumeId },
+    /// A decision that ends the operation is no longer offered to the service.
+    DecisionWithdrawn { resume: ResumeId },
     /// A plan is kept for a second person.
     Asked {
         plan: PlanHash,
@@ -135,9 +144,9 @@ impl PlanLine {
                     .unwrap_or_default();
                 format!("insert a payment{of_order}: {status} with {provider_ref}")
             }
-            Self::Decided { status } => {
+            Self::Decided { status, .. } => {
                 format!(
-                    "store the decision: your service makes the payment {status} (the mapping has no [finish] for this)"
+                    "store the decision and change no row: your service has to record the payment as {status}"
                 )
             }
             Self::RecordDone { code: None } => {
@@ -153,11 +162,15 @@ impl PlanLine {
                 )
             }
             Self::AdvisoryHold { holder, length } => format!(
-                "{holder} holds it for {}: operators and recoverers keep off, your workers do not (no [finish.hold])",
+                "advisory hold by {holder} for {}: it keeps other operators away, but NOT your service's workers (the mapping has no [finish.hold])",
                 time::words(*length)
             ),
-            Self::LeaseFree => {
-                "nobody holds the lease: retries and the sweeper may take it".to_owned()
+            Self::LeaseFree => "nobody holds the lease: your service may take it again".to_owned(),
+            Self::AdvisoryHoldEnds => {
+                "the advisory hold ends: other operators may act again".to_owned()
+            }
+            Self::DecisionWithdrawn { resume } => {
+                format!("withdraw decision {resume}: your service can no longer take it")
             }
             Self::Written { what, .. } => format!("append the {what} to the log"),
             Self::EndsUncharged => "payment FAILED with no charge: nothing was charged".to_owned(),

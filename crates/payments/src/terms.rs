@@ -12,6 +12,8 @@ pub struct OperationTerms {
     pub adopt: Finisher,
     /// Who finishes it as failed, as reversed or as not charged.
     pub fail: Finisher,
+    #[serde(default)]
+    pub direct_writes: DirectWrites,
     pub hold: HoldKind,
     pub orders: Orders,
     pub payment_row: PaymentRow,
@@ -19,6 +21,30 @@ pub struct OperationTerms {
     pub worker_life: Option<Seconds>,
     /// Other operations whose provider key was seen on a charge that seemed to be this one's.
     pub key_owners: Vec<KeyOwner>,
+}
+
+/// Whether the configuration could let the installed function write the service's rows.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DirectWrites {
+    /// `[schemas.NAME.finish]` turns them on; `schema` is that name.
+    Possible { schema: String },
+    /// The mapping reads a view, a SELECT or a foreign table, or the server is Citus.
+    #[default]
+    Impossible,
+}
+
+impl DirectWrites {
+    /// The sentence that tells an operator how to turn direct writes on, if that is possible.
+    pub fn advice(&self) -> Option<String> {
+        match self {
+            Self::Possible { schema } => Some(format!(
+                "To let unstuck write the rows itself, declare adopt and fail under \
+                 [schemas.{schema}.finish] and run unstuck install --apply."
+            )),
+            Self::Impossible => None,
+        }
+    }
 }
 
 /// Who carries a decision out.
@@ -111,6 +137,7 @@ impl Default for OperationTerms {
         Self {
             adopt: with_code(201),
             fail: with_code(402),
+            direct_writes: DirectWrites::default(),
             hold: HoldKind::Lease,
             orders: Orders::default(),
             payment_row: PaymentRow::default(),

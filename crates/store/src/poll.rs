@@ -18,6 +18,7 @@ use super::options::StoreOptions;
 use super::question::Question;
 use super::reading::{Given, only};
 use super::{clock, locked, rows};
+use guard::approval::MOST_DECISIONS;
 use guard::snapshot::{Attention, Cost, Pulse, Signal, Snapshot};
 use guard::store_error::StoreError;
 use payments::answer::Answer;
@@ -221,7 +222,9 @@ async fn slow_panels(asking: &mut Asking<'_>, options: &StoreOptions) -> Snapsho
         changes: asking.panel(Question::Changes, &back(CHANGES_BACK)).await,
         log: asking.panel(Question::Log, &short).await,
         approvals: asking.panel(Question::Approvals, &short).await,
-        resumes: asking.panel(Question::Requests, &short).await,
+        resumes: asking
+            .panel(Question::Requests, &[Given::int(MOST_DECISIONS)])
+            .await,
         handed_over: asking.panel(Question::HandedOver, page).await,
         remarks: asking
             .bound

@@ -13,7 +13,7 @@ use guard::snapshot::Signal;
 use guard::store_error::StoreError;
 use payments::policy::RulePolicy;
 use payments::rule::Rule;
-use payments::terms::{Orders, PaymentRow, RecordWrite};
+use payments::terms::{DirectWrites, Orders, PaymentRow, RecordWrite};
 use payments::time::Seconds;
 use triage::case::OrderPaid;
 
@@ -113,6 +113,7 @@ pub struct Profile {
     /// How often an order may be paid.
     pub(super) order_paid: OrderPaid,
     pub(super) terms: WriteTerms,
+    pub(super) direct_writes: DirectWrites,
     /// Signals that `get_pulse` has no row for because there is no table for them, and why.
     pub(super) signals_off: BTreeMap<Signal, String>,
     /// The statement of every question, or why it cannot be asked. `CannotAnswer` means that it is off.
@@ -162,6 +163,7 @@ impl Profile {
             rules_off,
             order_paid: OrderPaid::Once,
             terms: WriteTerms::default(),
+            direct_writes: DirectWrites::default(),
             signals_off: BTreeMap::new(),
             questions: Question::all()
                 .map(|question| (question, statement(question)))

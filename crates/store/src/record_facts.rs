@@ -4,7 +4,7 @@ use super::connect::Asking;
 use super::known::Known;
 use super::mapping::Relation;
 use super::postgres::PgStore;
-use super::profile::{Effects, WriteTerms};
+use super::profile::{Effects, Profile};
 use super::question::Question;
 use super::reading::{Given, Reading};
 use super::rows::{Field, Reader};
@@ -55,7 +55,8 @@ impl Field for RecordRow {
 
 impl RecordRow {
     /// The operation with what the mapping means for it.
-    fn with_terms(self, terms: &WriteTerms) -> RecordDetail {
+    fn with_terms(self, profile: &Profile) -> RecordDetail {
+        let terms = &profile.terms;
         let has_payment = self.detail.record.payment.is_some();
         let has_row = |relation: Relation| {
             if relation == Relation::Payments {
@@ -86,6 +87,7 @@ impl RecordRow {
         let terms = OperationTerms {
             adopt: finisher(terms.adopt),
             fail: finisher(terms.fail),
+            direct_writes: profile.direct_writes.clone(),
             hold: if terms.hold.is_some_and(has_row) {
                 HoldKind::Lease
             } else {
@@ -203,7 +205,7 @@ async fn read_detail(
     else {
         return Ok(None);
     };
-    let mut detail = row.with_terms(&asking.bound.profile.terms);
+    let mut detail = row.with_terms(&asking.bound.profile);
     if !known.strange_keys.is_empty() {
         let keys = known
             .strange_keys

@@ -8,7 +8,7 @@ use payments::rule::RuleState;
 use payments::time;
 
 /// Every metric, without `unstuck_` before its name.
-const METRICS: [(&str, &str); 10] = [
+const METRICS: [(&str, &str); 11] = [
     (
         "level",
         "How bad it is: 0 ok, 1 warning, 2 critical, 3 not known.",
@@ -42,6 +42,10 @@ const METRICS: [(&str, &str); 10] = [
     (
         "waiting_for_approval",
         "Plans that wait for a second person.",
+    ),
+    (
+        "waiting_for_service",
+        "Stored decisions that your service has yet to carry out; from 1000 on there may be more.",
     ),
 ];
 
@@ -94,6 +98,13 @@ fn samples(verdict: &Verdict, mut put: impl FnMut(&str, &[(&str, &str)], Option<
         "waiting_for_approval",
         &[],
         verdict.waiting().and_then(|count| count.try_into().ok()),
+    );
+    put(
+        "waiting_for_service",
+        &[],
+        verdict
+            .waiting_for_service()
+            .and_then(|count| count.try_into().ok()),
     );
     let Some(snapshot) = verdict.snapshot() else {
         return;

@@ -85,7 +85,18 @@ pub fn page(dossier: &RecordFacts, decision: &Decision) -> Page {
     }
     evidence(&dossier.evidence, now, &mut page);
     timeline(dossier, &mut page);
-    page.text(format!("Next step: {}", step(&decision.step)));
+    let next = dossier.waiting_decision().map_or_else(
+        || step(&decision.step),
+        |waiting| {
+            format!(
+                "wait. Decision {} is waiting for your service to {}, until {}.",
+                waiting.number,
+                waiting.task(),
+                time::clock(waiting.not_after)
+            )
+        },
+    );
+    page.text(format!("Next step: {next}"));
     page
 }
 

@@ -4,6 +4,7 @@
 
 use ratatui::layout::Rect;
 
+use crate::decision;
 use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope, label};
 use crate::list::moved;
 use crate::out::{MarkChange, Open, Out, Start};
@@ -17,6 +18,7 @@ use guard::action::{Request, resume_title};
 use guard::approval::Need;
 use guard::plan::{BulkRequest, draw};
 use payments::ids::RecordId;
+use payments::terms::HoldKind;
 use payments::time::Now;
 
 #[derive(Debug, Clone)]
@@ -130,7 +132,10 @@ impl Menu {
         for (place, request) in self.requests(world).into_iter().enumerate() {
             let key = label(Scope::Menu, Command::Ask(request));
             let many = BulkRequest::from_request(request).filter(|_| self.id.is_none());
-            let title = many.map_or(request.title(), BulkRequest::title);
+            let title = match &self.id {
+                Some(id) => decision::title(world, id, request),
+                None => many.map_or(request.title(), BulkRequest::title),
+            };
             let line = mark(place == self.at)
                 .and(Role::Key, format!("{key}  "))
                 .and(Role::Heading, title);
@@ -166,6 +171,7 @@ impl Menu {
 
     /// What a request would do, or why the guard would refuse it.
     fn says(&self, world: &World, request: Request, now: Now) -> Result<String, String> {
+        let hold_of = |id: &RecordId| Some(world.records.get(id)?.detail.terms.hold);
         let does = match (request, &self.id) {
             (Request::LookUp, None) => "2 a second. No charge, no change of state.",
             (_, None) => {
@@ -173,6 +179,18 @@ impl Menu {
             }
             (Request::Resume, Some(id)) if let Some(step) = world.step(id, now) => {
                 resume_title(&step)
+            }
+            (Request::Hold, Some(id)) if hold_of(id) != Some(HoldKind::Lease) => {
+                match hold_of(id) {
+                    Some(_) => "advisory: keeps other operators away, not your workers.",
+                    None => "keeps other operators away for a while.",
+                }
+            }
+            (Request::Release, Some(id)) if hold_of(id) != Some(HoldKind::Lease) => {
+                "lets other operators act again."
+            }
+            (Request::Withdraw, Some(id)) if decision::newest(world, id).is_some() => {
+                "your service can no longer take it."
             }
             (_, Some(_)) => request.does(),
         };

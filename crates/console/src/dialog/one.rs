@@ -60,14 +60,15 @@ impl One {
         }
     }
 
-    /// The hand back that was made, if the plan promised one and had this outcome.
+    /// The retry or decision that was left to the service, if the plan promised one and had this outcome.
     pub fn handed_back(&self, outcome: &Outcome) -> Option<HandedBack> {
         self.promises
             .iter()
             .find_map(|promise| match (promise, outcome) {
-                (PlanLine::HandedBack { newest }, Outcome::Done { .. }) => {
-                    Some(HandedBack { after: *newest })
-                }
+                (
+                    PlanLine::HandedBack { newest } | PlanLine::Decided { newest, .. },
+                    Outcome::Done { .. },
+                ) => Some(HandedBack { after: *newest }),
                 _ => None,
             })
     }
@@ -357,7 +358,19 @@ impl One {
     }
 
     pub(super) fn acted(&mut self, steps: &mut Steps, acted: Acted) -> Out {
+        let is_unstored = acted.evidence.as_ref().is_some_and(|one| one.id.is_none());
         let said = |promise: &PlanLine| match &acted.after {
+            // A console that may only read stores no evidence, and an older look-up must not make that look like a fault.
+            Ok(Some(after))
+                if is_unstored
+                    && !after.evidence.is_empty()
+                    && matches!(
+                        promise,
+                        PlanLine::AskProvider { .. } | PlanLine::EvidenceKept { .. }
+                    ) =>
+            {
+                ReadBack::NotKnown("this look-up is not stored".to_owned())
+            }
             Ok(Some(after)) => promise.read_back(after),
             Ok(None) | Err(_) => ReadBack::NotKnown("not read back".to_owned()),
         };

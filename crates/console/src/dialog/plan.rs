@@ -312,7 +312,7 @@ impl PlanDialog {
 
     pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let (title, frame, names) = match &self.subject {
-            Subject::One(one) => one.outline(self.steps.request),
+            Subject::One(one) => one.outline(world, self.steps.request),
             Subject::Many(many) => many.outline(),
         };
         let loud = if frame == Role::Dialog {

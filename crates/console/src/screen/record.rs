@@ -10,6 +10,7 @@
 
 use ratatui::layout::Rect;
 
+use crate::decision;
 use crate::handed;
 use crate::keys::keymap::RowCommand;
 use crate::list::moved;
@@ -18,6 +19,7 @@ use crate::ui::widgets::panel::{last_row, scrolled};
 use crate::ui::widgets::rows::not_known;
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
+use guard::approval::ResumeState;
 use payments::ids::RecordId;
 use payments::text::safe_value;
 use payments::time::Now;
@@ -154,5 +156,11 @@ fn head_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     let mut lines = summary::head(world, record, now);
     lines.extend(handed::state_lines(world, id, now));
     lines.extend(next_lines(world, id, now));
+    let is_left_to_service = decision::newest(world, id).is_some_and(|decision| {
+        decision.waits_for_service() || decision.state == ResumeState::Expired
+    });
+    if is_left_to_service {
+        lines.extend(decision::advice_line(world, id));
+    }
     lines
 }

@@ -12,6 +12,7 @@ use payments::rule::{RuleReport, RuleState};
 use payments::time::{self, Instant};
 
 mod broken;
+pub mod decided;
 mod doubt;
 mod waiting;
 mod wave;
@@ -176,6 +177,7 @@ pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
     let stuck = alarms
         .iter()
         .any(|alarm| alarm.signal == Some(Signal::Stuck));
+    decided::replace_alarms(snapshot, &mut alarms);
     alarms.extend(unanswered(snapshot));
     alarms.extend(wave::mismatches(snapshot, normals));
     // Whoever retries a stuck record gets 409: its own alarm says so, and once is enough.

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
+use super::alarm::decided;
 use guard::snapshot::{Signal, Snapshot, WhatChanged};
 use payments::ids::RecordId;
 use payments::money::Count;
@@ -45,6 +46,8 @@ const MANY: usize = 3;
 pub(super) const DAY: Seconds = Seconds(86_400);
 
 pub const NO_CAUSE: &str = "no common cause found";
+
+const DECIDED: &str = "decided, and waiting for your service";
 
 /// Records that wait for one reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -133,6 +136,7 @@ pub fn has_same_grounds(old: &Snapshot, new: &Snapshot) -> bool {
         && Arc::ptr_eq(&old.unknown, &new.unknown)
         && (&old.at_risk, old.changes.value(), old.providers.value())
             == (&new.at_risk, new.changes.value(), new.providers.value())
+        && decided::operations(old) == decided::operations(new)
         && short_leases(old).eq(short_leases(new))
 }
 
@@ -148,7 +152,15 @@ fn short_leases(snapshot: &Snapshot) -> impl Iterator<Item = &Breach> {
 pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
     let mut by_reason: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
     let endings: Vec<_> = endings(snapshot).collect();
+    let decided = decided::operations(snapshot);
     for record in waiting {
+        if decided.contains(&record.id) {
+            by_reason
+                .entry(DECIDED.to_owned())
+                .or_default()
+                .push(record);
+            continue;
+        }
         let ended = endings
             .iter()
             .copied()
@@ -182,8 +194,14 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
             })
         })
         .collect();
-    // What has no common cause comes last, however much it is.
-    groups.sort_by_key(|group| (group.why == NO_CAUSE, Reverse(group.records.len())));
+    // What has no common cause comes late, however much it is, and what needs no operator comes last.
+    groups.sort_by_key(|group| {
+        (
+            group.why == DECIDED,
+            group.why == NO_CAUSE,
+            Reverse(group.records.len()),
+        )
+    });
     groups
 }
 

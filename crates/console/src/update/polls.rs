@@ -121,7 +121,9 @@ fn behind(model: &Model, now: Now) -> Vec<RecordId> {
             .hand_backs
             .get(id)
             .is_some_and(|seen| seen.request.state.is_open());
-        changed || handed_back || age(kept.at, world.db_now(now)) > RECORD_LASTS
+        // A decision ends as soon as the rows agree with it, and the record then leaves the lists that would show the change.
+        let was_open = kept.handed_back().is_some();
+        changed || handed_back || was_open || age(kept.at, world.db_now(now)) > RECORD_LASTS
     });
     on_view
 }

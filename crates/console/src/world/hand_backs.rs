@@ -3,18 +3,19 @@
 //! Readings come from polls and from records read whole, in any order. The later one counts, and what was said to
 //! have ended stays ended. A reading that failed, or in which one is missing, ends nothing: then it is not known.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::World;
+use crate::decision;
 use crate::notice::Notice;
-use ::guard::approval::{ResumeRequest, ResumeState};
+use ::guard::approval::{MOST_DECISIONS, ResumeRequest, ResumeState};
 use ::guard::record_facts::RecordFacts;
 use payments::answer::Answer;
 use payments::ids::{Operator, RecordId, ResumeId};
 use payments::time::{Instant, Now, Seconds, age, clock};
 
 /// Hand backs that are kept; the oldest go.
-const KEPT: usize = 200;
+const KEPT: usize = MOST_DECISIONS;
 /// A reading this old is "last seen", not now: the list is read every few seconds, or with every third poll at the latest.
 const OLD: Seconds = Seconds(20);
 
@@ -88,9 +89,8 @@ impl HandBacks {
         for request in value {
             self.take(request, at, me);
         }
-        self.miss(at, |seen| {
-            !value.iter().any(|request| request.number == seen.number)
-        });
+        let numbers: BTreeSet<ResumeId> = value.iter().map(|request| request.number).collect();
+        self.miss(at, |seen| !numbers.contains(&seen.number));
         while self.seen.len() > KEPT {
             self.seen.pop_first();
         }
@@ -226,8 +226,20 @@ fn words_of(news: &News, request: &ResumeRequest, me: &Operator, now: Now) -> Op
         .detail
         .as_deref()
         .map_or_else(String::new, |detail| format!(": {detail}"));
+    let is_own_withdrawal = request.state == ResumeState::Withdrawn
+        && request.worker.as_deref() == Some(&format!("operator:{me}"));
+    if is_own_withdrawal {
+        return None;
+    }
+    if !request.is_retry() {
+        return decision::notice(request, now);
+    }
     match request.state {
         ResumeState::Waiting | ResumeState::Taken => None,
+        ResumeState::Finished if request.worker.is_none() => Some(Notice::info(
+            format!("{number} of {id} is FINISHED: your tables show that the payment has ended."),
+            now,
+        )),
         ResumeState::Unanswered => Some(Notice::caution(
             format!("Nobody answers {number} of {id}: no recoverer took it. Open the record."),
             now,
@@ -240,9 +252,6 @@ fn words_of(news: &News, request: &ResumeRequest, me: &Operator, now: Now) -> Op
             format!("{number} of {id} was REFUSED by {worker}{detail}. Open the record."),
             now,
         )),
-        ResumeState::Withdrawn if request.worker.as_deref() == Some(&format!("operator:{me}")) => {
-            None
-        }
         ResumeState::Withdrawn => Some(Notice::info(
             format!("{number} of {id} was withdrawn by {worker}{detail}."),
             now,

@@ -158,7 +158,7 @@ pub fn withdraw_hand_back(
 ) -> Result<ApprovalAction, Refused> {
     if !resume.state.is_untaken() {
         return Err(Refused::new(
-            format!("The service retry is {} already.", resume.state.word()),
+            format!("{} is {} already.", resume.number, resume.state.word()),
             AGAIN,
         ));
     }

@@ -26,7 +26,9 @@ pub fn hand_back_result(resume: &ResumeRequest, after: &RecordFacts) -> Vec<Line
         .map_or_else(|| "the same key".to_owned(), |key| format!("key {key}"));
     let line = |asked: String, said: ReadBack| Line { asked, said };
     let from = resume.attempt;
-    vec![
+    // Only a worker that took the retry raises the attempt, and only where the schema counts one.
+    let counts_attempt = resume.worker.is_some() && after.detail.record.attempt.is_some();
+    let lease = counts_attempt.then(|| {
         line(
             format!(
                 "recoverer takes the lease (attempt {} -> {})",
@@ -34,7 +36,9 @@ pub fn hand_back_result(resume: &ResumeRequest, after: &RecordFacts) -> Vec<Line
                 from.0.saturating_add(1)
             ),
             PlanLine::LeaseTaken { from }.read_back(after),
-        ),
+        )
+    });
+    let outcome = [
         line(
             format!("at most ONE charge, with {key}"),
             charges(resume, after),
@@ -47,7 +51,8 @@ pub fn hand_back_result(resume: &ResumeRequest, after: &RecordFacts) -> Vec<Line
             "record done: retries stop getting 409".to_owned(),
             done(after),
         ),
-    ]
+    ];
+    lease.into_iter().chain(outcome).collect()
 }
 
 /// How many charges there are only the provider can say, in a look-up made after the end.

@@ -58,11 +58,15 @@ impl StoredPlan {
         reason = "what is not listed cannot be approved"
     )]
     fn promises_fit(&self, terms: &OperationTerms) -> bool {
+        let newest = self.promises.iter().find_map(|line| match line {
+            PlanLine::Decided { newest, .. } => *newest,
+            _ => None,
+        });
         let ends = |status: PaymentStatus, charge: &ProviderRef| {
             let names = |line: &&PlanLine| matches!(line, PlanLine::NoCharge { provider_ref, .. } if provider_ref == charge);
             let found = self.promises.iter().find(names).cloned();
             found.is_some_and(|found| {
-                self.promises == finished(&self.record, terms, found, status, charge)
+                self.promises == finished(&self.record, terms, found, status, charge, newest)
             })
         };
         match &self.change {
@@ -70,7 +74,9 @@ impl StoredPlan {
             Change::Fail { provider_ref, .. } | Change::Reverse { provider_ref, .. } => {
                 ends(PaymentStatus::Failed, provider_ref)
             }
-            Change::NotCharged { .. } => self.promises == finished_uncharged(&self.record, terms),
+            Change::NotCharged { .. } => {
+                self.promises == finished_uncharged(&self.record, terms, newest)
+            }
             Change::HandBack { .. } => {
                 matches!(self.promises.as_slice(), [PlanLine::HandedBack { .. }])
             }

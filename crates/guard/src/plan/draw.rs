@@ -1,7 +1,7 @@
 //! Drawing up a plan: from a request and a re-read record to a change with its words.
 
 use super::super::action::{Change, KeyTerms, Proof, Request};
-use super::super::approval::request::{DecisionKind, approval_needed};
+use super::super::approval::request::approval_needed;
 use super::super::plan_line::PlanLine;
 use super::super::record_facts::RecordFacts;
 use super::{Phrase, Plan, Refused, finished, finished_uncharged, hash_of};
@@ -197,12 +197,12 @@ fn not_handed_back(dossier: &RecordFacts) -> Result<(), Refused> {
     else {
         return Ok(());
     };
-    if resume.action != DecisionKind::HandBack {
+    if !resume.is_retry() {
         return Err(Refused::new(
             format!(
-                "The decision of {} ({}) is waiting for your service.",
-                time::clock(resume.at),
-                resume.number
+                "Decision {} is waiting for your service to {}.",
+                resume.number,
+                resume.task()
             ),
             format!(
                 "Wait for it until {}, or withdraw it first (a w).",
@@ -245,7 +245,14 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
         Ok::<_, Refused>((
             evidence,
             payment()?,
-            finished(record, terms, found, status, &charge.provider_ref),
+            finished(
+                record,
+                terms,
+                found,
+                status,
+                &charge.provider_ref,
+                dossier.newest_decision(),
+            ),
         ))
     };
     // The database refuses the other mode whatever the policy says: better here than after the phrase.
@@ -313,7 +320,7 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
             not_taken_up(dossier)?;
             let (proof, terms) = absence(dossier, context)?;
             let promises = vec![PlanLine::HandedBack {
-                newest: dossier.resumes.iter().map(|resume| resume.number).max(),
+                newest: dossier.newest_decision(),
             }];
             Ok((
                 Change::HandBack {
@@ -333,7 +340,10 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
                 money: record.money.clone(),
                 terms,
             };
-            Ok((change, finished_uncharged(record, &dossier.detail.terms)))
+            Ok((
+                change,
+                finished_uncharged(record, &dossier.detail.terms, dossier.newest_decision()),
+            ))
         }
         Step::LookUpFirst { why } => Err(Refused::new(why, "Do l first.")),
         Step::Wait { why, look_again } if look_again <= dossier.at => {
@@ -509,7 +519,11 @@ fn release(dossier: &RecordFacts) -> Drawn {
             "There is nothing to release.",
         ));
     }
-    Ok((Change::Release, vec![PlanLine::LeaseFree]))
+    let promise = match dossier.detail.terms.hold {
+        HoldKind::Lease => PlanLine::LeaseFree,
+        HoldKind::Advisory { .. } => PlanLine::AdvisoryHoldEnds,
+    };
+    Ok((Change::Release, vec![promise]))
 }
 
 fn withdraw(dossier: &RecordFacts) -> Drawn {
@@ -521,23 +535,27 @@ fn withdraw(dossier: &RecordFacts) -> Drawn {
     };
     if !resume.state.is_untaken() {
         let worker = resume.worker.as_deref().unwrap_or("a recoverer");
+        let doing = if resume.is_retry() {
+            "may be charging"
+        } else {
+            "is carrying it out"
+        };
         return Err(Refused::new(
             format!(
-                "{worker} took {} at {} and may be charging.",
+                "{worker} took {} at {} and {doing}.",
                 resume.number,
                 time::clock(resume.state_at)
             ),
             "It cannot be withdrawn any more. Wait for what it says.",
         ));
     }
-    Ok((
-        Change::Withdraw {
-            resume: resume.number,
-        },
-        vec![PlanLine::Withdrawn {
-            resume: resume.number,
-        }],
-    ))
+    let number = resume.number;
+    let promise = if resume.is_retry() {
+        PlanLine::Withdrawn { resume: number }
+    } else {
+        PlanLine::DecisionWithdrawn { resume: number }
+    };
+    Ok((Change::Withdraw { resume: number }, vec![promise]))
 }
 
 fn wording(change: &Change, dossier: &RecordFacts) -> Wording {
@@ -551,7 +569,17 @@ fn wording(change: &Change, dossier: &RecordFacts) -> Wording {
         let age = time::words(time::age(evidence.started_at, dossier.at));
         relies_on.push(format!("{name} ({}, {age} old)", evidence.outcome.word()));
     }
-    let [will_not, cannot_undo, if_it_fails] = said_of(change).map(ToOwned::to_owned);
+    let said = if matches!(change, Change::Withdraw { .. }) && dossier.waiting_decision().is_some()
+    {
+        [
+            "no charge, no refund, no change of record or payment",
+            "deciding again needs a new look-up and a new plan",
+            "the decision stays as it is; read its state again",
+        ]
+    } else {
+        said_of(change)
+    };
+    let [will_not, cannot_undo, if_it_fails] = said.map(ToOwned::to_owned);
     Wording {
         relies_on,
         will_not,

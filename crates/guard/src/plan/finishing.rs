@@ -1,18 +1,20 @@
 //! The lines of a plan that say how an operation ends: what the installed function writes, or that a decision is stored.
 
 use crate::plan_line::PlanLine;
-use payments::ids::ProviderRef;
+use payments::ids::{ProviderRef, ResumeId};
 use payments::payment::PaymentStatus;
 use payments::record::Record;
 use payments::terms::{Finisher, OperationTerms, PaymentWrite, RecordWrite, Writes};
 
-/// How an operation ends with a charge. `charge` is the line that says what the provider reported.
+/// How an operation ends with a charge. `charge` is the line that says what the provider reported, and `newest` is the
+/// operation's newest decision so far.
 pub(crate) fn finished(
     record: &Record,
     terms: &OperationTerms,
     charge: PlanLine,
     status: PaymentStatus,
     provider_ref: &ProviderRef,
+    newest: Option<ResumeId>,
 ) -> Vec<PlanLine> {
     let finisher = if status == PaymentStatus::Succeeded {
         terms.adopt
@@ -20,7 +22,7 @@ pub(crate) fn finished(
         terms.fail
     };
     let Finisher::Function(writes) = finisher else {
-        return vec![charge, PlanLine::Decided { status }];
+        return vec![charge, PlanLine::Decided { status, newest }];
     };
     let provider_ref = provider_ref.clone();
     let payment = match writes.payment {
@@ -47,10 +49,15 @@ pub(crate) fn finished(
 }
 
 /// How an operation ends for which nothing was charged. No payment row is inserted for it.
-pub(crate) fn finished_uncharged(record: &Record, terms: &OperationTerms) -> Vec<PlanLine> {
+pub(crate) fn finished_uncharged(
+    record: &Record,
+    terms: &OperationTerms,
+    newest: Option<ResumeId>,
+) -> Vec<PlanLine> {
     let Finisher::Function(writes) = terms.fail else {
         return vec![PlanLine::Decided {
             status: PaymentStatus::Failed,
+            newest,
         }];
     };
     let payment = (writes.payment == PaymentWrite::Update).then_some(PlanLine::EndsUncharged);

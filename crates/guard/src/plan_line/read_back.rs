@@ -1,11 +1,11 @@
 //! Whether what was promised has come true, read from the record afterwards.
 
-use super::super::approval;
-use super::super::approval::request::{DecisionKind, ResumeRequest, ResumeState};
+use super::super::approval::request::{ResumeRequest, ResumeState};
+use super::super::approval::{self, WAITING_FOR_SERVICE};
 use super::super::record_facts::RecordFacts;
 use super::{PlanLine, ReadBack};
 use payments::evidence::LookupOutcome;
-use payments::ids::ProviderRef;
+use payments::ids::{ProviderRef, ResumeId};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::time::{self, Instant};
@@ -53,12 +53,7 @@ impl PlanLine {
                 Some(now) => ReadBack::No(format!("attempt is still {}", now.0)),
                 None => ReadBack::NotKnown("this schema keeps no attempt".to_owned()),
             },
-            Self::NoCharge { provider_ref, .. } => match waiting_decision(after) {
-                Some(decision) if decision.provider_ref.as_ref() == Some(provider_ref) => {
-                    ReadBack::Yes(format!("the decision names {provider_ref}"))
-                }
-                Some(_) | None => stored_ref(after, provider_ref),
-            },
+            Self::NoCharge { provider_ref, .. } => charge_named(after, provider_ref),
             Self::PaymentEnds {
                 status,
                 provider_ref,
@@ -76,7 +71,7 @@ impl PlanLine {
                 Some(now) => ReadBack::No(format!("payment is {now}")),
                 None => ReadBack::NotKnown("no payment is readable".to_owned()),
             },
-            Self::Decided { status } => decided(after, status),
+            Self::Decided { newest, .. } => decided(after, *newest),
             Self::RecordDone { code } => match (&record.status, after.detail.response_code) {
                 (RecordStatus::Done, _) if code.is_none() => ReadBack::Yes("done".to_owned()),
                 (RecordStatus::Done, Some(stored)) if Some(stored) == *code => {
@@ -111,6 +106,12 @@ impl PlanLine {
                     ReadBack::Yes("lease over".to_owned())
                 }
             }
+            Self::AdvisoryHoldEnds => match &record.lease.holder {
+                Some(holder) if holder.is_person() && record.lease.is_live(after.at) => {
+                    ReadBack::No(format!("{holder} still holds it"))
+                }
+                Some(_) | None => ReadBack::Yes("no operator holds it".to_owned()),
+            },
             Self::Written {
                 action,
                 after: since,
@@ -142,7 +143,7 @@ impl PlanLine {
                     None => ReadBack::No("no new service retry is stored".to_owned()),
                 }
             }
-            Self::Withdrawn { resume } => {
+            Self::Withdrawn { resume } | Self::DecisionWithdrawn { resume } => {
                 match after.resumes.iter().find(|seen| seen.number == *resume) {
                     Some(seen) if seen.state == ResumeState::Withdrawn => ReadBack::Yes(format!(
                         "{resume} withdrawn at {}",
@@ -166,30 +167,30 @@ impl PlanLine {
     }
 }
 
-/// The open decision that ends the operation, if the service has yet to carry it out.
-fn waiting_decision(after: &RecordFacts) -> Option<&ResumeRequest> {
-    after
-        .handed_back()
-        .filter(|decision| decision.action != DecisionKind::HandBack)
+/// Looks for the charge in the rows, or in a decision: until the service has carried that out the rows do not have the charge, and
+/// some tables never do.
+fn charge_named(after: &RecordFacts, charge: &ProviderRef) -> ReadBack {
+    let names_it = |decision: &ResumeRequest| decision.provider_ref.as_ref() == Some(charge);
+    let stores_none = after.detail.record.provider_ref.is_none();
+    if after.waiting_decision().is_some_and(names_it)
+        || (stores_none && after.resumes.iter().any(names_it))
+    {
+        return ReadBack::Yes(format!("the decision names {charge}"));
+    }
+    stored_ref(after, charge)
 }
 
-/// A stored decision that waits is a normal result: storing it is all that the console does.
-fn decided(after: &RecordFacts, status: &PaymentStatus) -> ReadBack {
-    let record = &after.detail.record;
-    if let Some(decision) = waiting_decision(after) {
-        return ReadBack::Yes(format!(
-            "{} is stored, waiting for your service",
-            decision.number
-        ));
-    }
-    match &record.payment_status {
-        Some(now) if now == status => ReadBack::Yes(format!("payment is {now}")),
-        Some(now) => ReadBack::NotKnown(format!(
-            "no open decision is readable, and the payment is {now}"
-        )),
-        None if record.status == RecordStatus::Done => ReadBack::Yes("record is done".to_owned()),
-        None => ReadBack::NotKnown("no open decision is readable".to_owned()),
-    }
+/// Storing the decision is all that the console promises, so the promise is kept whatever the service has done with it since.
+fn decided(after: &RecordFacts, newest: Option<ResumeId>) -> ReadBack {
+    let Some(decision) = after.decision_after(newest) else {
+        return ReadBack::NotKnown("no new decision is readable".to_owned());
+    };
+    let state = if decision.state.is_open() {
+        WAITING_FOR_SERVICE
+    } else {
+        decision.state.word()
+    };
+    ReadBack::Yes(format!("stored as {}, {state}", decision.number))
 }
 
 /// The log is part of the record's timeline where the schema has one.

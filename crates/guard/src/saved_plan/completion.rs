@@ -1,8 +1,10 @@
 //! Sums up the read-back of a step's promises.
 
+use crate::approval::{ResumeRequest, ResumeState, WAITING_FOR_SERVICE};
 use crate::plan_line::{PlanLine, ReadBack};
 use crate::record_facts::RecordFacts;
 use payments::record::RecordStatus;
+use payments::time;
 
 /// What the rows say about a step that the database reported as done.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,16 +30,12 @@ impl Completion {
         }
         let in_progress = after.detail.record.status == RecordStatus::Processing;
         let promises_line = |wanted: fn(&PlanLine) -> bool| promises.iter().any(wanted);
-        if in_progress && promises_line(|line| matches!(line, PlanLine::Decided { .. })) {
-            return Self::WaitingForService(
-                "The decision is stored. The payment is unchanged until your service carries it out."
-                    .to_owned(),
-            );
-        }
         if !contradicted.is_empty() {
             Self::Contradicted(contradicted.join("; "))
         } else if !not_known.is_empty() {
             Self::NotKnown(not_known.join("; "))
+        } else if let Some(decision) = stored_decision(promises, after) {
+            Self::of_decision(decision, after)
         } else if in_progress && promises_line(|line| matches!(line, PlanLine::HandedBack { .. })) {
             Self::WaitingForService(format!(
                 "Your service may now retry, and may charge ({}).",
@@ -47,4 +45,43 @@ impl Completion {
             Self::Done(confirmed.join("; "))
         }
     }
+
+    /// Judges a step that only stored a decision. The service may have been quicker than the read-back.
+    fn of_decision(decision: &ResumeRequest, after: &RecordFacts) -> Self {
+        let number = decision.number;
+        match decision.state {
+            ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Taken => {
+                let stored = format!(
+                    "Decision {number} is stored and is {WAITING_FOR_SERVICE} to {}, until {}.",
+                    decision.task(),
+                    time::clock(decision.not_after)
+                );
+                Self::WaitingForService(match after.detail.terms.direct_writes.advice() {
+                    Some(advice) => format!("{stored} {advice}"),
+                    None => stored,
+                })
+            }
+            ResumeState::Finished if after.detail.record.status == RecordStatus::Done => {
+                Self::Done(format!("your service has carried out decision {number}"))
+            }
+            ResumeState::Finished
+            | ResumeState::Refused
+            | ResumeState::Withdrawn
+            | ResumeState::Expired => Self::Contradicted(format!(
+                "decision {number} is {}, and the record is {}",
+                decision.state.word(),
+                after.detail.record.status
+            )),
+        }
+    }
+}
+
+/// The decision that these promises stored, if they promised one.
+fn stored_decision<'f>(promises: &[PlanLine], after: &'f RecordFacts) -> Option<&'f ResumeRequest> {
+    promises.iter().find_map(|promise| {
+        let PlanLine::Decided { newest, .. } = promise else {
+            return None;
+        };
+        after.decision_after(*newest)
+    })
 }

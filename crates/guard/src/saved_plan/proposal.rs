@@ -55,6 +55,15 @@ impl Proposal {
             Ok(plan) => return Self::of_plan(&plan),
             Err(refused) => refused,
         };
+        if let Some(decision) = facts.waiting_decision() {
+            let why = format!(
+                "Decision {} is waiting for your service to {}, until {}.",
+                decision.number,
+                decision.task(),
+                time::stamp(decision.not_after)
+            );
+            return Self::unplanned(facts.detail.record, "wait", why);
+        }
         let (step, why) = match step_of(&facts, context).step {
             Step::NothingToDo => ("nothing", refused.to_string()),
             Step::Wait { why, look_again } => {

@@ -6,11 +6,11 @@ use std::sync::Mutex;
 use super::finish::{self, Step};
 use super::template::Templates;
 use super::vet::tables_read_by;
-use super::{Relation, Schema, Source};
+use super::{Relation, Schema, Source, Table, WriteSupport};
 use crate::locked;
 use crate::profile::{Installed, Profile, Proof, WriteTerms};
 use guard::snapshot::Signal;
-use payments::terms::Orders;
+use payments::terms::{DirectWrites, Orders};
 use payments::time::Seconds;
 use triage::case::OrderPaid;
 
@@ -78,7 +78,26 @@ fn write(schema: &Schema, installed: Installed) -> Profile {
             .collect()
     };
     profile.terms = write_terms(schema);
+    profile.direct_writes = direct_writes(schema);
     profile
+}
+
+/// Whether `[finish]` would be accepted: records and payments must be ordinary tables on one server.
+fn direct_writes(schema: &Schema) -> DirectWrites {
+    let is_ordinary = |table: &Table| {
+        let found = schema.catalog.get(&table.from);
+        found.is_some_and(|found| found.is_table)
+    };
+    let mut written = [Relation::IdempotencyKeys, Relation::Payments]
+        .into_iter()
+        .filter_map(|relation| schema.table(relation));
+    if schema.writes == WriteSupport::OneServer && written.all(is_ordinary) {
+        DirectWrites::Possible {
+            schema: schema.mapping.name.clone(),
+        }
+    } else {
+        DirectWrites::Impossible
+    }
 }
 
 fn write_terms(schema: &Schema) -> WriteTerms {

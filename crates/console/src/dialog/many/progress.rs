@@ -1,6 +1,7 @@
 //! The run while it goes on, and what came of it: done, stopped at, not started; asked and read back.
 
 use super::{Entry, Many};
+use crate::decision;
 use crate::dialog::steps::{Finished, Phase, Steps, Wish};
 use crate::ui::{Line, Role};
 use crate::world::World;
@@ -117,6 +118,9 @@ pub fn result(world: &World, bulk: &Many) -> Vec<Line> {
         }
     }
     lines.extend(answers(&done));
+    if bulk.request == BulkRequest::Adopt {
+        lines.extend(left_to_service(world, &done));
+    }
     let broken = match bulk.request {
         BulkRequest::LookUp => "WITHOUT AN ANSWER, OR NOT SENT",
         BulkRequest::Adopt => "STOPPED AT",
@@ -163,6 +167,25 @@ pub fn result(world: &World, bulk: &Many) -> Vec<Line> {
     lines
 }
 
+/// Says how many of the finished steps only stored a decision, which the service has yet to carry out.
+fn left_to_service(world: &World, done: &[&Entry]) -> Vec<Line> {
+    let waiting: Vec<&&Entry> = done
+        .iter()
+        .filter(|entry| decision::waiting(world, &entry.id).is_some())
+        .collect();
+    let Some(first) = waiting.first() else {
+        return Vec::new();
+    };
+    let count = Line::new(
+        Role::Info,
+        format!(" i {} waiting for your service.", waiting.len()),
+    )
+    .then(" The decisions are stored; your tables are unchanged.");
+    std::iter::once(count)
+        .chain(decision::advice_line(world, &first.id))
+        .collect()
+}
+
 /// What the provider said, with how many and how much: one line an answer.
 fn answers(done: &[&Entry]) -> impl Iterator<Item = Line> {
     let mut by_answer: BTreeMap<&str, Vec<&Entry>> = BTreeMap::new();
@@ -183,8 +206,12 @@ fn answers(done: &[&Entry]) -> impl Iterator<Item = Line> {
             .iter()
             .filter_map(|entry| entry.money.clone())
             .collect();
-        Line::new(Role::Heading, format!("{:>5} {word:<16} ", entries.len()))
-            .then(format!("payments of {sum}"))
+        let money = if sum.is_empty() {
+            "amounts are not stored".to_owned()
+        } else {
+            format!("payments of {sum}")
+        };
+        Line::new(Role::Heading, format!("{:>5} {word:<16} ", entries.len())).then(money)
     })
 }
 

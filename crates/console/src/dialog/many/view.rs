@@ -5,6 +5,7 @@ use crate::dialog::steps::{self, Phase, Steps};
 use crate::ui::{Line, Role};
 use crate::world::World;
 use guard::plan::{Baseline, BulkPlan, BulkRequest, LeftOut, Plan};
+use guard::plan_line::PlanLine;
 use payments::time::{Now, Seconds, until, words};
 
 impl Many {
@@ -158,13 +159,13 @@ fn row(place: usize, request: BulkRequest, plan: &Plan, asked: &str, width: usiz
         .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
     let attempt = record
         .attempt
-        .map_or_else(|| "?".to_owned(), |attempt| attempt.0.to_string());
+        .map_or_else(String::new, |attempt| format!(" · attempt {}", attempt.0));
     let head = Line::plain(format!("{place:>2} "))
         .and(Role::Read, canary)
         .then(format!("{}  ", record.id))
         .and(Role::Heading, money);
     let facts = format!(
-        "version {} · attempt {attempt} · {asked} · plan {}",
+        "version {}{attempt} · {asked} · plan {}",
         record.version.short(),
         plan.hash().short()
     );
@@ -188,7 +189,7 @@ fn terms(world: &World, request: BulkRequest, plan: &BulkPlan) -> Vec<Line> {
                 .map_or(0, |s| Baseline::from_rules(&s.rules).len());
             let all = world.snapshot().map_or(0, |s| s.rules.len());
             (
-                "lease taken, NO new charge, payment SUCCEEDED, record done (201); 1 a second at most".to_owned(),
+                format!("{}; 1 a second at most", effects(plan)),
                 format!(
                     "anything not confirmed by reading back, a new breach of a rule ({known} of {all} can be judged), or Esc"
                 ),
@@ -210,6 +211,33 @@ fn terms(world: &World, request: BulkRequest, plan: &BulkPlan) -> Vec<Line> {
         line("CANNOT BE UNDONE", &wording.cannot_undo);
     }
     lines
+}
+
+/// What the plans of the list promise, without the values that differ between records.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "a plan that adopts makes no other promise"
+)]
+fn effects(plan: &BulkPlan) -> String {
+    let mut effects: Vec<String> = Vec::new();
+    for promise in plan.plans().iter().flat_map(Plan::promises) {
+        let effect = match promise {
+            PlanLine::LeaseTaken { .. } => "lease taken".to_owned(),
+            PlanLine::NoCharge { .. } => "NO new charge".to_owned(),
+            PlanLine::PaymentEnds { status, .. } => format!("payment {status}"),
+            PlanLine::PaymentInserted { status, .. } => format!("payment inserted as {status}"),
+            PlanLine::RecordDone { code: Some(code) } => format!("record done ({code})"),
+            PlanLine::RecordDone { code: None } => "record done".to_owned(),
+            PlanLine::Decided { .. } => {
+                "decision stored for your service, no row changed".to_owned()
+            }
+            other => other.asked(),
+        };
+        if !effects.contains(&effect) {
+            effects.push(effect);
+        }
+    }
+    effects.join(", ")
 }
 
 fn expiry(plan: &BulkPlan, now: Now) -> Line {

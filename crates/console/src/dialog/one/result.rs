@@ -11,12 +11,13 @@ use payments::environment::Environment;
 
 pub fn lines(
     (way, request): (PlanGoal, Request),
+    title: &str,
     finished: &Finished,
     environment: &Environment,
     width: usize,
 ) -> Vec<Line> {
     let what = match way {
-        PlanGoal::Act => request.title(),
+        PlanGoal::Act => title,
         PlanGoal::BreakGlass => "Resume, without an answer (break-glass)",
         PlanGoal::Ask => "Asked a second person",
         PlanGoal::Approve => "Approved",

@@ -1,6 +1,7 @@
 //! What the guard shows: every step in words, asked and read back side by side.
 
 use super::{One, approval_view as second, result};
+use crate::decision;
 use crate::dialog::second::{PlanGoal, Second};
 use crate::dialog::steps::{Finished, Phase, Steps, Wish, row};
 use crate::handed;
@@ -18,7 +19,11 @@ use payments::time::{Now, until, words};
 
 impl One {
     /// The title, the role of the frame, and the names of the steps.
-    pub fn outline(&self, request: Request) -> (String, Role, &'static [&'static str]) {
+    pub fn outline(
+        &self,
+        world: &World,
+        request: Request,
+    ) -> (String, Role, &'static [&'static str]) {
         let asks = matches!(
             self.second,
             Second::Own(ApprovalProgress::ToAsk { .. } | ApprovalProgress::Waits(_))
@@ -40,7 +45,10 @@ impl One {
             (PlanGoal::Ask, _) => ("Ask a second person".to_owned(), Role::Dialog),
             (PlanGoal::BreakGlass, _) => ("BREAK GLASS: resume".to_owned(), Role::Critical),
             (_, Some(number)) => (format!("Request {number}"), Role::Dialog),
-            (_, None) => (request.title().to_owned(), Role::Dialog),
+            (_, None) => (
+                decision::title(world, &self.id, request).to_owned(),
+                Role::Dialog,
+            ),
         };
         (format!("{what} · {}", self.id), frame, names)
     }
@@ -54,7 +62,13 @@ impl One {
             (Phase::Plan, Second::Reading(answering), _) => {
                 second::request_lines(answering, context)
             }
-            (Phase::Plan, Second::Own(progress), Some(plan)) => plan_lines(plan, progress, now),
+            (Phase::Plan, Second::Own(progress), Some(plan)) => {
+                let mut lines = plan_lines(plan, progress, now);
+                if decision::is_promised(plan.promises()) {
+                    lines.extend(decision::advice_line(world, &self.id));
+                }
+                lines
+            }
             (Phase::Send, _, Some(plan)) => {
                 second::send_lines(&steps.form.words(), plan, context, now)
             }
@@ -137,7 +151,19 @@ impl One {
         now: Now,
     ) -> Vec<Line> {
         let context = &world.setup.context;
-        let mut lines = result::lines((self.way, request), finished, &context.environment, width);
+        let is_stored = decision::is_promised(&self.promises);
+        let title = if is_stored {
+            "The decision is stored"
+        } else {
+            decision::title(world, &self.id, request)
+        };
+        let mut lines = result::lines(
+            (self.way, request),
+            title,
+            finished,
+            &context.environment,
+            width,
+        );
         if let Some(made) = self.handed_back(&finished.outcome) {
             lines.splice(
                 1..1,

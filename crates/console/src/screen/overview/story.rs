@@ -59,6 +59,9 @@ fn item_of(alarm: &Alarm) -> Option<Item> {
     if let Some(rule) = &alarm.rule {
         return Some(Item::Rule(rule.clone()));
     }
+    if alarm.is_waiting_for_service() {
+        return Some(Item::Screen(ScreenId::LOG));
+    }
     let Some(signal) = alarm.signal else {
         return alarm.is_wave().then_some(Item::Screen(ScreenId::CONFLICTS));
     };
@@ -94,7 +97,7 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
             );
             if assessment.waiting.is_some() {
                 story.why(world, snapshot, at)
-            } else {
+            } else if !first.is_waiting_for_service() {
                 story.before(first, snapshot)
             }
         }
@@ -110,6 +113,12 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
         (None, None) => {}
     }
     story.runbooks(world, assessment);
+    let is_another_alarm = assessment.alarms.iter().any(Alarm::is_waiting_for_service);
+    if let Some(remark) = alarm::decided::remark(snapshot, assessment).filter(|_| !is_another_alarm)
+    {
+        let line = Line::new(Role::Info, format!(" i {remark}: ")).and(Role::Key, "8");
+        story.wrapped(&line, 3, None);
+    }
     // Good news from the provider does not keep, and pushes no alarm off a small screen.
     if provider_rules(snapshot).all(|report| report.breaches().is_empty()) {
         story.others(assessment, snapshot);

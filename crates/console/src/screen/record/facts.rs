@@ -3,14 +3,17 @@
 use std::cmp::Ordering;
 
 use super::summary::{key_left, lease};
+use crate::decision;
 use crate::signals::cause;
 use crate::ui::{Line, Role};
 use crate::world::World;
+use guard::approval::WAITING_FOR_SERVICE;
 use payments::ids::RecordId;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::text::safe_value;
 use payments::time::Now;
 use payments::time::clock;
+use triage::verdict::Next;
 use triage::verdict::Triage;
 
 /// Where it got stuck, and the ids people ask for.
@@ -62,11 +65,16 @@ pub fn short_lines(
     }
     lines.extend(links(world, id).map(|(name, link)| Line::plain("   ").join(fact(name, link))));
     lines.extend(answer.map(|is| {
+        let next = if is.next == Next::Resume && decision::waiting(world, id).is_some() {
+            WAITING_FOR_SERVICE
+        } else {
+            is.next.word()
+        };
         Line::new(Role::Dim, "   for the customer: ").then(format!(
             "{}, confidence {}; {}",
             is.verdict.word(),
             is.confidence.word(),
-            is.next.word()
+            next
         ))
     }));
     lines

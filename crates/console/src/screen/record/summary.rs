@@ -1,5 +1,6 @@
 //! What a record means for the customer and what may be done next, in sentences.
 
+use crate::decision;
 use crate::handed;
 use crate::ui::{Line, Role};
 use crate::world::World;
@@ -10,6 +11,7 @@ use payments::payment::PaymentStatus;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::recovery::Step;
 use payments::rule::Breach;
+use payments::terms::{HoldKind, PaymentRow};
 use payments::text::wide::{Keep, cut};
 use payments::time::{Instant, Now, age, clock, until, words};
 
@@ -36,10 +38,25 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
             (Some(Doubt { said, more }), _) => (said, more),
             (None, _) => (REPLAYED.to_owned(), "There is nothing to do here."),
         };
+        let payment = if record.payment.is_none() && record.payment_status.is_none() {
+            "No payment row is linked to it".to_owned()
+        } else {
+            format!("Payment {here}, {money}")
+        };
+        return (format!("DONE. {payment}. {said}"), vec![more.into()]);
+    }
+    let is_held = record.lease.is_live(at);
+    if let Some(decision) = decision::waiting(world, &record.id).filter(|_| !is_held) {
         return (
-            format!("DONE. Payment {here}, {money}. {said}"),
-            vec![more.into()],
+            format!(
+                "{here} here, and waiting for your service to {}.",
+                decision.task()
+            ),
+            vec![format!("The decision charges nothing. {NOT_BY_HAND}")],
         );
+    }
+    if let Some(sentences) = advisory_hold(world, record).filter(|_| is_held) {
+        return sentences;
     }
     if record.lease.is_live(at)
         && record.lease.holder.as_ref() == Some(&world.setup.context.holder())
@@ -79,6 +96,7 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
     match (moved.as_slice(), hits.as_slice()) {
         ([one], _) | ([], [one, ..]) if settles(world, one, &record.id) => match one.class {
             Class::Succeeded => {
+                let money = one.money();
                 return (
                     format!(
                         "{here} here, CAPTURED at {provider}. {money} was taken once; our books do not show it yet."
@@ -89,6 +107,7 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
                 );
             }
             Class::Failed => {
+                let money = record.money.clone().unwrap_or_else(|| one.money());
                 return (
                     format!("{here} here, DECLINED at {provider}. {money} was not taken."),
                     vec![
@@ -163,6 +182,34 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
     }
 }
 
+/// The sentences for an operator's hold, unless it is known to be written into the service's lease.
+fn advisory_hold(world: &World, record: &Record) -> Option<(String, Vec<String>)> {
+    let holder = record.lease.holder.as_ref().filter(|one| one.is_person())?;
+    let until = clock(record.lease.until?);
+    let held = if *holder == world.setup.context.holder() {
+        format!("You hold this record until {until}")
+    } else {
+        format!("{holder} holds this record until {until}")
+    };
+    let release = format!("{NOT_BY_HAND} A hold ends by itself; a u releases it.");
+    let kind = world
+        .records
+        .get(&record.id)
+        .map(|facts| facts.detail.terms.hold);
+    match kind {
+        Some(HoldKind::Lease) => None,
+        Some(HoldKind::Advisory { .. }) => Some((
+            format!("{held}. The hold is advisory: your service's workers can still take it."),
+            vec![
+                "It keeps other operators away. Only a mapping with [finish.hold] stops workers too."
+                    .to_owned(),
+                release,
+            ],
+        )),
+        None => Some((format!("{held}."), vec![release])),
+    }
+}
+
 /// Why a done record is not simply done, and what to do about it.
 struct Doubt<'m> {
     said: String,
@@ -232,11 +279,14 @@ fn settles(world: &World, charge: &Observed, id: &RecordId) -> bool {
     };
     let own = charge.owner(detail) == ChargeOwner::ThisPayment;
     let mode = world.setup.context.policy.mode;
-    let whole = detail.record.money.as_ref() == Some(&charge.money())
-        && charge
-            .money
-            .captured
-            .is_none_or(|captured| captured == charge.money.amount)
+    // Where the rows store no amount, the operation's own charge supplies it.
+    let whole = detail.record.money.as_ref().map_or(
+        detail.terms.payment_row == PaymentRow::LastOrNever,
+        |money| *money == charge.money(),
+    ) && charge
+        .money
+        .captured
+        .is_none_or(|captured| captured == charge.money.amount)
         && charge.money.refunded.unwrap_or(0) == 0;
     own && (mode.is_none() || mode == charge.mode) && (whole || charge.class == Class::Failed)
 }
@@ -247,7 +297,7 @@ pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
     let (sign, role) = match (&record.status, doubt(world, record)) {
         (RecordStatus::Done, None) => ("ok", Role::Good),
         (RecordStatus::Done, Some(_)) => (" !", Role::Caution),
-        (RecordStatus::Processing | RecordStatus::Unrecognised(_), _) => sign_of(record),
+        (RecordStatus::Processing | RecordStatus::Unrecognised(_), _) => sign_of(world, record),
     };
     let word = if record.status == RecordStatus::Done {
         "DONE".to_owned()
@@ -277,6 +327,10 @@ fn while_handed_back(world: &World, id: &RecordId, now: Now) -> Option<&'static 
         .record(id)
         .is_some_and(|record| record.lease.is_live(world.db_now(now)));
     match seen.request.state {
+        ResumeState::Waiting if !seen.request.is_retry() => {
+            Some("wait for your service, or withdraw the decision (a w).")
+        }
+        ResumeState::Taken if !seen.request.is_retry() => Some("wait for your service."),
         ResumeState::Waiting => Some("wait for the recoverer, or withdraw it (a w)."),
         ResumeState::Unanswered => {
             Some("make that call; then wait, withdraw it (a w), or escalate (a h).")
@@ -429,7 +483,10 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
 }
 
 /// The sign of a record: what may have moved money is critical.
-pub fn sign_of(record: &Record) -> (&'static str, Role) {
+pub fn sign_of(world: &World, record: &Record) -> (&'static str, Role) {
+    if decision::waiting(world, &record.id).is_some() {
+        return (" i", Role::Info);
+    }
     let was_sent = record.recovery_point == Some(RecoveryPoint::ProviderCalled);
     if was_sent || record.payment_status == Some(PaymentStatus::Unknown) {
         ("!!", Role::Critical)

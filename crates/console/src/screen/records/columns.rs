@@ -1,6 +1,7 @@
 //! The columns of the lists of records: one row of one table says what stands in it and how wide it may be.
 
 use super::marking;
+use crate::decision;
 use crate::handed;
 use crate::place::TimeFormat;
 use crate::screen::record::{key_left, sign_of};
@@ -24,7 +25,14 @@ pub fn for_list(world: &World, ids: &[RecordId], now: Now) -> (Vec<Column>, Vec<
     let handed = ids
         .iter()
         .any(|id| handed::next_word(world, id, now).is_some());
-    let (at, next) = if handed { (13, 15) } else { (15, 9) };
+    let is_decided = ids.iter().any(|id| decision::waiting(world, id).is_some());
+    let (at, next) = match (is_decided, handed) {
+        (true, _) => (13, 24),
+        (false, true) => (13, 15),
+        (false, false) => (15, 9),
+    };
+    // A narrow window drops the recovery point before it drops the news that a payment is decided.
+    let (at_rank, next_rank) = if is_decided { (3, 2) } else { (2, 3) };
     let when = if world.zone == TimeFormat::Ages {
         "AGE"
     } else {
@@ -44,9 +52,10 @@ pub fn for_list(world: &World, ids: &[RecordId], now: Now) -> (Vec<Column>, Vec<
                 TimeFormat::Utc => plain(&since(r.created_at, world.db_now(now))),
             },
         ),
-        (Column::words("STUCK AT", at, 2).up_to(15), |_, r, _| {
-            or(r.recovery_point.as_ref(), "?")
-        }),
+        (
+            Column::words("STUCK AT", at, at_rank).up_to(15),
+            |_, r, _| or(r.recovery_point.as_ref(), "?"),
+        ),
         (Column::numbers("AMOUNT", 12, 1).up_to(14), |_, r, _| {
             or(r.money.as_ref(), "?")
         }),
@@ -59,7 +68,7 @@ pub fn for_list(world: &World, ids: &[RecordId], now: Now) -> (Vec<Column>, Vec<
         (Column::words("KEY LEFT", 8, 7), |world, r, now| {
             plain(&key_left(world, r, now))
         }),
-        (Column::words("NEXT", next, 3), next_of),
+        (Column::words("NEXT", next, next_rank), next_of),
         (Column::ids("ORDER", 10, 8).up_to(14), |_, r, _| {
             or(r.order.as_ref(), "-")
         }),
@@ -90,7 +99,7 @@ pub fn row(world: &World, id: &RecordId, cells: &[Cell], now: Now) -> Vec<Span> 
             plain(&id.key),
         ];
     };
-    let (sign, role) = sign_of(record);
+    let (sign, role) = sign_of(world, record);
     let sign = Span {
         role,
         text: format!("{sign}{mark}"),

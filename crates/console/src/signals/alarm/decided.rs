@@ -1,0 +1,122 @@
+//! Payments that an operator has decided and that wait for the team's service.
+//!
+//! Their rows still look stuck, but their outcome is known. While every stuck or unknown payment is one of them, a warning replaces
+//! the critical alarm. That alarm returns when a decision expires or another payment gets stuck.
+
+use std::collections::HashSet;
+
+use super::{Alarm, Assessment, Level};
+use guard::approval::{MOST_DECISIONS, ResumeRequest, WAITING_FOR_SERVICE, waiting_for_service};
+use guard::snapshot::{Signal, Snapshot};
+use payments::ids::RecordId;
+use payments::money::Count;
+use payments::payment::PaymentStatus;
+use payments::record::Record;
+use payments::time;
+
+const KEY: &str = "waiting_for_service";
+
+/// The operations whose decision waits for the service.
+pub fn operations(snapshot: &Snapshot) -> HashSet<&RecordId> {
+    let waiting = waiting_for_service(snapshot).unwrap_or_default();
+    waiting.into_iter().map(|decision| &decision.id).collect()
+}
+
+/// Replaces the alarms about stuck and unknown payments with one warning, if all of those payments are decided.
+pub(super) fn replace_alarms(snapshot: &Snapshot, alarms: &mut Vec<Alarm>) {
+    let decided = operations(snapshot);
+    let is_covered = |signal| is_all_decided(snapshot, signal, &decided);
+    let critical: Vec<Signal> = alarms
+        .iter()
+        .filter_map(|alarm| alarm.signal)
+        .filter(|signal| matches!(signal, Signal::Stuck | Signal::Unknown))
+        .collect();
+    if critical.is_empty() || !critical.into_iter().all(is_covered) {
+        return;
+    }
+    alarms.retain(|alarm| !alarm.signal.is_some_and(is_covered));
+    alarms.extend(warning(snapshot));
+}
+
+/// Whether every row that a signal counts is listed and decided. If the count or the list is missing, the answer is no.
+fn is_all_decided(snapshot: &Snapshot, signal: Signal, decided: &HashSet<&RecordId>) -> bool {
+    let list = match signal {
+        Signal::Stuck => &snapshot.stuck,
+        Signal::Unknown | Signal::Pending => &snapshot.unknown,
+        Signal::Outbox | Signal::Webhooks | Signal::HandedOver | Signal::Xmin => return false,
+    };
+    let count = snapshot.pulse_of(signal).map(|pulse| pulse.count);
+    let (Some(Count::Exactly(count)), Some(list)) = (count, list.value()) else {
+        return false;
+    };
+    let is_decided = |record: &&Record| decided.contains(&record.id);
+    let says_unknown = |record: &&Record| record.payment_status == Some(PaymentStatus::Unknown);
+    // The list of unfinished payments also has young ones, which no signal counts. It is ordered oldest first.
+    let late = list
+        .iter()
+        .filter(|record| !says_unknown(record))
+        .take_while(is_decided)
+        .count();
+    let unknown = list.iter().filter(says_unknown).filter(is_decided).count();
+    let covered = if signal == Signal::Stuck {
+        if !list.iter().all(|record| is_decided(&record)) {
+            return false;
+        }
+        list.len()
+    } else if signal == Signal::Pending {
+        late
+    } else if unknown < list.iter().filter(says_unknown).count() {
+        return false;
+    } else if snapshot.signals_off.contains_key(&Signal::Pending) {
+        // Payments have no state for an unknown outcome here, so every late one counts.
+        unknown.saturating_add(late)
+    } else {
+        unknown
+    };
+    u64::try_from(covered).is_ok_and(|covered| covered >= count)
+}
+
+fn warning(snapshot: &Snapshot) -> Option<Alarm> {
+    let waiting = waiting_for_service(snapshot)?;
+    let first_expiry = waiting.iter().map(|decision| decision.not_after).min()?;
+    let next = format!(
+        "Have your service carry out the decisions; 8 lists them. The first expires at {}.",
+        time::clock(first_expiry)
+    );
+    Some(Alarm {
+        means: "The outcome is known, but your tables do not show it yet.".to_owned(),
+        money: waiting.iter().filter_map(|one| one.money.clone()).collect(),
+        since: waiting.iter().map(|decision| decision.at).min(),
+        ..Alarm::new(KEY, Level::Caution, counted(&waiting), next)
+    })
+}
+
+fn counted(waiting: &[&ResumeRequest]) -> String {
+    match waiting.len() {
+        1 => format!("1 payment {WAITING_FOR_SERVICE}"),
+        MOST_DECISIONS.. => format!("{MOST_DECISIONS}+ payments {WAITING_FOR_SERVICE}"),
+        several => format!("{several} payments {WAITING_FOR_SERVICE}"),
+    }
+}
+
+/// A sentence without its full stop that says how many decisions wait, unless the first alarm says so.
+pub fn remark(snapshot: &Snapshot, assessment: &Assessment) -> Option<String> {
+    if assessment
+        .told()
+        .first()
+        .is_some_and(|first| first.is_waiting_for_service())
+    {
+        return None;
+    }
+    let waiting = waiting_for_service(snapshot)?;
+    let oldest = waiting.iter().map(|decision| decision.at).min()?;
+    let age = time::words(time::age(oldest, snapshot.db_now));
+    Some(format!("{} (oldest decision {age})", counted(&waiting)))
+}
+
+impl Alarm {
+    /// Whether it is the warning about decisions that wait for the service.
+    pub fn is_waiting_for_service(&self) -> bool {
+        self.key == KEY
+    }
+}

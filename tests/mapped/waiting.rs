@@ -1,0 +1,156 @@
+//! Without `[finish]` a decision waits for the team's service, and every command and screen says so.
+
+use regex::Regex;
+use serde_json::Value;
+
+use super::service::{MAPPING, Service};
+use crate::support::keys::Key;
+use crate::support::launch::Launch;
+use crate::support::pty::Pty;
+use crate::support::seat::step;
+
+const WAITING: &str = "waiting for your service";
+
+fn has_alarm(check: &Value, key: &str) -> bool {
+    let alarms = check["alarms"].as_array().unwrap();
+    alarms.iter().any(|one| one["key"] == format!("demo/{key}"))
+}
+
+async fn with_a_charged_request(mapping: &str) -> Service {
+    let mut service = Service::mapped_as(mapping).await;
+    service.crash("k-1", "b-1").await;
+    service.provider.charge("ch_1", "k-1", 2500);
+    service
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_decision_waits_until_the_rows_agree_with_it() {
+    let mut service = with_a_charged_request(MAPPING).await;
+    let applied = service.resume("k-1");
+    assert_eq!(applied["result"], "waiting_for_service", "{applied}");
+    assert!(applied.to_string().contains("[schemas.till.finish]"));
+    assert_eq!(service.json(&["list", "stuck"])["rows"][0]["next"], WAITING);
+    let again = service.json(&["resume", "acme", "k-1"]);
+    assert_eq!(again["steps"][0]["step"], "wait");
+    let shown = service.place.run(&["show", "acme", "k-1"]).said;
+    assert!(shown.contains("Next step: wait."), "{shown}");
+
+    let check = service.json(&["check"]);
+    assert_eq!(check["waiting_for_service"], 1);
+    assert!(has_alarm(&check, "waiting_for_service"), "{check}");
+    assert!(!has_alarm(&check, "stuck"), "{check}");
+    let metrics = service.place.run(&["check", "--format", "prometheus"]).said;
+    assert!(metrics.contains("unstuck_waiting_for_service 1"));
+    assert!(metrics.contains("unstuck_signal_rows{signal=\"stuck\"} 1"));
+
+    service.record_as_paid("k-1", "ch_1").await;
+    let check = service.json(&["check"]);
+    assert_eq!(check["waiting_for_service"], 0);
+    assert!(!check["line"].to_string().contains(WAITING), "{check}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_decision_hides_neither_another_stuck_payment_nor_its_own_expiry() {
+    let mut service = with_a_charged_request(MAPPING).await;
+    service.resume("k-1");
+    service.crash("k-2", "b-2").await;
+    let check = service.json(&["check"]);
+    assert_eq!(check["level"], "critical");
+    assert!(has_alarm(&check, "stuck"), "{check}");
+    let line = check["line"].to_string();
+    assert!(
+        line.contains("1 payment waiting for your service"),
+        "{line}"
+    );
+
+    service.record_as_paid("k-2", "ch_2").await;
+    let expire = "UPDATE unstuck.decision SET not_after = now() - interval '1 second'";
+    service.ground.run(expire).await;
+    let check = service.json(&["check"]);
+    assert_eq!(check["waiting_for_service"], 0);
+    assert!(has_alarm(&check, "stuck"), "{check}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn direct_writes_are_not_suggested_for_a_select() {
+    let mapping = MAPPING.replace("\"shop.charges\"", "\"SELECT * FROM shop.charges\"");
+    let service = with_a_charged_request(&mapping).await;
+    let applied = service.resume("k-1");
+    assert_eq!(applied["result"], "waiting_for_service", "{applied}");
+    assert!(!applied.to_string().contains(".finish]"), "{applied}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_record_that_says_unknown_is_listed_at_once_beside_a_young_payment() {
+    let mut service = Service::start().await;
+    service.crash("k-1", "b-1").await;
+    service.crash("k-2", "b-2").await;
+    let young = "UPDATE shop.requests SET made = now(), busy_until = now(); UPDATE shop.charges SET made = now();
+        UPDATE shop.requests SET phase = 'timed_out' WHERE token = 'k-1'";
+    service.ground.run(young).await;
+    let rows = &service.json(&["list", "unknown"])["rows"];
+    assert_eq!(rows.as_array().unwrap().len(), 1, "{rows}");
+    assert_eq!(rows[0]["key"], "k-1");
+    let snapshot = service.store.poll().await.unwrap();
+    assert_eq!(super::unknown(&snapshot), (1, "EUR 25.00".to_owned()));
+}
+
+/// Looks the only stuck record up and resumes it, up to the result page.
+fn resume_in(console: &mut Pty) {
+    console.wait_for("2 Stuck 1");
+    console.press(Key::Char('2'));
+    step(console, "rows keep their place");
+    console.press(Key::Enter);
+    console.wait_for("NEXT +look up first");
+    console.press(Key::Char('a'));
+    step(console, "o +Hold +advisory");
+    console.press(Key::Char('l'));
+    step(console, "Enter asks the provider now");
+    console.press(Key::Enter);
+    step(console, "ok DONE");
+    console.press(Key::Enter);
+    console.wait_for("J/K next|l ask the provider");
+    console.press(Key::Char('a'));
+    step(console, "r +Resume +adopt");
+    console.press(Key::Char('r'));
+    step(console, "store the decision");
+    console.press(Key::Enter);
+    step(console, "what you saw");
+    console.type_text("the worker died after the charge");
+    console.press(Key::Tab);
+    console.type_text("INC-1");
+    console.press(Key::Enter);
+    step(console, "not yet the same");
+    let screen = console.screen();
+    let phrase = Regex::new(r"demo acme \S+ EUR [\d.]+").unwrap();
+    console.type_text(phrase.find(&screen).expect("a phrase").as_str());
+    step(console, "the same: Enter runs it");
+    console.press(Key::Enter);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_console_follows_a_decision_and_never_says_that_it_may_charge() {
+    let mut service = with_a_charged_request(MAPPING).await;
+    let mut console = Launch::unstuck(&["--act", "--poll", "1"])
+        .folder(service.place.path())
+        .env("UNSTUCK_DATABASE_URL", service.ground.url())
+        .env("UNSTUCK_PROVIDER_KEY", "read_only")
+        .env("UNSTUCK_OPERATOR", "kim")
+        .start();
+    resume_in(&mut console);
+    console.wait_for("ok DONE +The decision is stored");
+    console.wait_for(r"\[schemas.till.finish\]");
+    let untrue = Regex::new("(?i)does not say so|charging|recoverer|retry").unwrap();
+    assert!(!untrue.is_match(&console.screen()), "{}", console.screen());
+
+    console.press(Key::Enter);
+    console.wait_for("NEXT +wait for your service");
+    console.press(Key::Char('2'));
+    console.wait_for("k-1 .*waiting for your service");
+    console.press(Key::Char('1'));
+    console.wait_for("1 PAYMENT WAITING FOR YOUR SERVICE");
+
+    service.record_as_paid("k-1", "ch_1").await;
+    console.wait_for("is finished: your");
+    console.wait_gone("WAITING FOR YOUR SERVICE");
+}
