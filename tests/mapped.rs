@@ -4,6 +4,7 @@ mod beside;
 mod decided;
 mod holds;
 mod mistakes;
+mod others;
 mod service;
 mod settlement;
 mod waiting;

@@ -280,10 +280,17 @@ impl Work {
         asked: &RecordId,
     ) -> Result<String, StoreError> {
         let store = self.store()?;
-        let others = store.others(cause, since).await?;
-        let found = refunds::find(&store, &self.providers, &self.context, &others, asked).await?;
+        let reach = refunds::Reach::search(&store, Some(cause), since).await?;
+        let found = refunds::find(
+            &store,
+            &self.providers,
+            &self.context,
+            reach.others(),
+            asked,
+        )
+        .await?;
         let written = export::write(refunds::files(&found, clock::now())).await;
-        Ok(format!("{} {written}", refunds::sentence(&found, &others)))
+        Ok(format!("{} {written}", refunds::sentence(&found, &reach)))
     }
 
     async fn act(self, armed: Armed, keeping: Keeping) -> (Outcome, Option<Evidence>) {

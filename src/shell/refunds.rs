@@ -9,14 +9,47 @@ use console::sheet::{Sheet, cell};
 use guard::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::policy::Context;
-use payments::time::Now;
+use payments::time::{Instant, Now};
 use provider::HttpProvider;
 use store::postgres::PgStore;
 use triage::others::{MOST_OTHERS, Other};
 use triage::refunds::{LeftOut, Refund, Refunds};
+use triage::verdict::Cause;
 
 /// So many purchases are read and asked about at once: one list of the provider answers many.
 const AT_ONCE: usize = 50;
+
+/// The other customers that a sheet covers.
+pub enum Reach {
+    Searched(Vec<Other>),
+    /// No query finds them on these tables; the text says why. The sheet then has only the order that was asked for.
+    NotSearched(String),
+}
+
+impl Reach {
+    /// Searches for others with the cause, where there is one and the mapping has the tables for it.
+    pub async fn search(
+        store: &PgStore,
+        cause: Option<Cause>,
+        since: Instant,
+    ) -> Result<Self, StoreError> {
+        let Some(cause) = cause.filter(|cause| *cause != Cause::Unknown) else {
+            return Ok(Self::NotSearched("the cause is not known".to_owned()));
+        };
+        match store.others(cause, since).await {
+            Ok(others) => Ok(Self::Searched(others)),
+            Err(StoreError::CannotAnswer { why }) => Ok(Self::NotSearched(why)),
+            Err(error) => Err(error),
+        }
+    }
+
+    pub fn others(&self) -> &[Other] {
+        match self {
+            Self::Searched(others) => others,
+            Self::NotSearched(_) => &[],
+        }
+    }
+}
 
 /// Judges the purchases of `others`, and that of the customer who asked.
 pub async fn find(
@@ -113,11 +146,16 @@ pub fn files(found: &Refunds, now: Now) -> Vec<ExportFile> {
         .collect()
 }
 
-pub fn sentence(found: &Refunds, others: &[Other]) -> String {
-    let more = if others.len() >= MOST_OTHERS {
-        " The list was cut: there may be more."
-    } else {
-        ""
+pub fn sentence(found: &Refunds, reach: &Reach) -> String {
+    let more = match reach {
+        Reach::Searched(others) if others.len() >= MOST_OTHERS => {
+            " The list was cut: there may be more.".to_owned()
+        }
+        Reach::Searched(_) => String::new(),
+        Reach::NotSearched(why) => format!(
+            " Only this order was checked. Whether others are affected is NOT KNOWN: {}.",
+            why.trim_end_matches('.')
+        ),
     };
     let (count, doubts) = (found.rows().len(), found.left_out(LeftOut::InDoubt).len());
     let sum = if count == 0 {
@@ -125,5 +163,6 @@ pub fn sentence(found: &Refunds, others: &[Other]) -> String {
     } else {
         format!(", {}", found.sum())
     };
-    format!("{count} charges to give back{sum}; {doubts} in doubt are left out.{more}")
+    let plural = if count == 1 { "" } else { "s" };
+    format!("{count} charge{plural} to give back{sum}; {doubts} in doubt are left out.{more}")
 }

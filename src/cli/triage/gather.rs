@@ -75,7 +75,7 @@ pub(super) async fn gather(
     } else {
         Default::default()
     };
-    if args.lookup {
+    if asks {
         look_up(
             &store,
             &providers,

@@ -9,7 +9,7 @@ use crate::cli::stamp;
 use payments::money::Totals;
 use payments::time::Instant;
 use triage::others::{MOST_OTHERS, Other};
-use triage::verdict::Cause;
+use triage::verdict::{Cause, Verdict};
 
 /// The record, or the provider's ref of a charge that our books know nothing of.
 fn name(other: &Other) -> String {
@@ -23,27 +23,35 @@ fn name(other: &Other) -> String {
 }
 
 /// Everybody with one cause since a time.
-pub(super) struct Found {
-    pub cause: Cause,
-    pub since: Instant,
-    pub others: Vec<Other>,
+struct Found {
+    cause: Cause,
+    since: Instant,
+    others: Vec<Other>,
     now: Instant,
 }
 
+pub(super) fn no_cause(verdict: Verdict) -> Failure {
+    Failure::finding(format!(
+        "The verdict is {}: there is no cause to look for.",
+        verdict.word()
+    ))
+}
+
+pub(super) fn database_time(gathered: &Gathered) -> Result<Instant, Failure> {
+    let now = gathered.case.now;
+    now.ok_or_else(|| Failure::no_answer("the database did not say what time it is."))
+}
+
 /// Finds them, or says why that is not possible.
-pub(super) async fn find(args: &TriageArgs, gathered: &Gathered) -> Result<Found, Failure> {
+async fn find(args: &TriageArgs, gathered: &Gathered) -> Result<Found, Failure> {
     let is = &gathered.triage;
-    let no_cause = || {
-        Failure::finding(format!(
-            "The verdict is {}: there is no cause to look for.",
-            is.verdict.word()
-        ))
-    };
-    let cause = is.cause.ok_or_else(no_cause)?;
-    let now = gathered
-        .case
-        .now
-        .ok_or_else(|| Failure::no_answer("the database did not say what time it is."))?;
+    let cause = is.cause.ok_or_else(|| no_cause(is.verdict))?;
+    if cause == Cause::Unknown {
+        return Err(Failure::no_answer(
+            "who else was charged twice, because the cause is not known. --refunds FILE writes the sheet for this order.",
+        ));
+    }
+    let now = database_time(gathered)?;
     let since = args.since.before(now);
     let others = gathered
         .store

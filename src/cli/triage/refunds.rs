@@ -3,12 +3,13 @@
 use std::path::Path;
 
 use super::gather::Gathered;
-use super::others::{self, Found};
+use super::others;
 use super::write_new;
 use crate::cli::args::TriageArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
-use crate::shell::refunds;
+use crate::shell::refunds::{self, Reach};
 use triage::refunds::LeftOut;
+use triage::verdict::Verdict;
 
 /// So many orders are named of those that need nobody.
 const NAMED: usize = 10;
@@ -30,16 +31,26 @@ pub(super) async fn write(
         );
         return Err(Failure::not_known(why));
     }
-    let Found {
-        cause,
-        since,
-        others,
-        ..
-    } = others::find(args, gathered).await?;
-    out.error(&format!(
-        "Asking the provider about {} purchases …",
-        others.len()
-    ));
+    let verdict = gathered.triage.verdict;
+    let cause = gathered.triage.cause;
+    let needs_no_refund = matches!(
+        verdict,
+        Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders
+    );
+    if cause.is_none() && needs_no_refund {
+        return Err(others::no_cause(verdict));
+    }
+    let since = args.since.before(others::database_time(gathered)?);
+    let reach = Reach::search(&gathered.store, cause, since)
+        .await
+        .map_err(Failure::no_answer)?;
+    let others = reach.others();
+    if others.len() > 1 {
+        out.error(&format!(
+            "Asking the provider about {} purchases …",
+            others.len()
+        ));
+    }
     let Gathered {
         store,
         providers,
@@ -47,17 +58,22 @@ pub(super) async fn write(
         id,
         ..
     } = gathered;
-    let found = refunds::find(store, providers, context, &others, id)
+    let found = refunds::find(store, providers, context, others, id)
         .await
         .map_err(Failure::no_answer)?;
     write_new(file, &refunds::sheet(&found).csv())?;
-    out.line(&refunds::sentence(&found, &others));
-    out.line(&format!(
-        "In {}: {}, since {}.",
-        file.display(),
-        cause.word(),
-        since.format("%Y-%m-%d %H:%MZ")
-    ));
+    out.line(&refunds::sentence(&found, &reach));
+    let covers = match (cause, &reach) {
+        (Some(cause), Reach::Searched(_)) => {
+            format!(
+                "{}, since {}",
+                cause.word(),
+                since.format("%Y-%m-%d %H:%MZ")
+            )
+        }
+        (None, _) | (_, Reach::NotSearched(_)) => "only the order that was asked for".to_owned(),
+    };
+    out.line(&format!("In {}: {covers}.", file.display()));
     for (why, words, most) in [
         (
             LeftOut::NotTwice,
@@ -80,7 +96,9 @@ pub(super) async fn write(
             ));
         }
     }
-    Ok(if found.left_out(LeftOut::InDoubt).is_empty() {
+    Ok(if matches!(reach, Reach::NotSearched(_)) {
+        ExitCode::NotKnown
+    } else if found.left_out(LeftOut::InDoubt).is_empty() {
         ExitCode::Ok
     } else {
         ExitCode::Finding
