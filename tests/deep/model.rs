@@ -11,14 +11,18 @@
 //! - The recoverer decides on the record as it was before its own take. [`Twist::DecideAfterTake`]: its own live lease counts
 //!   as a call that may be under way, "not found" never becomes proof, and no hand back ends in a charge.
 //!
+//! All of this is checked on a schema with an attempt counter. `without_attempt.rs` checks the two other fences of `fence.rs`.
+//!
 //! Approval is left out: it only forbids more.
 
 mod console;
 mod decide;
 mod explore;
+mod fence;
 mod labels;
 mod protocol;
 mod state;
+mod without_attempt;
 mod worker;
 mod world;
 
@@ -65,7 +69,11 @@ fn holds_everywhere(model: Protocol) -> usize {
 
 /// Finds the shortest way to break a property, and tells it.
 fn shortest(twist: Twist, property: &'static str) -> (Vec<String>, State) {
-    let model = Protocol::with(twist);
+    shortest_in(Protocol::with(twist), property)
+}
+
+fn shortest_in(model: Protocol, property: &'static str) -> (Vec<String>, State) {
+    let twist = model.twist;
     let found = || HasDiscoveries::AnyOf(BTreeSet::from([property]));
     // Within one depth the checker keeps the last trace it meets, across depths not the shortest: so depth by depth.
     let trace = (2..20).find_map(|depth| {

@@ -1,7 +1,8 @@
 //! What a person at a console may see, plan and do, as the console and the functions of `queries/install` do it.
 
 use super::decide::{Held, Next, Situation};
-use super::protocol::{Action, Protocol, Twist, table};
+use super::fence::Fence;
+use super::protocol::{Action, Protocol, Twist};
 use super::state::{
     Broken, Change, Class, Console, KeyAge, Lease, Point, Request, Seen, Since, State,
 };
@@ -18,7 +19,7 @@ impl Protocol {
             ) {
                 (0, 0, 0) => Seen::Nothing,
                 (0, 0, _) => Seen::No,
-                (0, _, _) if state.quiet > 0 => Seen::Open,
+                (0, _, _) if !self.fence.is_settling(state) => Seen::Open,
                 (0, _, _) => Seen::Pending,
                 (1, 0, _) => Seen::Yes,
                 (1, _, _) => Seen::YesAndPending,
@@ -28,7 +29,7 @@ impl Protocol {
         let [first, second] = state.charges;
         let all: Vec<Class> = first.into_iter().chain(second).collect();
         sights.push(summed(&all));
-        if state.quiet == 0 && !all.is_empty() {
+        if self.fence.is_settling(state) && !all.is_empty() {
             sights.push(Seen::Nothing);
             sights.extend(all.iter().map(|one| summed(&[*one])));
         }
@@ -79,12 +80,13 @@ impl Protocol {
             actions.extend(sights.into_iter().map(|seen| Action::Look(console, seen)));
         }
         if matches!(
-            decided(state, console),
+            decided(self.fence, state, console),
             Some(Next::Adopt { .. } | Next::Fail | Next::HandBack | Next::NotCharged)
         ) {
             actions.push(Action::Plan(console));
         }
-        if lease == Lease::Over || lease == me(console) {
+        // Without an attempt the mapping has no `[finish.hold]`. Its holds are advisory, and only forbid more.
+        if self.fence == Fence::Attempt && (lease == Lease::Over || lease == me(console)) {
             actions.push(Action::Hold(console));
         }
         if matches!(lease, Lease::Person(_)) {
@@ -104,9 +106,15 @@ impl Protocol {
         };
         let Some(record) = state.record else { return };
         let free = record.lease == Lease::Over || record.lease == me(console);
-        let owner = since != Since::Taken;
+        let owner = !matches!(since, Since::Taken | Since::Restored);
         let mine = state.evidence.by & (1 << console) != 0;
-        let reads = self.twist != Twist::AdoptWithoutReread || change != Change::Adopt;
+        // No column shows that a lock was taken and freed, so the plan's look-up still counts as fresh too.
+        let looks_unchanged = self.twist == Twist::VersionWithoutXmin
+            && since == Since::Restored
+            && free
+            && !record.point.is_done();
+        let reads = !(self.twist == Twist::AdoptWithoutReread || looks_unchanged)
+            || change != Change::Adopt;
         if reads && (since != Since::Nothing || record.point.is_done() || !free) {
             return;
         }
@@ -126,24 +134,26 @@ impl Protocol {
             {
                 state.request = Request::Live;
             }
-            Change::NotCharged if decided(state, console) == Some(Next::NotCharged) => {
+            Change::NotCharged if decided(self.fence, state, console) == Some(Next::NotCharged) => {
                 state.write_failed(owner, false);
                 state.take(Lease::Over);
             }
             Change::Adopt | Change::Fail | Change::HandBack | Change::NotCharged => {}
         }
+        state.is_resume_exposed |=
+            !record.point.is_done() && state.is_done() && self.has_unguarded_workers();
     }
 }
 
 /// The product's decision for a console.
-pub fn decided(state: &State, console: usize) -> Option<Next> {
+pub fn decided(fence: Fence, state: &State, console: usize) -> Option<Next> {
     let record = state.record?;
     let held = match record.lease {
         Lease::Over => Held::Over,
         Lease::Person(person) if usize::from(person) == console => Held::ByMe,
         Lease::Person(_) | Lease::Worker => Held::ByAnother,
     };
-    Some(table().next(Situation {
+    Some(fence.table().next(Situation {
         point: record.point,
         held,
         quiet: state.quiet,
@@ -176,8 +186,8 @@ pub fn look(state: &mut State, console: usize, seen: Seen) {
 }
 
 /// A plan for what `next_step` names, if that is a change.
-pub fn plan(state: &mut State, console: usize) -> Option<()> {
-    let change = match decided(state, console)? {
+pub fn plan(fence: Fence, state: &mut State, console: usize) -> Option<()> {
+    let change = match decided(fence, state, console)? {
         Next::Adopt { own } => {
             if !own {
                 state.fail(Broken::SucceededWithoutCharge);

@@ -11,12 +11,16 @@ use payments::payment::PaymentStatus;
 use payments::policy::{Policy, ProviderTerms};
 use payments::record::{self, RecordDetail, RecordStatus, RecoveryPoint};
 use payments::recovery::{Step, next_step};
+use payments::terms::{Finisher, HoldKind, OperationTerms};
 use payments::time::{Instant, Seconds};
 
+use super::fence::Fence;
 use super::state::{KeyAge, Point, Seen};
 
 /// The model's tick: longer than settle time, skew and gap, so that one of it is "long enough" for each.
 const TICK: u64 = 100;
+/// How many values [`Situation::quiet`] can have.
+const QUIET: u8 = Fence::WorkerLife.longest_quiet() + 1;
 const OWN: [&str; 2] = ["ch_1", "ch_2"];
 
 /// A step, without its words.
@@ -91,11 +95,11 @@ const SEEN: [Seen; 12] = [
 pub struct Table(Vec<Next>);
 
 impl Table {
-    pub fn ask() -> Self {
+    pub fn ask(fence: Fence) -> Self {
         let mut answers = Vec::new();
         for point in POINTS {
             for held in HELD {
-                for quiet in 0..3 {
+                for quiet in 0..QUIET {
                     for latest in SEEN {
                         for before in BEFORE {
                             for key in KEYS {
@@ -110,7 +114,7 @@ impl Table {
                                         others,
                                     };
                                     assert_eq!(index(situation), answers.len());
-                                    answers.push(ask(situation));
+                                    answers.push(ask(fence, situation));
                                 }
                             }
                         }
@@ -135,7 +139,7 @@ fn place<T: PartialEq>(list: &[T], one: &T) -> usize {
 fn index(s: Situation) -> usize {
     let mut index = place(&POINTS, &s.point);
     index = index * HELD.len() + place(&HELD, &s.held);
-    index = index * 3 + usize::from(s.quiet);
+    index = index * usize::from(QUIET) + usize::from(s.quiet);
     index = index * SEEN.len() + place(&SEEN, &s.latest);
     index = index * BEFORE.len() + place(&BEFORE, &s.before);
     index = index * KEYS.len() + place(&KEYS, &s.key);
@@ -150,7 +154,7 @@ fn ago(seconds: u64) -> Instant {
     Seconds(seconds).before(now())
 }
 
-fn ask(situation: Situation) -> Next {
+fn ask(fence: Fence, situation: Situation) -> Next {
     let policy = Policy {
         evidence_freshness: Seconds(50),
         not_found_gap: Seconds(80),
@@ -165,7 +169,7 @@ fn ask(situation: Situation) -> Next {
     };
     let me = Holder::new("operator:dana");
     match next_step(
-        &detail(situation),
+        &detail(fence, situation),
         &stored(situation),
         &[],
         &me,
@@ -186,7 +190,7 @@ fn ask(situation: Situation) -> Next {
         Step::Wait { .. } => Next::Wait,
         Step::Refuse(_) | Step::FinishAsReversed { .. } => Next::Refuse(
             next_step(
-                &detail(situation),
+                &detail(fence, situation),
                 &stored(situation),
                 &[],
                 &me,
@@ -199,7 +203,7 @@ fn ask(situation: Situation) -> Next {
     }
 }
 
-fn detail(s: Situation) -> RecordDetail {
+fn detail(fence: Fence, s: Situation) -> RecordDetail {
     // Look-ups are made a second ago and a tick before that; whatever they follow is a second older.
     let last_sent = ago(u64::from(s.quiet) * TICK + 2);
     let (until, holder) = match s.held {
@@ -240,9 +244,10 @@ fn detail(s: Situation) -> RecordDetail {
             RecoveryPoint::Done,
         ),
     };
+    let has_attempt = fence == Fence::Attempt;
     let knows_ref = matches!(s.point, Point::Charged | Point::Succeeded);
     RecordDetail {
-        terms: payments::terms::OperationTerms::default(),
+        terms: operation_terms(fence, until),
         record: record::Record {
             id: RecordId::new("shop-eu", "7Q4K-91ab"),
             order: Some(OrderId::new("ord_88213")),
@@ -252,25 +257,47 @@ fn detail(s: Situation) -> RecordDetail {
             recovery_point: Some(point),
             lease: record::Lease {
                 until: Some(until),
-                holder: Some(Holder::new(holder)),
+                holder: has_attempt.then(|| Holder::new(holder)),
             },
-            attempt: Some(Attempt(2)),
+            attempt: has_attempt.then_some(Attempt(2)),
             provider: Some(ProviderName::new("acme")),
             provider_ref: knows_ref.then(|| ProviderRef::new(OWN[0])),
             money: Some(Money::new(12_840, "EUR")),
             first_key_use: Some(ago(first_use)),
             created_at: ago(first_use),
-            changed_at: last_sent,
+            changed_at: if has_attempt {
+                last_sent
+            } else {
+                ago(first_use)
+            },
             owner: None,
             version: Version::new("9f".repeat(32)),
         },
         fingerprint: None,
         response_code: None,
         provider_key: Some(ProviderKey::new("pay:shop-eu:7Q4K-91ab")),
-        last_attempt_at: Some(last_sent),
+        last_attempt_at: has_attempt.then_some(last_sent),
         siblings: s.others.then(sibling).into_iter().collect(),
         ref_owner: None,
     }
+}
+
+/// Returns what the mapping of a schema with this fence says about the operation.
+fn operation_terms(fence: Fence, lease_until: Instant) -> OperationTerms {
+    let mut terms = OperationTerms::default();
+    if fence == Fence::Attempt {
+        return terms;
+    }
+    for finisher in [&mut terms.adopt, &mut terms.fail] {
+        if let Finisher::Function(writes) = finisher {
+            writes.raises_attempt = false;
+        }
+    }
+    terms.hold = HoldKind::Advisory {
+        worker_lease: Some(lease_until),
+    };
+    terms.worker_life = (fence == Fence::WorkerLife).then_some(Seconds(TICK));
+    terms
 }
 
 fn stored(s: Situation) -> Vec<evidence::Evidence> {

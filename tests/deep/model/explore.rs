@@ -6,7 +6,7 @@ use stateright::Model;
 
 use super::decide::{Held, Next, Situation};
 use super::labels::{DEEDS, deed};
-use super::protocol::{Protocol, table};
+use super::protocol::Protocol;
 use super::state::{Lease, Seen, State};
 
 /// What was found.
@@ -49,7 +49,7 @@ impl Graph {
                     deeds[deed] += 1;
                 }
                 let after = if model.fold {
-                    named.representative()
+                    named.representative(model.fence)
                 } else {
                     named
                 };
@@ -126,13 +126,13 @@ fn ends(model: Protocol, state: &State) -> bool {
     if record.point.is_done() {
         return true;
     }
-    if record.lease != Lease::Over || state.quiet == 0 {
+    if record.lease != Lease::Over || model.fence.is_settling(state) {
         return false;
     }
     let mut sights = Vec::new();
     model.sights(state, &mut sights);
     let decided = |latest: Seen| {
-        table().next(Situation {
+        model.fence.table().next(Situation {
             point: record.point,
             held: Held::Over,
             quiet: state.quiet,

@@ -110,6 +110,7 @@ impl Action {
                 format!("{} writes {what}{}", who(by), refused(by))
             }
             Action::Finish(by) => format!("{} finishes the record{}", who(by), refused(by)),
+            Action::FreeLock(by) => format!("{} sets locked_at to NULL", who(by)),
             Action::WorkerLooks(by, sight) => {
                 let then = match (before.get(by).at, after.get(by).at) {
                     (At::HandedBack, At::ToCharge(_)) => {

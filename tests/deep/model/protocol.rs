@@ -2,23 +2,21 @@
 //!
 //! A step here is what is atomic there: one transaction, or one call to the provider. A crash may come between any two.
 
-use std::sync::OnceLock;
-
 use stateright::{Model, Property};
 
 use super::console::{look, me, plan};
-use super::decide::Table;
+use super::fence::Fence;
 use super::state::{
     At, Broken, Class, Evidence, Key, KeyAge, Lease, Point, Record, Request, Seen, Since, State,
     Worker,
 };
-use super::worker::call;
+use super::worker::{call, free_lock};
 
 /// What is different from the protocol as it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Twist {
     None,
-    /// Writes do not ask whether the attempt is still theirs.
+    /// Writes check neither the attempt nor the status, although the mapping says that they do.
     NoFence,
     /// A job removes records whose lease is over.
     DeleteInsteadOfTake,
@@ -32,6 +30,10 @@ pub enum Twist {
     DecideAfterTake,
     /// A call may leave a pod that slept for longer than its lease, the settle time and the life of the key.
     CallAtAnyAge,
+    /// The row version is made of the columns' values, without `xmin`.
+    VersionWithoutXmin,
+    /// A worker that has the provider's response lives longer than `worker_life` says.
+    WorkerLifeTooShort,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,9 +43,10 @@ pub enum Size {
     Deep,
 }
 
-/// A size and a twist.
+/// A schema, a size and a twist.
 #[derive(Debug, Clone, Copy)]
 pub struct Protocol {
+    pub fence: Fence,
     pub twist: Twist,
     pub size: Size,
     /// The order may carry somebody else's charge; look-ups may be of an index that misses.
@@ -54,6 +57,7 @@ pub struct Protocol {
 
 impl Protocol {
     pub const SMALL: Self = Self {
+        fence: Fence::Attempt,
         twist: Twist::None,
         size: Size::Small,
         strangers: true,
@@ -72,6 +76,10 @@ impl Protocol {
             fold: false,
             ..Self::SMALL
         }
+    }
+
+    pub fn fenced_by(self, fence: Fence) -> Self {
+        Self { fence, ..self }
     }
 }
 
@@ -102,6 +110,8 @@ pub enum Action {
     Call(Who, Outcome),
     Save(Who),
     Finish(Who),
+    /// After a timeout, a worker sets `locked_at` back to NULL.
+    FreeLock(Who),
     WorkerLooks(Who, Seen),
     Crash(Who),
     PickUp,
@@ -132,6 +142,7 @@ impl Action {
             | Self::Call(who, _)
             | Self::Save(who)
             | Self::Finish(who)
+            | Self::FreeLock(who)
             | Self::WorkerLooks(who, _) => who != Who::Recoverer,
             Self::Crash(_)
             | Self::PickUp
@@ -152,12 +163,6 @@ impl Action {
             | Self::Delete => false,
         }
     }
-}
-
-/// `next_step` for every situation, asked once.
-pub fn table() -> &'static Table {
-    static TABLE: OnceLock<Table> = OnceLock::new();
-    TABLE.get_or_init(Table::ask)
 }
 
 impl Protocol {
@@ -224,6 +229,7 @@ impl Protocol {
             Action::Call(who, outcome) => call(&mut state, who, outcome),
             Action::Save(who) => self.save(&mut state, who),
             Action::Finish(who) => self.finish(&mut state, who),
+            Action::FreeLock(who) => free_lock(&mut state, who),
             Action::WorkerLooks(who, seen) => self.worker_looks(&mut state, who, seen),
             Action::Crash(who) => {
                 if state.get(who).at == At::HandedBack {
@@ -241,7 +247,7 @@ impl Protocol {
             }
             Action::RefuseHandBack | Action::Withdraw => state.request = Request::None,
             Action::Look(console, seen) => look(&mut state, console, seen),
-            Action::Plan(console) => plan(&mut state, console)?,
+            Action::Plan(console) => plan(self.fence, &mut state, console)?,
             Action::Act(console) => self.act(&mut state, console),
             Action::Hold(console) => state.take(me(console)),
             Action::Release(_) | Action::LeaseEnds => {
@@ -309,7 +315,7 @@ impl Model for Protocol {
     fn next_state(&self, before: &State, action: Action) -> Option<State> {
         let after = self.step(before, action)?;
         Some(if self.fold {
-            after.representative()
+            after.representative(self.fence)
         } else {
             after
         })
@@ -322,6 +328,9 @@ impl Model for Protocol {
             }),
             Property::always(FENCE, |_, state: &State| {
                 state.broken != Some(Broken::FormerOwnerWrote)
+            }),
+            Property::always(OVERWRITTEN, |_, state: &State| {
+                state.broken != Some(Broken::ResumeOverwritten)
             }),
             Property::always(LOST, |_, state: &State| {
                 state.broken != Some(Broken::RecordLost)
@@ -344,6 +353,7 @@ impl Model for Protocol {
 
 pub const TWO_CHARGES: &str = "never two charges while the provider honours keys";
 pub const FENCE: &str = "no write by a former owner after a take";
+pub const OVERWRITTEN: &str = "no worker writes over a resume";
 pub const LOST: &str = "no record is lost";
 pub const SUCCEEDED: &str = "SUCCEEDED only with a charge of its own";
 pub const FAILED: &str = "FAILED only with a final no or proven absence";

@@ -3,6 +3,8 @@
 //! An attempt number grows for ever, so it is kept as what matters about it: whether the one a worker, a plan or
 //! a hand back was given is still the record's. Time is kept the same way: see `quiet` and [`KeyAge`].
 
+use super::fence::Fence;
+
 /// How far the record is known to have got, or how it ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Point {
@@ -103,6 +105,8 @@ pub enum Change {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Since {
     Nothing,
+    /// A worker took the lease and freed it again. Every column has its old value, and only `xmin` differs.
+    Restored,
     /// It was written to, or the plan and its look-up are too old.
     Changed,
     /// Somebody else took the lease.
@@ -185,6 +189,8 @@ impl KeyAge {
 pub enum Broken {
     TwoCharges,
     FormerOwnerWrote,
+    /// A worker wrote after a person had finished the record. Where the payment is inserted last, that is a second row.
+    ResumeOverwritten,
     RecordLost,
     SucceededWithoutCharge,
     FailedWithoutProof,
@@ -208,8 +214,10 @@ pub struct State {
     /// Another payment of the order succeeded, with a charge that carries nothing of ours.
     pub others: bool,
     pub key: KeyAge,
-    /// Settle times gone by, two at most, since a charge may last have been sent: a call, or a service lease's end.
+    /// Settle times gone by, up to [`Fence::longest_quiet`], since a charge may last have been sent: a call, or a service lease's end.
     pub quiet: u8,
+    /// A person finished the record, and no check in the workers' own writes protects it.
+    pub is_resume_exposed: bool,
     pub broken: Option<Broken>,
 }
 
@@ -227,6 +235,7 @@ impl State {
             others,
             key: KeyAge::Fresh,
             quiet: 0,
+            is_resume_exposed: false,
             broken: None,
         }
     }
@@ -248,10 +257,15 @@ impl State {
 
     /// One of the states that behave alike: which pod and which console is which makes no difference, nor does what
     /// exactly it is that will be refused, nor what has gone by when all is done.
-    pub fn representative(mut self) -> Self {
+    pub fn representative(mut self, fence: Fence) -> Self {
         let done = self.is_done();
         for worker in self.pods.iter_mut().chain([&mut self.recoverer]) {
-            if !matches!(worker.at, At::Idle | At::BeforeCall(_)) && (done || !worker.current) {
+            if fence != Fence::Attempt && !matches!(worker.at, At::Idle | At::HandedBack) {
+                // Without an attempt, a former owner can do everything that the owner can.
+                worker.current = true;
+            }
+            let may_write = fence != Fence::Attempt || worker.current;
+            if !matches!(worker.at, At::Idle | At::BeforeCall(_)) && (done || !may_write) {
                 *worker = Worker {
                     at: At::ToFinish,
                     current: false,

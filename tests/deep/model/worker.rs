@@ -2,16 +2,30 @@
 //! expired lease before it has looked, and charges what it does not find, as a pod does; the lab's own looks twice first.
 
 use super::decide::{Held, Next, Situation};
-use super::protocol::{Action, Outcome, Protocol, Size, Twist, Who, table};
+use super::fence::Fence;
+use super::protocol::{Action, Outcome, Protocol, Size, Twist, Who};
 use super::state::{
-    Answer, At, Broken, Class, Evidence, Key, KeyAge, Point, Request, Seen, State, Worker,
+    Answer, At, Broken, Class, Console, Evidence, Key, KeyAge, Lease, Point, Request, Seen, Since,
+    State, Worker,
 };
 
 impl Protocol {
-    /// `WHERE status = 'processing' AND attempt = $n`: whether a write goes through.
+    /// Whether a worker's write goes through.
     fn guarded(self, state: &State, who: Who) -> bool {
-        let theirs = state.get(who).current && !state.is_done();
-        theirs || (self.twist == Twist::NoFence && state.record.is_some())
+        match self.fence {
+            // `WHERE status = 'processing' AND attempt = $n`
+            Fence::Attempt => {
+                let theirs = state.get(who).current && !state.is_done();
+                theirs || (self.twist == Twist::NoFence && state.record.is_some())
+            }
+            // Unguarded workers can also overwrite each other. No console can prevent that, so it is left out.
+            Fence::Status | Fence::WorkerLife => !state.is_done() || state.is_resume_exposed,
+        }
+    }
+
+    /// Whether the service means this worker to write to an open record. Without an attempt, every worker may.
+    fn may_write(self, state: &State, who: Who) -> bool {
+        self.fence != Fence::Attempt || state.get(who).current
     }
 
     /// `provider_called` is written before the first byte goes out.
@@ -23,12 +37,15 @@ impl Protocol {
             At::Idle
         } else if state.key != KeyAge::Fresh && self.twist != Twist::CallAtAnyAge {
             // A key the provider may have forgotten protects from nothing.
-            state.touch(state.get(who).current);
+            state.touch(self.may_write(state, who));
             At::Idle
         } else {
-            state.write(state.get(who).current, Point::Called);
-            state.evidence = Evidence::NONE;
-            state.quiet = 0;
+            state.write(self.may_write(state, who), Point::Called);
+            // The other schemas do not store when a call was made, so a console knows only the lease.
+            if self.fence == Fence::Attempt {
+                state.evidence = Evidence::NONE;
+                state.quiet = 0;
+            }
             At::BeforeCall(key)
         };
         *state.worker(who) = Worker::at(then, state.get(who).current);
@@ -36,7 +53,7 @@ impl Protocol {
 
     pub fn finish(self, state: &mut State, who: Who) {
         if self.guarded(state, who) {
-            state.write(state.get(who).current, Point::Succeeded);
+            state.write(self.may_write(state, who), Point::Succeeded);
         }
         *state.worker(who) = Worker::IDLE;
     }
@@ -72,7 +89,15 @@ impl Protocol {
                     actions.push(Action::Call(who, Outcome::Late));
                 }
             }
-            At::Answered(_) => actions.push(Action::Save(who)),
+            At::Answered(answer) => {
+                actions.push(Action::Save(who));
+                let is_locked = state.record.is_some_and(|record| {
+                    record.point == Point::Called && record.lease == Lease::Worker
+                });
+                if self.fence == Fence::Status && answer == Answer::Lost && is_locked {
+                    actions.push(Action::FreeLock(who));
+                }
+            }
             At::ToFinish => actions.push(Action::Finish(who)),
             At::ToLookUp | At::HandedBack => {
                 let mut sights = vec![Seen::Silence];
@@ -92,7 +117,7 @@ impl Protocol {
             return;
         };
         let through = self.guarded(state, who);
-        let owner = state.get(who).current;
+        let owner = self.may_write(state, who);
         let mut then = Worker::IDLE;
         match answer {
             Answer::Charge(Class::Succeeded) if through => {
@@ -115,7 +140,7 @@ impl Protocol {
     /// The product's decision for the recoverer, which took the lease a moment ago.
     pub fn recoverers_step(self, state: &State, seen: Seen) -> Next {
         let after = self.twist == Twist::DecideAfterTake;
-        table().next(Situation {
+        self.fence.table().next(Situation {
             point: state.record.map_or(Point::Created, |record| record.point),
             held: if after { Held::ByMe } else { Held::Over },
             quiet: if after { 0 } else { state.quiet },
@@ -181,6 +206,21 @@ impl Protocol {
             }
         };
         *state.worker(who) = Worker::at(then, worker.current);
+    }
+}
+
+/// Ends the lease and leaves every column as it was before the lease was taken.
+pub fn free_lock(state: &mut State, who: Who) {
+    *state.worker(who) = Worker::IDLE;
+    if let Some(record) = &mut state.record {
+        record.lease = Lease::Over;
+    }
+    state.evidence = Evidence::NONE;
+    state.quiet = 0;
+    for console in &mut state.consoles {
+        if let Console::Plan(_, since @ Since::Taken) = console {
+            *since = Since::Restored;
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! What nobody decides: time, leases that end, the provider; and what a write or a charge does to the state.
 
+use super::fence::Fence;
 use super::protocol::{Action, Protocol, Twist, Who};
 use super::state::{
     At, Broken, Class, Console, Evidence, Key, KeyAge, Lease, Point, Request, Seen, Since, State,
@@ -63,19 +64,44 @@ impl Protocol {
         // The recoverer's own lease does not count while it decides on the record as it found it.
         let own = state.recoverer.at == At::HandedBack && state.recoverer.current;
         if state.lease() != Lease::Worker || own {
-            state.quiet = (state.quiet + 1).min(2);
+            state.quiet = (state.quiet + 1).min(self.fence.longest_quiet());
             // Nothing is in flight for longer than the settle time, and a call that did not leave in time never does.
-            state.flying = false;
-            if self.twist != Twist::CallAtAnyAge {
-                for who in [Who::Pod(0), Who::Pod(1), Who::Recoverer] {
-                    if matches!(state.get(who).at, At::BeforeCall(_)) {
-                        *state.worker(who) = Worker::IDLE;
+            state.flying &= self.fence.is_settling(state);
+            for who in [Who::Pod(0), Who::Pod(1), Who::Recoverer] {
+                if !self.survives_settle_time(state, who) {
+                    if state.get(who).at == At::HandedBack {
+                        state.request = Request::None;
                     }
+                    *state.worker(who) = Worker::IDLE;
                 }
             }
         }
         if state.key == KeyAge::Forgotten {
             state.key = KeyAge::LongForgotten;
+        }
+    }
+
+    /// Whether a worker can go on when a settle time has passed since the last worker's lease.
+    fn survives_settle_time(self, state: &State, who: Who) -> bool {
+        match state.get(who).at {
+            At::Idle => true,
+            At::BeforeCall(_) => self.twist == Twist::CallAtAnyAge,
+            // The lease that is live is the recoverer's own.
+            At::HandedBack if state.lease() == Lease::Worker => true,
+            // These may still call, and only the schema with an attempt would show when.
+            At::ToCharge(_) | At::ToLookUp | At::HandedBack => self.fence == Fence::Attempt,
+            At::Answered(_) | At::ToFinish => {
+                self.fence != Fence::WorkerLife || self.twist == Twist::WorkerLifeTooShort
+            }
+        }
+    }
+
+    /// Whether a worker of a schema without an attempt writes even to a finished record.
+    pub fn has_unguarded_workers(self) -> bool {
+        match self.fence {
+            Fence::Attempt => false,
+            Fence::Status => self.twist == Twist::NoFence,
+            Fence::WorkerLife => true,
         }
     }
 }
@@ -123,7 +149,9 @@ impl State {
 
     /// A write of any kind. `owner`: nobody took the lease since the writer had it.
     pub fn touch(&mut self, owner: bool) {
-        if !owner || self.is_done() {
+        if self.is_resume_exposed {
+            self.fail(Broken::ResumeOverwritten);
+        } else if !owner || self.is_done() {
             self.fail(Broken::FormerOwnerWrote);
         }
         self.plans(Since::Changed);
