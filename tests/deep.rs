@@ -23,6 +23,7 @@ mod deep {
     mod lost;
     mod model;
     mod outage;
+    mod own_service;
     mod pages;
     mod plans;
     mod polling;

@@ -1,0 +1,27 @@
+//! The real binary against a running payment service that is not the demo's, with the configurations of `examples/`.
+//!
+//! Workers stop at barriers, and the operator is stopped by the provider or by a database lock, so every race runs in one
+//! known order. Time passes by moving the stored timestamps back.
+
+mod barrier;
+mod main_job;
+mod operator;
+mod payment_first;
+mod payment_last;
+mod provider;
+mod races;
+mod schema;
+mod service;
+mod shop;
+mod stored_decisions;
+mod worker_life;
+
+use chrono::{DateTime, Utc};
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the service and the provider stamp their records with the real time"
+)]
+fn wall_clock() -> DateTime<Utc> {
+    Utc::now()
+}
