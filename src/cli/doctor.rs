@@ -175,10 +175,14 @@ async fn database(settings: &Settings) -> Vec<Finding> {
                     .map(|doubt| Finding::not_known(doubt.what, doubt.next)),
             );
             let fix = "look at each in that file, then take it out of not_confirmed";
+            // A schema of another version has a finding of its own.
+            let version = store.schema_version().await.ok();
+            let upgrade = version.and_then(store::version::SchemaVersion::mismatch);
             findings.extend(
                 snapshot
                     .remarks
                     .into_iter()
+                    .filter(|remark| Some(remark) != upgrade.as_ref())
                     .map(|guesses| Finding::not_known(guesses, fix)),
             );
         }
