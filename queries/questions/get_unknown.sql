@@ -12,7 +12,7 @@ FROM (
   SELECT pay.created_at, k.is_open AND k.is_unknown AND (k.lease_until > now()) IS NOT TRUE AS says_unknown,
   {record_columns}
   FROM (SELECT p.* FROM payments p WHERE p.is_unfinished ORDER BY p.created_at_raw, p.id_raw LIMIT $1::bigint) pay
-  LEFT JOIN idempotency_keys k ON pay.has_record AND {idempotency_keys k of pay.scope, pay.key}
+  LEFT JOIN idempotency_keys k ON {has payments.record} AND pay.has_record AND {idempotency_keys k of pay.scope, pay.key}
   {its_history}
 -- end
 -- if payments.unfinished, idempotency_keys.unknown

@@ -202,7 +202,10 @@ impl Schema {
             .is_some_and(|payments| payments.has(OWN_KEY));
         let Some(table) = self.table(relation) else {
             if relation == Relation::IdempotencyKeys && has_own_key {
-                return Err("there is no table of records, so a payment that is stuck is listed as unknown".to_owned());
+                return Err(
+                    "there is no table of records, so a payment that is stuck is listed as unknown"
+                        .to_owned(),
+                );
             }
             return Err(format!(
                 "no table of {} is mapped: add {section}",

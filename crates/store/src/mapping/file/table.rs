@@ -47,13 +47,20 @@ pub(super) fn read(relation: Relation, mut section: Section<'_>) -> Table {
             section.wrong(&place, why);
         }
         let line = section.line_of(&place);
-        roles.insert(
-            (*role).to_owned(),
-            Placed {
-                source: source.into_inner(),
-                line,
-            },
-        );
+        let source = match source.into_inner() {
+            // A list of one column is that column, so that its index can be used.
+            Source::Many(mut columns) if *kind == Kind::Scope && columns.len() == 1 => {
+                Source::One(columns.remove(0))
+            }
+            other @ (Source::One(_)
+            | Source::Many(_)
+            | Source::Value(_)
+            | Source::Where(_)
+            | Source::Sql(_)
+            | Source::Template(_)
+            | Source::Parts(_)) => other,
+        };
+        roles.insert((*role).to_owned(), Placed { source, line });
     }
     section.close();
     Table { from, roles, line }
