@@ -10,6 +10,7 @@ mod support;
 mod deep {
     mod agree;
     mod bulk;
+    mod citus;
     mod cli;
     mod cluster;
     mod databases;

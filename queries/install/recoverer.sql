@@ -167,6 +167,10 @@ BEGIN
   EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN
     outcome := 'conflict';
     why := pg_catalog.format('The log is busy%s. Try again in a moment.', unstuck.log_holder());
+  WHEN active_sql_transaction THEN
+    -- Citus lets no other role read a shard that this transaction has written.
+    outcome := 'conflict';
+    why := 'Your writes cannot be read back before they are committed. Commit, then close the decision.';
   END;
 END
 $body$;

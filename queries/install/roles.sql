@@ -34,7 +34,13 @@ BEGIN
     RAISE EXCEPTION '%, who is no administrator here. Look at what is in that schema, rename it (ALTER SCHEMA unstuck RENAME TO found_unstuck), and install again', found;
   END IF;
   SELECT r.rolname INTO found FROM pg_catalog.pg_roles r
-    WHERE r.rolname IN ('unstuck_definer', 'unstuck_books') AND (r.rolcanlogin OR r.rolsuper OR r.rolcreaterole OR r.rolcreatedb OR r.rolreplication OR r.rolbypassrls);
+    WHERE r.rolname IN ('unstuck_definer', 'unstuck_books') AND (r.rolsuper OR r.rolcreaterole OR r.rolcreatedb OR r.rolreplication OR r.rolbypassrls
+      -- On Citus an earlier run of this script has let the owner of the `service_` functions log in.
+      OR (r.rolcanlogin AND NOT (r.rolname = 'unstuck_books'
+        AND EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus')
+        AND EXISTS (
+          SELECT 1 FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace
+          WHERE n.nspname = 'unstuck' AND f.proname = 'service_target' AND f.proowner = r.oid))));
   IF FOUND THEN
     RAISE EXCEPTION 'role % can log in or do more than it must, and every function would run as it. Find out who made it, rename it (ALTER ROLE % RENAME TO found_definer), and install again', found, found;
   END IF;
@@ -92,7 +98,15 @@ BEGIN
 END
 $roles$;
 
-CREATE SCHEMA IF NOT EXISTS unstuck;
+DO $schema$
+BEGIN
+  -- On Citus, naming a schema that exists would copy it to the workers without its roles. Our tables stay on the coordinator.
+  IF pg_catalog.to_regnamespace('unstuck') IS NULL THEN
+    PERFORM pg_catalog.set_config(s.name, 'off', true) FROM pg_catalog.pg_settings s WHERE s.name = 'citus.enable_schema_based_sharding';
+    CREATE SCHEMA IF NOT EXISTS unstuck;
+  END IF;
+END
+$schema$;
 REVOKE ALL ON SCHEMA unstuck FROM PUBLIC;
 GRANT USAGE ON SCHEMA unstuck TO unstuck_definer, unstuck_books, unstuck_reader, unstuck_operator, unstuck_approver, unstuck_recoverer;
 -- Until the last part: who is to own a function must be able to make one.

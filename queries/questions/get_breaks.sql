@@ -3,6 +3,19 @@
 -- One that two reports show is one. A break that has mended itself since is left out: our payment came, a later report has it, or the
 -- charge was taken back before it was ours.
 -- roles: payments.succeeded, payments.amount, payments.currency
+-- if distributed
+WITH broken AS MATERIALIZED (
+  SELECT x.payment_id, x.ref FROM unstuck.settlement_break x
+  UNION
+  SELECT NULL, a.ref FROM unstuck.settlement_break x JOIN unstuck.settlement_alias a ON a.load_id = x.load_id AND a.line = x.line
+),
+near_payments AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.id_raw IN (SELECT {b.payment_id as payments.id} FROM broken b)
+),
+near_payments_by_ref AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.provider_ref_raw IN (SELECT {b.ref as payments.provider_ref} FROM broken b)
+)
+-- end
 SELECT b.id, b.kind, b.provider, b.ref, b.scope, b.key, b.order_id, b.payment_id, b.ours_amount, b.ours_currency, b.theirs_amount, b.theirs_currency,
   b.at, b.first_seen, n.owner, b.report, b.line
 FROM (
@@ -40,11 +53,11 @@ WHERE CASE
     WHERE lower(btrim(x.order_id, '# ')) = lower(btrim(b.order_id, '# ')) AND x.kind = 'charge' AND x.amount = b.ours_amount AND y.provider = b.provider
       AND (x.ref IS NULL OR b.ref IS NULL OR starts_with(x.ref, 'pi_') <> starts_with(b.ref, 'pi_'))
   )
-  WHEN coalesce(t.amount, b.theirs_amount) <= 0 THEN EXISTS (SELECT 1 FROM payments p WHERE p.id_raw = {b.payment_id as payments.id} AND p.status = 'succeeded')
+  WHEN coalesce(t.amount, b.theirs_amount) <= 0 THEN EXISTS (SELECT 1 FROM near_payments p WHERE p.id_raw = {b.payment_id as payments.id} AND p.status = 'succeeded')
   ELSE NOT EXISTS (
     SELECT 1
     FROM (SELECT b.ref AS id UNION ALL SELECT a.ref FROM unstuck.settlement_alias a WHERE a.load_id = b.load_id AND a.line = b.line) i
-    JOIN payments p ON p.provider_ref_raw = {i.id as payments.provider_ref}
+    JOIN near_payments_by_ref p ON p.provider_ref_raw = {i.id as payments.provider_ref}
     WHERE {p.provider may be b.provider} AND p.status IN ('succeeded', 'refunded') AND upper(p.currency) = b.theirs_currency
       AND (p.amount = coalesce(t.amount, b.theirs_amount) OR (t.partly AND p.amount > t.amount))
   )

@@ -9,6 +9,11 @@
 WITH
 {own_rows}
 {its_order}
+-- if distributed
+near_payments_by_order AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.order_id_raw IN (SELECT {me.order_id as payments.order_id} FROM me)
+),
+-- end
 pays AS (
   SELECT p.* FROM of_order p WHERE p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment'
 ),
@@ -45,7 +50,7 @@ refs AS (
 -- carries counts as this order's, unless another scope has an order of that name, or the charge is somebody else's.
 order_names AS (
   SELECT lower(btrim(me.order_id, '# ')) AS name FROM me
-  WHERE NOT EXISTS (SELECT 1 FROM payments q WHERE q.order_id_raw = {me.order_id as payments.order_id} AND q.has_record AND q.scope <> $1::text)
+  WHERE NOT EXISTS (SELECT 1 FROM near_payments_by_order q WHERE q.order_id_raw = {me.order_id as payments.order_id} AND q.has_record AND q.scope <> $1::text)
   UNION
   -- Some services send the payment's id where others send the order.
   SELECT lower(btrim(p.id, '# ')) FROM pays p
@@ -53,6 +58,20 @@ order_names AS (
   SELECT lower(btrim(r.order_id, '# ')) FROM refs JOIN unstuck.settlement_row r ON r.ref = refs.ref AND r.kind IN ('charge', 'refund', 'chargeback')
   WHERE NOT EXISTS (SELECT 1 FROM me WHERE me.order_id IS NOT NULL)
 ),
+-- if distributed
+reported AS MATERIALIZED (
+  SELECT r.ref, r.load_id, r.line FROM order_names JOIN unstuck.settlement_row r ON lower(btrim(r.order_id, '# ')) = order_names.name
+),
+reported_refs AS MATERIALIZED (
+  SELECT r.ref FROM reported r UNION SELECT a.ref FROM reported r JOIN unstuck.settlement_alias a ON a.load_id = r.load_id AND a.line = r.line
+),
+near_payments_by_ref AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.provider_ref_raw IN (SELECT {r.ref as payments.provider_ref} FROM reported_refs r)
+),
+near_idempotency_keys_by_ref AS MATERIALIZED (
+  SELECT k.* FROM idempotency_keys k WHERE k.provider_ref_raw IN (SELECT {r.ref as idempotency_keys.provider_ref} FROM reported_refs r)
+),
+-- end
 charges AS (
   SELECT refs.provider, refs.ref FROM refs
   UNION
@@ -60,10 +79,10 @@ charges AS (
   FROM order_names
   JOIN unstuck.settlement_row r ON lower(btrim(r.order_id, '# ')) = order_names.name AND r.kind IN ('charge', 'refund', 'chargeback')
   JOIN unstuck.settlement_report f ON f.load_id = r.load_id
-  WHERE r.ref IS NOT NULL AND NOT EXISTS (SELECT 1 FROM payments q WHERE q.provider_ref_raw = {r.ref as payments.provider_ref})
-    AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.provider_ref_raw = {r.ref as idempotency_keys.provider_ref})
+  WHERE r.ref IS NOT NULL AND NOT EXISTS (SELECT 1 FROM near_payments_by_ref q WHERE q.provider_ref_raw = {r.ref as payments.provider_ref})
+    AND NOT EXISTS (SELECT 1 FROM near_idempotency_keys_by_ref k WHERE k.provider_ref_raw = {r.ref as idempotency_keys.provider_ref})
     AND NOT EXISTS (
-      SELECT 1 FROM unstuck.settlement_alias a JOIN payments q ON q.provider_ref_raw = {a.ref as payments.provider_ref} WHERE a.load_id = r.load_id AND a.line = r.line)
+      SELECT 1 FROM unstuck.settlement_alias a JOIN near_payments_by_ref q ON q.provider_ref_raw = {a.ref as payments.provider_ref} WHERE a.load_id = r.load_id AND a.line = r.line)
 ),
 told AS (
   SELECT x.load_id, x.line, max(x.ref) AS ref
@@ -101,6 +120,11 @@ moved AS (
   ) d
 -- end
 ),
+-- if distributed, reports
+near_settlement_lines AS MATERIALIZED (
+  SELECT s.* FROM settlement_lines s WHERE s.provider_ref_raw IN (SELECT {m.ref as settlement_lines.provider_ref} FROM moved m)
+),
+-- end
 there AS (
   SELECT s.source, 0 AS nth, NULL::timestamptz AS at, NULL::text AS id, NULL::jsonb AS data
   FROM (
@@ -186,7 +210,7 @@ seen AS (
         FROM (SELECT a.ref FROM unstuck.settlement_alias a WHERE a.load_id = m.load_id AND a.line = m.line UNION SELECT m.own) i
         WHERE i.ref <> m.ref))
    FROM moved m
-   WHERE m.nth > (SELECT count(*) FROM settlement_lines s
+   WHERE m.nth > (SELECT count(*) FROM near_settlement_lines s
      WHERE s.provider_ref_raw = {m.ref as settlement_lines.provider_ref} AND {s.provider may be m.provider}
        AND s.type = m.kind AND abs(s.amount) = abs(m.amount) AND s.currency = m.currency)
    ORDER BY m.at DESC, m.load_id, m.line LIMIT $3::bigint)

@@ -60,6 +60,15 @@ keyed AS MATERIALIZED (
   SELECT k.scope, k.key, k.order_id, k.payment_id, k.created_at, k.amount, k.currency, 'order', 7
   FROM idempotency_keys k WHERE k.order_id_raw = {$1 as idempotency_keys.order_id}
 ),
+-- if distributed
+near_payments AS MATERIALIZED (
+  -- if payments.record
+  SELECT p.* FROM (SELECT DISTINCT d.scope, d.key FROM keyed d) k JOIN payments p ON {payments p of k.scope, k.key}
+  -- else
+  SELECT p.* FROM payments p WHERE p.id_raw IN (SELECT {k.payment_id as payments.id} FROM keyed k)
+  -- end
+),
+-- end
 hits AS (
   SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.why, p.nth, p.created_at, p.amount, p.currency FROM paid p
   UNION ALL
@@ -67,10 +76,10 @@ hits AS (
     coalesce(p.created_at, k.created_at), coalesce(p.amount, k.amount), coalesce(p.currency, k.currency)
   FROM keyed k
 -- if payments.record
-  LEFT JOIN payments p ON {payments p of k.scope, k.key}
+  LEFT JOIN near_payments p ON {payments p of k.scope, k.key}
 -- else
   -- A key leads to the payment that it names, unless order or day say that the id is another table's.
-  LEFT JOIN payments p ON p.id_raw = {k.payment_id as payments.id} AND (p.order_id = k.order_id) IS NOT FALSE
+  LEFT JOIN near_payments p ON p.id_raw = {k.payment_id as payments.id} AND (p.order_id = k.order_id) IS NOT FALSE
     AND p.created_at BETWEEN k.created_at - interval '1 day' AND k.created_at + interval '1 day'
 -- end
   WHERE NOT EXISTS (SELECT 1 FROM paid q WHERE q.id = p.id)
@@ -109,21 +118,35 @@ names AS (
   JOIN unstuck.settlement_alias a ON a.load_id = x.load_id AND a.line = x.line
 -- end
 ),
+-- if distributed
+near_idempotency_keys AS MATERIALIZED (
+  SELECT k.* FROM idempotency_keys k WHERE k.provider_ref_raw IN (SELECT {n.id as idempotency_keys.provider_ref} FROM names n)
+),
+near_payments_by_record AS MATERIALIZED (
+  SELECT p.* FROM near_idempotency_keys k JOIN payments p ON {payments p of k.scope, k.key}
+),
+order_names AS MATERIALIZED (
+  SELECT o.name FROM told t CROSS JOIN LATERAL (VALUES (t.order_id), (btrim(t.order_id, '# ')), ('#' || btrim(t.order_id, '# '))) AS o (name)
+),
+near_payments_by_order AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.order_id_raw IN (SELECT {o.name as payments.order_id} FROM order_names o)
+),
+-- end
 theirs AS (
   SELECT n.provider, n.ref, p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency
   FROM names n JOIN payments p ON p.provider_ref_raw = {n.id as payments.provider_ref} AND {p.provider may be n.provider}
   UNION
   SELECT n.provider, n.ref, k.scope, k.key, k.order_id, p.id, coalesce(p.created_at, k.created_at), p.amount, p.currency
   FROM names n
-  JOIN idempotency_keys k ON k.provider_ref_raw = {n.id as idempotency_keys.provider_ref} AND {k.provider may be n.provider}
-  LEFT JOIN payments p ON {payments p of k.scope, k.key}
+  JOIN near_idempotency_keys k ON k.provider_ref_raw = {n.id as idempotency_keys.provider_ref} AND {k.provider may be n.provider}
+  LEFT JOIN near_payments_by_record p ON {payments p of k.scope, k.key}
   UNION
   SELECT t.provider, t.ref, p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency
   FROM told t
   CROSS JOIN LATERAL (VALUES (t.order_id), (btrim(t.order_id, '# ')), ('#' || btrim(t.order_id, '# '))) AS o (name)
-  JOIN payments p ON p.order_id_raw = {o.name as payments.order_id}
+  JOIN near_payments_by_order p ON p.order_id_raw = {o.name as payments.order_id}
   -- An order of that name in two scopes is nobody's: then the charge stands for itself.
-  WHERE NOT EXISTS (SELECT 1 FROM payments q WHERE q.order_id_raw = p.order_id_raw AND q.has_record AND p.has_record AND q.scope <> p.scope)
+  WHERE NOT EXISTS (SELECT 1 FROM near_payments_by_order q WHERE q.order_id_raw = p.order_id_raw AND q.has_record AND p.has_record AND q.scope <> p.scope)
 ),
 found AS (
   SELECT h.scope, h.key, h.order_id, h.payment_id, h.why, h.nth, h.created_at, h.amount, h.currency FROM hits h

@@ -14,6 +14,10 @@ owners AS MATERIALIZED (
     AND ({has payments.record} OR (o.scope = 'payment') = ($3::text = 'payment'))
   GROUP BY o.provider_key, o.scope, o.key
 )
+-- if distributed
+, operations AS (SELECT DISTINCT o.scope, o.key FROM owners o),
+{near_rows}
+-- end
 SELECT c.provider_key, c.scope, c.key, coalesce(c.order_id, pay.order_id) AS order_id
 FROM owners c
 {latest_payment}

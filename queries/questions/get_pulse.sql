@@ -57,12 +57,22 @@ waiting AS MATERIALIZED (
   ORDER BY b.created_at_raw
   LIMIT 20001
 ),
+-- if distributed, webhook_events
+unapplied_events AS MATERIALIZED (
+  SELECT w.event_id_raw FROM webhook_events w WHERE w.applied_at_raw IS NULL AND w.is_verified
+),
+near_webhook_events AS MATERIALIZED (
+  SELECT w.* FROM webhook_events w WHERE w.applied_at_raw IS NULL AND w.is_verified
+  UNION ALL
+  SELECT w.* FROM webhook_events w WHERE w.applied_at_raw IS NOT NULL AND w.event_id_raw IN (SELECT u.event_id_raw FROM unapplied_events u)
+),
+-- end
 unapplied AS MATERIALIZED (
   SELECT w.received_at AS at
-  FROM webhook_events w
+  FROM near_webhook_events w
   WHERE w.applied_at_raw IS NULL AND w.is_verified AND (w.received_at_raw < {$1 seconds before webhook_events.received_at}) IS NOT FALSE
     AND NOT EXISTS (
-      SELECT 1 FROM webhook_events d WHERE d.event_id_raw = w.event_id_raw AND (d.provider, d.type) IS NOT DISTINCT FROM (w.provider, w.type)
+      SELECT 1 FROM near_webhook_events d WHERE d.event_id_raw = w.event_id_raw AND (d.provider, d.type) IS NOT DISTINCT FROM (w.provider, w.type)
         AND d.is_verified AND (d.applied_at IS NOT NULL OR d.id_raw < w.id_raw)
     )
   ORDER BY w.received_at_raw
@@ -96,13 +106,18 @@ keyed AS (
   GROUP BY b.scope, b.key
   HAVING min(b.stuck_at) IS NOT NULL
 ),
+-- if distributed
+near_payments AS MATERIALIZED (
+  SELECT p.* FROM keyed s JOIN payments p ON s.n <> 1 AND {payments p of s.scope, s.key}
+),
+-- end
 priced AS MATERIALIZED (
   SELECT s.at, CASE WHEN s.n = 1 THEN s.is_unknown WHEN best.is_unfinished THEN best.is_unknown OR s.is_unknown ELSE s.says_unknown END AS is_unknown,
     CASE s.n WHEN 1 THEN s.currency ELSE best.currency END AS currency, CASE s.n WHEN 1 THEN s.amount ELSE best.amount END AS amount
   FROM keyed s
   LEFT JOIN LATERAL (
     SELECT p.is_unfinished, p.is_unknown, p.currency, p.amount
-    FROM payments p
+    FROM near_payments p
     WHERE s.n <> 1 AND {payments p of s.scope, s.key}
     ORDER BY p.urgency, p.created_at DESC, p.id_raw
     LIMIT 1
@@ -126,7 +141,13 @@ seen AS (
   SELECT 'outbox', p.currency, p.amount, b.at
   FROM waiting b
 -- if outbox.succeeded
+  -- if distributed
+  LEFT JOIN (
+    SELECT q.* FROM payments q WHERE q.id_raw IN (SELECT {w.payment_id as payments.id} FROM waiting w) OFFSET 0
+  ) p ON p.id_raw = {b.payment_id as payments.id}
+  -- else
   LEFT JOIN payments p ON p.id_raw = {b.payment_id as payments.id}
+  -- end
 -- else
   CROSS JOIN (SELECT NULL::text AS currency, NULL::bigint AS amount) p
 -- end

@@ -6,9 +6,14 @@
 -- A row dated in the future (a pod's clock) does not hold the others up.
 -- roles: api_requests
 WITH horizon AS (
+-- if distributed
+  -- The coordinator does not see which transactions write on the workers.
+  SELECT now() - interval '30 seconds' AS at
+-- else
   SELECT greatest(now() - interval '30 seconds', least(now() - interval '2 seconds', min(a.xact_start))) AS at
   FROM pg_catalog.pg_stat_activity a
   WHERE a.datname = current_database() AND a.pid <> pg_backend_pid() AND a.backend_xid IS NOT NULL
+-- end
 ),
 batch AS (
   SELECT r.id, r.at, r.status, r.is_replayed IS TRUE AS replayed

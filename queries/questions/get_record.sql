@@ -4,6 +4,11 @@
 -- worker_lease is the lease in the service's own rows, whatever hold lies over it.
 -- reads: single
 WITH
+-- if distributed
+operations AS MATERIALIZED (SELECT $1::text AS scope, $2::text AS key),
+{near_rows}
+,
+-- end
 {own_rows}
 shown_payment AS (
   SELECT p.* FROM (

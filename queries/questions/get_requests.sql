@@ -10,6 +10,10 @@ WITH latest AS MATERIALIZED (
   ORDER BY q.state IN ('open', 'taken') DESC, q.id DESC
   LIMIT $1::bigint
 )
+-- if distributed
+,
+{decided_rows}
+-- end
 SELECT d.id, d.at, d.action, d.scope, d.key, d.order_id, d.provider_ref, d.amount, d.currency, greatest(d.attempt, 0) AS attempt, d.version, d.plan_hash,
   d.approval, left(d.operator, 500) AS operator, left(d.reason, 4000) AS reason, left(d.ticket, 500) AS ticket,
   d.not_after,

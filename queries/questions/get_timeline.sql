@@ -36,6 +36,20 @@ loaded AS (
   WHERE r.kind IN ('charge', 'refund', 'chargeback') AND r.at IS NOT NULL
 -- end
 ),
+-- if distributed
+near_settlement_lines AS MATERIALIZED (
+  SELECT s.* FROM settlement_lines s WHERE s.provider_ref_raw IN (SELECT {refs.ref as settlement_lines.provider_ref} FROM refs)
+),
+near_webhook_events AS MATERIALIZED (
+  SELECT w.* FROM webhook_events w WHERE w.provider_ref_raw IN (SELECT {refs.ref as webhook_events.provider_ref} FROM refs)
+),
+near_outbox AS MATERIALIZED (
+  SELECT o.* FROM outbox o WHERE o.payment_id_raw IN (SELECT {p.id as outbox.payment_id} FROM of_order p)
+),
+near_api_requests AS MATERIALIZED (
+  SELECT r.* FROM me JOIN api_requests r ON r.key_raw IS NULL AND r.order_id_raw = {me.order_id as api_requests.order_id}
+),
+-- end
 seen AS (
   SELECT p.created_at AS at, 'record' AS lane, 'payment created' AS what, NULL::text AS detail, p.id AS ref, p.amount, p.currency, 3 AS nth, 0::bigint AS id
   FROM of_order p
@@ -43,7 +57,7 @@ seen AS (
   UNION ALL
   SELECT e.at, 'webhook', coalesce(w.type, 'event') || e.what, concat_ws(', ', w.provider, 'event ' || w.event_id,
     CASE WHEN w.is_verified IS NOT TRUE THEN 'signature not valid' END), w.provider_ref, NULL, NULL, 9, row_number() OVER (ORDER BY w.id_raw, e.what DESC)
-  FROM webhook_events w
+  FROM near_webhook_events w
   JOIN refs ON w.provider_ref_raw = {refs.ref as webhook_events.provider_ref} AND {refs.provider may be w.provider}
   CROSS JOIN LATERAL (VALUES (w.received_at, ' received'), (w.applied_at, ' applied')) AS e (at, what)
 -- end
@@ -61,7 +75,7 @@ seen AS (
   UNION ALL
   SELECT e.at, e.lane, e.what, e.detail, r.order_id, e.amount, e.currency, e.nth, r.id::bigint
   FROM me
-  JOIN api_requests r ON r.key_raw IS NULL AND coalesce(r.scope, $1::text) = $1::text AND r.order_id_raw = {me.order_id as api_requests.order_id}
+  JOIN near_api_requests r ON r.key_raw IS NULL AND coalesce(r.scope, $1::text) = $1::text AND r.order_id_raw = {me.order_id as api_requests.order_id}
   CROSS JOIN LATERAL (
     VALUES (r.at - interval '1 millisecond' * coalesce(r.duration_ms, 0), 'client', concat_ws(' ', 'sent', r.method, r.route), 'without a key',
         r.amount, r.currency, 1),
@@ -116,7 +130,7 @@ seen AS (
   UNION ALL
   SELECT e.at, 'record', 'event ' || o.type || e.what, e.detail, o.payment_id, NULL, NULL, e.nth, row_number() OVER (ORDER BY o.id_raw)
   FROM of_order p
-  JOIN outbox o ON o.payment_id_raw = {p.id as outbox.payment_id} AND p.scope = $1::text
+  JOIN near_outbox o ON o.payment_id_raw = {p.id as outbox.payment_id} AND p.scope = $1::text
   CROSS JOIN LATERAL (
     VALUES (o.created_at, ' written', 'to be published', 6),
       (o.published_at, ' published', round(extract(epoch FROM o.published_at - o.created_at))::text || ' s after it was written', 9)
@@ -146,7 +160,7 @@ seen AS (
   UNION ALL
   SELECT m.at, 'settlement', m.kind || ' settled', concat_ws(', ', m.provider, 'report ' || min(m.name)), m.ref, m.amount, m.currency, 10, min(m.line)
   FROM loaded m
-  WHERE NOT EXISTS (SELECT 1 FROM settlement_lines s
+  WHERE NOT EXISTS (SELECT 1 FROM near_settlement_lines s
     WHERE s.provider_ref_raw = {m.ref as settlement_lines.provider_ref} AND {s.provider may be m.provider} AND s.type = m.kind
       AND abs(s.amount) = abs(m.amount) AND s.currency = m.currency)
   GROUP BY m.at, m.kind, m.provider, m.ref, m.amount, m.currency, m.movement

@@ -37,17 +37,22 @@ WITH odd AS MATERIALIZED (
   GROUP BY t.scope, t.key
   HAVING (count(*) = 2 AND bool_or(t.told) AND bool_or(t.paid)) IS NOT TRUE
 ),
+-- if distributed
+operations AS (SELECT o.scope, o.key FROM odd o),
+{near_rows}
+,
+-- end
 worked_on AS (
   SELECT k.scope, k.key, k.order_id, k.is_done, k.is_open, k.recovery_point, k.provider_ref, k.response_code, k.created_at, k.changed_at AS updated_at
   FROM odd o
-  JOIN idempotency_keys k ON {idempotency_keys k of o.scope, o.key}
+  JOIN near_idempotency_keys k ON {idempotency_keys k of o.scope, o.key}
 ),
 told AS (
   SELECT k.scope, k.key, k.order_id, k.provider_ref, k.response_code, k.updated_at, paid.n, paid.id, paid.amount, paid.currency
   FROM worked_on k
   LEFT JOIN LATERAL (
     SELECT count(*) AS n, min(p.id) AS id, min(p.amount) AS amount, min(p.currency) AS currency
-    FROM payments p
+    FROM near_payments p
     WHERE {payments p of k.scope, k.key} AND p.status IN ('succeeded', 'refunded')
   ) paid ON true
   WHERE k.is_done AND k.response_code BETWEEN 200 AND 299 AND k.response_code <> 202 AND paid.n <> 1
@@ -57,7 +62,7 @@ told AS (
 paid AS (
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.changed_at AS updated_at, k.recovery_point
   FROM worked_on k
-  JOIN payments p ON {payments p of k.scope, k.key} AND p.is_succeeded
+  JOIN near_payments p ON {payments p of k.scope, k.key} AND p.is_succeeded
   WHERE k.is_open AND p.changed_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
     AND p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)
 )

@@ -26,14 +26,23 @@ WITH alone AS MATERIALIZED (
   GROUP BY t.scope, t.key
   HAVING min(t.paid_at) < coalesce(min(t.recorded_at), 'infinity')
 ),
+-- if distributed
+operations AS MATERIALIZED (
+  SELECT a.scope, a.key FROM alone a
+  UNION
+  (SELECT o.scope, o.key FROM payments o WHERE o.is_unfinished ORDER BY o.created_at_raw DESC LIMIT 200)
+),
+{near_rows}
+,
+-- end
 asked AS (
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.status, p.created_at, p.changed_at, p.needs_record
   FROM alone a
-  JOIN payments p ON {payments p of a.scope, a.key}
+  JOIN near_payments p ON {payments p of a.scope, a.key}
   WHERE {$1 touched payments.changed_at}
   UNION ALL
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.status, p.created_at, p.changed_at, p.needs_record
-  FROM (SELECT o.* FROM payments o WHERE o.is_unfinished ORDER BY o.created_at_raw DESC LIMIT 200) p
+  FROM (SELECT o.* FROM near_payments o WHERE o.is_unfinished ORDER BY o.created_at_raw DESC LIMIT 200) p
   WHERE ({$1 touched payments.changed_at}) IS NOT TRUE
 )
 SELECT
@@ -48,10 +57,10 @@ SELECT
   'payment is ' || p.status || CASE WHEN again.at IS NULL THEN ', its record is gone'
     ELSE ', its record was removed; a retry made another payment ' || round(extract(epoch FROM again.at - p.created_at))::text || ' s later' END AS detail
 FROM asked p
-LEFT JOIN idempotency_keys k ON {idempotency_keys k of p.scope, p.key}
+LEFT JOIN near_idempotency_keys k ON {idempotency_keys k of p.scope, p.key}
 LEFT JOIN LATERAL (
   SELECT min(n.created_at) AS at
-  FROM payments n
+  FROM near_payments n
   WHERE k.created_at > p.created_at AND {payments n of k.scope, k.key} AND n.id <> p.id AND n.created_at >= k.created_at
 ) again ON true
 WHERE p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'retention_s')::bigint)

@@ -8,6 +8,17 @@
 -- A service without the state `created` begins with pending or with the outcome. A refund follows a success, and two of the service's words
 -- for one unfinished state may follow each other.
 -- roles: transitions.from_status
+-- if distributed
+WITH touched AS MATERIALIZED (
+  SELECT DISTINCT t.payment_id FROM transitions t WHERE t.at_raw > {$1 as transitions.at} AND t.at_raw <= {$2 as transitions.at}
+),
+near_transitions AS MATERIALIZED (
+  SELECT t.* FROM transitions t WHERE t.payment_id_raw IN (SELECT {m.payment_id as transitions.payment_id} FROM touched m)
+),
+near_payments AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.id_raw IN (SELECT {m.payment_id as payments.id} FROM touched m)
+)
+-- end
 SELECT
   p.scope,
   p.key,
@@ -19,15 +30,15 @@ SELECT
   t.at,
   concat_ws(' ', coalesce(t.from_status, '(new)'), 'to', t.to_status, 'by', t.actor,
     CASE WHEN before.to_status IS DISTINCT FROM t.from_status AND before.to_status IS NOT NULL THEN 'though it was ' || before.to_status END) AS detail
-FROM transitions t
+FROM near_transitions t
 LEFT JOIN LATERAL (
   SELECT b.to_status
-  FROM transitions b
+  FROM near_transitions b
   WHERE b.payment_id_raw = t.payment_id_raw AND b.place < t.place
   ORDER BY b.place DESC
   LIMIT 1
 ) before ON true
-LEFT JOIN payments p ON p.id_raw = {t.payment_id as payments.id}
+LEFT JOIN near_payments p ON p.id_raw = {t.payment_id as payments.id}
 WHERE t.at_raw > {$1 as transitions.at} AND t.at_raw <= {$2 as transitions.at}
   AND (
     (coalesce(t.from_status, ''), t.to_status) NOT IN (('', 'created'), ('created', 'pending'), ('pending', 'succeeded'), ('pending', 'failed'),

@@ -8,6 +8,12 @@
 -- In force is the time-out of the calls made under that lease; when none was made, the policy's. Only leases shorter than the longest
 -- time-out of those minutes are looked at. An operator's lease is left out: an operator calls nobody who charges.
 -- roles: attempts.record, attempts.lease_until
+-- if distributed
+WITH operations AS MATERIALIZED (
+  SELECT DISTINCT a.scope, a.key FROM attempts a WHERE a.started_at_raw > {$1 as attempts.started_at} AND a.started_at_raw <= {$2 as attempts.started_at}
+),
+{near_rows}
+-- end
 SELECT
   a.scope,
   a.key,
@@ -20,18 +26,18 @@ SELECT
   concat_ws(' ', 'attempt', a.attempt::text, 'by ' || a.worker || ':', 'lease of',
     round(extract(epoch FROM a.lease_until - a.started_at) * 1000)::bigint::text, 'ms, provider time-out of',
     coalesce(used.timeout_ms, ($3::jsonb ->> 'provider_timeout_s')::bigint * 1000)::text, 'ms') AS detail
-FROM attempts a
+FROM near_attempts a
 LEFT JOIN LATERAL (
   SELECT max(c.timeout_ms)::bigint AS timeout_ms
-  FROM provider_calls c
+  FROM near_provider_calls c
   WHERE {provider_calls c of a.scope, a.key} AND c.at >= a.started_at
-    AND c.at < coalesce((SELECT min(n.started_at) FROM attempts n WHERE {attempts n of a.scope, a.key} AND n.attempt = a.attempt + 1),
+    AND c.at < coalesce((SELECT min(n.started_at) FROM near_attempts n WHERE {attempts n of a.scope, a.key} AND n.attempt = a.attempt + 1),
       'infinity'::timestamptz)
 ) used ON true
-LEFT JOIN idempotency_keys k ON {idempotency_keys k of a.scope, a.key}
+LEFT JOIN near_idempotency_keys k ON {idempotency_keys k of a.scope, a.key}
 LEFT JOIN LATERAL (
   SELECT p.id, p.order_id, p.amount, p.currency
-  FROM payments p
+  FROM near_payments p
   WHERE {payments p of a.scope, a.key}
   ORDER BY p.created_at DESC, p.id_raw
   LIMIT 1

@@ -5,6 +5,14 @@
 -- next: One tenant saw another's answer: treat it as a data leak. The key is looked up without its scope; escalate it to the service's team.
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
 -- roles: api_requests.scope, api_requests.answered_scope or api_requests.answered_payment
+-- if distributed
+WITH near_api_requests AS MATERIALIZED (
+  SELECT r.* FROM api_requests r WHERE r.at_raw > {$1 as api_requests.at} AND r.at_raw <= {$2 as api_requests.at}
+),
+near_payments AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.id_raw IN (SELECT {r.answered_payment as payments.id} FROM near_api_requests r)
+)
+-- end
 SELECT
   r.scope,
   r.key,
@@ -15,8 +23,8 @@ SELECT
   coalesce(p.currency, r.currency) AS currency,
   r.at,
   concat_ws(' ', r.method, r.route, 'answered', r.status::text, 'from scope', coalesce(nullif(r.answered_scope, r.scope), p.scope)) AS detail
-FROM api_requests r
-LEFT JOIN payments p ON p.id_raw = {r.answered_payment as payments.id}
+FROM near_api_requests r
+LEFT JOIN near_payments p ON p.id_raw = {r.answered_payment as payments.id}
 WHERE r.at_raw > {$1 as api_requests.at} AND r.at_raw <= {$2 as api_requests.at}
   AND (r.answered_scope <> r.scope OR (p.has_record AND p.scope <> r.scope))
 ORDER BY r.at DESC, r.id DESC

@@ -7,27 +7,42 @@
 -- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
 -- Two keys meet as two records or as two payments of an order. A payment whose record is gone beside a key without a payment is I5's.
 -- roles: payments.once, idempotency_keys.order_id or payments.keyed
-WITH gathered AS (
+WITH
+-- if distributed
+touched AS MATERIALIZED (
+  SELECT k.order_id FROM idempotency_keys k
+  WHERE k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
+  UNION
+  SELECT p.order_id FROM payments p WHERE p.created_at_raw > {$1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at}
+),
+near_idempotency_keys AS MATERIALIZED (
+  SELECT k.* FROM idempotency_keys k WHERE k.order_id_raw IN (SELECT {t.order_id as idempotency_keys.order_id} FROM touched t)
+),
+near_payments AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.order_id_raw IN (SELECT {t.order_id as payments.order_id} FROM touched t)
+),
+-- end
+gathered AS (
   SELECT k.order_id
-  FROM idempotency_keys k
+  FROM near_idempotency_keys k
   WHERE k.order_id IS NOT NULL AND k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
-    AND EXISTS (SELECT 1 FROM idempotency_keys o WHERE o.order_id_raw = k.order_id_raw AND (o.key <> k.key OR o.scope <> k.scope))
+    AND EXISTS (SELECT 1 FROM near_idempotency_keys o WHERE o.order_id_raw = k.order_id_raw AND (o.key <> k.key OR o.scope <> k.scope))
   UNION
   SELECT p.order_id
-  FROM payments p
+  FROM near_payments p
   WHERE p.order_id IS NOT NULL AND p.created_at_raw > {$1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at}
-    AND EXISTS (SELECT 1 FROM payments o WHERE o.order_id_raw = p.order_id_raw AND o.id_raw <> p.id_raw)
+    AND EXISTS (SELECT 1 FROM near_payments o WHERE o.order_id_raw = p.order_id_raw AND o.id_raw <> p.id_raw)
 ),
 used AS (
   SELECT u.order_id, u.scope, min(u.key) AS key, u.sent_key, min(u.at) AS at
   FROM (
     SELECT k.order_id, k.scope, k.key, k.key AS sent_key, k.created_at AS at
     FROM gathered t
-    JOIN idempotency_keys k ON k.order_id_raw = {t.order_id as idempotency_keys.order_id}
+    JOIN near_idempotency_keys k ON k.order_id_raw = {t.order_id as idempotency_keys.order_id}
     UNION ALL
     SELECT p.order_id, p.scope, p.key, p.idempotency_key, p.created_at
     FROM gathered t
-    JOIN payments p ON p.order_id_raw = {t.order_id as payments.order_id} AND p.idempotency_key IS NOT NULL
+    JOIN near_payments p ON p.order_id_raw = {t.order_id as payments.order_id} AND p.idempotency_key IS NOT NULL
   ) u
   GROUP BY u.order_id, u.scope, u.sent_key
 ),
@@ -50,7 +65,7 @@ SELECT
 FROM in_turn i
 LEFT JOIN LATERAL (
   SELECT p.id, p.provider_ref, p.amount, p.currency
-  FROM payments p
+  FROM near_payments p
   WHERE {payments p is i.scope, i.key}
   ORDER BY p.created_at DESC, p.id_raw
   LIMIT 1

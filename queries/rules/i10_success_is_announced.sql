@@ -8,12 +8,21 @@
 -- Published events may have been pruned: successes older than the oldest event still there are not judged.
 -- Every unpublished event counts, whenever it was written: waiting leaves no mark on it.
 -- roles: payments.succeeded, outbox.payment_id, outbox.succeeded
-WITH silent AS (
+WITH
+-- if distributed
+near_payments_by_time AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.is_succeeded AND {$1 touched payments.changed_at}
+),
+near_outbox AS MATERIALIZED (
+  SELECT b.* FROM outbox b WHERE b.payment_id_raw IN (SELECT {p.id as outbox.payment_id} FROM near_payments_by_time p)
+),
+-- end
+silent AS (
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.changed_at AS at
-  FROM payments p
+  FROM near_payments_by_time p
   WHERE p.is_succeeded AND {$1 touched payments.changed_at}
     AND p.changed_at >= coalesce((SELECT b.created_at FROM outbox b ORDER BY b.place LIMIT 1), '-infinity'::timestamptz)
-    AND NOT EXISTS (SELECT 1 FROM outbox b WHERE b.payment_id_raw = {p.id as outbox.payment_id} AND b.is_succeeded)
+    AND NOT EXISTS (SELECT 1 FROM near_outbox b WHERE b.payment_id_raw = {p.id as outbox.payment_id} AND b.is_succeeded)
 ),
 late AS (
   SELECT b.id, b.payment_id, b.type, b.created_at
@@ -22,6 +31,11 @@ late AS (
   ORDER BY b.created_at_raw
   LIMIT 200
 )
+-- if distributed
+, near_payments AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.id_raw IN (SELECT {l.payment_id as payments.id} FROM late l)
+)
+-- end
 SELECT
   f.scope, f.key, f.order_id, f.payment_id, f.ref, f.amount, f.currency, f.at, f.detail
 FROM (
@@ -31,7 +45,7 @@ FROM (
   SELECT p.scope, p.key, p.order_id, l.payment_id, p.provider_ref, p.amount, p.currency, l.created_at,
     'event ' || l.id || coalesce(' (' || l.type || ')', '') || ' was not published in ' || round(extract(epoch FROM now() - l.created_at))::text || ' s'
   FROM late l
-  LEFT JOIN payments p ON p.id_raw = {l.payment_id as payments.id}
+  LEFT JOIN near_payments p ON p.id_raw = {l.payment_id as payments.id}
 ) f
 ORDER BY f.at, f.payment_id, f.detail
 LIMIT 200

@@ -19,6 +19,11 @@ twice AS (
   GROUP BY w.provider, w.event_id, w.type
   HAVING count(*) > 1
 )
+-- if distributed
+, near_payments AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.provider_ref_raw IN (SELECT {t.ref as payments.provider_ref} FROM twice t)
+)
+-- end
 SELECT
   p.scope,
   p.key,
@@ -32,7 +37,7 @@ SELECT
 FROM twice t
 LEFT JOIN LATERAL (
   SELECT q.scope, q.key, q.order_id, q.id, q.amount, q.currency
-  FROM payments q
+  FROM near_payments q
   WHERE q.provider_ref_raw = {t.ref as payments.provider_ref} AND {q.provider may be t.provider}
   ORDER BY q.created_at, q.id_raw
   LIMIT 1

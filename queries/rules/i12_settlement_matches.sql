@@ -7,6 +7,23 @@
 -- A payment whose ref only its record knows yet (charged, not finished) counts as the one. Less may be captured than was authorised, and in
 -- several lines; one line that two reports have is one. Money sent is no charge, and a failed payment whose money went back whole is no breach.
 -- roles: settlement_lines, payments.provider_ref, payments.amount, payments.currency
+-- if distributed
+WITH imported AS MATERIALIZED (
+  SELECT DISTINCT s.provider_ref FROM settlement_lines s
+  WHERE s.imported_at_raw > {$1 as settlement_lines.imported_at} AND s.imported_at_raw <= {$2 as settlement_lines.imported_at}
+),
+near_settlement_lines AS MATERIALIZED (
+  SELECT s.* FROM settlement_lines s WHERE s.provider_ref_raw IN (SELECT {i.provider_ref as settlement_lines.provider_ref} FROM imported i)
+),
+near_idempotency_keys AS MATERIALIZED (
+  SELECT k.* FROM idempotency_keys k WHERE k.provider_ref_raw IN (SELECT {i.provider_ref as idempotency_keys.provider_ref} FROM imported i)
+),
+near_payments AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.provider_ref_raw IN (SELECT {i.provider_ref as payments.provider_ref} FROM imported i)
+  UNION ALL
+  SELECT p.* FROM near_idempotency_keys k JOIN payments p ON {payments p of k.scope, k.key} AND p.provider_ref IS NULL
+)
+-- end
 SELECT
   first_of.scope,
   first_of.key,
@@ -22,15 +39,15 @@ SELECT
     WHEN first_of.status = 'failed' THEN 'our payment says failed, the provider was paid'
     ELSE 'our payment says ' || first_of.amount::text || ' ' || first_of.currency || ' (minor units)'
   END || coalesce(', report ' || s.report, '') AS detail
-FROM settlement_lines s
+FROM near_settlement_lines s
 LEFT JOIN LATERAL (
   SELECT count(DISTINCT m.id) AS n, min(m.id) AS id
   FROM (
-    SELECT p.id FROM payments p WHERE p.provider_ref_raw = {s.provider_ref as payments.provider_ref} AND {p.provider may be s.provider}
+    SELECT p.id FROM near_payments p WHERE p.provider_ref_raw = {s.provider_ref as payments.provider_ref} AND {p.provider may be s.provider}
     UNION ALL
     SELECT p.id
-    FROM idempotency_keys k
-    JOIN payments p ON {payments p of k.scope, k.key}
+    FROM near_idempotency_keys k
+    JOIN near_payments p ON {payments p of k.scope, k.key}
     WHERE k.provider_ref_raw = {s.provider_ref as idempotency_keys.provider_ref} AND {k.provider may be s.provider} AND p.provider_ref IS NULL
   ) m
 ) ours ON true
@@ -39,12 +56,12 @@ LEFT JOIN LATERAL (
     max(l.last) FILTER (WHERE l.type = 'charge') AS last
   FROM (
     SELECT x.type, x.amount, x.at, max(x.place) AS last
-    FROM settlement_lines x
+    FROM near_settlement_lines x
     WHERE x.provider_ref_raw = s.provider_ref_raw AND {x.provider may be s.provider} AND x.type IN ('charge', 'refund')
     GROUP BY x.type, x.amount, x.at
   ) l
 ) charged ON true
-LEFT JOIN payments first_of ON first_of.id_raw = {ours.id as payments.id}
+LEFT JOIN near_payments first_of ON first_of.id_raw = {ours.id as payments.id}
 WHERE s.type = 'charge' AND s.imported_at_raw > {$1 as settlement_lines.imported_at} AND s.imported_at_raw <= {$2 as settlement_lines.imported_at}
   AND s.place = charged.last AND charged.amount > 0
   AND (ours.n <> 1 OR charged.amount > first_of.amount OR upper(first_of.currency) <> upper(s.currency)

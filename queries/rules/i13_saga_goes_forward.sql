@@ -25,6 +25,11 @@ state AS (
   JOIN saga_steps s ON s.saga_id_raw = past.saga_id_raw
   GROUP BY s.saga_id
 )
+-- if distributed
+, near_payments AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.order_id_raw IN (SELECT {t.order_id as payments.order_id} FROM state t)
+)
+-- end
 SELECT
   pay.scope,
   pay.key,
@@ -41,7 +46,7 @@ SELECT
 FROM state t
 LEFT JOIN LATERAL (
   SELECT p.scope, p.key, p.id, p.amount, p.currency
-  FROM payments p
+  FROM near_payments p
   WHERE p.order_id_raw = {t.order_id as payments.order_id}
   ORDER BY CASE p.status WHEN 'succeeded' THEN 0 ELSE 1 END, p.created_at DESC, p.id_raw
   LIMIT 1

@@ -6,6 +6,21 @@
 -- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
 -- A failure rests on something: an answer to a call, a charge named by its ref, or a person who looked it up.
 -- roles: payments.failed, provider_calls.payment_id
+-- if distributed
+WITH near_payments AS MATERIALIZED (
+  SELECT p.* FROM payments p WHERE p.is_failed AND p.provider_ref IS NULL AND {$1 touched payments.changed_at}
+),
+near_provider_calls AS MATERIALIZED (
+  -- if provider_calls.record, payments.record
+  SELECT c.* FROM (SELECT DISTINCT n.scope, n.key FROM near_payments n) p JOIN provider_calls c ON {provider_calls c of p.scope, p.key}
+  -- else
+  SELECT c.* FROM provider_calls c WHERE c.payment_id_raw IN (SELECT {p.id as provider_calls.payment_id} FROM near_payments p)
+  -- end
+),
+near_transitions AS MATERIALIZED (
+  SELECT t.* FROM transitions t WHERE t.payment_id_raw IN (SELECT {p.id as transitions.payment_id} FROM near_payments p)
+)
+-- end
 SELECT
   p.scope,
   p.key,
@@ -16,7 +31,7 @@ SELECT
   p.currency,
   p.changed_at AS at,
   concat('failed', ' (' || p.failure_reason || ')', ', though its charge was not answered', ' in ' || silent.timeout_ms::text || ' ms') AS detail
-FROM payments p
+FROM near_payments p
 {timed_out_call}
 WHERE p.is_failed AND p.provider_ref IS NULL AND {$1 touched payments.changed_at}
 ORDER BY p.changed_at DESC, p.id

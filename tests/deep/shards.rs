@@ -7,6 +7,7 @@ use demo::cluster::Cluster;
 use demo::sql;
 use guard::action::Request;
 use guard::log::Outcome;
+use guard::plan_line::PlanLine;
 use guard::snapshot::{Lack, Signal};
 use payments::ids::RecordId;
 use payments::rule::RuleState;
@@ -24,10 +25,10 @@ use store::question::Question;
 use store::statement::Checked;
 use triage::search_term::SearchTerm;
 
-use crate::support::acting::{act, described, found_paid};
+use crate::support::acting::{act, arm, described, found_paid};
 use crate::support::cluster::own;
 use crate::support::command::Place;
-use crate::support::store::{Ground, Tables, demo, install_unstuck, policy};
+use crate::support::store::{Ground, Tables, demo, policy};
 
 /// Spreads every table over two new servers. The tables as they were stay in schema `whole`.
 async fn spread(ground: &mut Ground) -> [Cluster; 2] {
@@ -91,16 +92,16 @@ async fn spread(ground: &mut Ground) -> [Cluster; 2] {
 
 /// The rows of a question over the tables of one schema, with parameters that find something.
 async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<String> {
-    ground
-        .run(&format!("SET LOCAL search_path = {schema}"))
-        .await;
     let now: DateTime<Utc> = sqlx::query_scalar("SELECT now()")
         .fetch_one(&mut ground.admin)
         .await
         .unwrap();
     let text = format!(
         "SELECT q::text AS {schema} FROM ({}) q WHERE q::text NOT LIKE '(xmin,%' ORDER BY 1",
-        checked.sql()
+        checked
+            .sql()
+            .replace("\"public\".", &format!("{schema}."))
+            .replace("t.xmin::text", "''")
     );
     let statement = ground
         .admin
@@ -123,6 +124,8 @@ async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<Strin
             } else {
                 "k-102"
             }),
+            "TEXT[]" => query.bind(vec!["pay:acme:k-102"]),
+            "TIMESTAMPTZ" if is("get_key_owners") => query.bind(now),
             "TIMESTAMPTZ" => query.bind(times.next()),
             "JSONB" if is("rules") => query.bind(json!(policy().rules)),
             "JSONB" => query.bind(
@@ -149,6 +152,7 @@ async fn every_question_and_rule_gives_the_rows_that_it_gives_on_one_server() {
         ground.run(&std::fs::read_to_string(file).unwrap()).await;
     }
     let _shards = spread(&mut ground).await;
+    // A foreign table has no xmin, so the statements are compared without it.
     let profile = Profile::of(&store::mapping::built_in::schema(), Installed::Current);
     let questions = Question::all().map(|question| profile.question(question).unwrap());
     // One transaction has one now().
@@ -252,26 +256,18 @@ async fn the_reference_tables_are_read_and_noted_and_no_payment_is_changed() {
         .run(include_str!("../fixtures/violations/i01.sql"))
         .await;
     let shards = spread(&mut ground).await;
-    install_unstuck(&ground.database).await;
+    let owner = StoreOptions::new(ground.database.admin_options());
+    let script = install::script(None, &owner).await.unwrap();
+    install::apply(&owner, &script, &demo()).await.unwrap();
     ground
         .run(&format!("GRANT unstuck_operator TO {}", ground.login.name))
         .await;
-    let id = work_on(&ground.options()).await;
+    let options = ground.options();
+    Box::pin(a_decision_is_stored(&mut ground, options)).await;
     let store = ground.store();
-    let outcome = act(&store, &id, Request::Resume).await;
-    assert!(
-        matches!(&outcome, Outcome::Refused { why } if why.contains("not one commit")),
-        "{outcome:?}"
-    );
-    assert_eq!(
-        ground
-            .text("SELECT status FROM payments WHERE id = 'P-102'")
-            .await,
-        "unknown"
-    );
     let said = doctor(&ground, "");
     assert!(
-        said.contains("--  off: do_adopt, ") && said.contains("not one commit"),
+        said.contains("--  off: finish.adopt, ") && said.contains("not one commit"),
         "{said}"
     );
     assert!(
@@ -357,7 +353,7 @@ async fn over_a_mapping_people_decide_as_on_one_server() {
     let said = doctor(&ground, DESCRIBED);
     assert!(
         said.contains("rows of public.payments are on other servers")
-            && said.contains("off: do_hold"),
+            && said.contains("finish.hold"),
         "{said}"
     );
     assert!(
@@ -366,19 +362,8 @@ async fn over_a_mapping_people_decide_as_on_one_server() {
     );
 }
 
-/// Installs as an administrator does, on a PostgreSQL that poses as Citus.
-async fn as_on_citus(configuration: &str) -> Ground {
-    let mut ground = Ground::new(Tables::Plain).await;
-    ground
-        .run(include_str!("../fixtures/violations/i01.sql"))
-        .await;
-    ground
-        .run(&format!(
-            "REVOKE SELECT ON ALL TABLES IN SCHEMA public FROM {}",
-            ground.login.name
-        ))
-        .await;
-    ground.pose_as_citus().await;
+/// Runs `unstuck install --apply`, and returns what it printed.
+fn install_as_owner(ground: &Ground, configuration: &str) -> String {
     let owner = ground.database.admin_options().to_url_lossy().to_string();
     let place = Place::new()
         .with("UNSTUCK_INSTALL_DATABASE_URL", &owner)
@@ -392,43 +377,57 @@ async fn as_on_citus(configuration: &str) -> Ground {
         "demo",
     ]);
     assert_eq!(ran.code, 0, "{ran:?}");
-    let role = ran
-        .said
+    ran.said
+}
+
+/// Installs on a PostgreSQL that poses as Citus. It is a server of its own, because the script changes a role. `citus.rs` has the
+/// tests on a real one.
+async fn as_on_citus(server: &Cluster, configuration: &str) -> Ground {
+    let mut ground = Ground::on_cluster(server, Tables::Plain).await;
+    ground
+        .run(include_str!("../fixtures/violations/i01.sql"))
+        .await;
+    ground
+        .run(&format!(
+            "REVOKE SELECT ON ALL TABLES IN SCHEMA public FROM {}",
+            ground.login.name
+        ))
+        .await;
+    ground.pose_as_citus().await;
+    let said = install_as_owner(&ground, configuration);
+    let role = said
         .split_whitespace()
         .find(|word| word.starts_with("unstuck_operator"))
         .unwrap();
     ground
         .run(&format!("GRANT {role} TO {}", ground.login.name))
         .await;
-    let columns =
-        "SELECT count(*) FROM pg_attribute WHERE attacl IS NOT NULL AND attrelid >= 16384";
-    let reach = "SELECT count(*) FROM pg_proc f, pg_class c WHERE f.pronamespace = 'unstuck'::regnamespace \
-        AND c.relnamespace = 'public'::regnamespace AND has_table_privilege(f.proowner, c.oid, 'SELECT, INSERT, UPDATE')";
-    assert_eq!(
-        [ground.number(columns).await, ground.number(reach).await],
-        [0, 0]
-    );
+    let may_write = "SELECT count(*) FROM pg_proc f, pg_class c WHERE f.pronamespace = 'unstuck'::regnamespace \
+        AND c.relnamespace = 'public'::regnamespace AND c.relkind = 'r' AND has_any_column_privilege(f.proowner, c.oid, 'INSERT, UPDATE')";
+    assert_eq!(ground.number(may_write).await, 0);
     ground
 }
 
-/// Nothing is decided, and the doctor says why.
-async fn nothing_is_decided(ground: &Ground, options: StoreOptions, configuration: &str) {
+/// Resuming P-102 stores a decision and leaves its row alone, and nobody is advised to add `[finish]`.
+async fn a_decision_is_stored(ground: &mut Ground, options: StoreOptions) {
     let id = work_on(&options).await;
     let store = PgStore::new(options);
-    assert!(
-        store.connect().await.unwrap().closed[&Request::Resume]
-            .contains("On Citus nothing is decided")
-    );
-    let outcome = act(&store, &id, Request::Resume).await;
-    assert!(
-        matches!(&outcome, Outcome::Refused { why } if why.contains("On Citus")),
-        "{outcome:?}"
-    );
+    let facts = store.record_facts(&id).await.unwrap().unwrap();
+    let (armed, lines) = arm(Request::Resume, &facts);
+    let is_decision = |line: &PlanLine| matches!(line, PlanLine::Decided { .. });
+    assert!(lines.iter().any(is_decision), "{lines:?}");
+    assert_eq!(facts.detail.terms.direct_writes.advice(), None);
+    let outcome = store.act(armed).await;
+    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    let waiting = "SELECT payment_id FROM unstuck.recoverer_decisions()";
+    assert_eq!(ground.text(waiting).await, "P-102");
+    let status = "SELECT status FROM payments WHERE id = 'P-102'";
+    assert_eq!(ground.text(status).await, "unknown");
+}
+
+fn doctor_says_that_writes_are_off(ground: &Ground, configuration: &str) {
     let said = doctor(ground, configuration);
-    assert!(
-        said.contains("get_approvals, get_requests, do_adopt, "),
-        "{said}"
-    );
+    assert!(said.contains("On Citus direct writes are off"), "{said}");
     assert!(
         said.contains("is as this version installs it") && !said.contains("contract:"),
         "{said}"
@@ -436,14 +435,16 @@ async fn nothing_is_decided(ground: &Ground, options: StoreOptions, configuratio
 }
 
 #[tokio::test]
-async fn as_on_citus_a_mapping_is_read_and_noted() {
-    let mut ground = as_on_citus(DESCRIBED).await;
+async fn as_on_citus_a_decision_over_a_mapping_is_stored() {
+    let server = own().await;
+    let mut ground = as_on_citus(&server, DESCRIBED).await;
     ground
         .run("UPDATE payments SET status = 'failed' WHERE status IN ('created', 'pending')")
         .await;
     let mut options = ground.options();
     options.mapping = Some(Arc::new(described(DESCRIBED)));
-    Box::pin(nothing_is_decided(&ground, options, DESCRIBED)).await;
+    Box::pin(a_decision_is_stored(&mut ground, options)).await;
+    doctor_says_that_writes_are_off(&ground, DESCRIBED);
 }
 
 /// Lets every reading of a table fail with one of the errors of Citus. What is IMMUTABLE fails when it is planned.
@@ -459,10 +460,15 @@ async fn failing(ground: &mut Ground, table: &str, when: &str, raise: &str) {
 
 #[tokio::test]
 async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() {
-    let mut ground = as_on_citus("").await;
+    let server = own().await;
+    let mut ground = as_on_citus(&server, "").await;
+    let options = ground.options();
+    Box::pin(a_decision_is_stored(&mut ground, options)).await;
+    doctor_says_that_writes_are_off(&ground, "");
+
     let with_values = "ASSERT current_setting('plan_cache_mode') = 'force_custom_plan'";
     failing(&mut ground, "api_requests", "STABLE", with_values).await;
-    Box::pin(nothing_is_decided(&ground, ground.options(), "")).await;
+    assert_eq!(ground.store().poll().await.unwrap().unanswered(), []);
 
     failing(
         &mut ground,
@@ -500,35 +506,25 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
         &mut ground,
         "payment_transitions",
         "IMMUTABLE",
-        "RAISE feature_not_supported",
+        "RAISE internal_error USING MESSAGE = 'Distributed queries with outer joins are not supported'",
     )
     .await;
     let facts = ground.store().connect().await.unwrap();
     assert!(
-        facts
-            .off
-            .iter()
-            .any(|off| off.question == "I6" && off.lack == Lack::Failed),
-        "it is critical: {facts:?}"
+        facts.off.iter().any(|off| off.question == "I6"
+            && off.lack == Lack::Off
+            && off.why.contains("Citus cannot run it: Distributed")),
+        "{facts:?}"
     );
 }
 
 #[tokio::test]
-async fn an_installation_for_one_server_is_not_cut_down_to_that_for_citus() {
-    let mut ground = Ground::new(Tables::Installed).await;
-    ground.pose_as_citus().await;
-    let owner = StoreOptions::new(ground.database.admin_options());
-    let refused = install::apply(
-        &owner,
-        &install::script(None, &owner).await.unwrap(),
-        &demo(),
-    )
-    .await;
-    assert!(
-        refused
-            .unwrap_err()
-            .to_string()
-            .contains("Take it out first")
-    );
+async fn as_on_citus_the_owner_of_the_functions_may_log_in_and_installing_again_works() {
+    let server = own().await;
+    let mut ground = as_on_citus(&server, "").await;
+    let may_log_in = "SELECT string_agg(DISTINCT left(r.rolname, 13), ',') FROM pg_proc f JOIN pg_authid r ON r.oid = f.proowner \
+        WHERE f.pronamespace = 'unstuck'::regnamespace AND r.rolcanlogin AND r.rolpassword IS NULL";
+    assert_eq!(ground.text(may_log_in).await, "unstuck_books");
+    install_as_owner(&ground, "");
     assert_eq!(ground.store().differences().await.unwrap(), [""; 0]);
 }

@@ -128,6 +128,12 @@ impl Ground {
         let name = sql::ident(self.database.name());
         self.run("INSERT INTO pg_extension VALUES (4000000000, 'citus', 10, 11, false, '12.1-1')")
             .await;
+        self.run(
+            "SET allow_system_table_mods = on;
+             CREATE TABLE pg_catalog.pg_dist_partition (logicalrelid regclass, repmodel \"char\");
+             GRANT SELECT ON pg_catalog.pg_dist_partition TO PUBLIC",
+        )
+        .await;
         self.run(&format!(
             "ALTER DATABASE {name} SET citus.version = '12.1.6'"
         ))

@@ -14,6 +14,10 @@ use super::{clock, locked};
 use guard::snapshot::Attention;
 use guard::store_error::StoreError;
 
+/// On Citus even an empty slice takes longer than a slice should on one server, so slices would never grow. They may take this many
+/// times as long there.
+const LONGER_ON_CITUS: f64 = 20.0;
+
 /// How long the past is read in one go, and how long one statement of it may take at most.
 const SITTING: Duration = Duration::from_millis(50);
 const SLICES_WITHIN: Duration = Duration::from_secs(5);
@@ -149,12 +153,14 @@ impl PgStore {
                 let found = found.map_err(|why| {
                     format!("the past of {} could not be read: {why}", file.rule.id)
                 });
-                locked(&self.books).rules.entry(file).sliced(
-                    slice,
-                    found,
-                    now,
-                    clock().duration_since(asked),
-                );
+                let mut took = clock().duration_since(asked);
+                if found.is_ok() && bound.schema.is_distributed() {
+                    took = took.div_f64(LONGER_ON_CITUS);
+                }
+                locked(&self.books)
+                    .rules
+                    .entry(file)
+                    .sliced(slice, found, now, took);
             }
             Ok((
                 u32::try_from(consoles).unwrap_or(u32::MAX),

@@ -1,12 +1,45 @@
-//! What is different on Citus: queries that it refuses to plan are turned off.
+//! What the errors of Citus mean. Queries that it refuses to plan are turned off.
 
 use super::profile::{Installed, Profile};
 use super::question::Question;
 use guard::store_error::StoreError;
-use payments::rule::Severity;
 
-/// Turns off what Citus refuses to plan.
-/// Signals, critical rules and what people wrote stay NOT KNOWN: without them nothing is OK.
+pub(super) const CANNOT_RUN: &str = "Citus cannot run it";
+
+pub(super) const LOGIN_REFUSED: &str = "a Citus worker does not let this role log in. An administrator allows it in the worker's \
+    pg_hba.conf, or gives it a password and enters that in pg_dist_authinfo (docs/databases.md)";
+
+/// How the refusals begin that Citus reports as internal errors. None of them repeats a value.
+const REFUSALS: &[&str] = &[
+    "Distributed queries with outer joins",
+    "could not create distributed plan",
+    "cannot push down",
+    "cannot pushdown",
+    "recursive complex joins",
+    "unsupported clause type",
+];
+
+/// What a worker says, in the coordinator's message, when it turns a login away.
+const LOGIN_FAILURES: &[&str] = &[
+    "no password supplied",
+    "authentication failed",
+    "pg_hba.conf",
+    "is not permitted to log in",
+];
+
+/// Whether an error with SQLSTATE XX000 says that Citus has no plan for a query.
+pub(super) fn is_refusal(message: &str) -> bool {
+    REFUSALS.iter().any(|start| message.starts_with(start))
+}
+
+/// Whether a failed connection to a worker was a refused login.
+pub(super) fn is_login_refused(message: &str) -> bool {
+    message.starts_with("connection to the remote node")
+        && LOGIN_FAILURES.iter().any(|words| message.contains(words))
+}
+
+/// Turns off the rules and queries that Citus refuses to plan, with its reason.
+/// The signals and what people wrote stay NOT KNOWN: without them nothing is OK.
 pub(super) fn turn_off_refused(profile: &mut Profile) {
     let may_be_off =
         |question: Question| question != Question::Pulse && question.needs() == Installed::No;
@@ -20,11 +53,7 @@ pub(super) fn turn_off_refused(profile: &mut Profile) {
         }
     }
     profile.rules.retain(|file| {
-        let why = file
-            .unfit
-            .as_ref()
-            .filter(|_| file.rule.severity != Severity::Critical)
-            .and_then(refusal);
+        let why = file.unfit.as_ref().and_then(refusal);
         why.map(|why| profile.rules_off.push((file.rule.clone(), why)))
             .is_none()
     });
@@ -34,5 +63,28 @@ fn refusal(error: &StoreError) -> Option<String> {
     let StoreError::Database { sqlstate, meaning } = error else {
         return None;
     };
-    (sqlstate == "0A000").then(|| meaning.clone())
+    (sqlstate == "0A000" || meaning.contains(CANNOT_RUN)).then(|| meaning.clone())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_worker_that_is_down_is_not_taken_for_a_refused_login() {
+        let failed = |how: &str| {
+            is_login_refused(&format!(
+                "connection to the remote node w1:5432 failed with the following error: {how}"
+            ))
+        };
+        assert!(failed("fe_sendauth: no password supplied"));
+        assert!(failed("FATAL:  role \"x\" is not permitted to log in"));
+        assert!(!failed("Connection refused"));
+    }
+
+    #[test]
+    fn an_internal_error_is_no_refusal() {
+        assert!(is_refusal("could not create distributed plan"));
+        assert!(!is_refusal("cache lookup failed for type 0"));
+    }
 }

@@ -170,7 +170,7 @@ pub(super) async fn look_around(
 ) -> Result<Bound, StoreError> {
     let mut bound = glance(options, reading).await?;
     let denied: Vec<String> = reading.own(DENIED, &[]).await?;
-    bound.plan(reading).await;
+    bound.plan(options, reading).await;
     bound.list_off();
     let mut asking = Asking {
         bound: &bound,
@@ -255,7 +255,7 @@ impl Bound {
     }
 
     /// Lets the server plan every question and rule. A file's own fault takes only its panel away.
-    async fn plan(&mut self, reading: &mut Reading) {
+    async fn plan(&mut self, options: &StoreOptions, reading: &mut Reading) {
         let sql = Arc::make_mut(&mut self.facts.sql);
         let is_older = matches!(self.version, SchemaVersion::Older(_));
         for (question, statement) in &mut self.profile.questions {
@@ -273,13 +273,20 @@ impl Bound {
                 }
             }
         }
+        // Citus refuses some rules with NULL for their parameters, and runs them with values.
+        let given = if self.server.citus {
+            let now = Given::At(reading.now);
+            vec![now.clone(), now, Given::json(&options.policy.rules)]
+        } else {
+            Vec::new()
+        };
         for file in &mut self.profile.rules {
             if file.unfit.is_some() {
                 continue;
             }
             let name = format!("rules {}: {}", file.rule.id, file.rule.sentence);
             sql.insert(name, Arc::clone(&file.checked.sql));
-            file.unfit = reading.plan(&file.checked).await.err();
+            file.unfit = reading.plan_with(&file.checked, &given).await.err();
         }
         if self.server.citus {
             citus::turn_off_refused(&mut self.profile);

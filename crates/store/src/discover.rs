@@ -18,6 +18,7 @@ mod recovery;
 mod roles;
 mod row;
 mod sample;
+mod shards;
 mod states;
 
 use std::time::Duration;

@@ -6,6 +6,7 @@
 use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
+use super::citus;
 use guard::store_error::StoreError;
 
 /// Turns a failure into its meaning. `what` says what was being done: `get_stuck`, `connecting`.
@@ -13,10 +14,14 @@ pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
     tracing::warn!(what, error = %error, "the database answered with an error");
     if let Some(said) = error.as_database_error() {
         if is_about_another_server(error) {
-            let meaning = format!(
-                "{what}: a server that holds a part of the tables is away: {}",
-                said.message()
-            );
+            let meaning = if citus::is_login_refused(said.message()) {
+                format!("{what}: {}: {}", citus::LOGIN_REFUSED, said.message())
+            } else {
+                format!(
+                    "{what}: a server that holds a part of the tables is away: {}",
+                    said.message()
+                )
+            };
             return StoreError::Database {
                 sqlstate: sqlstate(error).unwrap_or_default(),
                 meaning,
@@ -63,10 +68,14 @@ fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
             StoreError::Database {
                 sqlstate: code.to_string(),
                 meaning: format!(
-                    "{what}: Citus would copy more than 16 MB to one server for it. See docs/your-schema.md"
+                    "{what}: Citus would copy more than 16 MB to one server for it. See docs/databases.md"
                 ),
             }
         }
+        "XX000" if citus::is_refusal(said.message()) => StoreError::Database {
+            sqlstate: code.to_string(),
+            meaning: format!("{what}: {}: {}", citus::CANNOT_RUN, said.message()),
+        },
         other => {
             // These classes name objects and settings; the words of others may repeat a customer's data.
             let words = ["0A", "25", "42", "53", "54"]
@@ -92,6 +101,8 @@ pub(super) fn with_grant(error: StoreError, role: &str) -> StoreError {
         .and_then(|(_, object)| object.rsplit_once(' '));
     let right = match object {
         None => return StoreError::Denied { what },
+        // No query needs a right on a system catalogue, and some of them hold password hashes.
+        Some((_, name)) if name.starts_with("pg_") => return StoreError::Denied { what },
         Some(("function", _) | ("schema", "unstuck")) => "unstuck_operator".to_owned(),
         Some(("schema", name)) => format!("USAGE ON SCHEMA {}", quoted(name)),
         Some((_, name)) => ["SELECT ON ", &quoted(name)].concat(),
@@ -200,5 +211,12 @@ mod tests {
             told("x: permission denied for function do_note").contains("GRANT unstuck_operator TO")
         );
         assert!(!told("x: must be owner").contains("GRANT"));
+        for catalogue in ["table pg_authid", "view pg_shadow", "schema pg_toast"] {
+            let said = told(&format!("x: permission denied for {catalogue}"));
+            assert!(
+                said.contains(catalogue) && !said.contains("GRANT"),
+                "{said}"
+            );
+        }
     }
 }

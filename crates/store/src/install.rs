@@ -30,7 +30,7 @@ const ROLES: &str = "SELECT coalesce( \
         WHERE s.refclassid = 'pg_catalog.pg_authid'::regclass AND s.refobjid = to_regrole('unstuck_definer')::oid AND s.dbid NOT IN (0, d.oid))), \
     '')";
 
-const CITUS: &str =
+pub(super) const CITUS: &str =
     "SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus')";
 
 /// The roles of a script. No other word begins with one of them.
@@ -74,9 +74,13 @@ pub fn script_of(schema: &Schema) -> Script {
         library::install(parts).replace("{schema version}", &version::CURRENT.to_string())
     };
     let parts = [
+        fixed(&["version_check", "roles"]),
+        fixed(if schema.is_distributed() {
+            &["citus"]
+        } else {
+            &[]
+        }),
         fixed(&[
-            "version_check",
-            "roles",
             "migrations/3_structure",
             "target",
             "log",

@@ -333,7 +333,16 @@ impl Reading {
 
     /// Lets the server plan a question: then it looks up every name in it, and our right to read each table.
     pub(super) async fn plan(&mut self, checked: &Checked) -> Result<Vec<String>, StoreError> {
-        self.fetch(&checked.explained(), &[], Asked::Once).await
+        self.plan_with(checked, &[]).await
+    }
+
+    /// The same with values for its first parameters. The others are NULL.
+    pub(super) async fn plan_with(
+        &mut self,
+        checked: &Checked,
+        given: &[Given],
+    ) -> Result<Vec<String>, StoreError> {
+        self.fetch(&checked.explained(), given, Asked::Once).await
     }
 
     /// What the server says about a question when it prepares it.

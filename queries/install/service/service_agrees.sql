@@ -1,5 +1,13 @@
 -- Whether the service's rows say what a decision says.
 -- $1 unstuck.decision.
+WITH latest AS (
+  SELECT ($1).action AS action, ($1).scope AS scope, ($1).key AS key, ($1).payment_id AS payment_id, ($1).order_id AS order_id,
+    ($1).provider_ref AS provider_ref, true AS is_asked
+)
+-- if distributed
+,
+{decided_rows}
+-- end
 SELECT agreement.holds
-FROM (SELECT ($1).action, ($1).scope, ($1).key, ($1).payment_id, ($1).order_id, ($1).provider_ref, true AS is_asked) d
+FROM latest d
 {rows_agree}

@@ -21,5 +21,14 @@ SELECT coalesce(
   ORDER BY s.id_raw LIMIT 1),
   (SELECT format('Order %s was already paid by payment %s. Adopting %s would make two: open triage, refund one first.',
     ($1).order_id, other.id, coalesce(($1).payment_id, $2))
+-- if distributed
+  -- Citus may run this query on a worker, from where a function cannot read the other shards.
+  FROM (
+    SELECT payer.id FROM (
+    {other_payer}
+    ) payer (id) WHERE $3::text = 'succeeded' AND {has payments.once}
+  ) other
+-- else
   FROM (SELECT unstuck.service_paid_by($1) AS id WHERE $3::text = 'succeeded') other
+-- end
   WHERE other.id IS NOT NULL))

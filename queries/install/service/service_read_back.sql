@@ -1,6 +1,11 @@
 -- What the rows of an operation say now. It is stored in the log with the outcome of every action.
 -- $1 text: scope; $2 text: key; $3 text: a payment's id, or NULL.
 WITH
+-- if distributed
+operations AS MATERIALIZED (SELECT $1::text AS scope, $2::text AS key),
+{near_rows}
+,
+-- end
 {own_rows}
 line AS (
   SELECT jsonb_build_object(

@@ -2,6 +2,11 @@
 -- $1 text: scope; $2 text: key; $3 text: the payment that the plan names, or NULL.
 -- reads: single
 WITH
+-- if distributed
+operations AS MATERIALIZED (SELECT $1::text AS scope, $2::text AS key),
+{near_rows}
+,
+-- end
 {own_rows}
 line AS (
   SELECT k.order_id AS record_order, pay.order_id AS payment_order, pay.id AS own_payment, pay.status AS own_status, pay.provider_ref AS own_ref,

@@ -1,5 +1,10 @@
 -- Whether a record `k` says that its outcome is unknown, no worker is on it, and no unfinished payment is counted in its place.
   k.is_unknown AND k.is_open AND (k.lease_until > now()) IS NOT TRUE
 -- if payments.unfinished, payments.record
+  -- if distributed
+  -- OFFSET makes Citus collect these few payments first, wherever their records are.
+  AND NOT EXISTS (SELECT 1 FROM (SELECT u.* FROM payments u WHERE u.is_unfinished OFFSET 0) p WHERE {payments p of k.scope, k.key})
+  -- else
   AND NOT EXISTS (SELECT 1 FROM payments p WHERE {payments p of k.scope, k.key} AND p.is_unfinished)
+  -- end
 -- end

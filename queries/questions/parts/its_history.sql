@@ -3,20 +3,20 @@ CROSS JOIN LATERAL (SELECT coalesce(k.scope, pay.scope) AS scope, coalesce(k.key
 LEFT JOIN LATERAL (
   SELECT count(*) AS payments, string_agg(p.row_version, '|' ORDER BY p.id_raw) AS row_version,
     string_agg(p.row_text, '|' ORDER BY p.id_raw) AS row_text, min(p.created_at) AS first_at, max(p.changed_at) AS changed_at
-  FROM payments p
+  FROM near_payments p
   WHERE {payments p of op.scope, op.key}
 ) same ON true
 LEFT JOIN LATERAL (
-  SELECT min(r.at) AS first_at FROM api_requests r WHERE {api_requests r of op.scope, op.key}
+  SELECT min(r.at) AS first_at FROM near_api_requests r WHERE {api_requests r of op.scope, op.key}
 ) asked ON true
 LEFT JOIN LATERAL (
   SELECT min(c.at) AS first_at, max(c.at) FILTER (WHERE c.is_charge) AS last_at
-  FROM provider_calls c
+  FROM near_provider_calls c
   WHERE {provider_calls c of op.scope, op.key}
 ) called ON true
 LEFT JOIN LATERAL (
   SELECT min(a.started_at) AS first_at, max(a.started_at) FILTER (WHERE starts_with(a.worker, 'operator:') IS NOT TRUE) AS last_at
-  FROM attempts a
+  FROM near_attempts a
   WHERE {attempts a of op.scope, op.key}
 ) taken ON true
 -- The lease in the service's own rows.
@@ -27,7 +27,7 @@ CROSS JOIN LATERAL (
       -- Nothing says which record this payment belongs to, so every live lease counts that may be its record's. That leaves out
       -- the records of other orders, and requests of the last minute that are much younger than the payment.
       , (
-        SELECT max(o.lease_until) FROM idempotency_keys o
+        SELECT max(o.lease_until) FROM near_idempotency_keys_by_lease o
         WHERE k.key IS NULL AND o.may_be_open AND o.lease_until > now()
           AND (o.payment_id = pay.id OR o.order_id = pay.order_id OR o.key = pay.provider_key
             OR ((o.order_id <> pay.order_id) IS NOT TRUE

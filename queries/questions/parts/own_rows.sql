@@ -1,9 +1,9 @@
 -- The rows of the operation $1, $2: its record `own_key` and its payments `own_payments`.
 own_key AS (
-  SELECT k.* FROM idempotency_keys k WHERE {idempotency_keys k of $1, $2} LIMIT 1
+  SELECT k.* FROM near_idempotency_keys k WHERE {idempotency_keys k of $1, $2} LIMIT 1
 ),
 own_payments AS (
-  SELECT p.* FROM payments p WHERE {payments p is $1, $2}
+  SELECT p.* FROM near_payments p WHERE {payments p is $1, $2}
 ),
 -- if current
 -- What people last decided about it. Where no column links record and payment, only this names the payment that a resume inserted.

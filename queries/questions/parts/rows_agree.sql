@@ -1,9 +1,9 @@
 -- Whether the service's rows say what the decision `d` says (`agreement.holds`), whoever wrote them. Only looked at where `d.is_asked`.
 LEFT JOIN LATERAL (
-  SELECT k.* FROM idempotency_keys k WHERE d.is_asked AND {idempotency_keys k of d.scope, d.key} LIMIT 1
+  SELECT k.* FROM near_idempotency_keys k WHERE d.is_asked AND {idempotency_keys k of d.scope, d.key} LIMIT 1
 ) k ON true
 LEFT JOIN LATERAL (
-  SELECT p.* FROM payments p
+  SELECT p.* FROM near_payments p
   WHERE d.is_asked AND (p.id_raw = {d.payment_id as payments.id} OR (d.payment_id IS NULL AND {payments p of d.scope, d.key}))
   ORDER BY p.urgency
   LIMIT 1
@@ -22,7 +22,7 @@ CROSS JOIN LATERAL (
     AND (d.action <> 'adopt' OR coalesce(pay.provider_ref, k.provider_ref, d.provider_ref) = d.provider_ref)
 -- if orders.paid
     AND (d.action <> 'adopt' OR NOT EXISTS (
-      SELECT 1 FROM orders o WHERE o.id_raw = {coalesce(pay.order_id, d.order_id) as orders.id} AND o.is_paid IS NOT TRUE))
+      SELECT 1 FROM near_orders o WHERE o.id_raw = {coalesce(pay.order_id, d.order_id) as orders.id} AND o.is_paid IS NOT TRUE))
 -- end
   ) IS TRUE AS holds
 ) agreement

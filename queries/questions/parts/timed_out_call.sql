@@ -1,7 +1,7 @@
 -- The last charge call `silent` of a payment `p` that timed out, unless a later call was answered or a person marked the payment failed.
 JOIN LATERAL (
   SELECT c.at, c.timeout_ms
-  FROM provider_calls c
+  FROM near_provider_calls c
   WHERE c.payment_id_raw = {p.id as provider_calls.payment_id} AND c.is_charge AND c.is_timed_out
 -- if provider_calls.record, payments.record
     AND {provider_calls c of p.scope, p.key}
@@ -9,7 +9,7 @@ JOIN LATERAL (
   ORDER BY c.at DESC
   LIMIT 1
 ) silent ON NOT EXISTS (
-    SELECT 1 FROM provider_calls a
+    SELECT 1 FROM near_provider_calls a
     WHERE a.at > silent.at AND (a.is_succeeded OR a.is_declined)
 -- if provider_calls.record, payments.record
       AND {provider_calls a of p.scope, p.key} AND (a.payment_id = p.id) IS NOT FALSE
@@ -18,7 +18,7 @@ JOIN LATERAL (
 -- end
   )
   AND NOT EXISTS (
-    SELECT 1 FROM transitions t
+    SELECT 1 FROM near_transitions t
     WHERE t.payment_id_raw = {p.id as transitions.payment_id} AND t.to_status = 'failed' AND starts_with(t.actor, 'operator:')
   )
 -- if current

@@ -29,6 +29,9 @@ pub enum Control {
 const OWN_READS: &[&str] = &[
     "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now() AS now, pg_catalog.set_config('statement_timeout', $1, true), pg_catalog.set_config('idle_in_transaction_session_timeout', '10s', true), pg_catalog.set_config('lock_timeout', '100ms', true), pg_catalog.set_config('timezone', 'UTC', true), pg_catalog.set_config('datestyle', 'ISO, MDY', true), pg_catalog.set_config('intervalstyle', 'postgres', true), pg_catalog.set_config('extra_float_digits', '1', true), pg_catalog.set_config('bytea_output', 'hex', true), pg_catalog.set_config('jit', 'off', true), pg_catalog.set_config('max_parallel_workers_per_gather', '0', true), pg_catalog.set_config('random_page_cost', '1.1', true), CASE WHEN pg_catalog.current_setting('citus.version', true) IS NULL THEN pg_catalog.set_config('plan_cache_mode', $2, true) ELSE pg_catalog.set_config('plan_cache_mode', 'force_custom_plan', true) || pg_catalog.set_config('citus.max_intermediate_result_size', '16MB', true) END, CASE WHEN pg_catalog.version() LIKE '%linux%' AND pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL THEN pg_catalog.set_config('client_connection_check_interval', '200ms', true) END",
     "SELECT pg_catalog.set_config('enable_seqscan', 'off', true)",
+    "SELECT pg_catalog.set_config('citus.propagate_set_commands', 'local', true)",
+    "SET LOCAL enable_seqscan = off",
+    "SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus')",
     "SELECT (pg_catalog.count(*) + 1) / 2 AS consoles FROM pg_catalog.pg_stat_activity WHERE application_name = 'unstuck' AND datname = pg_catalog.current_database()",
     "SELECT pg_catalog.set_config('search_path', 'pg_catalog', true)",
     "SELECT pg_catalog.set_config('statement_timeout', $1, true)",
@@ -42,6 +45,8 @@ const OWN_FILES: &[&str] = &[
     installed::FOUND,
     include_str!("../../../crates/store/src/version.sql"),
     include_str!("../../../crates/store/src/mapping/catalog.sql"),
+    include_str!("../../../crates/store/src/mapping/replicated.sql"),
+    include_str!("../../../crates/store/src/discover/shards.sql"),
     include_str!("../../../crates/store/src/poll/rules/proof.sql"),
     include_str!("../../../crates/store/src/locker.sql"),
     include_str!("../../../crates/store/src/discover/names.sql"),

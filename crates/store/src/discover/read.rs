@@ -87,7 +87,8 @@ pub(super) async fn everything(reading: &mut Reading) -> Result<Discovery, Store
         .take(CLOSELY)
         .map(|outline| outline.id.to_string())
         .collect();
-    let tables = reading.own(TABLES, &[Given::Texts(ids)]).await?;
+    let mut tables: Vec<Table> = reading.own(TABLES, &[Given::Texts(ids)]).await?;
+    super::shards::count_rows(&mut tables, reading).await?;
     Ok(Discovery {
         database,
         all,

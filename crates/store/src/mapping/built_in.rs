@@ -61,7 +61,7 @@ pub(super) async fn recognise(
         .values()
         .map(|table| table.from.clone())
         .collect();
-    let catalog = catalog::read(names, reading).await?;
+    let catalog = catalog::read(names, writes, reading).await?;
     match lacks(&catalog) {
         None => Ok(fitted(catalog, writes)),
         Some(why) => Err(StoreError::CannotAnswer { why }),

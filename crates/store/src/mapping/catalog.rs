@@ -11,6 +11,9 @@ use guard::store_error::StoreError;
 
 const TABLES: &str = include_str!("catalog.sql");
 
+/// Those of the same tables that Citus keeps several copies of.
+const REPLICATED: &str = include_str!("replicated.sql");
+
 /// Tables by the names that the mapping gives them.
 pub(super) type Catalog = BTreeMap<String, CatalogTable>;
 
@@ -21,6 +24,9 @@ pub(super) struct CatalogTable {
     /// False for a view or a foreign table.
     pub is_table: bool,
     pub is_remote: bool,
+    /// Citus keeps several copies of each row, and each copy has a row version of its own.
+    #[serde(default)]
+    pub is_replicated: bool,
     pub columns: Vec<CatalogColumn>,
 }
 
@@ -39,7 +45,7 @@ pub(super) struct CatalogColumn {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WriteSupport {
     OneServer,
-    /// Citus: the rows are on workers, and have no usable row version.
+    /// Citus: the rows are on workers, and the log is on the coordinator.
     Distributed,
 }
 
@@ -63,12 +69,25 @@ impl CatalogTable {
     }
 }
 
-/// Reads the tables of these names in one statement, which locks none of them.
-pub(super) async fn read(names: Vec<String>, reading: &mut Reading) -> Result<Catalog, StoreError> {
-    let tables: Value = only(reading.own(TABLES, &[Given::Texts(names)]).await?)?;
-    serde_json::from_value(tables).map_err(|error| StoreError::CannotAnswer {
-        why: format!("the server's catalogue could not be read: {error}"),
-    })
+/// Reads the tables of these names from the catalogue, which locks none of them.
+pub(super) async fn read(
+    names: Vec<String>,
+    writes: WriteSupport,
+    reading: &mut Reading,
+) -> Result<Catalog, StoreError> {
+    let given = [Given::Texts(names)];
+    let tables: Value = only(reading.own(TABLES, &given).await?)?;
+    let mut catalog: Catalog =
+        serde_json::from_value(tables).map_err(|error| StoreError::CannotAnswer {
+            why: format!("the server's catalogue could not be read: {error}"),
+        })?;
+    if writes == WriteSupport::Distributed {
+        let replicated: Vec<String> = reading.own(REPLICATED, &given).await?;
+        for (name, table) in &mut catalog {
+            table.is_replicated = replicated.contains(name);
+        }
+    }
+    Ok(catalog)
 }
 
 /// The tables of a script of `CREATE TABLE` statements with one column a line, as they would be in schema `public`.
@@ -83,6 +102,7 @@ pub(super) fn from_script(script: &str) -> Catalog {
                 name: name.to_owned(),
                 is_table: true,
                 is_remote: false,
+                is_replicated: false,
                 columns: body.lines().filter_map(column_of).collect(),
             };
             Some((name.to_owned(), table))

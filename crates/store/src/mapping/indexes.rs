@@ -77,6 +77,12 @@ const NEEDS: &[(Relation, &str, &[&str], &str)] = &[
 
 const ANY_INDEX: &str = "SELECT pg_catalog.set_config('enable_seqscan', 'off', true)";
 
+/// On Citus the workers plan the scans. Only a `SET LOCAL` statement reaches them, and only after the first of these.
+const ANY_INDEX_ON_WORKERS: [&str; 2] = [
+    "SELECT pg_catalog.set_config('citus.propagate_set_commands', 'local', true)",
+    "SET LOCAL enable_seqscan = off",
+];
+
 /// What the planner adds to a scan that it was told to avoid, and the cost of about 10,000 rows: fewer need no index.
 const PENALTY: f64 = 1e10;
 const SMALL: f64 = 200.0;
@@ -98,13 +104,20 @@ pub(crate) async fn missing_indexes(
     reading: &mut Reading,
 ) -> Result<Vec<Index>, StoreError> {
     if let Some(script) = schema.shipped_indexes {
-        return if schema.remote_tables().is_empty() {
-            missing_by_name(script, reading).await
-        } else {
-            Ok(Vec::new())
-        };
+        if !schema.remote_tables().is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut missing = missing_by_name(script, reading).await?;
+        // Citus refuses a unique index that lacks the distribution column.
+        missing.retain(|index| !(schema.is_distributed() && index.definition.contains(" UNIQUE ")));
+        return Ok(missing);
     }
     reading.own::<String>(ANY_INDEX, &[]).await?;
+    if schema.is_distributed() {
+        for statement in ANY_INDEX_ON_WORKERS {
+            reading.own::<String>(statement, &[]).await?;
+        }
+    }
     let mut missing = Vec::new();
     for need in needs(schema) {
         missing.extend(missing_by_plan(schema, &need, reading).await?);
@@ -193,12 +206,12 @@ async fn missing_by_plan(
     let only = only
         .map(|only| format!(" WHERE {only}"))
         .unwrap_or_default();
-    let missing = plan.iter().filter_map(|line| read_whole(line)).map(|read| {
+    let missing = tables_read_whole(&plan).into_iter().map(|read| {
         // A view takes no index, and a partitioned table none without a lock on all of it.
-        let on = if bound.table.from.rsplit('.').next() == Some(read) {
+        let on = if bound.table.from.rsplit('.').next() == Some(read.as_str()) {
             &bound.table.from
         } else {
-            read
+            &read
         };
         let definition = format!(
             "CREATE INDEX CONCURRENTLY ON {on} ({}){only}",
@@ -237,9 +250,51 @@ async fn missing_by_name(script: &str, reading: &mut Reading) -> Result<Vec<Inde
         .collect())
 }
 
-/// The large table of a line such as `Seq Scan on transfers t  (cost=0.00..2041.00 rows=3 width=9)`.
-fn read_whole(line: &str) -> Option<&str> {
+/// The large tables that a plan reads whole. Citus shows the plan for one shard, after a line with the number of shards.
+fn tables_read_whole(plan: &[String]) -> Vec<String> {
+    let mut shards: Option<f64> = None;
+    let mut tables = Vec::new();
+    for line in plan {
+        if let Some(count) = line.trim().strip_prefix("Task Count: ") {
+            shards = count.parse().ok();
+        }
+        let Some((scanned, cost)) = sequential_scan(line) else {
+            continue;
+        };
+        if cost * shards.unwrap_or(1.0) > SMALL {
+            let of_shard = scanned.rsplit_once('_').filter(|_| shards.is_some());
+            tables.push(of_shard.map_or_else(
+                || scanned.to_owned(),
+                // The quotes of a name such as "Payment_102012" are closed again.
+                |(table, _)| [table, if table.starts_with('"') { "\"" } else { "" }].concat(),
+            ));
+        }
+    }
+    tables
+}
+
+/// The table and the cost of a line such as `Seq Scan on transfers t  (cost=0.00..2041.00 rows=3 width=9)`.
+fn sequential_scan(line: &str) -> Option<(&str, f64)> {
     let (table, rest) = line.split_once("Seq Scan on ")?.1.split_once(' ')?;
     let cost: f64 = rest.split_once("..")?.1.split(' ').next()?.parse().ok()?;
-    (cost % PENALTY > SMALL).then_some(table)
+    Some((table, cost % PENALTY))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_scan_of_one_shard_counts_for_all_shards_of_its_table() {
+        let scan = "  ->  Seq Scan on card_payments_102012 t  (cost=10000000010.00..10000000060.04 rows=1 width=83)";
+        let plan = |shards: u8| [format!("  Task Count: {shards}"), scan.to_owned()];
+        assert_eq!(tables_read_whole(&plan(32)), ["card_payments"]);
+        assert_eq!(tables_read_whole(&plan(2)), [""; 0]);
+    }
+
+    #[test]
+    fn a_partition_on_one_server_keeps_its_name() {
+        let plan = ["Seq Scan on payments_2024 t  (cost=0.00..2041.00 rows=3 width=9)".to_owned()];
+        assert_eq!(tables_read_whole(&plan), ["payments_2024"]);
+    }
 }

@@ -1,6 +1,8 @@
 //! The part of the install script that follows from a mapping: the rights on the service's tables, and the functions that
 //! read and write them. No other function of schema `unstuck` names a table of the service.
 
+mod dynamic;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
@@ -69,10 +71,15 @@ impl<'s> Generated<'s> {
             let body = templates
                 .fill(&format!("install/service/{name}.sql"))
                 .map_or_else(nothing, |select| select.sql().to_owned());
+            let (language, body) = if schema.is_distributed() {
+                ("plpgsql", dynamic::body(&body, takes, gives))
+            } else {
+                ("sql", body)
+            };
             functions.push(Function {
                 name,
                 head: format!(
-                    "({takes}) RETURNS {gives}\nLANGUAGE sql STABLE SECURITY DEFINER {AS_READ}"
+                    "({takes}) RETURNS {gives}\nLANGUAGE {language} STABLE SECURITY DEFINER {AS_READ}"
                 ),
                 body,
             });

@@ -247,11 +247,7 @@ impl<'s> Bound<'s> {
             NO_TIME.to_owned()
         };
         // Equal values do not show that nobody wrote the row: a lock can be taken and freed again.
-        let has_xmin = self
-            .schema
-            .found(self.relation)
-            .is_some_and(|table| table.is_table && !table.is_remote);
-        let row_version = if has_xmin && self.schema.writes == WriteSupport::OneServer {
+        let row_version = if self.has_xmin() && self.schema.writes == WriteSupport::OneServer {
             "(ROW(t.*)::text || '@' || t.xmin::text)"
         } else {
             "ROW(t.*)::text"
@@ -266,6 +262,18 @@ impl<'s> Bound<'s> {
             ("row_text", "ROW(t.*)::text".to_owned()),
             ("row_version", row_version.to_owned()),
         ]
+    }
+
+    fn has_xmin(&self) -> bool {
+        self.schema
+            .found(self.relation)
+            .is_some_and(|table| table.is_table && !table.is_remote && !table.is_replicated)
+    }
+
+    /// The row version on Citus, which `near_rows.sql` reads through an entry of its own: Citus fails on a system column wherever it
+    /// finds that no shard can match. The row's text is left out, because a worker would write it in its own time zone.
+    pub(super) fn stamp(&self) -> Option<&'static str> {
+        self.has_xmin().then_some("('@' || t.xmin::text)")
     }
 
     /// The states of a transition in the console's words. They are written in the words of the payment's status.

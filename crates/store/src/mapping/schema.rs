@@ -51,7 +51,7 @@ pub(crate) async fn resolve(
     let mut mapping = merged(vetted(mapping, reading).await?);
     let mut names: Vec<String> = mapping.tables.values().flat_map(tables_read_by).collect();
     names.extend(finish::other_tables(&mapping));
-    let mut catalog = catalog::read(names, reading).await?;
+    let mut catalog = catalog::read(names, writes, reading).await?;
     qualify(&mut mapping, &mut catalog);
     let mut schema = Schema::new(mapping, catalog, writes);
     for (relation, table) in schema.mapping.tables.clone() {
@@ -135,12 +135,17 @@ impl Schema {
         remote.map(|(name, _)| name.as_str()).collect()
     }
 
+    /// Whether the database is the coordinator of a Citus cluster.
+    pub(crate) fn is_distributed(&self) -> bool {
+        self.writes == WriteSupport::Distributed
+    }
+
     /// Why `[finish]` is not carried out on this server, though the mapping may have it.
-    fn writes_off(&self) -> Option<&'static str> {
+    pub(super) fn writes_off(&self) -> Option<&'static str> {
         let is_remote = |relation| self.found(relation).is_some_and(|table| table.is_remote);
-        if self.writes == WriteSupport::Distributed {
+        if self.is_distributed() {
             Some(
-                "On Citus the installed function writes none of your tables. Decisions are stored for your service.",
+                "On Citus direct writes are off, because a change on a worker and its row in the log would not be one commit. Decisions are stored for your service.",
             )
         } else if is_remote(Relation::Payments) || is_remote(Relation::IdempotencyKeys) {
             Some(

@@ -49,6 +49,7 @@ impl<'s> Templates<'s> {
                 self.has(condition).is_ok()
             }
         });
+        kept = without_unfetched(&kept);
         for relation in Relation::VARIANTS {
             for keyword in ["FROM", "JOIN"] {
                 kept = kept.replace(
@@ -103,27 +104,38 @@ impl<'s> Templates<'s> {
         // A relation may refer to those before it.
         for (relation, columns) in self.columns.iter().rev() {
             let name = entry_name(*relation);
-            if !mentioned.contains(name.as_str()) {
+            let stamped = format!("{name}_stamped");
+            let is_read = mentioned.contains(name.as_str());
+            let is_read_stamped = mentioned.contains(stamped.as_str());
+            if !is_read && !is_read_stamped {
                 continue;
             }
             let used: Vec<&(String, String)> = columns
                 .iter()
                 .filter(|(column, _)| mentioned.contains(column.as_str()))
                 .collect();
-            let list: Vec<String> = used
-                .iter()
-                .map(|(column, sql)| format!("{sql} AS {column}"))
-                .collect();
+            let bound = self.schema.bound(*relation);
+            let entry = |name: &str, version: Option<&str>| {
+                let list: Vec<String> = used
+                    .iter()
+                    .map(|(column, sql)| {
+                        let version = version.filter(|_| column == "row_version");
+                        format!("{} AS {column}", version.unwrap_or(sql))
+                    })
+                    .collect();
+                format!(
+                    "{name} AS NOT MATERIALIZED (SELECT {} {})",
+                    list.join(", "),
+                    bound.rows()
+                )
+            };
+            entries.extend(is_read.then(|| entry(&name, None)));
+            entries.extend(is_read_stamped.then(|| entry(&stamped, bound.stamp())));
             mentioned.extend(
                 used.into_iter()
                     .filter(|(_, sql)| sql.contains(" linked "))
                     .flat_map(|(_, sql)| words(sql)),
             );
-            entries.push(format!(
-                "{name} AS NOT MATERIALIZED (SELECT {} {})",
-                list.join(", "),
-                self.schema.bound(*relation).rows()
-            ));
         }
         entries.reverse();
         entries
@@ -188,6 +200,8 @@ impl Schema {
                 );
             }
             "payments.once" => return Ok(()),
+            "distributed" if self.is_distributed() => return Ok(()),
+            "distributed" => return Err("this server is not Citus".to_owned()),
             "payments.last" if self.writes_payment_last() => return Ok(()),
             "payments.last" => return Err("the service writes its payment row first".to_owned()),
             _ => {}
@@ -263,6 +277,23 @@ impl Schema {
 
 fn words(sql: &str) -> impl Iterator<Item = &str> {
     sql.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_')
+}
+
+/// A name such as `near_payments` or `near_payments_by_ref` stands for the relation itself, unless the query defines it.
+fn without_unfetched(query: &str) -> String {
+    let mut plain = query.to_owned();
+    for name in words(query) {
+        let Some(rest) = name.strip_prefix("near_") else {
+            continue;
+        };
+        let relation = rest
+            .split_once("_by_")
+            .map_or(rest, |(relation, _)| relation);
+        if relation.parse::<Relation>().is_ok() && !query.contains(&format!("{name} AS ")) {
+            plain = plain.replace(&format!("{name} "), &format!("{relation} "));
+        }
+    }
+    plain
 }
 
 /// The statement with more entries at the head of its WITH list.

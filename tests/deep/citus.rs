@@ -1,0 +1,410 @@
+//! A real Citus: a coordinator and a worker that asks for passwords. Where the extension is not installed, each test says so and ends.
+
+use std::fmt::Debug;
+use std::io::Write as _;
+use std::sync::Arc;
+use std::time::Duration;
+
+use demo::cluster::Cluster;
+use demo::sql;
+use guard::action::Request;
+use guard::log::Outcome;
+use guard::snapshot::Signal;
+use payments::ids::RecordId;
+use sqlx::postgres::PgConnectOptions;
+use sqlx::{AssertSqlSafe, ConnectOptions as _, PgConnection};
+use store::background::Background;
+use store::mapping::Mapping;
+use store::options::StoreOptions;
+use store::postgres::PgStore;
+use store::{install, library};
+use triage::search_term::SearchTerm;
+
+use crate::support::acting::{act, arm, described, found_paid};
+use crate::support::cluster::{options, shared};
+use crate::support::command::Place;
+use crate::support::store::{demo, policy};
+
+const PASSWORD: &str = "only-for-this-test";
+
+struct Citus {
+    coordinator: Cluster,
+    worker: Cluster,
+    admin: PgConnection,
+    mapping: Option<Arc<Mapping>>,
+}
+
+impl Citus {
+    /// Starts two servers that have loaded Citus. They are plain servers until `join` is called.
+    async fn start(test: &str) -> Option<Self> {
+        let mut plain = shared().await.admin_options().connect().await.unwrap();
+        let available = "SELECT count(*) FROM pg_available_extensions WHERE name = 'citus'";
+        if value(&mut plain, available).await == "0" || options().server_url.is_some() {
+            // Written past the test harness, which hides what a passing test prints.
+            writeln!(
+                std::io::stderr(),
+                "{test}: NOT RUN, the Citus extension is not installed for the PostgreSQL that the tests start"
+            )
+            .unwrap();
+            return None;
+        }
+        let mut options = options();
+        for (name, value) in [
+            ("shared_preload_libraries", "citus"),
+            ("max_prepared_transactions", "50"),
+            ("citus.enable_statistics_collection", "off"),
+            ("citus.local_hostname", "127.0.0.1"),
+            ("citus.shard_count", "4"),
+        ] {
+            options.settings.push((name.to_owned(), value.to_owned()));
+        }
+        let coordinator = Cluster::start(options.clone()).await.unwrap();
+        let worker = Cluster::start(options).await.unwrap();
+        let admin = coordinator.admin_options().connect().await.unwrap();
+        Some(Self {
+            coordinator,
+            worker,
+            admin,
+            mapping: None,
+        })
+    }
+
+    async fn join(&mut self) {
+        let extension =
+            format!("ALTER ROLE postgres PASSWORD '{PASSWORD}'; CREATE EXTENSION citus");
+        let mut worker = self.worker.admin_options().connect().await.unwrap();
+        sql::run(&mut worker, &extension).await.unwrap();
+        self.run(&extension).await;
+        self.let_in("postgres").await;
+        let own_port = self.coordinator.loopback().unwrap().0;
+        let worker_port = self.worker.loopback().unwrap().0;
+        self.run(&format!(
+            "SELECT citus_set_coordinator_host('127.0.0.1', {own_port})"
+        ))
+        .await;
+        self.run(&format!(
+            "SELECT citus_add_node('127.0.0.1', {worker_port})"
+        ))
+        .await;
+    }
+
+    /// Gives a role a password, and tells the coordinator to use it on every node.
+    async fn let_in(&mut self, role: &str) {
+        self.run(&format!(
+            "ALTER ROLE {role} PASSWORD '{PASSWORD}';
+             INSERT INTO pg_dist_authinfo VALUES (0, '{role}', 'password={PASSWORD}')"
+        ))
+        .await;
+    }
+
+    async fn run(&mut self, script: &str) {
+        sql::run(&mut self.admin, script)
+            .await
+            .unwrap_or_else(|error| panic!("{script}: {error}"));
+    }
+
+    async fn install(&self) {
+        let owner = StoreOptions::new(self.coordinator.admin_options());
+        let script = install::script(self.mapping.as_deref(), &owner).await;
+        install::apply(&owner, &script.unwrap(), &demo())
+            .await
+            .unwrap();
+    }
+
+    fn login(&self, role: &str) -> PgConnectOptions {
+        self.coordinator.admin_options().username(role)
+    }
+
+    fn store(&self) -> PgStore {
+        let mut options = StoreOptions::new(self.login("console"));
+        options.policy = policy();
+        options.environment = Some(demo());
+        options.mapping.clone_from(&self.mapping);
+        options.poll_within = Duration::from_secs(60);
+        options.read_within = Duration::from_secs(60);
+        PgStore::new(options)
+    }
+}
+
+/// The one value of a query, as text.
+async fn value(connection: &mut PgConnection, query: &str) -> String {
+    sqlx::query_scalar(AssertSqlSafe(format!("SELECT ({query})::text")))
+        .fetch_one(connection)
+        .await
+        .unwrap_or_else(|error| panic!("{query}: {error}"))
+}
+
+async fn record_of(store: &PgStore, text: &str) -> RecordId {
+    let found = store.find(&SearchTerm::Id(text.to_owned())).await;
+    found.unwrap().remove(0).id
+}
+
+/// A value as text, without what differs between two readings of the same rows: row versions, and the time of the reading.
+fn comparable(value: &impl Debug) -> String {
+    let changing = regex::Regex::new(r"[0-9a-f]{64}|\d{4}-\d\d-\d\dT[\d:.]+Z").unwrap();
+    changing
+        .replace_all(&format!("{value:#?}"), "")
+        .into_owned()
+}
+
+/// What the console shows of the demo's tables, by name.
+async fn shown(store: &PgStore) -> Vec<(String, String)> {
+    store.connect().await.unwrap();
+    store.poll().await.unwrap();
+    while store.run_background().await.unwrap() != Background::Idle {}
+    let snapshot = store.poll().await.unwrap();
+    assert_eq!(snapshot.unanswered(), []);
+    let mut shown = vec![
+        ("stuck".to_owned(), comparable(&snapshot.stuck)),
+        ("unknown".to_owned(), comparable(&snapshot.unknown)),
+    ];
+    for signal in [
+        Signal::Stuck,
+        Signal::Unknown,
+        Signal::Outbox,
+        Signal::Webhooks,
+    ] {
+        shown.push((
+            format!("{signal:?}"),
+            comparable(&snapshot.pulse_of(signal)),
+        ));
+    }
+    for report in &snapshot.rules {
+        let orders: Vec<_> = report
+            .breaches()
+            .iter()
+            .map(|breach| &breach.order)
+            .collect();
+        assert!(!orders.is_empty(), "{report:?}");
+        shown.push((report.rule.id.clone(), comparable(&orders)));
+    }
+    for payment in ["P-100", "P-102", "P-104"] {
+        let id = record_of(store, payment).await;
+        let facts = store.record_facts(&id).await.unwrap().unwrap();
+        shown.push((payment.to_owned(), comparable(&facts.detail.record)));
+        shown.push((
+            format!("timeline of {payment}"),
+            comparable(&facts.timeline),
+        ));
+        shown.push((
+            format!("case of {payment}"),
+            comparable(&store.case(&id).await.unwrap()),
+        ));
+    }
+    shown
+}
+
+#[tokio::test]
+async fn the_demo_s_tables_show_what_they_showed_on_one_server() {
+    let Some(mut citus) = Citus::start("the demo's tables on Citus").await else {
+        return;
+    };
+    citus
+        .run(library::text("reference/schema.sql").unwrap())
+        .await;
+    citus.run(include_str!("../fixtures/clean.sql")).await;
+    for number in 1..=16 {
+        let folder = env!("CARGO_MANIFEST_DIR");
+        let file = format!("{folder}/tests/fixtures/violations/i{number:02}.sql");
+        citus.run(&std::fs::read_to_string(file).unwrap()).await;
+    }
+    // The worker of this record would become stuck between the two readings on a slow machine.
+    citus
+        .run("UPDATE idempotency_keys SET locked_until = now() + interval '1 hour' WHERE key = 'k-103'")
+        .await;
+    citus.install().await;
+    citus
+        .run("CREATE ROLE console LOGIN IN ROLE unstuck_operator")
+        .await;
+    let on_one_server = shown(&citus.store()).await;
+
+    citus.join().await;
+    for statement in include_str!("../fixtures/citus/distribute.sql").lines() {
+        citus.run(statement).await;
+    }
+    citus.install().await;
+    // The worker does not know a role that is older than the cluster.
+    citus
+        .run("DROP ROLE console; CREATE ROLE console LOGIN IN ROLE unstuck_operator")
+        .await;
+    citus.let_in("console").await;
+    let store = citus.store();
+    for (before, now) in on_one_server.iter().zip(shown(&store).await) {
+        assert_eq!(*before, now);
+    }
+    assert_eq!(store.differences().await.unwrap(), [""; 0]);
+}
+
+/// A team's tables, distributed by tenant. They are larger than what the console lets Citus copy to one server.
+async fn with_a_team_s_tables(test: &str) -> Option<Citus> {
+    let mut citus = Citus::start(test).await?;
+    citus.join().await;
+    citus.run(include_str!("../fixtures/citus/team.sql")).await;
+    citus.mapping = Some(Arc::new(described(TEAM)));
+    citus.install().await;
+    citus
+        .run(
+            "CREATE ROLE console LOGIN IN ROLE unstuck_operator; CREATE ROLE service LOGIN IN ROLE unstuck_recoverer;
+             GRANT SELECT, UPDATE ON requests, charges TO service; ALTER ROLE service SET timezone = 'Asia/Tokyo'",
+        )
+        .await;
+    citus.let_in("console").await;
+    citus.let_in("service").await;
+    Some(citus)
+}
+
+const TEAM: &str = include_str!("../fixtures/citus/team.toml");
+
+/// What the service writes when it finishes a request.
+fn finish(key: &str) -> String {
+    format!(
+        "UPDATE requests SET state = 'done', charge_ref = 'ch_{key}' WHERE tenant = 'acme' AND token = '{key}';
+         UPDATE charges SET state = 'paid' WHERE tenant = 'acme' AND token = '{key}'"
+    )
+}
+
+async fn decide(store: &PgStore, order: &str) {
+    let id = record_of(store, order).await;
+    found_paid(store, &id).await;
+    let outcome = act(store, &id, Request::Resume).await;
+    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+}
+
+async fn take(service: &mut PgConnection, key: &str) -> String {
+    let take = format!(
+        "SELECT concat_ws(': ', t.outcome, t.why) FROM unstuck.recoverer_open() d, unstuck.recoverer_take(d.id, 'pod-1') t WHERE d.key = '{key}'"
+    );
+    value(service, &take).await
+}
+
+#[tokio::test]
+async fn a_decision_is_stored_taken_and_closed() {
+    let Some(mut citus) = with_a_team_s_tables("stored decisions on Citus").await else {
+        return;
+    };
+    let store = citus.store();
+    let snapshot = store.poll().await.unwrap();
+    assert_eq!(snapshot.stuck.value().unwrap().len(), 5);
+    assert_eq!(snapshot.pulse_of(Signal::Stuck).unwrap().count.least(), 5);
+
+    // The owner of the functions has no password yet.
+    let first = record_of(&store, "order-a").await;
+    let refused = format!("{:?}", act(&store, &first, Request::Note).await);
+    assert!(
+        refused.contains("pg_dist_authinfo") && refused.contains("unstuck_books"),
+        "{refused}"
+    );
+    citus.let_in("unstuck_books").await;
+    citus.install().await;
+    let store = citus.store();
+    let noted = act(&store, &first, Request::Note).await;
+    assert!(matches!(noted, Outcome::Done { .. }), "{noted:?}");
+
+    // Though the mapping has [finish], the rows are left to the service.
+    decide(&store, "order-a").await;
+    let unfinished = "SELECT count(*) FROM charges WHERE state = 'pending'";
+    assert_eq!(value(&mut citus.admin, unfinished).await, "5");
+    let mut service = citus.login("service").connect().await.unwrap();
+    let lock = "BEGIN; SELECT 1 FROM requests WHERE tenant = 'acme' AND token = 'a' FOR UPDATE";
+    sql::run(&mut service, lock).await.unwrap();
+    assert_eq!(take(&mut service, "a").await, "taken");
+    sql::run(&mut service, &finish("a")).await.unwrap();
+    let close = "SELECT concat_ws(': ', c.outcome, c.why) FROM unstuck.recoverer_close(1, 'pod-1', 'finished', 'paid') c";
+    let too_early = value(&mut service, close).await;
+    assert!(
+        too_early.starts_with("conflict") && too_early.contains("Commit"),
+        "{too_early}"
+    );
+    sql::run(&mut service, "COMMIT").await.unwrap();
+    assert_eq!(value(&mut service, close).await, "done");
+
+    // A write that changes no value still makes a decision out of date.
+    decide(&store, "order-b").await;
+    citus
+        .run("UPDATE requests SET state = state WHERE token = 'b'")
+        .await;
+    let stale = take(&mut service, "b").await;
+    assert!(
+        stale.starts_with("refused") && stale.contains("its row changed"),
+        "{stale}"
+    );
+
+    // A decision closes when the rows agree with it, whoever wrote them.
+    decide(&store, "order-c").await;
+    citus.run(&finish("c")).await;
+    let open = "SELECT string_agg(key, ',') FROM unstuck.recoverer_open()";
+    assert_eq!(value(&mut service, open).await, "b");
+    act(&store, &first, Request::Note).await;
+    let state = "SELECT state FROM unstuck.decision WHERE key = 'c'";
+    assert_eq!(value(&mut citus.admin, state).await, "finished");
+
+    // A lease that is taken between plan and apply stops the decision.
+    let id = record_of(&store, "order-d").await;
+    let (armed, _) = arm(Request::Resume, &found_paid(&store, &id).await);
+    citus
+        .run("UPDATE requests SET lease_end = now() + interval '1 hour' WHERE token = 'd'")
+        .await;
+    let outcome = store.act(armed).await;
+    assert!(matches!(outcome, Outcome::Conflict { .. }), "{outcome:?}");
+    let live = "SELECT c.why FROM unstuck.target_of('acme', 'd', NULL) t, \
+        unstuck.check_record(jsonb_build_object('version', t.version), t) c";
+    assert!(
+        value(&mut citus.admin, live)
+            .await
+            .contains("holds the lease")
+    );
+
+    // Another tenant's shard has a payment of this order.
+    let id = record_of(&store, "order-e").await;
+    let (armed, _) = arm(Request::Resume, &found_paid(&store, &id).await);
+    citus
+        .run("UPDATE charges SET order_no = 'order-e' WHERE id = 1000")
+        .await;
+    let outcome = store.act(armed).await;
+    assert!(
+        matches!(&outcome, Outcome::Refused { why } if why.contains("already paid")),
+        "{outcome:?}"
+    );
+    assert_eq!(
+        value(&mut citus.admin, "SELECT count(*) FROM unstuck.decision").await,
+        "3"
+    );
+    assert_eq!(store.differences().await.unwrap(), [""; 0]);
+
+    // Without the worker nothing is counted.
+    citus.worker.kill9().unwrap();
+    let away = store.poll().await.unwrap();
+    assert!(
+        away.pulse.unanswered().unwrap().contains("is away"),
+        "{away:?}"
+    );
+}
+
+#[tokio::test]
+async fn doctor_and_init_see_the_shards() {
+    let Some(mut citus) = with_a_team_s_tables("doctor and init on Citus").await else {
+        return;
+    };
+    let url = citus.login("console").to_url_lossy().to_string();
+    let place = Place::new()
+        .with("UNSTUCK_DATABASE_URL", &url)
+        .file("unstuck.toml", TEAM);
+    let said = place.run(&["doctor"]).said;
+    assert!(
+        said.contains("On Citus direct writes are off, because"),
+        "{said}"
+    );
+
+    let by_order = "CREATE INDEX CONCURRENTLY ON charges (\"order_no\")";
+    let lacks_it = async |store: PgStore| {
+        let missing = store.missing_indexes().await.unwrap();
+        missing.iter().any(|index| index.definition == by_order)
+    };
+    assert!(lacks_it(citus.store()).await);
+    citus.run(by_order).await;
+    assert!(!lacks_it(citus.store()).await);
+
+    let found = citus.store().discover().await.unwrap();
+    let charges = found.tables.iter().find(|table| table.name == "charges");
+    assert_eq!(charges.unwrap().rows.to_string(), "10005");
+}
