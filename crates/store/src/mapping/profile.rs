@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use super::finish::{self, Step};
 use super::template::Templates;
 use super::vet::tables_read_by;
-use super::{Relation, Schema, Source, Table, WriteSupport};
+use super::{Relation, Schema, Source, Table};
 use crate::locked;
 use crate::profile::{Installed, Profile, Proof, WriteTerms};
 use guard::snapshot::Signal;
@@ -91,7 +91,7 @@ fn direct_writes(schema: &Schema) -> DirectWrites {
     let mut written = [Relation::IdempotencyKeys, Relation::Payments]
         .into_iter()
         .filter_map(|relation| schema.table(relation));
-    if schema.writes == WriteSupport::OneServer && written.all(is_ordinary) {
+    if schema.writes_off().is_none() && written.all(is_ordinary) {
         DirectWrites::Possible {
             schema: schema.mapping.name.clone(),
         }
