@@ -9,6 +9,8 @@ mod bulk;
 #[cfg(test)]
 mod chain;
 #[cfg(test)]
+mod completion;
+#[cfg(test)]
 mod plan;
 #[cfg(test)]
 mod samples;

@@ -1,0 +1,110 @@
+//! How the read-back of a step that only stores a decision is summed up.
+
+use crate::samples::handed_back;
+use guard::approval::{DecisionKind, ResumeRequest, ResumeState, decision_result};
+use guard::plan_line::{PlanLine, ReadBack};
+use guard::record_facts::RecordFacts;
+use guard::samples::record_facts;
+use guard::saved_plan::Completion;
+use payments::ids::{ProviderRef, ResumeId};
+use payments::payment::PaymentStatus;
+use payments::record::RecordStatus;
+use payments::samples::stuck;
+use payments::terms::DirectWrites;
+
+fn promises(newest: Option<ResumeId>) -> [PlanLine; 2] {
+    [
+        PlanLine::NoCharge {
+            provider_ref: ProviderRef::new("ch_1"),
+            said: "found".to_owned(),
+        },
+        PlanLine::Decided {
+            status: PaymentStatus::Succeeded,
+            newest,
+        },
+    ]
+}
+
+/// The stuck record with decision 7, which adopts `ch_1`.
+fn decided(state: ResumeState) -> RecordFacts {
+    let mut facts = record_facts(stuck(), Vec::new());
+    facts.resumes.push(ResumeRequest {
+        action: DecisionKind::Adopt,
+        provider_ref: Some(ProviderRef::new("ch_1")),
+        ..handed_back(state, 0)
+    });
+    facts
+}
+
+fn waiting_text(after: &RecordFacts) -> String {
+    let completion = Completion::of(&promises(None), after);
+    let Completion::WaitingForService(text) = completion else {
+        panic!("{completion:?}");
+    };
+    text
+}
+
+#[test]
+fn an_open_decision_waits_for_the_service() {
+    for state in [ResumeState::Waiting, ResumeState::Taken] {
+        let text = waiting_text(&decided(state));
+        assert!(text.contains("record ch_1 as paid"), "{text}");
+        assert!(!text.contains("finish]"), "{text}");
+    }
+}
+
+#[test]
+fn the_finish_section_is_named_where_direct_writes_are_possible() {
+    let mut after = decided(ResumeState::Waiting);
+    after.detail.terms.direct_writes = DirectWrites::Possible {
+        schema: "shop".to_owned(),
+    };
+    assert!(waiting_text(&after).contains("[schemas.shop.finish]"));
+}
+
+#[test]
+fn an_older_decision_does_not_confirm_the_step() {
+    let after = decided(ResumeState::Waiting);
+    let completion = Completion::of(&promises(Some(ResumeId(7))), &after);
+    assert!(matches!(completion, Completion::NotKnown(_)));
+}
+
+#[test]
+fn a_decision_that_the_service_has_carried_out_is_done_even_if_no_row_stores_the_charge() {
+    let mut after = decided(ResumeState::Finished);
+    after.detail.record.status = RecordStatus::Done;
+    after.detail.record.provider_ref = None;
+    let completion = Completion::of(&promises(None), &after);
+    assert!(matches!(completion, Completion::Done(_)), "{completion:?}");
+}
+
+#[test]
+fn a_decision_that_ended_and_left_the_record_open_is_not_done() {
+    for state in [
+        ResumeState::Finished,
+        ResumeState::Refused,
+        ResumeState::Withdrawn,
+        ResumeState::Expired,
+    ] {
+        let completion = Completion::of(&promises(None), &decided(state));
+        assert!(matches!(completion, Completion::Contradicted(_)));
+    }
+}
+
+#[test]
+fn a_worker_that_reports_success_is_checked_against_the_rows() {
+    let mut after = decided(ResumeState::Finished);
+    let confirmed = |after: &RecordFacts| -> Vec<bool> {
+        decision_result(&after.resumes[0], after)
+            .iter()
+            .map(|line| matches!(line.said, ReadBack::Yes(_)))
+            .collect()
+    };
+    assert_eq!(confirmed(&after), [false, false]);
+    after.detail.record.status = RecordStatus::Done;
+    after.detail.record.payment_status = Some(PaymentStatus::Succeeded);
+    after.detail.record.provider_ref = Some(ProviderRef::new("ch_2"));
+    assert_eq!(confirmed(&after), [false, true]);
+    after.detail.record.provider_ref = Some(ProviderRef::new("ch_1"));
+    assert_eq!(confirmed(&after), [true, true]);
+}
