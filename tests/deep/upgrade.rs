@@ -26,12 +26,11 @@ const APPLY: [&str; 6] = [
 async fn a_schema_of_0_1_is_upgraded_and_its_chain_goes_on() {
     let cluster = own().await;
     let mut ground = Ground::on_cluster(&cluster, Tables::Plain).await;
-    // The witness has no trigger on a log that comes after it.
+    // The witness puts its triggers on the tables that exist, so it is installed after the upgrade.
     ground.run("DROP SCHEMA proof CASCADE").await;
     ground
         .run(include_str!("../fixtures/install-0.1.sql"))
         .await;
-    crate::support::proof::witness::install(&mut ground.admin).await;
     ground
         .run("SELECT unstuck.set_environment('demo', 'demo')")
         .await;
@@ -56,6 +55,7 @@ async fn a_schema_of_0_1_is_upgraded_and_its_chain_goes_on() {
         .with("UNSTUCK_DATABASE_URL", &ground.url());
     let upgraded = place.run(&APPLY);
     assert_eq!(upgraded.code, 0, "{upgraded:?}");
+    crate::support::proof::witness::install(&mut ground.admin).await;
     let (store, id) = (ground.store(), RecordId::new("acme", "k-102"));
     assert_eq!(store.differences().await.unwrap(), Vec::<String>::new());
     assert_eq!(
