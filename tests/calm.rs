@@ -42,7 +42,7 @@ const SILENCES: &[Silence] = &[
     ("The signals", |s| s.pulse = slow()),
     ("The list of stuck records", |s| s.stuck = slow().into()),
     ("The list of unknown payments", |s| {
-        s.unknown = slow().into()
+        s.unknown = slow().into();
     }),
     ("Answers per minute", |s| s.rates = slow()),
     ("Calls to providers", |s| s.providers = slow()),

@@ -526,7 +526,7 @@ fn look_ups_that_are_not_stored_are_kept_up_to_a_limit() {
         (10..60).map(at).collect::<Vec<_>>()
     );
     (100..1_100).for_each(|second| {
-        world.keep_for_session(RecordId::new("shop", second.to_string()), at(second))
+        world.keep_for_session(RecordId::new("shop", second.to_string()), at(second));
     });
     assert!(world.session_evidence.len() == 1_000 && !world.session_evidence.contains_key(&id));
 }

@@ -165,7 +165,7 @@ impl Player {
                     .min(SPEEDS.len().saturating_sub(1));
             }
             Some(Command::Replay(ReplayCommand::Slower)) => {
-                self.speed = self.speed.saturating_sub(1)
+                self.speed = self.speed.saturating_sub(1);
             }
             Some(Command::Replay(ReplayCommand::Restart)) => self.restart(),
             Some(

@@ -111,7 +111,7 @@ async fn a_pooler_in_transaction_mode_is_served_and_others_keep_their_statements
         match theirs.connect().await {
             Ok(connection) => break connection,
             Err(sqlx::Error::Io(_)) => {
-                tokio::time::sleep(std::time::Duration::from_millis(50)).await
+                tokio::time::sleep(std::time::Duration::from_millis(50)).await;
             }
             Err(why) => panic!("{why}"),
         }

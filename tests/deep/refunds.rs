@@ -41,7 +41,7 @@ fn charges() -> Vec<Value> {
                 fate["refunds"]["data"] = json!([{"status": "succeeded", "amount": 2_000}]);
             }
             ("a", order) if order > REFUNDED && order <= REFUNDED + IN_DOUBT / 2 => {
-                fate["disputed"] = json!(true)
+                fate["disputed"] = json!(true);
             }
             ("b", order) if order <= REFUNDED + IN_DOUBT => {
                 fate["refunds"]["data"] = json!([{"status": "pending", "amount": 2_000}]);

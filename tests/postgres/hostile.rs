@@ -331,7 +331,7 @@ async fn a_schema_that_somebody_else_made_is_not_built_upon() {
     let owner = StoreOptions::new(ground.database.admin_options());
     let refused = async |part: &str| match install::apply(&owner, &script, &demo()).await {
         Err(StoreError::CannotAnswer { why }) => {
-            assert!(why.contains(part) && why.contains("RENAME TO"), "{why}")
+            assert!(why.contains(part) && why.contains("RENAME TO"), "{why}");
         }
         other => panic!("{other:?}"),
     };

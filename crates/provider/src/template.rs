@@ -178,7 +178,7 @@ impl Template {
                     match form {
                         Form::UnixSeconds => target.push_str(&at.timestamp().to_string()),
                         Form::Rfc3339 => {
-                            target.extend(encoded(&at.to_rfc3339_opts(SecondsFormat::Secs, true)))
+                            target.extend(encoded(&at.to_rfc3339_opts(SecondsFormat::Secs, true)));
                         }
                     }
                 }

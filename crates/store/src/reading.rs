@@ -360,7 +360,7 @@ impl Reading {
                 Ok(statement) => break statement,
                 // Behind a pooler somebody else has a statement of that name; the driver's next name is another.
                 Err(error) if sqlstate(&error).as_deref() == Some("42P05") => {
-                    drop(self.undo(&error, checked).await)
+                    drop(self.undo(&error, checked).await);
                 }
                 Err(error) => return Err(self.undo(&error, checked).await),
             }

@@ -129,7 +129,7 @@ impl Protocol {
             }
             Answer::Charge(Class::Failed) if through => state.write_failed(owner, true),
             Answer::Lost if through && self.twist == Twist::TimeoutIsFailure => {
-                state.write_failed(owner, true)
+                state.write_failed(owner, true);
             }
             Answer::Charge(Class::Pending) | Answer::Lost if through => state.touch(owner),
             Answer::Charge(_) | Answer::Lost => {}
@@ -196,8 +196,10 @@ impl Protocol {
                 {
                     At::ToCharge(retry)
                 }
-                Seen::Nothing | Seen::MaybeNothing | Seen::OthersOnly => At::Answered(Answer::Lost),
-                Seen::None
+                Seen::Nothing
+                | Seen::MaybeNothing
+                | Seen::OthersOnly
+                | Seen::None
                 | Seen::Silence
                 | Seen::Pending
                 | Seen::Open

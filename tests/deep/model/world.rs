@@ -43,7 +43,7 @@ impl Protocol {
         match state.key {
             KeyAge::Fresh => actions.push(Action::KeyCloses),
             KeyAge::Closing if !on_its_way || self.twist == Twist::CallAtAnyAge => {
-                actions.push(Action::KeyForgotten)
+                actions.push(Action::KeyForgotten);
             }
             KeyAge::Closing | KeyAge::Forgotten | KeyAge::LongForgotten => {}
         }

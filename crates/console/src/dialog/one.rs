@@ -227,7 +227,7 @@ impl One {
             }
             (Phase::Reason, PlanGoal::Ask, _) => steps.go(Phase::Send),
             (Phase::Reason, PlanGoal::Act | PlanGoal::BreakGlass, ConfirmLevel::Phrase) => {
-                steps.go(Phase::Phrase)
+                steps.go(Phase::Phrase);
             }
             _ if steps.on_screen.can_be_answered(now) => return self.check(steps, world, now),
             _ => {}

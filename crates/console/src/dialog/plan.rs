@@ -145,7 +145,7 @@ impl PlanDialog {
             }
             (Command::Guard(GuardCommand::NextField), _) => steps.form.next_field(),
             (Command::Guard(GuardCommand::PreviousField), Phase::Phrase | Phase::Send) => {
-                steps.go(Phase::Reason)
+                steps.go(Phase::Reason);
             }
             (Command::Guard(GuardCommand::PreviousField), Phase::Reason) => {
                 steps

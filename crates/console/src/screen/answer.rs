@@ -167,7 +167,7 @@ impl State {
     ) -> Option<Out> {
         match (command, self.target(id).cloned(), &mut self.others) {
             (RowCommand::Move(motion), _, Some(others)) => {
-                others.list.go(motion, world.page_rows())
+                others.list.go(motion, world.page_rows());
             }
             (RowCommand::Move(motion), _, None) => {
                 let last = last_row(&self.lines(world, world.size.0), world.size);

@@ -120,7 +120,7 @@ impl Screen for State {
             RowCommand::Sort => self.sort = self.sort.next(),
             RowCommand::Reverse => self.order = self.order.other(),
             RowCommand::Only => {
-                self.kind = known(world).and_then(|all| weigh::next_kind(self.kind, &all.breaks))
+                self.kind = known(world).and_then(|all| weigh::next_kind(self.kind, &all.breaks));
             }
             _ => return None,
         }

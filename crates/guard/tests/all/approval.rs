@@ -187,19 +187,19 @@ fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
     type Spoil = fn(&mut ApprovalRequest, &mut RecordFacts, &mut Context);
     let spoils: [(&str, Spoil); 16] = [
         ("the asker", |_, _, context| {
-            context.operator = Operator::new("Dana ")
+            context.operator = Operator::new("Dana ");
         }),
         ("the asker's login", |_, _, context| {
-            context.role = "ops_dana".to_owned()
+            context.role = "ops_dana".to_owned();
         }),
         ("too late", |request, _, _| {
-            request.expires_at = Seconds(1).before(now())
+            request.expires_at = Seconds(1).before(now());
         }),
         ("answered already", |request, _, _| {
-            request.state = ApprovalState::Refused
+            request.state = ApprovalState::Refused;
         }),
         ("a plan that cannot be read", |request, _, _| {
-            request.plan = None
+            request.plan = None;
         }),
         ("a plan changed under its hash", |request, _, _| {
             if let Some(plan) = &mut request.plan {
@@ -237,13 +237,13 @@ fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
             }
         }),
         ("another version", |_, facts, _| {
-            facts.detail.record.version = Version::new("other")
+            facts.detail.record.version = Version::new("other");
         }),
         ("another environment", |_, facts, _| {
-            facts.environment = Some("staging".to_owned())
+            facts.environment = Some("staging".to_owned());
         }),
         ("the asker's look-up", |_, facts, _| {
-            facts.evidence = absent()
+            facts.evidence = absent();
         }),
         ("a look-up that says otherwise", |_, facts, _| {
             facts.evidence = lees(vec![found(5, vec![hit("ch_1", Class::Succeeded)])]).evidence;

@@ -289,20 +289,20 @@ fn only_the_whole_text_in_time_by_the_same_person_starts_it() {
     type Spoil = fn(&mut Words, &mut Context, &mut Now, &mut Baseline);
     let spoils: [(&str, Spoil); 8] = [
         ("another count", |words, _, _, _| {
-            words.phrase = words.phrase.replace(" 2 ", " 3 ")
+            words.phrase = words.phrase.replace(" 2 ", " 3 ");
         }),
         ("another sum", |words, _, _, _| words.phrase.push('0')),
         ("no ticket", |words, _, _, _| words.ticket.clear()),
         ("no reason", |words, _, _, _| words.reason = "ok".to_owned()),
         ("too late", |_, _, now, _| now.0 = Seconds(121).after(now.0)),
         ("another person", |_, context, _, _| {
-            context.operator = payments::ids::Operator::new("lee")
+            context.operator = payments::ids::Operator::new("lee");
         }),
         ("another role", |_, context, _, _| {
-            context.role = "postgres".to_owned()
+            context.role = "postgres".to_owned();
         }),
         ("no rule known", |_, _, _, rules| {
-            *rules = Baseline::default()
+            *rules = Baseline::default();
         }),
     ];
     for (what, spoil) in spoils {

@@ -100,7 +100,7 @@ impl Page {
                 }
                 Part::Drawing(_) => {}
                 Part::Item(text) | Part::Quote(text) => {
-                    lines.push((Kind::Body, format!("  {}", safe_value(text))))
+                    lines.push((Kind::Body, format!("  {}", safe_value(text))));
                 }
                 Part::Table(heads, rows) => {
                     lines.extend(

@@ -153,13 +153,13 @@ impl<'s> Bound<'s> {
             }
             Relation::Transitions => columns.extend(self.transition_columns()),
             Relation::Outbox => {
-                columns.push(("place", self.place(self.time(self.source("created_at")).0)))
+                columns.push(("place", self.place(self.time(self.source("created_at")).0)));
             }
             Relation::SettlementLines => {
-                columns.push(("place", self.place(self.id_text(self.source("id")))))
+                columns.push(("place", self.place(self.id_text(self.source("id")))));
             }
             Relation::ProviderCalls if !self.table.has("charge") => {
-                columns.push(("is_charge", "true".to_owned()))
+                columns.push(("is_charge", "true".to_owned()));
             }
             Relation::Orders
             | Relation::Attempts

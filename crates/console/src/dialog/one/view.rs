@@ -197,7 +197,7 @@ fn plan_lines(plan: &Plan, standing: &ApprovalProgress, now: Now) -> Vec<Line> {
     lines.extend(second::onward_lines(plan, standing, now));
     match plan.change().ladder() {
         ConfirmLevel::PlanLine => {
-            lines.push(Line::new(Role::Key, "Enter").then(" asks the provider now."))
+            lines.push(Line::new(Role::Key, "Enter").then(" asks the provider now."));
         }
         ConfirmLevel::Reason | ConfirmLevel::Phrase => {}
     }

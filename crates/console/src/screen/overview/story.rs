@@ -96,9 +96,9 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
                 trend(world, first, at).filter(|_| old.is_none()),
             );
             if assessment.waiting.is_some() {
-                story.why(world, snapshot, at)
+                story.why(world, snapshot, at);
             } else if !first.is_waiting_for_service() {
-                story.before(first, snapshot)
+                story.before(first, snapshot);
             }
         }
     }

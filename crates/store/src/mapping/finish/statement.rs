@@ -168,10 +168,10 @@ fn add_lease(schema: &Schema, step: Step, writes: &mut Writes) {
         .and_then(|column| schema.found(relation)?.column(column));
     match (step, holder) {
         (Step::Hold, Some(column)) if crate::mapping::sql::is_text(&column.type_name) => {
-            set(relation, "lease_holder", "actor")
+            set(relation, "lease_holder", "actor");
         }
         (Step::Release, Some(column)) if column.is_nullable => {
-            set(relation, "lease_holder", "null")
+            set(relation, "lease_holder", "null");
         }
         _ => {}
     }
