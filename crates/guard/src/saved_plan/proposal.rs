@@ -68,7 +68,10 @@ impl Proposal {
             Step::NothingToDo => ("nothing", refused.to_string()),
             Step::Wait { why, look_again } => {
                 let again = time::stamp(look_again.max(facts.at));
-                ("wait", format!("{why} Run resume again after {again}."))
+                (
+                    "wait",
+                    format!("{why} Run resume again after {again}; only --act stores a look-up."),
+                )
             }
             Step::LookUpFirst { why } => ("wait", format!("{why} Run resume again.")),
             Step::Refuse(_)

@@ -77,7 +77,7 @@ impl Case<'_> {
         };
         if &hit.money() != ours {
             return refuse(format!(
-                "{name} is over {}, our payment over {ours}.",
+                "{name} is for {}, but our payment is for {ours}.",
                 hit.money()
             ));
         }
