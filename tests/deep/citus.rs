@@ -23,11 +23,14 @@ use triage::search_term::SearchTerm;
 use crate::support::acting::{act, arm, described, found_paid};
 use crate::support::cluster::{options, shared};
 use crate::support::command::Place;
+use crate::support::proof::LogGuard;
 use crate::support::store::{demo, policy};
 
 const PASSWORD: &str = "only-for-this-test";
 
 struct Citus {
+    /// Dropped first, while the coordinator's log is still there.
+    _log: LogGuard,
     coordinator: Cluster,
     worker: Cluster,
     admin: PgConnection,
@@ -62,6 +65,7 @@ impl Citus {
         let worker = Cluster::start(options).await.unwrap();
         let admin = coordinator.admin_options().connect().await.unwrap();
         Some(Self {
+            _log: LogGuard::over(&coordinator),
             coordinator,
             worker,
             admin,
