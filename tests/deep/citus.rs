@@ -23,14 +23,11 @@ use triage::search_term::SearchTerm;
 use crate::support::acting::{act, arm, described, found_paid};
 use crate::support::cluster::{options, shared};
 use crate::support::command::Place;
-use crate::support::proof::LogGuard;
 use crate::support::store::{demo, policy};
 
 const PASSWORD: &str = "only-for-this-test";
 
 struct Citus {
-    /// Dropped first, while the coordinator's log is still there.
-    _log: LogGuard,
     coordinator: Cluster,
     worker: Cluster,
     admin: PgConnection,
@@ -65,7 +62,6 @@ impl Citus {
         let worker = Cluster::start(options).await.unwrap();
         let admin = coordinator.admin_options().connect().await.unwrap();
         Some(Self {
-            _log: LogGuard::over(&coordinator),
             coordinator,
             worker,
             admin,
@@ -124,8 +120,8 @@ impl Citus {
         options.policy = policy();
         options.environment = Some(demo());
         options.mapping.clone_from(&self.mapping);
-        options.poll_within = Duration::from_secs(60);
-        options.read_within = Duration::from_secs(60);
+        options.poll_within = Duration::from_mins(1);
+        options.read_within = Duration::from_mins(1);
         PgStore::new(options)
     }
 }
