@@ -1,6 +1,6 @@
 //! Counts a service's HTTP responses from its access log or from Prometheus.
 //!
-//! Bytes become lines in [`split`], lines become responses in [`line`], and responses become
+//! Bytes become lines in [`split`], lines become responses in [`mod@line`], and responses become
 //! counts in [`tally`]. [`follow`] reads a file through its rotations, and [`prometheus`] asks a
 //! server instead. Nothing here reads the clock: the caller passes the time.
 //!

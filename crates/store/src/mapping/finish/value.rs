@@ -25,7 +25,7 @@ pub enum Piece<P> {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Placeholder {
-    /// One of [`NAMES`].
+    /// One of `NAMES`.
     Named(&'static str),
     /// A column of the record, as it was before the step.
     Record(String),
