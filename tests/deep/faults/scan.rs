@@ -11,6 +11,8 @@ use crate::support::source::{Source, line_of, read, rust_files};
 /// Where an action goes along, from the effect to the socket.
 const WAY: &[&str] = &[
     "src/shell/act.rs",
+    "src/shell/guarded.rs",
+    "src/shell/look_up.rs",
     "crates/store/src/act.rs",
     "crates/store/src/act/",
     "crates/store/src/record_facts.rs",
@@ -35,6 +37,16 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "src/shell/act.rs",
         "join_next",
         "the end of the console: it waits for tasks that are on the way themselves",
+    ),
+    (
+        "src/shell/guarded.rs",
+        "pin",
+        "a box around a call that leads on",
+    ),
+    (
+        "src/shell/act.rs",
+        "search",
+        "a read for the refund sheet, which is no action",
     ),
     ("src/shell/act.rs", "send", "to the loop of this process"),
     (
@@ -115,6 +127,11 @@ fn awaited(code: &str, end: usize) -> &str {
         before.get(..opening(before)).unwrap_or("")
     } else {
         before
+    };
+    // A call may name its type arguments, as in `ask::<Row>(…)`.
+    let head = match head.strip_suffix('>') {
+        Some(typed) => typed.rsplit_once("::<").map_or(head, |(name, _)| name),
+        None => head,
     };
     let start = head
         .rfind(|c: char| !c.is_alphanumeric() && c != '_')
