@@ -58,6 +58,9 @@ pub async fn run(
         .map(|settings| settings.team.languages.clone())
         .unwrap_or_default();
     let language = languages.find(&args.language).map_err(Failure::not_known)?;
+    if let Some(file) = &args.refunds {
+        refunds::check_name(file)?;
+    }
     let what = args.what.as_deref().unwrap_or_default();
     let ask = async |settings: &Settings| match gather::gather(args, what, settings, variable).await
     {

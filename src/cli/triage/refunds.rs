@@ -14,13 +14,8 @@ use triage::verdict::Verdict;
 /// So many orders are named of those that need nobody.
 const NAMED: usize = 10;
 
-pub(super) async fn write(
-    args: &TriageArgs,
-    file: &Path,
-    gathered: &Gathered,
-    out: &mut Out<'_>,
-) -> CommandResult {
-    // Asking takes minutes: a name that cannot be used is refused first.
+/// Refuses a file name that cannot be used. Asking the provider can take minutes, so this comes first.
+pub(super) fn check_name(file: &Path) -> Result<(), Failure> {
     let folder = file
         .parent()
         .filter(|folder| !folder.as_os_str().is_empty());
@@ -31,6 +26,15 @@ pub(super) async fn write(
         );
         return Err(Failure::not_known(why));
     }
+    Ok(())
+}
+
+pub(super) async fn write(
+    args: &TriageArgs,
+    file: &Path,
+    gathered: &Gathered,
+    out: &mut Out<'_>,
+) -> CommandResult {
     let verdict = gathered.triage.verdict;
     let cause = gathered.triage.cause;
     let needs_no_refund = matches!(
