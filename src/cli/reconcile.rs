@@ -1,5 +1,5 @@
-//! `unstuck reconcile`: loads settlement reports into the console's own tables and says where they and our books
-//! disagree. It never changes the books.
+//! `unstuck reconcile`: loads settlement reports into schema `unstuck` and shows where they differ
+//! from the payment rows. It never changes the service's tables.
 
 use std::path::Path;
 
@@ -16,13 +16,13 @@ use provider::settlement::report::BadReport;
 use store::postgres::PgStore;
 use store::settlement::{Begun, Settled, Settling};
 
-/// How many lines are sent at once.
+/// The number of lines sent to the database at once.
 const BATCH: usize = 1_000;
 
-/// How often progress is told, in lines.
+/// The number of lines between two progress messages.
 const TELL: u64 = 100_000;
 
-/// Loads each report on its own; one that is bad keeps no other from being loaded.
+/// Loads each report separately, so that a bad one does not stop the others.
 pub async fn run(args: &ReconcileArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
     let Some(format) = provider::settlement::format::FORMATS
         .iter()
@@ -33,7 +33,7 @@ pub async fn run(args: &ReconcileArgs, settings: &Settings, out: &mut Out<'_>) -
             .map(|format| format.name)
             .collect();
         return Err(Failure::not_known(format!(
-            "--provider {}: there are {}",
+            "--provider {} is not a known report format. Use one of: {}",
             args.provider,
             known.join(", ")
         )));
@@ -47,7 +47,7 @@ pub async fn run(args: &ReconcileArgs, settings: &Settings, out: &mut Out<'_>) -
             Ok(settled) => print(file, &settled, format, args, out),
             Err(why) => {
                 out.error(&format!(
-                    "{}: {why}. Nothing of it was loaded.",
+                    "{}: {why}. Nothing from this file was loaded.",
                     file.display()
                 ));
                 match why {
@@ -97,13 +97,13 @@ async fn one(
         Begun::Loading(load) => load,
         Begun::LoadedBefore(settled) => {
             out.error(&format!(
-                "{}: this file was loaded before; nothing was loaded again.",
+                "{}: this file was loaded before, so it was not loaded again.",
                 file.display()
             ));
             return Ok(*settled);
         }
     };
-    // The file is read by a thread of its own, one batch ahead of the database at most.
+    // A separate thread reads the file, at most one batch ahead of the database.
     let (lines, mut batches) = tokio::sync::mpsc::channel::<Vec<Value>>(1);
     let path = file.to_owned();
     let reading = tokio::task::spawn_blocking(move || in_batches(&path, format, &lines));
@@ -113,12 +113,12 @@ async fn one(
         sent = sent.saturating_add(u64::try_from(batch.len()).unwrap_or(0));
         settling.rows(load, batch).await.map_err(refused)?;
         if sent / TELL > before {
-            out.error(&format!("{}: {sent} lines …", file.display()));
+            out.error(&format!("{}: {sent} lines read …", file.display()));
         }
     }
     let summary = reading
         .await
-        .map_err(|_| NotLoaded::Refused("reading it failed".to_owned()))??;
+        .map_err(|_| NotLoaded::Refused("reading the file failed".to_owned()))??;
     let settled = settling
         .finish(load, summary.lines, summary.stated.as_ref())
         .await
@@ -154,7 +154,11 @@ fn in_batches(
 }
 
 fn send(to: &tokio::sync::mpsc::Sender<Vec<Value>>, batch: Vec<Value>) -> Result<(), BadReport> {
-    let gone = |_| BadReport::Unreadable(std::io::Error::other("the database took no more"));
+    let gone = |_| {
+        BadReport::Unreadable(std::io::Error::other(
+            "the database stopped accepting lines",
+        ))
+    };
     to.blocking_send(batch).map_err(gone)
 }
 
@@ -173,7 +177,7 @@ fn as_row(number: u64, line: &Line) -> Value {
     })
 }
 
-/// Says what a report came to.
+/// Prints the result of a report.
 fn print(
     file: &Path,
     is: &Settled,
@@ -210,21 +214,23 @@ fn print(
             is.report.ours.to_string()
         };
         out.line(&format!(
-            "  charges: they say {theirs}; our books have {ours} of them."
+            "  charges: {theirs} in the report; the matching payments in our database total \
+             {ours}."
         ));
         let stated = is.report.stated.as_ref();
         out.line(&format!(
             "  totals: {}",
             stated.map_or_else(
                 || "not stated by the provider".to_owned(),
-                |stated| format!("{stated}, as stated")
+                |stated| format!("{stated}, as the report states")
             )
         ));
     }
     if not_compared > 0 {
         out.error(&format!(
-            "{}: NOT KNOWN whether {not_compared} of its charges are ours: they carry no id of theirs, and no payment of ours fits \
-             their order and amount. To compare them get {}.",
+            "{}: NOT KNOWN whether {not_compared} of its charges are ours. They have no \
+             provider id, and no payment in our database has their order and amount. To \
+             compare them, download {}.",
             file.display(),
             format.wanted
         ));

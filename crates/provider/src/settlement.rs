@@ -1,4 +1,4 @@
-//! Settlement reports: a file of a provider, read whole, line by line.
+//! Reads the settlement reports of payment providers.
 
 pub mod batch;
 pub mod format;

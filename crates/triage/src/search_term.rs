@@ -1,7 +1,8 @@
-//! What a customer gives, as things to look for: ids, and an amount with a day.
+//! Turns a customer's message into search terms: ids, hints, and an amount with a day.
 //!
-//! Owns the order in which they are tried. The text as it stands comes first, since it may be an id with spaces in it;
-//! then its words; e-mail, card and amount last, and only when nothing was found: they name a purchase of anybody.
+//! The whole text is tried first, since it may be an id with spaces in it. Its words come next.
+//! E-mail address, card digits and amount are tried only if nothing was found, because they may
+//! match somebody else's purchase.
 
 use std::collections::VecDeque;
 
@@ -24,7 +25,7 @@ use words::{Word, words};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SearchTerm {
-    /// An order, payment, key, provider ref or customer, as it is written.
+    /// The id of an order, payment, key, charge or customer.
     Id(String),
     /// An e-mail address, or the last four digits of a card.
     Hint(String),
@@ -64,30 +65,30 @@ pub fn provider_ids_in(text: &str) -> Vec<ProviderRef> {
         .collect()
 }
 
-/// An amount and the time it was paid in, as the customer says them.
+/// An amount and the time at which it was paid, as the customer gives them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Paid {
-    /// What the words may mean: without a currency, several amounts of minor units.
+    /// The amounts that the text may mean.
     pub amounts: Vec<AskedAmount>,
-    /// From when to when; more than one where a day is written so that it may be two.
+    /// The periods to search. An ambiguous date gives more than one.
     pub spans: Vec<Span>,
 }
 
 impl Paid {
-    /// Whether an amount is one that may be meant.
+    /// Whether the text may mean this amount.
     pub fn means(&self, money: &Money) -> bool {
         self.amounts.iter().any(|asked| asked.means(money))
     }
 }
 
-/// The clues of a text that were not tried yet.
+/// The search terms of a text that have not been tried yet.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SearchTerms {
     whole: Option<SearchTerm>,
     more: VecDeque<SearchTerm>,
-    /// How many of the words were tried.
+    /// The number of words that were tried.
     tried: usize,
-    /// What was paid, and on which day, where the text says so: what is found has to fit.
+    /// The amount and day that the text gives. Results are checked against them.
     given: Option<Paid>,
     /// Whether a day was given.
     dated: bool,
@@ -98,7 +99,7 @@ pub struct SearchTerms {
 }
 
 impl SearchTerms {
-    /// Everything in a text that may lead to a purchase. `now` says what "yesterday" is.
+    /// Extracts the search terms of a text. `now` is needed for words such as "yesterday".
     pub fn from_text(text: &str, now: Instant) -> Self {
         let text = text.trim();
         let (hints, plain) = hint::hints(text);
@@ -107,7 +108,7 @@ impl SearchTerms {
         let (amounts, rest) = amount::amounts(&rest);
         let given = Paid { amounts, spans };
         let paid = (!given.amounts.is_empty()).then(|| SearchTerm::Paid(given.clone()));
-        // What is a day or an amount is no id: an order with that number is somebody else's.
+        // A day or an amount is not an id. An order with that number would be somebody else's.
         let words = words(&rest, text);
         let ids = words.iter().map(|word| SearchTerm::Id(word.text.clone()));
         let more = ids
@@ -125,7 +126,8 @@ impl SearchTerms {
         }
     }
 
-    /// Marks what was found by a word, and has another amount or day than the text gives: it may be anybody's.
+    /// Marks a result as uncertain if a word found it but its amount or day differs from the
+    /// text's.
     pub fn check(&self, found: Vec<Candidate>) -> Vec<Candidate> {
         let Some(given) = &self.given else {
             return found;
@@ -163,7 +165,8 @@ impl SearchTerms {
             .collect()
     }
 
-    /// What to look for next, when so much was found so far; `None`: that is all.
+    /// Returns the next term, given the number of results so far, or `None` when the search is
+    /// over.
     pub fn next(&mut self, found: usize) -> Option<SearchTerm> {
         if let Some(whole) = self.whole.take() {
             return Some(whole);
@@ -184,7 +187,7 @@ impl SearchTerms {
     }
 }
 
-/// The ids that a text may name: a single word is one.
+/// Returns the ids that a text may contain. A single word counts as an id.
 pub fn ids_in(text: &str) -> Vec<String> {
     let text = text.trim();
     if text.contains(char::is_whitespace) {

@@ -164,7 +164,7 @@ async fn what_is_cut_off_or_contradicts_itself_is_seen_by_nobody() {
     let (code, said, why) = office.load("cut.csv").await;
     assert_eq!((code, said), (1, Value::Null), "{why}");
     assert!(
-        why.contains("ends in the middle") && why.contains("Nothing of it was loaded"),
+        why.contains("ends in the middle") && why.contains("Nothing from this file was loaded"),
         "{why}"
     );
     assert!(
@@ -396,7 +396,7 @@ async fn a_batch_that_is_not_what_was_paid_out_is_refused() {
     assert_eq!((code, told), (1, Value::Null));
     assert!(
         why.contains("batch 77 Shop_NL adds up to EUR -29.70")
-            && why.contains("Nothing of it was loaded"),
+            && why.contains("Nothing from this file was loaded"),
         "{why}"
     );
     assert_eq!(

@@ -1,4 +1,4 @@
-//! What was paid out must be what the lines add up to: a line that is missing shows here.
+//! Checks that the lines of each batch add up to its payout, which reveals a missing line.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use super::line::{Share, Side};
 use super::report::BadReport;
 use payments::money::{Currency, Money};
 
-/// The batches of a report, each with what its lines add up to so far.
+/// The running sum of each batch of a report.
 #[derive(Debug, Default)]
 pub struct Batches(BTreeMap<(String, Currency), Batch>);
 
@@ -25,14 +25,14 @@ impl Batches {
         batch.sum = batch
             .sum
             .checked_add(share.money.minor)
-            .ok_or("its batch is larger than any real one")?;
+            .ok_or("the total of the batch is too large")?;
         if !batch.sides.contains(&share.side) {
             batch.sides.push(share.side);
         }
         Ok(())
     }
 
-    /// Each batch that is there with its payout adds up to nothing.
+    /// Checks that each batch whose payout is in the report adds up to zero.
     pub fn agree(self) -> Result<(), BadReport> {
         for ((name, currency), batch) in self.0 {
             let has = |side| batch.sides.contains(&side);

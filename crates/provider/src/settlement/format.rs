@@ -1,4 +1,4 @@
-//! The forms of settlement reports, in one list. Columns are found by their names, never by their places.
+//! The list of report formats. Columns are found by name, never by position.
 
 use csv::StringRecord;
 
@@ -10,16 +10,16 @@ mod paypal;
 pub mod stranger;
 mod stripe;
 
-/// How a provider writes its reports.
+/// The layout of one provider's reports.
 pub struct Format {
     pub name: &'static str,
-    /// The columns without which it is another report, each by all its names: providers rename them.
+    /// The required columns, each with all the names that the provider has used for it.
     pub columns: &'static [&'static [&'static str]],
     /// Whether a record names the columns.
     pub is_head: fn(&StringRecord) -> Head,
     /// Reads a record below the head.
     pub read: fn(&Row<'_>) -> Result<Item, String>,
-    /// The report that is needed, and where the provider has it.
+    /// Names the report to load, and where to download it.
     pub wanted: &'static str,
 }
 

@@ -1,4 +1,4 @@
-//! A line of a settlement report, whoever wrote it, and how its amounts and times are read.
+//! A line of a settlement report, in the same form for every provider.
 
 use chrono::{DateTime, NaiveDate, NaiveDateTime, TimeDelta, Utc};
 
@@ -11,11 +11,11 @@ pub enum LineKind {
     /// Money that a customer paid: compared with our payments.
     Charge,
     Refund,
-    /// Taken back by the bank.
+    /// Money that the customer's bank took back.
     Chargeback,
-    /// What the provider keeps.
+    /// Money that the provider keeps.
     Fee,
-    /// Payouts, reserves, conversions: between us and the provider.
+    /// Payouts, reserves and conversions, which concern no customer.
     Other,
 }
 
@@ -25,13 +25,14 @@ impl LineKind {
     }
 }
 
-/// How a line belongs to its charge, where it is not the charge whole.
+/// Marks a line that is only a part of its charge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Part {
-    /// Captured of what was authorised: it may be less, and there may be several.
+    /// A capture of an authorisation. It may be for less, and there may be several.
     Capture,
-    /// Takes back what was never ours: a part that was not captured, a debit that the bank returned.
+    /// Reverses money that was never received: an uncaptured rest, or a debit that the bank
+    /// returned.
     Undone,
 }
 
@@ -41,23 +42,23 @@ impl Part {
     }
 }
 
-/// What a line adds to the batch it was paid out with.
+/// A line's contribution to the batch in which it was paid out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Share {
-    /// The batch or payout, as it is called in messages.
+    /// The name of the batch or payout in messages.
     pub batch: String,
-    /// How much, after fees; what leaves the batch is below zero.
+    /// The amount after fees. It is negative if it leaves the batch.
     pub money: Money,
     pub side: Side,
 }
 
-/// What a line says about how much of its batch the report has.
+/// The evidence that a line gives about whether its batch is complete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Side {
-    /// The report has the batch whole, with its payout.
+    /// The report contains the whole batch, with its payout.
     Whole,
     Payout,
-    /// Something that was paid out.
+    /// A line that was paid out in the batch.
     Line,
 }
 
@@ -70,20 +71,21 @@ pub struct Line {
     pub aliases: Vec<String>,
     /// The order or invoice, as the provider stored it.
     pub order: Option<String>,
-    /// The id of the movement itself: by it one is known in two reports that overlap.
+    /// The id of the movement itself, which identifies it in two overlapping reports.
     pub movement: Option<String>,
-    /// When it is not the charge whole.
+    /// Set if the line is only a part of its charge.
     pub part: Option<Part>,
-    /// How much; what leaves us is below zero.
+    /// The amount. It is negative if the money leaves the merchant.
     pub money: Money,
-    /// When, where the report says it in a zone we know.
+    /// The time, if the report gives it in a known zone.
     pub at: Option<Instant>,
-    /// What the line adds to its payout, where the report names one.
+    /// The line's contribution to its payout, if the report names one.
     pub share: Option<Share>,
 }
 
 impl Line {
-    /// A line of which nothing else is known. Money sent is no charge.
+    /// Creates a line with only a kind and an amount. A negative charge is money sent, and becomes
+    /// `Other`.
     pub fn new(kind: LineKind, money: Money) -> Self {
         let kind = if kind == LineKind::Charge && money.minor < 0 {
             LineKind::Other
@@ -104,15 +106,15 @@ impl Line {
     }
 }
 
-/// What a record of the file is.
+/// The meaning of one record of the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Item {
     Line(Line),
     /// A total that the report states for its lines.
     Total(Money),
-    /// How many lines the report says it has.
+    /// The number of lines that the report states.
     Count(u64),
-    /// Head, foot, what is not for us.
+    /// A header, a footer or another record without a movement.
     Nothing,
 }
 
@@ -122,7 +124,7 @@ pub fn decimal(text: &str, currency: &str) -> Result<Money, String> {
     let code = Currency::new(currency);
     let exponent = code
         .exponent()
-        .ok_or_else(|| format!("currency {currency:?} is not in ISO 4217"))?;
+        .ok_or_else(|| format!("{currency:?} is not an ISO 4217 currency code"))?;
     let places = usize::try_from(exponent).unwrap_or(0);
     let wrong = || format!("{text:?} is not an amount of {code}");
     let plain: String = text
@@ -142,16 +144,20 @@ pub fn decimal(text: &str, currency: &str) -> Result<Money, String> {
     let (whole, fraction) = match decimal_mark(&plain, places) {
         Point::Mark(mark) => plain.rsplit_once(mark).ok_or_else(wrong)?,
         Point::None => (plain.as_str(), ""),
-        Point::Unclear => return Err(format!("{text:?} may mean two amounts of {code}")),
+        Point::Unclear => {
+            return Err(format!(
+                "{text:?} is ambiguous as an amount of {code}: the mark may separate decimals or \
+         thousands"
+            ));
+        }
     };
     let whole: String = whole.chars().filter(|c| !",.".contains(*c)).collect();
     if whole.is_empty() || !(whole.bytes().chain(fraction.bytes())).all(|b| b.is_ascii_digit()) {
         return Err(wrong());
     }
     let money = Money::from_whole_text(&[&whole, ".", fraction].concat(), currency);
-    let money = money.ok_or_else(|| {
-        format!("{text:?} has more decimals than {code}, or is larger than any real amount")
-    })?;
+    let money = money
+        .ok_or_else(|| format!("{text:?} has more decimals than {code} allows, or is too large"))?;
     Ok(Money {
         minor: if below {
             money.minor.saturating_neg()
@@ -199,7 +205,7 @@ pub fn minor(text: &str, currency: &str) -> Result<Money, String> {
         .parse()
         .map_err(|_| format!("{text:?} is not a whole number of minor units"))?;
     if Currency::new(currency).exponent().is_none() {
-        return Err(format!("currency {currency:?} is not in ISO 4217"));
+        return Err(format!("{currency:?} is not an ISO 4217 currency code"));
     }
     Ok(Money::new(minor, currency))
 }

@@ -1,4 +1,4 @@
-//! A settlement report, read line by line in constant memory.
+//! Reads a settlement report line by line, in constant memory.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
@@ -13,21 +13,21 @@ use super::line::{Item, Line};
 use payments::money::{Money, Totals};
 use payments::text::hex;
 
-/// The longest record that is read, in bytes: reports have none of a hundredth of it.
+/// The longest record that is read, in bytes. Real records are a hundred times shorter.
 const LONGEST: usize = 64 * 1024;
 
-/// How many records may stand above the names of the columns.
+/// The most records that may come before the header row.
 const ABOVE: usize = 50;
 
 #[derive(Debug, thiserror::Error)]
 pub enum BadReport {
     /// The file cannot be opened or read.
-    #[error("it cannot be read: {0}")]
+    #[error("the file cannot be read: {0}")]
     Unreadable(#[from] std::io::Error),
     /// A folder, a pipe, a device.
-    #[error("it is not a file")]
+    #[error("this is not a regular file")]
     NoFile,
-    #[error("it is not a report of {format}: the column {missing:?} is missing")]
+    #[error("this is not a {format} report: the column {missing:?} is missing")]
     OtherReport {
         format: &'static str,
         missing: &'static str,
@@ -35,7 +35,7 @@ pub enum BadReport {
     /// The file is another kind of report, which is known by name.
     #[error("{0}")]
     Stranger(String),
-    #[error("it has no line that names its columns")]
+    #[error("the file has no header row with column names")]
     NoHead,
     #[error("line {line}: {why}")]
     Line {
@@ -43,37 +43,42 @@ pub enum BadReport {
         line: u64,
         why: String,
     },
-    #[error("line {line}: the file ends in the middle of it; get the whole file and load it again")]
+    #[error(
+        "line {line}: the file ends in the middle of this line. Download the whole file and load \
+     it again"
+    )]
     CutOff { line: u64 },
     #[error(
-        "its lines of {currency} add up to {ours}, and it states {stated}: the difference is {difference}"
+        "the {currency} lines add up to {ours}, but the report states a total of {stated}: \
+         the difference is {difference}"
     )]
     Totals {
         currency: String,
-        /// What its lines add up to.
+        /// The sum of the lines.
         ours: Money,
         stated: Money,
         difference: Money,
     },
-    /// A batch is not what was paid out.
+    /// The lines of a batch do not add up to its payout.
     #[error(
-        "{name} adds up to {sum} with its payout, and not to 0: a line is missing, or there twice; get the whole report"
+        "{name} adds up to {sum} with its payout, but should add up to 0. A line is missing \
+         or repeated, so download the whole report again"
     )]
     Batch {
         name: String,
-        /// What its lines and its payout add up to.
+        /// The sum of the batch's lines and its payout.
         sum: Money,
     },
     /// The report states another number of lines.
-    #[error("it has {found} lines, and says that it has {stated}")]
+    #[error("the report has {found} lines, but its footer states {stated}")]
     Count { found: u64, stated: u64 },
 }
 
-/// What a whole report came to.
+/// The totals of a whole report.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Summary {
     pub lines: u64,
-    /// What all its lines add up to, by currency.
+    /// The sum of all lines, by currency.
     pub all: Totals,
     /// The total that the report states, if any.
     pub stated: Option<Totals>,
@@ -128,7 +133,7 @@ pub fn read(
             Ok(true) => {}
             Err(error) => {
                 let why = if matches!(error.kind(), csv::ErrorKind::Utf8 { .. }) {
-                    "it is not UTF-8".to_owned()
+                    "the text is not UTF-8".to_owned()
                 } else {
                     error.to_string()
                 };
@@ -138,7 +143,9 @@ pub fn read(
         if record.as_slice().len() > LONGEST {
             return Err(BadReport::Line {
                 line,
-                why: format!("it is longer than {LONGEST} bytes: a quote is not closed"),
+                why: format!(
+                    "the line is longer than {LONGEST} bytes. A quote is probably not closed"
+                ),
             });
         }
         if names.is_empty() {
@@ -234,11 +241,11 @@ fn short(
     }
     BadReport::Line {
         line,
-        why: format!("it has {found} fields, and the report has {wanted} columns"),
+        why: format!("the line has {found} fields, but the report has {wanted} columns"),
     }
 }
 
-/// What the report states of itself must be so.
+/// Checks the line count and the totals that the report states.
 fn agrees(summary: &Summary, counts: Option<u64>) -> Result<(), BadReport> {
     if let Some(stated) = counts.filter(|stated| *stated != summary.lines) {
         return Err(BadReport::Count {
@@ -290,7 +297,8 @@ fn skip_mark(from: &mut BufReader<File>) -> Result<(), BadReport> {
     Ok(())
 }
 
-/// What stands between the fields: whichever of comma, semicolon and tab the first line with letters has most of.
+/// Detects the delimiter: the most frequent of comma, semicolon and tab in the first line that has
+/// letters.
 fn delimiter(from: &mut BufReader<File>) -> Result<u8, BadReport> {
     let start = from.fill_buf()?;
     let line = start
@@ -298,7 +306,7 @@ fn delimiter(from: &mut BufReader<File>) -> Result<u8, BadReport> {
         .find(|line| line.iter().any(u8::is_ascii_alphabetic));
     let line = line.unwrap_or_default();
     let count = |mark: u8| line.split(|byte| *byte == mark).count();
-    // Of two that stand equally often the first: a comma is what the name of the form says.
+    // A comma wins a tie.
     let mut best = b',';
     for mark in [b';', b'\t'] {
         if count(mark) > count(best) {

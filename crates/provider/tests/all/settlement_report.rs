@@ -110,7 +110,7 @@ fn stripe_is_read_as_it_is_downloaded_whatever_the_zone_and_the_year() {
         .to_string();
     assert_eq!(
         wrong,
-        "line 2: gross less fee is EUR 22.10, and net says 22.00"
+        "line 2: gross minus fee is EUR 22.10, but the column net has 22.00"
     );
 }
 
@@ -126,7 +126,9 @@ fn a_payout_of_stripe_is_what_its_lines_add_up_to() {
             .expect_err("a line is missing")
             .to_string();
         assert!(
-            why.starts_with("payout po_1 adds up to EUR -9.50 with its payout, and not to 0"),
+            why.starts_with(
+                "payout po_1 adds up to EUR -9.50 with its payout, but should add up to 0"
+            ),
             "{why}"
         );
     }
@@ -304,7 +306,7 @@ fn paypal_has_records_of_several_types_and_counts_them() {
     let why = loaded("paypal", text(3))
         .expect_err("a line is missing")
         .to_string();
-    assert_eq!(why, "it has 2 lines, and says that it has 3");
+    assert_eq!(why, "the report has 2 lines, but its footer states 3");
 }
 
 #[test]
@@ -326,7 +328,7 @@ fn the_foot_of_a_paypal_section_states_totals_that_must_agree() {
         .to_string();
     assert_eq!(
         why,
-        "its lines of EUR add up to EUR 100.00, and it states EUR 101.00: the difference is EUR -1.00"
+        "the EUR lines add up to EUR 100.00, but the report states a total of EUR 101.00: the difference is EUR -1.00"
     );
     let none =
         loaded("paypal", format!("{head}SF,USD,0,0,0,0\nSC,3\n")).expect("a section without lines");
@@ -350,7 +352,7 @@ fn a_generic_report_states_totals_that_must_agree() {
         .to_string();
     assert_eq!(
         wrong,
-        "its lines of EUR add up to EUR 4.50, and it states EUR 5.00: the difference is EUR -0.50"
+        "the EUR lines add up to EUR 4.50, but the report states a total of EUR 5.00: the difference is EUR -0.50"
     );
     let minor = format!(
         "{}KW,charge,1250,KWD,2026-03-01\n",
@@ -366,7 +368,7 @@ fn a_generic_report_states_totals_that_must_agree() {
 fn a_damaged_report_is_refused_with_its_line() {
     let head = "ref,type,amount,currency,at\n";
     let said = |text: &str| loaded("generic", text).expect_err("refused").to_string();
-    assert!(said("").contains("no line that names its columns"));
+    assert!(said("").contains("no header row"));
     assert!(said("ref,amount\n").contains("the column \"type\" is missing"));
     assert!(
         said(&format!("{head}a,charge,5.00,EUR,2026-03-01\nb,charge,4.0"))

@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use payments::money::{Currency, Money};
 
-/// The most that are looked for: who writes more has pasted a statement.
+/// The most amounts that are searched for. A text with more is a pasted bank statement.
 const MOST: usize = 12;
 
-/// Signs and words that stand for one currency. A dollar or a crown may be many.
+/// Signs and words that name exactly one currency.
 const NAMES: &[(&str, &str)] = &[
     ("€", "EUR"),
     ("euro", "EUR"),
@@ -24,22 +24,23 @@ const NAMES: &[(&str, &str)] = &[
     ("đồng", "VND"),
 ];
 
-/// Codes that people write in small letters. Others in small letters are words: `all`, `top`.
+/// Codes that people write in lower case. Other codes in lower case are ordinary words, such as
+/// `all` and `top`.
 const SMALL: &[&str] = &["eur", "usd", "gbp", "jpy", "vnd", "kwd", "chf", "sgd"];
 
-/// Words of currencies of which there are several; all of them have two decimals.
+/// Names that several currencies share. All of those have two decimals.
 const SEVERAL: &[&str] = &[
     "$", "dollar", "dollars", "pound", "pounds", "franc", "francs", "crowns",
 ];
 
-/// Two decimals: what an amount of a currency that was not named is taken to have.
+/// The number of decimals assumed when the text names no currency.
 const UNNAMED: u32 = 2;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AskedAmount {
     /// In minor units.
     pub minor: i64,
-    /// Of this currency; without one, of any whose minor unit has so many digits.
+    /// The currency. Without one, any currency with the same exponent matches.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub currency: Option<Currency>,
     /// Digits of the minor unit.
@@ -67,8 +68,8 @@ static NUMBER: LazyLock<Option<Regex>> = LazyLock::new(|| {
     .ok()
 });
 
-/// The amounts in a text, and the text without them. A number alone is one only with two decimals: an order has a
-/// number, too.
+/// Returns the amounts in a text, and the text without them. A number without a currency counts
+/// only if it has two decimals, since it may be an order number.
 pub(super) fn amounts(text: &str) -> (Vec<AskedAmount>, String) {
     let (mut found, mut rest, mut done, mut from) =
         (Vec::<AskedAmount>::new(), String::new(), 0, 0);
@@ -115,7 +116,7 @@ pub(super) fn amounts(text: &str) -> (Vec<AskedAmount>, String) {
     (found, rest)
 }
 
-/// What a number with these words beside it may mean.
+/// Returns the amounts that a number may mean, given the words beside it.
 fn read(number: &str, words: &[&str]) -> Vec<AskedAmount> {
     let named = words.iter().find_map(|word| currency(word));
     let several = words.iter().any(|word| is_several(word));
@@ -127,7 +128,7 @@ fn read(number: &str, words: &[&str]) -> Vec<AskedAmount> {
     let Some(exponent) = exponent else {
         return Vec::new();
     };
-    // `2 120.00` is two thousand or so, or two of something.
+    // `2 120.00` may be 2,120.00, or a quantity followed by 120.00.
     let last = number
         .rsplit([' ', '\u{a0}', '\u{202f}'])
         .next()
@@ -148,7 +149,7 @@ fn is_several(word: &str) -> bool {
     SEVERAL.contains(&word.to_lowercase().as_str())
 }
 
-/// A code that ISO lists, or a sign or word that stands for one.
+/// Reads an ISO code, or a sign or word that names one currency.
 fn currency(word: &str) -> Option<Currency> {
     let small = word.to_lowercase();
     if let Some((_, code)) = NAMES.iter().find(|(name, _)| *name == small) {
@@ -158,7 +159,8 @@ fn currency(word: &str) -> Option<Currency> {
     Some(Currency::new(word)).filter(|named| is_code && named.exponent().is_some())
 }
 
-/// Whether a code stands before another number: in `88213 JPY 1800` it is the second one's.
+/// Whether another number follows a code. In `88213 JPY 1800` the code belongs to the second
+/// number.
 fn leads_on(text: &str, end: usize) -> bool {
     let rest = text.get(end..).unwrap_or_default();
     rest.trim_start_matches([' ', '\u{a0}', '\u{202f}'])
@@ -180,7 +182,7 @@ fn is_inside_a_word(text: &str, start: usize, end: usize) -> bool {
     let before = text.get(..start).and_then(|t| t.chars().next_back());
     let mut after = text.get(end..).unwrap_or_default().chars();
     let (next, then) = (after.next(), after.next());
-    // A full stop or a comma that ends the sentence is none of it.
+    // A full stop or comma that ends the sentence is not part of the word.
     let ends = next.is_some_and(|c| ".,".contains(c)) && !then.is_some_and(char::is_alphanumeric);
     joins(before) || (!ends && joins(next))
 }
@@ -190,7 +192,8 @@ fn two_decimals(number: &str) -> bool {
     decimals == 2 && number.contains(['.', ','])
 }
 
-/// What a number may mean in minor units: a mark with three digits behind it may be either of the two.
+/// Returns the possible values in minor units. A mark before three digits may separate decimals or
+/// thousands.
 fn readings(number: &str, exponent: u32) -> Vec<i64> {
     let digits: String = number.chars().filter(char::is_ascii_digit).collect();
     let Ok(all) = digits.parse::<i64>() else {

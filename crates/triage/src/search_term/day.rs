@@ -11,16 +11,16 @@ use payments::time::{Instant, Seconds};
 /// A customer's day is not a UTC day: it begins up to 14 hours before and ends up to 12 hours after.
 const EAST: Seconds = Seconds(14 * 3_600);
 const WEST: Seconds = Seconds(12 * 3_600);
-/// The most days that are looked through, the latest.
+/// The most days that are searched. The latest are kept.
 const MOST: usize = 4;
-/// Without a day the last so many are looked through.
+/// The number of past days searched when the text names no day.
 const WITHOUT: u64 = 7;
 
-/// From a moment to just before another.
+/// A half-open period of time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Span {
     pub from: Instant,
-    /// The first moment that is no part of it.
+    /// The first moment after the period.
     pub to: Instant,
 }
 
@@ -47,7 +47,8 @@ const MONTHS: [&str; 12] = [
     "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
 ];
 
-/// The days a text names, or the last week; and the text without them, since `30.11` might be an amount.
+/// Returns the days that a text names, or the last week, and the text without them, since `30.11`
+/// might be read as an amount.
 pub(super) fn spans(text: &str, now: Instant) -> (Vec<Span>, String) {
     let today = now.date_naive();
     let mut days: Vec<NaiveDate> = Vec::new();
@@ -82,14 +83,14 @@ pub(super) fn spans(text: &str, now: Instant) -> (Vec<Span>, String) {
     rest.push_str(text.get(done..).unwrap_or_default());
     days.sort_unstable();
     days.dedup();
-    // Who names many days has pasted a statement: it is no clue.
+    // A text with many days is a pasted bank statement, so only the latest are used.
     let mut spans: Vec<Span> = days
         .iter()
         .rev()
         .take(MOST)
         .filter_map(|day| span(*day))
         .collect();
-    // `2 may` or `24/7` may be no day at all: the last week is looked through as well.
+    // `2 may` or `24/7` may not be a date, so the last week is searched as well.
     if named == Named::Loosely {
         let from = now.checked_sub_days(Days::new(WITHOUT)).unwrap_or(now);
         spans.push(Span {
@@ -100,7 +101,7 @@ pub(super) fn spans(text: &str, now: Instant) -> (Vec<Span>, String) {
     (spans, rest)
 }
 
-/// Whether a day was named so that it cannot be anything else.
+/// Whether the text names a day unmistakably.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Named {
     WithItsYear,
@@ -127,7 +128,7 @@ fn span(day: NaiveDate) -> Option<Span> {
     })
 }
 
-/// The days that a mention may be: `03/11/2026` is two.
+/// Returns the days that a match may mean. `03/11/2026` gives two.
 fn read(seen: &Captures<'_>, today: NaiveDate) -> Vec<NaiveDate> {
     let number = |name: &str| {
         seen.name(name)
@@ -170,7 +171,7 @@ fn century(year: u32) -> Option<i32> {
     .ok()
 }
 
-/// A day without a year is the latest that has been, or is tomorrow.
+/// Completes a day without a year: the latest such day up to tomorrow.
 fn latest(today: NaiveDate, month: u32, day: u32) -> Option<NaiveDate> {
     let limit = today.succ_opt()?;
     let in_year = |year: i32| NaiveDate::from_ymd_opt(year, month, day);

@@ -1,13 +1,14 @@
 //! E-mail addresses and the last four digits of a card in a text.
 
-/// Four digits are a card's after one of the first words, also with some of the second between.
+/// Four digits belong to a card if they follow a word of `CARD`, with only words of `BETWEEN` in
+/// between.
 const CARD: &str =
     "card visa mastercard amex ending ends digits last4 karte endziffern tarjeta thẻ đuôi";
 const BETWEEN: &str = "in with is are number no nr endet auf terminada en số";
 const MASKS: [char; 5] = ['*', '•', '…', 'x', 'X'];
 const MOST: usize = 5;
 
-/// Returns them, and the text without the digits: those are no order, amount or year.
+/// Returns the hints, and the text without the card digits, which are not an order, amount or year.
 pub(super) fn hints(text: &str) -> (Vec<String>, String) {
     let (mut hints, mut rest, mut led) = (Vec::new(), String::new(), false);
     for piece in text.split_inclusive(char::is_whitespace) {
@@ -15,7 +16,7 @@ pub(super) fn hints(text: &str) -> (Vec<String>, String) {
             .trim_matches(|c: char| !c.is_alphanumeric() && !MASKS.contains(&c))
             .to_lowercase();
         let bare = word.trim_start_matches(|c| MASKS.contains(&c) || c == '-');
-        // One x is a letter of an id.
+        // A single x may be a letter of an id.
         let masked = word.starts_with(['*', '•', '…']) || word.starts_with("xx");
         let digits = if masked { bare } else { &word };
         let is_four = digits.len() == 4 && digits.bytes().all(|byte| byte.is_ascii_digit());

@@ -32,7 +32,7 @@ const UNIT_ENDINGS: &str = "st nd rd th am pm h hr hrs min mins x";
 const CONNECTIVES: &str = "was is has had got and but for from on at in of with which that it i we please twice \
     again charged shows bị bi";
 
-/// What the words around it say that a word names.
+/// The meaning of a word, judged by the words around it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Meaning {
     AnyId,

@@ -1,5 +1,6 @@
-//! Adyen: the settlement details report. Debit and credit stand in columns of their own, gross in the customer's currency
-//! and net in ours; times in a zone named beside them. A batch adds up to nothing with its payout.
+//! Adyen's settlement details report. Debit and credit have separate columns, gross in the
+//! customer's currency and net in the merchant's. A column names the time zone. A batch adds up to
+//! zero with its payout.
 
 use super::{Format, Row, first_record};
 use crate::settlement::line::{Item, Line, LineKind, Part, Share, Side, decimal, zoned};
@@ -22,7 +23,7 @@ pub(super) const FORMAT: Format = Format {
     wanted: "Adyen's settlement details report: Customer Area, Reports, Settlement details",
 };
 
-/// What Adyen writes in place of our reference for every capture that it made by itself.
+/// The text that Adyen writes in place of the merchant's reference for an automatic capture.
 const AUTOMATIC: &str = "<auto>";
 
 /// A captured sum may be less than what was authorised, and come in several lines.
@@ -42,7 +43,7 @@ fn kind(word: &str) -> Result<(LineKind, Option<Part>), String> {
         "Fee" | "InvoiceDeduction" | "MiscCosts" | "PaymentCost" | "SettleCost" => {
             (LineKind::Fee, None)
         }
-        "" => return Err("Type is empty".to_owned()),
+        "" => return Err("the column Type is empty".to_owned()),
         _ => (LineKind::Other, None),
     })
 }
@@ -63,7 +64,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
     ) {
         (Some(gross), _) => gross,
         (None, LineKind::Charge | LineKind::Refund | LineKind::Chargeback) => {
-            return Err("Gross Currency is empty".to_owned());
+            return Err("the column Gross Currency is empty".to_owned());
         }
         (None, LineKind::Fee | LineKind::Other) => match &net {
             Some(net) => net.clone(),
@@ -78,7 +79,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
     let modification = row.maybe(&["Modification Reference"]);
     Ok(Item::Line(Line {
         reference: row.maybe(&["Psp Reference"]),
-        // A refund has an id of its own, which is no other name of the charge.
+        // A refund has an id of its own, which is not an alias of the charge.
         aliases: if kind == LineKind::Charge {
             modification
                 .iter()
@@ -92,7 +93,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
             Vec::new()
         },
         order: row.maybe(&["Merchant Reference"]),
-        // One modification has a line for each thing that became of it, and one for each instalment.
+        // A modification has one line for each of its outcomes, and one for each instalment.
         movement: modification.map(|id| {
             format!("{id} {word} {}", row.get("Batch Number"))
                 .trim_end()
@@ -109,7 +110,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
     }))
 }
 
-/// Credit less debit; `None` where the currency is empty.
+/// Returns credit minus debit, or `None` if the currency is empty.
 fn amount(
     row: &Row<'_>,
     currency: &str,
@@ -126,11 +127,11 @@ fn amount(
     };
     let (debit, credit) = (side(debit)?, side(credit)?);
     if debit.minor != 0 && credit.minor != 0 {
-        return Err("both debit and credit are filled".to_owned());
+        return Err("the line has both a debit and a credit".to_owned());
     }
     let minor = credit
         .minor
         .checked_sub(debit.minor)
-        .ok_or("the amount is larger than any real one")?;
+        .ok_or("the amount is too large")?;
     Ok(Some(Money { minor, ..credit }))
 }

@@ -1,6 +1,7 @@
-//! A plain table: `ref, type, amount, currency, at` and, when it has them, `order`, `amount_minor`, `movement` (the id of
-//! the line itself, by which two reports that overlap are told from two charges) and `alias`. A line of type `total`
-//! states what the lines of its currency add up to.
+//! A plain table with the columns `ref, type, amount, currency, at`, and optionally `order`,
+//! `amount_minor`, `alias` and `movement`. The last is the id of the line itself, which tells
+//! overlapping reports from double charges. A line of type `total` states the sum of the lines in
+//! its currency.
 
 use super::{Format, Row, first_record};
 use crate::settlement::line::{Item, Line, LineKind, decimal, instant, minor};
@@ -16,10 +17,14 @@ pub(super) const FORMAT: Format = Format {
 fn read(row: &Row<'_>) -> Result<Item, String> {
     let currency = row.get("currency");
     let money = match (row.get("amount_minor"), row.get("amount")) {
-        ("", "") => return Err("neither amount nor amount_minor is filled".to_owned()),
+        ("", "") => return Err("the columns amount and amount_minor are both empty".to_owned()),
         ("", amount) => decimal(amount, currency)?,
         (whole, "") => minor(whole, currency)?,
-        (_, _) => return Err("both amount and amount_minor are filled".to_owned()),
+        (_, _) => {
+            return Err(
+                "the columns amount and amount_minor are both filled. Use only one".to_owned(),
+            );
+        }
     };
     let kind = match row.get("type") {
         "charge" => LineKind::Charge,
@@ -30,13 +35,14 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         "total" => return Ok(Item::Total(money)),
         other => {
             return Err(format!(
-                "type is {other:?}: charge, refund, chargeback, fee, other or total"
+                "the type {other:?} is not known. Use charge, refund, chargeback, fee, other \
+                 or total"
             ));
         }
     };
     let reference = row.maybe(&["ref"]);
     if reference.is_none() && kind == LineKind::Charge {
-        return Err("a charge has no ref".to_owned());
+        return Err("the column ref is empty, but a charge needs the provider's id".to_owned());
     }
     Ok(Item::Line(Line {
         reference,

@@ -1,5 +1,5 @@
-//! PayPal: the settlement report (STL). The first field of a record says what it is; amounts are unsigned minor units
-//! with a column that says debit or credit.
+//! PayPal's settlement report (STL). The first field of a record gives its type. Amounts are
+//! unsigned minor units, and another column says debit or credit.
 
 use csv::StringRecord;
 
@@ -30,8 +30,8 @@ fn is_head(record: &StringRecord) -> Head {
     }
 }
 
-/// The foot of a section: its currency, then the gross credits and the gross debits of its lines, unsigned minor units.
-/// A foot that stops before them states no total.
+/// Reads a section footer: the currency, then the gross credits and gross debits in unsigned minor
+/// units. A shorter footer states no total.
 fn total(record: &StringRecord) -> Result<Item, String> {
     let field = |nth: usize| {
         record
@@ -44,12 +44,12 @@ fn total(record: &StringRecord) -> Result<Item, String> {
     };
     let (credits, debits) = (minor(credits, currency)?, minor(debits, currency)?);
     if credits.minor < 0 || debits.minor < 0 {
-        return Err("a total of SF is signed".to_owned());
+        return Err("a total in the section footer (SF) is negative".to_owned());
     }
     let sum = credits
         .minor
         .checked_sub(debits.minor)
-        .ok_or("a total of SF is larger than any real one")?;
+        .ok_or("a total in the section footer (SF) is too large")?;
     Ok(Item::Total(Money {
         minor: sum,
         ..credits
@@ -59,24 +59,26 @@ fn total(record: &StringRecord) -> Result<Item, String> {
 fn read(row: &Row<'_>) -> Result<Item, String> {
     match row.record.get(0).unwrap_or("").trim() {
         "SB" => {}
-        // How many body records the report has, over all its sections.
+        // The number of body records in all sections of the report.
         "RC" => {
             let count = row.record.get(1).unwrap_or("").trim();
             return count
                 .parse()
                 .map(Item::Count)
-                .map_err(|_| format!("RC says {count:?}, which is no number"));
+                .map_err(|_| format!("the record count (RC) {count:?} is not a number"));
         }
         "SF" => return total(row.record),
         "RH" | "FH" | "SH" | "CH" | "SC" | "RF" | "FF" | "" => return Ok(Item::Nothing),
-        other => return Err(format!("a record of type {other:?} is not known")),
+        other => return Err(format!("the record type {other:?} is not known")),
     }
     let money = minor(
         row.get("Gross Transaction Amount"),
         row.get("Gross Transaction Currency"),
     )?;
     if money.minor < 0 {
-        return Err("Gross Transaction Amount is signed".to_owned());
+        return Err(
+            "Gross Transaction Amount is negative, but PayPal writes it without a sign".to_owned(),
+        );
     }
     let money = match row.get("Transaction Debit or Credit") {
         "CR" => money,
@@ -84,11 +86,15 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
             minor: money.minor.saturating_neg(),
             ..money
         },
-        other => return Err(format!("Transaction Debit or Credit is {other:?}")),
+        other => {
+            return Err(format!(
+                "Transaction Debit or Credit is {other:?}, but must be CR or DR"
+            ));
+        }
     };
     let kind = kind(row.get("Transaction Event Code"))?;
     let own = row.maybe(&["Transaction ID"]);
-    // The transaction it belongs to: of a refund the charge, of a charge the order or authorisation.
+    // The parent transaction: the charge of a refund, or the order or authorisation of a charge.
     let parent = match row.get("PayPal Reference ID Type") {
         "TXN" | "ODR" => row.maybe(&["PayPal Reference ID"]),
         _ => None,
@@ -103,7 +109,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         aliases: aliases.into_iter().collect(),
         order: row.maybe(&["Invoice ID", "Custom Field"]),
         movement: own,
-        // Of an authorisation less may be captured than it was for.
+        // A capture may be for less than its authorisation.
         part: parent
             .filter(|_| kind == LineKind::Charge)
             .map(|_| Part::Capture),
@@ -112,7 +118,8 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
     }))
 }
 
-/// By the group of the code; of reversals only those that give a customer's payment back.
+/// Classifies an event code by its group. Only reversals that return a customer's payment are
+/// refunds.
 fn kind(code: &str) -> Result<LineKind, String> {
     Ok(match (code.get(..3), code) {
         (Some("T00"), _) => LineKind::Charge,
@@ -120,6 +127,6 @@ fn kind(code: &str) -> Result<LineKind, String> {
         (_, "T1201" | "T1202" | "T1207" | "T1208") => LineKind::Chargeback,
         (Some("T01"), _) | (_, "T1108" | "T1109") => LineKind::Fee,
         (Some(_), _) => LineKind::Other,
-        (None, _) => return Err(format!("Transaction Event Code is {code:?}")),
+        (None, _) => return Err(format!("{code:?} is not a Transaction Event Code")),
     })
 }

@@ -1,9 +1,9 @@
-//! Reports of another kind, known by their headings: whoever took the wrong download is told its name, and which one
+//! Recognises other kinds of report by their headings, so that the error can name the download that
 //! is needed.
 
 use super::{FORMATS, Format, place};
 
-/// A report that says something else than what was paid out.
+/// A report that is not a settlement report.
 struct Stranger {
     of: &'static str,
     /// The provider's name for the report.
@@ -31,11 +31,12 @@ const STRANGERS: &[Stranger] = &[
     Stranger { of: "stripe", what: "a summary of Stripe", headings: &[&["reporting_category", "category"], &["count", "net_amount"]] },
 ];
 
-/// What these headings belong to, when that is known and not what was asked for, and what to do instead.
+/// Names the report that has these headings and says what to do, if it is known and is not the
+/// requested one.
 pub fn named(names: &[String], asked: &Format) -> Option<String> {
     let missing = asked.lacks(names);
     let is = |stranger: &&Stranger| {
-        // What another provider calls a column may stand in a report that fits.
+        // A valid report may share column names with another provider's report.
         (stranger.of == asked.name || missing.is_some())
             && stranger
                 .headings
@@ -49,12 +50,12 @@ pub fn named(names: &[String], asked: &Format) -> Option<String> {
             .unwrap_or(asked)
             .wanted;
         return Some(format!(
-            "this is {}; what is needed is {needed}",
+            "this is {}. What is needed is {needed}",
             found.what
         ));
     }
     missing?;
-    // A report of PayPal begins with records of its own, long before it names its columns.
+    // A PayPal report starts with header records before it names its columns.
     let begins = names
         .first()
         .is_some_and(|first| ["RH", "SH"].contains(&first.as_str()));
@@ -68,7 +69,7 @@ pub fn named(names: &[String], asked: &Format) -> Option<String> {
         .filter(|format| format.name != asked.name)
         .find(fits)?;
     Some(format!(
-        "this is a report of {0}: load it with --provider {0}",
+        "this is a report of {0}. Load it with --provider {0}",
         other.name
     ))
 }

@@ -1,5 +1,6 @@
-//! Stripe: the itemised payout reconciliation or balance report, and the older balance history. Decimal major units;
-//! times are UTC unless a zone was chosen, which the report does not say.
+//! Stripe's itemised payout reconciliation and balance reports, and the older balance history.
+//! Amounts are decimal major units. Times are UTC unless another zone was chosen, which the report
+//! does not say.
 
 use super::{Format, Row, first_record};
 use crate::settlement::line::{Item, Line, LineKind, Part, Share, Side, decimal, instant};
@@ -29,7 +30,7 @@ fn kind(category: &str, description: &str) -> Result<(LineKind, Option<Part>), S
     Ok(match category {
         "charge" | "payment" => (LineKind::Charge, None),
         "refund" | "refund_failure" | "payment_refund" => (LineKind::Refund, None),
-        // What was held and not captured, and a debit that the bank returned: never money of ours.
+        // An uncaptured rest or a debit that the bank returned. The money was never received.
         "partial_capture_reversal"
         | "charge_failure"
         | "payment_failure_refund"
@@ -37,7 +38,7 @@ fn kind(category: &str, description: &str) -> Result<(LineKind, Option<Part>), S
         "dispute" | "dispute_reversal" => (LineKind::Chargeback, None),
         "adjustment" if description.starts_with("Chargeback") => (LineKind::Chargeback, None),
         "fee" | "network_cost" | "tax" | "stripe_fee" | "application_fee" => (LineKind::Fee, None),
-        "" => return Err("reporting_category is empty".to_owned()),
+        "" => return Err("the column reporting_category is empty".to_owned()),
         _ => (LineKind::Other, None),
     })
 }
@@ -51,7 +52,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
     let (kind, part) = kind(category, description)?;
     let currency = row.get("currency");
     let gross = decimal(row.any(GROSS), currency)?;
-    // What the customer paid, where the payout is in another currency.
+    // Use the amount that the customer paid, if the payout is in another currency.
     let money = match (
         row.get("customer_facing_amount"),
         row.get("customer_facing_currency"),
@@ -116,7 +117,8 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
     }))
 }
 
-/// What the line adds to its payout. A payout that failed comes back with the next one, if with any.
+/// Returns the line's contribution to its payout. A failed payout comes back in a later payout, if
+/// at all.
 fn share(
     row: &Row<'_>,
     category: &str,
@@ -136,14 +138,16 @@ fn share(
     let minor = gross
         .minor
         .checked_sub(fee.minor)
-        .ok_or("the amount is larger than any real one")?;
+        .ok_or("the amount is too large")?;
     let net = Money {
         minor,
         currency: gross.currency.clone(),
     };
     let stated = row.get("net");
     if !stated.is_empty() && decimal(stated, gross.currency.code())? != net {
-        return Err(format!("gross less fee is {net}, and net says {stated}"));
+        return Err(format!(
+            "gross minus fee is {net}, but the column net has {stated}"
+        ));
     }
     Ok((!payout.is_empty()).then(|| Share {
         batch: format!("payout {payout}"),
