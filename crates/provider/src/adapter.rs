@@ -1,7 +1,7 @@
-//! What a provider's file declares: where to ask, how to read the answer, and what it proves.
+//! A validated adapter: which requests to send, how to read the responses, and what they prove.
 //!
-//! Owns the checked form of an adapter; [`super::file`] reads it, [`super::http`] carries it out.
-//! Holds the *name* of the variable with the secret, never the secret.
+//! [`super::file`] parses it and [`super::http`] runs it. It holds the name of the variable with
+//! the secret, never the secret.
 
 use std::collections::BTreeSet;
 
@@ -20,23 +20,23 @@ use super::template::{Id, Template, Values};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Adapter {
-    /// The provider as the payment service writes it in its records.
+    /// The provider's name, as the payment service stores it.
     pub name: ProviderName,
     /// The provider's address; `None` when it is given at run time.
     pub address: Option<String>,
-    /// How we log in; `None` when the provider asks for nothing.
+    /// The authentication; `None` if the provider needs none.
     pub auth: Option<Auth>,
     /// Headers that go with every request, such as the version of its API.
     pub headers: HeaderMap,
-    /// Where its own sentence about an error stands.
+    /// The location of the provider's own error message.
     pub error: Option<Pointer>,
     /// The header that selects one of several accounts.
     pub account_header: Option<HeaderName>,
-    /// How a charge is read.
+    /// The object that represents a charge.
     pub main: ObjectKind,
     /// Other kinds of objects that the provider returns for a payment.
     pub objects: Vec<ObjectKind>,
-    /// Where a merchant may put ids of its own. For an object, each of its entries is a field.
+    /// The fields where a merchant may put its own ids. Each entry of an object counts as a field.
     pub link_fields: Vec<Pointer>,
     /// The same for fields that only a wrapper has.
     pub wrapper_fields: Vec<Pointer>,
@@ -44,25 +44,25 @@ pub struct Adapter {
     pub links: Links,
     /// The names of the objects that this shop stores or links through.
     pub used_objects: BTreeSet<String>,
-    /// How the provider writes amounts.
+    /// The provider's notation for amounts.
     pub counting: Counting,
-    /// What becomes of a part of a hold that was never taken.
+    /// The provider's treatment of the uncaptured part of an authorisation hold.
     pub uncaptured: Uncaptured,
-    /// How the payment service's key stands in the provider's header.
+    /// The form in which the payment service sends its key to the provider.
     pub key_encoding: KeyEncoding,
     pub look_ups: Vec<LookUp>,
-    /// The list that the sweep reads, where no look-up lists by time.
+    /// The list that live reconciliation reads, if no look-up lists by time.
     pub sweep: Option<LookUp>,
     /// Lists of refunds and disputes by their own times.
     pub changes: Vec<LookUp>,
     /// The events that announce a paid charge.
     pub events: Option<Events>,
-    /// What the provider promises about keys and delays.
+    /// The provider's guarantees about key retention and delays.
     pub terms: ProviderTerms,
 }
 
 impl Adapter {
-    /// The list of all charges of a time; `None`: the provider has none.
+    /// Returns the list of all charges in a period, if the provider has one.
     pub fn by_time(&self) -> Option<&LookUp> {
         let lists = || self.look_ups.iter().filter(|one| one.matched.is_none());
         let marked = || lists().find(|one| one.usage == Usage::ReconciliationToo);
@@ -70,7 +70,7 @@ impl Adapter {
         self.sweep.as_ref().or_else(marked).or_else(plain)
     }
 
-    /// The object of a name, or else the main one.
+    /// Returns the object of that name, or else the main one.
     pub(super) fn object(&self, name: &str) -> &ObjectKind {
         let named = self.objects.iter().find(|object| object.name == name);
         named.unwrap_or(&self.main)
@@ -118,7 +118,7 @@ impl Adapter {
         self
     }
 
-    /// The same adapter at another address: the lab's, a test account's.
+    /// Returns the same adapter with another address, such as the demo's or a sandbox's.
     #[must_use]
     pub fn at(mut self, address: impl Into<String>) -> Self {
         self.address = Some(address.into());
@@ -135,31 +135,31 @@ impl Adapter {
     }
 }
 
-/// How a provider knows us.
+/// The way in which requests are authenticated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Auth {
     pub variable: String,
     pub header: String,
-    /// What stands before it there.
+    /// The text before the secret in the header, such as `Bearer `.
     pub prefix: String,
-    /// How a secret may not begin: full keys that could do more than read.
+    /// Prefixes of keys that are refused because they can do more than read.
     pub refused: Vec<String>,
-    /// How the keys of each mode begin.
+    /// The key prefixes of each mode.
     pub modes: Vec<(Mode, String)>,
 }
 
-/// A state that several fields tell together.
+/// A state that is determined by several fields together.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct State {
     pub class: Class,
-    /// All of these hold: one of the values at the pointer is one of those listed.
+    /// The conditions, which must all hold. Each needs one of the listed values at its pointer.
     pub when: Vec<(Pointer, Vec<Wanted>)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Wanted {
     Any,
-    /// This text, number or truth.
+    /// Exactly this string, number or boolean.
     Value(Json),
 }
 
@@ -178,18 +178,18 @@ impl State {
     }
 }
 
-/// What a provider does with the part of a hold that was never captured.
+/// A provider's treatment of the part of an authorisation hold that was never captured.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Uncaptured {
-    /// The rest is released, and no figure tells of it.
+    /// The rest is released, and no field reports it.
     #[default]
     FallsOff,
     /// The rest is counted as refunded, though it was never paid (Stripe).
     CountsAsRefunded,
 }
 
-/// How a key stands in the provider's header. `"k"` and `k` are two keys to a provider that takes
-/// the header as it comes, so the service's habit has to be declared.
+/// The form of a key in the provider's header. A provider that takes the header literally treats
+/// `"k"` and `k` as different keys, so the adapter has to declare which the service sends.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum KeyEncoding {
     #[default]
@@ -205,7 +205,8 @@ impl KeyEncoding {
         }
     }
 
-    /// The key behind what the provider stores. Without its quotation marks a quoted key is another key.
+    /// Returns our key, given the value that the provider stores. If keys are sent quoted, an
+    /// unquoted value is a different key.
     pub fn read(self, stored: String) -> ProviderKey {
         match self {
             Self::Raw => ProviderKey::new(stored),
@@ -222,7 +223,7 @@ impl KeyEncoding {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LookUp {
-    /// Its name in steps and reasons: "by key".
+    /// The name shown in steps and reasons, such as "by key".
     pub name: String,
     /// The name of the object that it returns; empty for the main one.
     pub object: String,
@@ -230,18 +231,19 @@ pub struct LookUp {
     pub path: Template,
     pub values: Values,
     pub shape: Shape,
-    /// The id that every hit is checked against on our side. `None`: the provider lists all charges of a time, and
-    /// any id of ours makes a charge ours.
+    /// The id that every result is checked against on our side. With `None`, the provider lists all
+    /// charges of a period, and any of our ids makes a charge ours.
     pub matched: Option<Id>,
-    /// Whether a charge that exists is always in the answer.
+    /// Whether a charge that exists is always in the response.
     pub consistency: Consistency,
     pub support: Support,
-    /// The answer that truly means "no such object"; any other 404 may be a missing route.
+    /// The response that means "no such object". Any other 404 may be a missing route.
     pub absent: Option<NoSuchObject>,
 }
 
 impl LookUp {
-    /// Whether one answer to its end tells all charges of a payment: those of a ref or an order are not all.
+    /// Whether a complete response holds all charges of a payment. A look-up by provider id or by
+    /// order does not.
     pub fn is_complete(&self) -> bool {
         self.consistency == Consistency::Strong
             && matches!(self.matched, None | Some(Id::ProviderKey | Id::Payment))
@@ -253,30 +255,30 @@ pub enum Shape {
     One,
     List {
         items: Pointer,
-        /// How to get the rest. Without it nothing says that the list is whole.
+        /// The way to further pages. Without it, the list may be incomplete.
         paging: Option<Paging>,
     },
 }
 
-/// How to get the rest of a list.
+/// The way to the further pages of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Paging {
-    /// Where the answer says whether there is more; without it a cursor means more.
+    /// The field that says whether more pages follow. Without it, a cursor means that they do.
     pub more: Option<Pointer>,
-    /// What the next page is asked by.
+    /// The source of the value that selects the next page.
     pub cursor: Cursor,
     pub parameter: String,
 }
 
-/// What the next page is asked by.
+/// The source of the value that selects the next page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Cursor {
-    /// The ref of the last charge of this page.
+    /// The id of the last charge on this page.
     LastRef,
     At(Pointer),
 }
 
-/// When a look-up is sent.
+/// The condition under which a look-up is sent.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Usage {
     #[default]
@@ -300,7 +302,7 @@ pub enum Support {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Consistency {
     Strong,
-    /// A search index: it lags behind.
+    /// A search index, which may lag behind.
     #[default]
     Search,
 }

@@ -1,25 +1,29 @@
-//! Where a provider may be: HTTPS, or plain HTTP on this machine only.
+//! Validates a provider's address. It must use HTTPS, or plain HTTP on this machine.
 
 use std::net::IpAddr;
 
 use reqwest::Url;
 
-/// Checks a base URL. The error is a sentence with the way out; it never repeats the address,
-/// which may carry a password put in the wrong place.
+/// Checks a base URL. The error says how to fix it. It never repeats the address, which may hold a
+/// password.
 pub fn check(text: &str) -> Result<Url, String> {
     let url = Url::parse(text).map_err(|_| "is not a URL such as \"https://api.example.com\"")?;
     if !url.username().is_empty() || url.password().is_some() {
         return Err(
-            "has a user or password in it; secrets come from an environment variable".to_owned(),
+            "contains a user name or password; put secrets in an environment variable instead"
+                .to_owned(),
         );
     }
     if url.query().is_some() || url.fragment().is_some() {
-        return Err("must end before any ? or #".to_owned());
+        return Err("must not contain ? or #".to_owned());
     }
     match url.scheme() {
         "https" if url.host_str().is_some() => Ok(url),
         "http" if is_loopback(&url) => Ok(url),
-        _ => Err("must be https; plain http only on this machine (127.0.0.1, ::1)".to_owned()),
+        _ => Err(
+            "must use https; plain http is allowed only on this machine (127.0.0.1, ::1)"
+                .to_owned(),
+        ),
     }
 }
 

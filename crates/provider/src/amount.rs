@@ -1,4 +1,4 @@
-//! Amounts as providers write them, turned into ISO 4217 minor units without ever being a float.
+//! Converts providers' amounts to ISO 4217 minor units, without floating point.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use payments::money::{Currency, Money};
 
 use super::json::Json;
 
-/// How a provider writes amounts.
+/// A provider's notation for amounts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Notation {
     /// Whole minor units: `1934` for EUR 19.34.
@@ -16,7 +16,7 @@ pub enum Notation {
     Decimal,
 }
 
-/// How a provider counts money: its notation, and where its exponents differ from ISO 4217.
+/// A provider's notation, and the currencies whose exponents differ from ISO 4217.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Counting {
     pub notation: Notation,
@@ -25,7 +25,7 @@ pub struct Counting {
 }
 
 impl Counting {
-    /// The amount in ISO minor units, or why it cannot be told.
+    /// Converts an amount to ISO minor units.
     pub fn minor(&self, value: &Json, currency: &Currency) -> Result<i64, String> {
         let text = match value {
             Json::Number(text) | Json::Text(text) => text,
@@ -35,7 +35,9 @@ impl Counting {
         };
         let theirs = self.exponents.get(currency.code()).copied();
         if self.notation == Notation::Minor && text.contains('.') {
-            return Err("an amount has a decimal point where whole units are declared".to_owned());
+            return Err(
+                "an amount has a decimal point, but the adapter declares minor units".to_owned(),
+            );
         }
         let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));
         if ![whole, fraction]

@@ -1,4 +1,4 @@
-//! Reads a reply: a body to look into, the true "no such object", or nothing that means anything.
+//! Classifies a response as a usable body, a definite "no such object", or an error.
 
 use payments::mask::Masks;
 
@@ -6,11 +6,11 @@ use super::adapter::NoSuchObject;
 use super::get_only::{GetOnly, Reply};
 use super::json::{Json, Pointer};
 
-/// As much of a provider's own sentence is shown.
+/// The most characters of a provider's error message that are shown.
 const LONGEST_SENTENCE: usize = 200;
 
-/// What the body says; `None`: the provider truly says that there is no such object. `error` is where its own
-/// sentence about an error stands; it goes into the reason, because it often names the way out.
+/// Returns the body, or `None` if the provider says that there is no such object. `error` points at
+/// the provider's error message, which is included in the reason because it often says what to do.
 pub fn understand(
     reply: &Reply,
     absent: Option<&NoSuchObject>,
@@ -27,17 +27,26 @@ pub fn understand(
     let status = reply.status;
     let meaning = match status {
         200 => return json.map(Some),
-        300..=399 => return Err(format!("{status}: a redirect, which is never followed")),
-        401 => "it does not know us; check the secret",
-        403 => "our key may not read this",
-        404 if declared.is_none() => "this may be a missing route: not proof of anything",
-        429 => "it asks us to slow down",
-        500..=599 => "it has trouble itself",
+        300..=399 => {
+            return Err(format!(
+                "{status}: the provider sent a redirect, which is never followed"
+            ));
+        }
+        401 => "the provider rejected the credentials; check the secret",
+        403 => "the key is not allowed to read this",
+        404 if declared.is_none() => {
+            "this may be a missing route, so it is not proof that the charge does not exist"
+        }
+        429 => "the provider's rate limit was reached",
+        500..=599 => "the provider had a server error",
         _ if declared.is_some() => match &json {
-            Ok(_) => "without the words for \"no such object\": not proof of anything",
+            Ok(_) => {
+                "the response lacks the provider's code for \"no such object\", so it is not \
+             proof that the charge does not exist"
+            }
             Err(why) => why,
         },
-        _ => "not an answer to a look-up",
+        _ => "unexpected HTTP status for a look-up",
     };
     let said = json
         .as_ref()
@@ -46,17 +55,17 @@ pub fn understand(
         .and_then(|(json, at)| sentence(json, at, client));
     Err(match said {
         Some(said) if status == 400 => format!("{status}: {said}"),
-        Some(said) => format!("{status}: {meaning}. It says: {said}"),
+        Some(said) => format!("{status}: {meaning}. The provider says: {said}"),
         None => format!("{status}: {meaning}"),
     })
 }
 
 fn body(reply: &Reply) -> Result<Json, String> {
     if reply.html || reply.body.trim_ascii_start().first() == Some(&b'<') {
-        return Err("a page for people, not an answer of its API".to_owned());
+        return Err("the response is an HTML page, not JSON".to_owned());
     }
-    let text = std::str::from_utf8(&reply.body).map_err(|_| "the answer is not UTF-8")?;
-    Json::parse(text).map_err(|why| format!("the answer is not usable JSON ({why})"))
+    let text = std::str::from_utf8(&reply.body).map_err(|_| "the response is not UTF-8")?;
+    Json::parse(text).map_err(|why| format!("the response is not valid JSON ({why})"))
 }
 
 fn says_absent(absent: &NoSuchObject, json: &Json) -> bool {
@@ -66,7 +75,8 @@ fn says_absent(absent: &NoSuchObject, json: &Json) -> bool {
     }
 }
 
-/// The provider's own sentence: on one line, without what names a person or opens a door, and never endless.
+/// Returns the provider's error message on one line, shortened, with personal data and secrets
+/// masked.
 fn sentence(json: &Json, at: &Pointer, client: &GetOnly) -> Option<String> {
     let Some(Json::Text(text)) = json.at(at) else {
         return None;
@@ -84,7 +94,7 @@ fn sentence(json: &Json, at: &Pointer, client: &GetOnly) -> Option<String> {
     if shown.len() < hidden.len() {
         shown.push('…');
     }
-    // The reason goes on after it.
+    // More text may follow the message, so its full stop is removed.
     let shown = shown.trim_end_matches('.');
     (!shown.is_empty()).then(|| shown.to_owned())
 }

@@ -1,4 +1,4 @@
-//! Makes one look-up of an adapter: its requests, page after page, and what they said.
+//! Runs the look-ups of an adapter: sends the requests, page by page, and collects the results.
 
 mod follow;
 mod listing;
@@ -27,30 +27,30 @@ use super::window::{Span, Spans};
 
 pub use listing::{Changes, ChargeList, Pages};
 
-/// What one look-up came to.
+/// The result of one look-up.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heard {
     /// The charges that may be ours.
     pub hits: Vec<Observed>,
-    /// What is known about charges that are not among them.
+    /// The state of knowledge about charges that are not among them.
     pub rest: Rest,
 }
 
-/// What an answer says about charges that are not in it. Later ones are worse.
+/// The meaning of a response for charges that are not in it. Later variants are worse.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rest {
-    /// There are none by this id, or of this time.
+    /// There are no other charges with this id or in this period.
     None,
-    /// Nothing says that the list is whole.
+    /// The adapter declares no paging, so the list may be incomplete.
     Unpaged,
-    /// The list of a time has more pages than are read. It will have as many the next time.
+    /// The list by time has more pages than are read. Trying again does not help.
     TooLong(usize),
-    /// The list held charges that were not asked for: its filter cannot be trusted.
+    /// The list held charges that were not requested, so its filter cannot be trusted.
     Foreign,
-    /// No answer to the end that means anything.
+    /// The provider gave no complete, usable response.
     Silent {
         why: String,
-        /// Seconds the provider asked us to wait.
+        /// The number of seconds that the provider asked us to wait.
         retry_after_s: Option<u64>,
     },
     NotAsked(NotAsked),
@@ -115,7 +115,7 @@ impl<'q> Wanted<'q> {
     }
 }
 
-/// What a response other than 200 may mean.
+/// The special meanings that a response other than 200 may have.
 #[derive(Debug, Clone, Copy, Default)]
 struct Expectation<'l> {
     absent: Option<&'l NoSuchObject>,
@@ -131,7 +131,7 @@ impl<'l> From<&'l LookUp> for Expectation<'l> {
     }
 }
 
-/// One adapter asking about some records.
+/// The state of one adapter's look-ups for a set of records.
 #[derive(Debug)]
 pub struct Asking<'a> {
     queries: &'a [Query],
@@ -142,7 +142,7 @@ pub struct Asking<'a> {
     deadline: Moment,
     /// The account that the next requests are for.
     pub account: Option<ProviderAccount>,
-    /// By account and request: the same question is asked once.
+    /// The lists read so far, by account and request, so that each is read once.
     lists: BTreeMap<(Option<ProviderAccount>, String), Listed>,
     /// The objects that a strongly consistent request returned, by their own ids.
     known: BTreeMap<ProviderRef, Charge>,
@@ -150,10 +150,10 @@ pub struct Asking<'a> {
     wrappers: BTreeMap<(String, ProviderRef), Option<Charge>>,
 }
 
-/// The requests behind what was heard about one record.
+/// The requests that were sent for one record.
 #[derive(Debug)]
 pub struct Trace {
-    /// When the oldest of them began.
+    /// The start of the oldest request.
     pub started_at: Instant,
     pub steps: Vec<LookupStep>,
 }
@@ -175,7 +175,7 @@ pub fn silent(why: impl Into<String>) -> Rest {
 }
 
 impl<'a> Asking<'a> {
-    /// Gets ready to ask about these records.
+    /// Prepares the look-ups for these records.
     pub fn about(
         queries: &'a [Query],
         adapter: &'a Adapter,
@@ -208,7 +208,8 @@ impl<'a> Asking<'a> {
         let mut searched = false;
         for look_up in &adapter.look_ups {
             let lags = look_up.consistency == Consistency::Search;
-            // Once all charges of the payment are known, one search is enough: for the order's at other times.
+            // Once all charges of the payment are known, one search is enough. It finds the order's
+            // charges of other times.
             if !adapter.sends(look_up, query.provider_ref.as_ref())
                 || (lags && searched && is_complete(&heard))
             {
@@ -221,7 +222,7 @@ impl<'a> Asking<'a> {
         conclude(query, &heard)
     }
 
-    /// Makes one look-up for one record. Nothing of a response is believed that is not checked on our side.
+    /// Runs one look-up for one record. Every result is checked again on our side.
     async fn make(&mut self, look_up: &LookUp, query: &Query, trace: &mut Trace) -> Heard {
         let (charges, rest) = match look_up.shape {
             Shape::One => match self.one(look_up, query, &mut trace.steps).await {
@@ -261,7 +262,8 @@ impl<'a> Asking<'a> {
         heard
     }
 
-    /// Reads a charge that may be ours in full. `None`: that showed it to be somebody else's.
+    /// Reads a candidate charge in full. Returns `None` if it turns out to belong to another
+    /// payment.
     async fn complete(
         &mut self,
         charge: Charge,
@@ -376,7 +378,7 @@ impl<'a> Asking<'a> {
             return Ok(None);
         };
         let charge = read::charge(self.adapter, self.adapter.object(&look_up.object), &json);
-        // Our key on it does not make it the charge whose ref was asked for.
+        // A different charge is the wrong response, even if it carries our key.
         let is_asked_for = match (look_up.matched, &query.provider_ref) {
             (Some(Id::ProviderRef), Some(wanted)) => charge.refs.contains(wanted),
             (matched, _) => charge.may_be_of(query, matched),
@@ -384,13 +386,13 @@ impl<'a> Asking<'a> {
         match &charge.whole {
             _ if is_asked_for => Ok(Some(charge)),
             Ok(_) => Err(silent(
-                "it answered with another charge than the one asked for",
+                "the provider returned another charge than the requested one",
             )),
             Err(why) => Err(silent(why)),
         }
     }
 
-    /// Reads a list page by page into `list`. The error is what ended it early; what was read before stays.
+    /// Reads a list page by page into `list`. On an error, the pages read so far are kept.
     async fn read(
         &self,
         look_up: &LookUp,
@@ -400,7 +402,7 @@ impl<'a> Asking<'a> {
         list: &mut Listed,
     ) -> Result<Rest, Rest> {
         let Shape::List { items, paging } = &look_up.shape else {
-            return Err(silent("it answers with one charge"));
+            return Err(silent("this look-up returns one charge, not a list"));
         };
         let paging = paging.as_ref();
         let object = self.adapter.object(&look_up.object);
@@ -425,7 +427,8 @@ impl<'a> Asking<'a> {
                 // Every wrapper is kept, because it may show that a charge is somebody else's.
                 let by_time = look_up.matched.is_none() && object.role == ObjectRole::Charge;
                 wanted.check(&charge)?;
-                // A busy hour has thousands of charges that are no business of these records. Who asks about none wants all.
+                // A busy hour has thousands of unrelated charges, which are dropped. Without any
+                // query, all are kept.
                 if !by_time
                     || self.queries.is_empty()
                     || self
@@ -443,17 +446,17 @@ impl<'a> Asking<'a> {
                 return Ok(Rest::None);
             };
             if seen_cursors.contains(&cursor) {
-                return Err(silent("its pages go round in a circle"));
+                return Err(silent("the provider returned the same page cursor twice"));
             }
             list.cursor = Some(cursor);
         }
         Err(match look_up.matched {
             None => Rest::TooLong(pages),
-            Some(_) => silent(format!("its list goes on after {pages} pages: cut off")),
+            Some(_) => silent(format!("the list was cut off after {pages} pages")),
         })
     }
 
-    /// One request. `None`: the provider truly says that there is no such object.
+    /// Sends one request. Returns `None` if the provider says that there is no such object.
     async fn request(
         &self,
         expected: Expectation<'_>,
@@ -472,7 +475,7 @@ impl<'a> Asking<'a> {
         };
         let reply = match timeout_at(self.deadline, self.client.get(target, account)).await {
             Ok(reply) => reply.map_err(|why| why.to_string()),
-            Err(_) => Err("time-out: the look-up as a whole took too long".to_owned()),
+            Err(_) => Err("timeout: the look-up as a whole took too long".to_owned()),
         };
         let reply = match reply {
             Ok(reply) => reply,
@@ -523,7 +526,7 @@ impl<'a> Asking<'a> {
     }
 }
 
-/// The cursor of the next page; `None` at the true end.
+/// Returns the cursor of the next page, or `None` at the end of the list.
 fn next(json: &Json, paging: &Paging, last: Option<String>) -> Result<Option<String>, String> {
     if let Some(more) = &paging.more {
         match json.at(more) {
@@ -533,7 +536,7 @@ fn next(json: &Json, paging: &Paging, last: Option<String>) -> Result<Option<Str
                 Json::Null | Json::Number(_) | Json::Text(_) | Json::List(_) | Json::Object(_),
             )
             | None => {
-                return Err("the answer does not say whether its list is whole".to_owned());
+                return Err("the response does not say whether the list has more pages".to_owned());
             }
         }
     }
@@ -543,12 +546,14 @@ fn next(json: &Json, paging: &Paging, last: Option<String>) -> Result<Option<Str
             Some(Json::Text(text) | Json::Number(text)) if !text.is_empty() => Some(text.clone()),
             Some(Json::Text(_) | Json::Number(_)) | None => None,
             Some(Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_)) => {
-                return Err("the answer's cursor is not a text".to_owned());
+                return Err("the page cursor in the response is not a string".to_owned());
             }
         },
     };
     match (cursor, &paging.more) {
-        (None, Some(_)) => Err("it says there is more, and not where".to_owned()),
+        (None, Some(_)) => {
+            Err("the response says that more pages follow, but has no cursor".to_owned())
+        }
         (cursor, _) => Ok(cursor),
     }
 }

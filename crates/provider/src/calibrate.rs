@@ -15,24 +15,25 @@ use super::clock;
 use super::http::HttpProvider;
 use super::inspect::Wrappers;
 
-/// How many of the sampled payments are also looked for without their stored id.
+/// The number of sampled payments that are also looked for without their stored id.
 const BLIND_SAMPLES: usize = 2;
 
-/// What is known about a provider's account.
+/// The calibrations of a provider's account.
 #[derive(Debug)]
 pub(super) struct Calibrations {
     /// The adapter with the links of the last successful calibration.
     pub adapter: Arc<Adapter>,
-    /// By database.
+    /// The reports, by database.
     pub reports: BTreeMap<String, CalibrationReport>,
 }
 
 /// The mode that charges should be in.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ExpectedMode {
-    /// By the configuration.
+    /// The mode that the configuration declares.
     pub declared: Option<Mode>,
-    /// By the kind of the environment. It counts only while no paid payment shows otherwise.
+    /// The mode that the kind of environment suggests. It counts only while no paid payment shows
+    /// otherwise.
     pub assumed: Option<Mode>,
 }
 

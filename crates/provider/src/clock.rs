@@ -1,11 +1,11 @@
-//! The one place of this room where the time of day is read: evidence says when its look-up began.
+//! The only place in this crate that reads the clock. Evidence records when its look-up began.
 
 use payments::time::Instant;
 
-/// The console's own clock.
+/// Returns the current time.
 #[expect(
     clippy::disallowed_methods,
-    reason = "evidence carries the start of its look-up; this is the room's only clock"
+    reason = "evidence records the start of its look-up; this is the crate's only clock"
 )]
 pub fn now() -> Instant {
     chrono::Utc::now()

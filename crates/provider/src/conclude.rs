@@ -1,5 +1,7 @@
-//! What several look-ups come to together. A question without an answer takes nothing away from an answered one; where
-//! two answers do not agree, the one that cannot lag behind wins, or nothing is concluded.
+//! Combines the results of several look-ups.
+//!
+//! A failed look-up does not cancel what another one found. If two results disagree, the strongly
+//! consistent one wins; if both are equally reliable, nothing is concluded.
 
 use std::collections::BTreeMap;
 
@@ -14,13 +16,14 @@ use super::template::{Id, NotAsked};
 
 pub type Part<'a> = (&'a LookUp, Heard);
 
-/// The outcome of a whole look-up from what each part heard.
+/// Returns the overall outcome of the given look-ups.
 pub fn conclude(query: &Query, heard: &[Part<'_>]) -> LookupOutcome {
     let Some(observed) = merged(query, heard) else {
-        return unreachable("two look-ups disagree about the same charge; ask again");
+        return unreachable("two look-ups disagree about the same charge; look it up again");
     };
     let (complete, failed) = (is_complete(heard), failed(query, heard, &observed));
-    // A declined charge of another payment takes no money: with all charges known, this payment has none.
+    // A declined charge of another payment took no money. If all charges are known, this payment
+    // has none.
     let declined = |hit: &Observed| hit.class == Class::Failed;
     let none_of_it = complete
         && observed
@@ -40,7 +43,7 @@ pub fn conclude(query: &Query, heard: &[Part<'_>]) -> LookupOutcome {
         .iter()
         .all(|(_, part)| matches!(part.rest, Rest::NotAsked(_)))
     {
-        return unreachable("the record carries no id this provider can be asked by");
+        return unreachable("the record has no id that this provider can look up");
     }
     let mut why: Vec<String> = heard
         .iter()
@@ -49,11 +52,12 @@ pub fn conclude(query: &Query, heard: &[Part<'_>]) -> LookupOutcome {
     if !heard.iter().any(|(_, part)| was_answered(part)) {
         return unreachable(&why.join("; "));
     }
-    why.extend(
-        observed
-            .iter()
-            .map(|hit| format!("{} is another payment's, and declined", hit.provider_ref)),
-    );
+    why.extend(observed.iter().map(|hit| {
+        format!(
+            "{} was declined and belongs to another payment",
+            hit.provider_ref
+        )
+    }));
     LookupOutcome::NotFound {
         absence: absence(heard),
         why: why.join("; "),
@@ -71,8 +75,8 @@ fn unreachable(why: &str) -> LookupOutcome {
     }
 }
 
-/// Whether the answers told all charges of the payment, and could not miss one: one list by our id, or the lists by time of
-/// every kind of object together.
+/// Whether the responses certainly hold all charges of the payment. That takes one list by our id,
+/// or the lists by time of every kind of object together.
 pub fn is_complete(heard: &[Part<'_>]) -> bool {
     let is_whole = |(look_up, part): &&Part<'_>| look_up.is_complete() && part.rest == Rest::None;
     let by_time = || {
@@ -88,7 +92,8 @@ pub fn is_complete(heard: &[Part<'_>]) -> bool {
     whole.any(|(look_up, _)| look_up.matched.is_some() || by_time().all(is_listed))
 }
 
-/// Every charge once. `None`: two answers of the same worth describe one charge differently.
+/// Returns every charge once, or `None` if two equally reliable responses describe one charge
+/// differently.
 fn merged(query: &Query, heard: &[Part<'_>]) -> Option<Vec<Observed>> {
     let mut hits: BTreeMap<&ProviderRef, (&LookUp, Observed)> = BTreeMap::new();
     for (look_up, part) in heard {
@@ -122,7 +127,8 @@ fn merged(query: &Query, heard: &[Part<'_>]) -> Option<Vec<Observed>> {
     Some(hits.into_values().map(|(_, hit)| hit).collect())
 }
 
-/// Adds what another answer knows of the same charge's ids. One of them may have come through a wrapper.
+/// Adds the ids that another response has for the same charge. One of them may have come through a
+/// wrapper.
 fn add_ids(hit: &mut Observed, other: &Observed) {
     for alias in &other.aliases {
         if !hit.is(alias) {
@@ -168,7 +174,7 @@ fn carries(hit: &Observed, wanted: &ProviderRef) -> bool {
     hit.provider_ref == *wanted || hit.aliases.contains(wanted)
 }
 
-/// The questions without an answer that could have found more, and why they had none.
+/// Describes the failed look-ups that could have found more charges.
 fn failed(
     query: &Query,
     heard: &[Part<'_>],
@@ -191,11 +197,11 @@ fn failed(
         (Some(Id::ProviderRef), Consistency::Strong) => !stored_is_there(),
         (Some(Id::Order), Consistency::Strong) => true,
     };
-    // A list that is too long today is so tomorrow: then what asks by an id has to do.
+    // A list that is too long stays too long, so a look-up by id has to be enough in that case.
     let by_id = heard.iter().any(|(look_up, part)| {
         !matches!(look_up.matched, None | Some(Id::ProviderRef)) && part.rest < Rest::TooLong(0)
     });
-    // One reason that several look-ups share is said once.
+    // A reason that several look-ups share is reported once.
     let mut reasons: Vec<(Vec<&str>, String)> = Vec::new();
     let mut longest = None;
     for (look_up, part) in heard.iter().filter(|(look_up, _)| needed(look_up)) {
@@ -205,7 +211,7 @@ fn failed(
                 why.clone()
             }
             Rest::TooLong(pages) if !by_id => {
-                format!("its list goes on after {pages} pages: cut off")
+                format!("the list was cut off after {pages} pages")
             }
             Rest::TooLong(_)
             | Rest::None
@@ -228,8 +234,9 @@ fn failed(
     (!said.is_empty()).then(|| (said.join("; "), longest))
 }
 
-/// Absence is certain only when a consistent look-up by the key, by our reference or of the whole time was read to its
-/// end. A missing ref says nothing about other charges, and an order is not this record alone.
+/// Absence is certain only if a consistent look-up by key, by our reference or by time was read to
+/// its end. An unknown provider id says nothing about other charges, and an order covers more than
+/// this record.
 fn absence(heard: &[Part<'_>]) -> Absence {
     let foreign = heard.iter().any(|(_, part)| part.rest == Rest::Foreign);
     if is_complete(heard) && !foreign {
@@ -243,30 +250,35 @@ fn in_words(look_up: &LookUp, part: &Heard) -> String {
     let name = &look_up.name;
     match &part.rest {
         Rest::NotAsked(NotAsked::Absent(id)) => {
-            format!("{name}: not asked, no {} stored", id.word())
+            format!("{name}: not asked, because no {} is stored", id.word())
         }
         Rest::NotAsked(NotAsked::Unfit(id)) => {
             format!(
-                "{name}: not asked, the {} has characters it cannot take",
+                "{name}: not asked, because the {} contains characters that this request \
+                 cannot carry",
                 id.word()
             )
         }
         Rest::NotAsked(NotAsked::NoLink) => {
-            format!("{name}: not asked, no metadata holds that id")
+            format!("{name}: not asked, because no metadata field holds that id")
         }
         Rest::NotAsked(NotAsked::NoTime) => {
-            format!("{name}: not asked, nobody knows when it was charged")
+            format!("{name}: not asked, because the time of the charge request is not known")
         }
         Rest::Silent { why, .. } | Rest::Unsupported(why) => format!("{name}: {why}"),
         Rest::Foreign => {
-            format!("{name}: charges that were not asked for, so its filter cannot be trusted")
+            format!(
+                "{name}: the provider returned unrelated charges, so its filter cannot be trusted"
+            )
         }
-        Rest::TooLong(pages) => format!("{name}: none on {pages} pages, and it goes on"),
-        Rest::Unpaged => format!("{name}: none, in a list that may be cut off"),
-        Rest::None if !part.hits.is_empty() => format!("{name}: none of this payment"),
+        Rest::TooLong(pages) => {
+            format!("{name}: none on the first {pages} pages, and the list has more")
+        }
+        Rest::Unpaged => format!("{name}: none, but the list may be incomplete"),
+        Rest::None if !part.hits.is_empty() => format!("{name}: none for this payment"),
         Rest::None => match look_up.consistency {
             Consistency::Strong => format!("{name}: none"),
-            Consistency::Search => format!("{name}: none yet (a search index lags behind)"),
+            Consistency::Search => format!("{name}: none yet (the search index may lag behind)"),
         },
     }
 }

@@ -31,7 +31,7 @@ pub struct Events {
     pub more: Pointer,
     pub id: Pointer,
     pub kind: Pointer,
-    /// Where an event names its charge, by any of the charge's ids.
+    /// The fields in which an event names its charge, by any of the charge's ids.
     pub charge: Vec<Pointer>,
     /// The number of deliveries that have not succeeded.
     pub undelivered: Option<Pointer>,

@@ -1,7 +1,7 @@
-//! Reads an adapter's TOML file. Every mistake is reported, each with its line.
+//! Parses an adapter's TOML file, and reports every mistake with its line.
 //!
-//! What is missing or wrong is noted and read as a default, so that all mistakes are found. Such an adapter is never
-//! returned.
+//! A missing or invalid value is recorded and replaced by a default, so that one run finds all
+//! mistakes. An adapter with mistakes is never returned.
 
 mod events;
 pub mod headers;
@@ -113,7 +113,8 @@ fn adapter(mut top: Section<'_>) -> Adapter {
     {
         top.wrong(
             &top.place(),
-            "a list by time needs `fields.created`: its charges are checked against that time",
+            "a list by time needs `fields.created`, because each listed charge is checked \
+             against the requested period",
         );
     }
     top.close();
@@ -128,7 +129,7 @@ fn required_section<'r>(top: &mut Section<'r>, key: &'static str) -> Option<Sect
     found
 }
 
-/// A value that `parse` understands; its error says what would be right.
+/// Reads an optional value with `parse`, whose error says what is expected.
 fn value<T: Default>(
     section: &mut Section<'_>,
     key: &'static str,
@@ -140,7 +141,7 @@ fn value<T: Default>(
         .unwrap_or_default()
 }
 
-/// The same for one that must be there.
+/// Reads a required value with `parse`.
 fn required<T: Default>(
     section: &mut Section<'_>,
     key: &'static str,
@@ -159,7 +160,7 @@ fn pointer(section: &mut Section<'_>, key: &'static str) -> Option<Pointer> {
     value(section, key, |text| Pointer::parse(text).map(Some))
 }
 
-/// The value of a word, or a mistake that lists the words.
+/// Returns the value for a keyword, or an error that lists the valid keywords.
 fn one_of<T: Copy>(word: &str, known: &[(&str, T)]) -> Result<T, String> {
     known
         .iter()
@@ -185,7 +186,9 @@ fn counting(top: &mut Section<'_>) -> Counting {
                 Ok(exponent @ 0..=6) => {
                     exponents.insert(code.into_inner().to_uppercase(), exponent);
                 }
-                Ok(_) | Err(_) => section.wrong(&code.span(), "an exponent is between 0 and 6"),
+                Ok(_) | Err(_) => {
+                    section.wrong(&code.span(), "an exponent must be between 0 and 6")
+                }
             }
         }
     }

@@ -1,7 +1,7 @@
-//! The client that can only GET.
+//! An HTTP client that can only send GET requests.
 //!
-//! It owns the HTTP client privately and has one method. There is no way to reach another verb, a
-//! body or a redirect through it. Knows nothing of charges.
+//! The underlying client is private, so callers cannot use another method, send a body or follow a
+//! redirect.
 
 use std::fmt;
 use std::time::Duration;
@@ -13,18 +13,18 @@ use secrecy::{ExposeSecret as _, SecretString};
 use super::{address, clock};
 use payments::fault::step;
 
-/// How long and how much a provider may take of us.
+/// Limits on the time, size and rate of requests to a provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// For one request, connecting included.
+    /// The timeout of one request, including the connection.
     pub request: Duration,
-    /// For a whole look-up with all its requests.
+    /// The timeout of a whole look-up with all its requests.
     pub whole: Duration,
-    /// Bytes of one body. A hundred charges with everything about them fill a megabyte.
+    /// The maximum size of one body in bytes. A hundred expanded charges fill a megabyte.
     pub body: usize,
-    /// Pages of one list, for each record that it answers.
+    /// The maximum number of pages of one list, for each record that it covers.
     pub pages: usize,
-    /// Look-ups that may start within one second.
+    /// The number of look-ups that may start within one second.
     pub per_second: usize,
 }
 
@@ -40,34 +40,34 @@ impl Default for Limits {
     }
 }
 
-/// What came back: any status, the whole body.
+/// A complete HTTP response with any status.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reply {
     pub status: u16,
     pub body: Vec<u8>,
-    /// Whether the server says it is a page for people.
+    /// Whether the content type is HTML.
     pub html: bool,
-    /// Seconds the server asks us to wait.
+    /// The number of seconds that the server asks us to wait.
     pub retry_after_s: Option<u64>,
     pub request_id: Option<String>,
 }
 
-/// Why nothing that can be read came back. Never holds an address, a header or a body.
+/// The reason why no readable response arrived. It never holds an address, a header or a body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NoReply {
     /// The request could not be put together.
-    #[error("the request cannot be sent: the id would change where it goes")]
+    #[error("the request was not sent, because the id would change its address")]
     NotSent,
-    /// No server answered at the address, or its certificate was refused.
+    /// No server responded at the address, or its certificate was rejected.
     #[error("no connection to the provider")]
     NoConnection,
-    #[error("time-out: no complete answer in time")]
+    #[error("timeout: the provider did not send a complete response in time")]
     TimedOut,
     /// The body ended early or was garbled.
-    #[error("the answer was cut off")]
+    #[error("the response was cut off")]
     CutOff,
-    /// More than a look-up can be.
-    #[error("the answer is larger than any look-up can be")]
+    /// The body exceeds the size limit.
+    #[error("the response is larger than the size limit")]
     TooLarge,
 }
 
@@ -88,15 +88,15 @@ impl fmt::Debug for GetOnly {
 }
 
 impl GetOnly {
-    /// A client for `base`, which sends `headers`, and `secret` in its own header. `None`: the system's TLS cannot be
-    /// used.
+    /// Creates a client for `base` that sends `headers`, and `secret` in its own header. Returns
+    /// `None` if TLS cannot be set up.
     pub fn new(
         base: Url,
         headers: HeaderMap,
         secret: Option<(HeaderName, SecretString)>,
         limits: Limits,
     ) -> Option<Self> {
-        // Someone else's default is as good as ours: the result only says which came first.
+        // This fails only if a default is already installed, which is fine.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let mut builder = Client::builder()
             .user_agent(concat!("unstuck/", env!("CARGO_PKG_VERSION")))
@@ -185,7 +185,7 @@ impl GetOnly {
         })
     }
 
-    /// A text without our secret: some providers repeat it in their errors.
+    /// Removes our secret from a text. Some providers repeat it in their errors.
     pub fn without_secret(&self, text: &str) -> String {
         let bare = self
             .secret
@@ -194,7 +194,7 @@ impl GetOnly {
         bare.map_or_else(|| text.to_owned(), |bare| text.replace(bare, "<secret>"))
     }
 
-    /// The full URL, if it reads back exactly as it was meant.
+    /// Returns the full URL, unless normalising it would change its path or origin.
     fn below_base(&self, target: &str) -> Result<Url, NoReply> {
         let base_path = self.base.path().trim_end_matches('/');
         let (path, query) = target
@@ -212,7 +212,7 @@ impl GetOnly {
     }
 }
 
-/// An error in our words: the library's own texts carry addresses.
+/// Classifies an error. The library's own messages are not used, because they contain addresses.
 fn meaning(error: &reqwest::Error) -> NoReply {
     if error.is_timeout() {
         NoReply::TimedOut

@@ -1,4 +1,4 @@
-//! A declared adapter at work: the provider the console asks.
+//! Runs an adapter against a provider's HTTP API.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -21,10 +21,10 @@ use super::calibrate::Calibrations;
 use super::get_only::{GetOnly, Limits};
 use super::pace::{Pace, TooSoon};
 
-/// Why a declared provider cannot be asked. Never holds a secret.
+/// The reason why a configured provider cannot be used. It never holds a secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum OpenError {
-    /// Neither the adapter nor the configuration says where it is.
+    /// Neither the adapter nor the configuration has an address.
     #[error("provider {0} has no address: set `base_url` in [providers.{0}]")]
     NoAddress(ProviderName),
     #[error("provider {name}: `base_url` {why}")]
@@ -45,15 +45,16 @@ pub enum OpenError {
         variable: String,
         prefix: String,
     },
-    /// The secret cannot stand in a header.
+    /// The secret is not a valid header value.
     #[error(
-        "provider {name}: the key in {variable} has characters that cannot be sent (a line end?)"
+        "provider {name}: the key in {variable} contains characters that cannot be sent, \
+         such as a line break"
     )]
     SecretUnusable {
         name: ProviderName,
         variable: String,
     },
-    #[error("provider {0}: `auth.header` is not the name of an HTTP header")]
+    #[error("provider {0}: `auth.header` is not a valid HTTP header name")]
     BadHeader(ProviderName),
     /// TLS cannot be set up on this machine.
     #[error(
@@ -62,7 +63,7 @@ pub enum OpenError {
     NoTls(ProviderName),
 }
 
-/// A provider behind its declared HTTP API. It can look up and nothing else.
+/// A provider's HTTP API, as its adapter describes it. It supports only look-ups.
 pub struct HttpProvider {
     /// The adapter as it is configured, without anything that calibration learned.
     pub(super) declared: Adapter,
@@ -128,13 +129,13 @@ impl HttpProvider {
         })
     }
 
-    /// What the provider promises about keys and delays.
+    /// Returns the provider's guarantees about key retention and delays.
     pub fn terms(&self) -> ProviderTerms {
         self.declared.terms
     }
 
-    /// Asks about several records. A list that answers more than one of them is read once; each look-up gets its own
-    /// evidence, in the same order.
+    /// Looks up several records, and returns the evidence for each in the same order. A list that
+    /// covers more than one of them is read once.
     pub async fn lookup_many(&self, queries: &[Query]) -> Vec<Evidence> {
         let adapter = self.adapter();
         let mut asking = self.asking(queries, &adapter);
@@ -155,22 +156,26 @@ impl HttpProvider {
     }
 
     pub(super) async fn take_turn(&self) -> Result<(), String> {
-        let wait =
-            |too_soon: TooSoon| format!("it wants to be left alone for {} s", too_soon.wait_s);
+        let wait = |too_soon: TooSoon| {
+            format!(
+                "the next request to the provider has to wait {} s",
+                too_soon.wait_s
+            )
+        };
         self.pace.turn().await.map_err(wait)
     }
 
-    /// Says why a request had no usable answer, and backs off if the provider asked for that.
+    /// Explains why a request had no usable response, and backs off if the provider asked for that.
     pub(super) fn explain(&self, rest: Rest) -> String {
         match rest {
             Rest::Silent { why, retry_after_s } => {
                 self.pace.quiet(retry_after_s.unwrap_or(0));
                 why
             }
-            Rest::Foreign => "it listed charges of another time".to_owned(),
-            Rest::NotAsked(_) => "it cannot be asked by that id".to_owned(),
+            Rest::Foreign => "the provider listed charges outside the requested period".to_owned(),
+            Rest::NotAsked(_) => "the provider has no look-up by that id".to_owned(),
             Rest::None | Rest::TooLong(_) | Rest::Unpaged | Rest::Unsupported(_) => {
-                "its list may not be whole".to_owned()
+                "the provider's list may be incomplete".to_owned()
             }
         }
     }
@@ -179,7 +184,8 @@ impl HttpProvider {
         let turn = self.pace.turn().await;
         let mut trace = Trace::new();
         let outcome = if let Err(too_soon) = turn {
-            let why = "not asked: it wants to be left alone, or too many look-ups are waiting";
+            let why = "not asked, because the provider asked for a pause or too many look-ups are \
+             waiting";
             let retry_after_s = Some(too_soon.wait_s);
             trace.steps.push(LookupStep {
                 asked: "nothing".to_owned(),
@@ -221,18 +227,19 @@ impl HttpProvider {
         self.declared.by_time().is_some()
     }
 
-    /// Returns the next few pages of the charges made in a time, whosever they are.
+    /// Returns the next few pages of all charges made in a period.
     pub async fn charges_made(&self, list: ChargeList) -> Result<Pages, String> {
         let adapter = self.adapter();
         let look_up = adapter
             .by_time()
-            .ok_or("it does not list charges by time")?;
+            .ok_or("the provider does not list charges by time")?;
         self.take_turn().await?;
         let pages = Box::pin(self.asking(&[], &adapter).pages(look_up, list)).await;
         pages.map_err(|rest| self.explain(rest))
     }
 
-    /// Returns the charges that got a refund or a dispute in a time. An adapter without such lists returns none.
+    /// Returns the charges that got a refund or a dispute in a period. An adapter without such
+    /// lists returns none.
     pub async fn changed_in(
         &self,
         window: Window,
@@ -254,7 +261,7 @@ impl HttpProvider {
         &self.declared.name
     }
 
-    /// Asks by ref, then by our key and reference. A failure is an answer too: `Unreachable`.
+    /// Runs every look-up that applies to a record. A failure is reported as `Unreachable`.
     pub async fn lookup(&self, query: &Query) -> Evidence {
         let adapter = self.adapter();
         let mut asking = self.asking(std::slice::from_ref(query), &adapter);
@@ -262,7 +269,7 @@ impl HttpProvider {
     }
 }
 
-/// The header the secret goes into, with the secret checked.
+/// Validates the secret, and returns it with the name of its header.
 fn secret(
     name: &ProviderName,
     auth: &Auth,

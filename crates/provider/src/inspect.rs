@@ -1,4 +1,5 @@
-//! Questions that are about no payment of ours: one charge by any of its ids, and what the key may read.
+//! Requests that concern no particular payment of ours: reading one charge by any of its ids, and
+//! checking what the key may read.
 
 use payments::calibration::probe::Inspected;
 use payments::evidence::LookupStep;
@@ -17,7 +18,7 @@ pub struct Right {
     pub list: String,
     /// Whether look-ups or live reconciliation read that list for this shop.
     pub is_needed: bool,
-    /// Why the list could not be read.
+    /// The reason why the list could not be read.
     pub refusal: Option<String>,
 }
 
@@ -79,7 +80,7 @@ impl HttpProvider {
     }
 }
 
-/// Which wrappers of a charge are looked for.
+/// The wrappers of a charge that are looked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Wrappers {
     /// Those that the shop is known to use, or all while that is not known.

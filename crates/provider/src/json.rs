@@ -1,7 +1,7 @@
-//! JSON as it was sent: numbers stay text, and an object that names a key twice is refused.
+//! A JSON tree that keeps numbers as text and rejects duplicate keys.
 //!
-//! A usual JSON tree turns `12.30` into a float and lets the last of two equal keys win. Both are
-//! guesses about money. Must not know what a charge is.
+//! Usual parsers turn `12.30` into a float and let the last of two equal keys win. Neither is safe
+//! for amounts of money.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,7 +10,7 @@ use serde::de::{Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
-/// How deep an answer may be nested; real ones stay below ten.
+/// The maximum nesting depth. Real responses stay below ten.
 const DEEPEST: usize = 32;
 
 const METADATA: &str = "metadata";
@@ -23,7 +23,7 @@ pub enum Json {
     Number(String),
     Text(String),
     List(Vec<Json>),
-    /// An object; every key once.
+    /// An object with unique keys.
     Object(BTreeMap<String, Json>),
 }
 
@@ -104,20 +104,20 @@ impl Json {
         here
     }
 
-    /// What kind of value it is, for messages.
+    /// Returns the value's type, for messages.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Null => "null",
             Self::Truth(_) => "true or false",
             Self::Number(_) => "a number",
-            Self::Text(_) => "a text",
+            Self::Text(_) => "a string",
             Self::List(_) => "a list",
             Self::Object(_) => "an object",
         }
     }
 }
 
-/// Where a parser stopped, without the text it stopped at.
+/// Describes a parse error without quoting the input.
 fn reason(error: &serde_json::Error) -> String {
     if error.is_data() {
         error.to_string()
@@ -141,7 +141,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Members<'a> {
                 let mut members = BTreeMap::new();
                 while let Some((key, value)) = map.next_entry::<String, &RawValue>()? {
                     if members.insert(key, value).is_some() {
-                        return Err(A::Error::custom("an object names the same key twice"));
+                        return Err(A::Error::custom("an object has the same key twice"));
                     }
                 }
                 Ok(Members(members))
@@ -151,7 +151,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Members<'a> {
     }
 }
 
-/// A JSON pointer, taken apart once.
+/// A parsed JSON pointer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Pointer(Vec<String>);
 

@@ -1,8 +1,9 @@
-//! The declarative HTTP adapter that asks a payment provider what happened. It can only GET.
+//! Asks a payment provider what happened to a payment, over HTTP. It can only send GET requests.
 //!
-//! A provider is one TOML file: where it is, how it knows us, where the fields of a charge stand,
-//! what its words mean, how to look a charge up, and what its silence is worth. Adding one is a file
-//! and a line in [`BUILT_IN`], or a file of the operator's own named in the configuration.
+//! A provider is described by an adapter, which is one TOML file. It holds the address, the
+//! authentication, the fields of a charge, the meaning of each status, the look-ups, and whether an
+//! empty result proves anything. To add a provider, add a file and a line in [`BUILT_IN`], or name
+//! a file of your own in the configuration.
 //!
 //! ```no_run
 //! use provider::{HttpProvider, Limits, built_in};
@@ -52,9 +53,9 @@ pub const BUILT_IN: &[(&str, &str)] = &[
     ("lab", include_str!("lab.toml")),
 ];
 
-/// A built-in adapter; `None` when there is none of that name.
+/// Returns the built-in adapter of that name, if there is one.
 pub fn built_in(name: &str) -> Option<Adapter> {
     let (_, text) = BUILT_IN.iter().find(|(known, _)| *known == name)?;
-    // A test reads every one of them.
+    // A test checks that every built-in adapter parses.
     read_adapter(text).ok()
 }

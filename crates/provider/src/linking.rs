@@ -35,7 +35,7 @@ impl Adapter {
         links
     }
 
-    /// The adapter as it has to be read for the shop that was calibrated.
+    /// Returns the adapter with the results of a calibration applied.
     pub(super) fn calibrated(&self, report: &CalibrationReport) -> Self {
         let mut adapter = self.clone();
         for (column, field) in self.default_links().iter() {
@@ -91,7 +91,10 @@ fn read_links(mut section: Section<'_>) -> Links {
                 .iter()
                 .map(ToString::to_string)
                 .collect();
-            section.wrong(&place, format!("a link is one of: {}", known.join(", ")));
+            section.wrong(
+                &place,
+                format!("a link must be one of: {}", known.join(", ")),
+            );
             continue;
         };
         if field.split('.').any(str::is_empty) || field.starts_with('/') {

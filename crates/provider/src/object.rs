@@ -21,13 +21,14 @@ pub const DISPUTE: &str = "dispute";
 pub struct ObjectKind {
     /// Empty for the adapter's main object.
     pub name: String,
-    /// How its ids begin. The main object takes every id that no other object claims.
+    /// The prefixes of its ids. The main object takes every id that no other object claims.
     pub prefixes: Vec<String>,
     pub role: ObjectRole,
     pub fields: Fields,
-    /// States that several fields tell together. The first that holds wins, before any status word.
+    /// States that several fields determine together. The first that holds takes precedence over
+    /// the status.
     pub states: Vec<State>,
-    /// What its status words mean; any other word is unrecognised, never final.
+    /// The class of each status. Any other status is unrecognised and never final.
     pub words: BTreeMap<String, Class>,
     /// Lists the objects of this kind that refer to a given charge.
     pub of_charge: Option<RelatedList>,
@@ -37,7 +38,7 @@ pub struct ObjectKind {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum ObjectRole {
-    /// It tells what happened to the money.
+    /// The object reports what happened to the money.
     #[default]
     Charge,
     /// It only refers to a charge. Its own status counts while it refers to none.
@@ -55,23 +56,23 @@ pub struct RelatedList {
 pub struct Fields {
     /// The first that holds an id is the charge's main id. The last is the object's own.
     pub provider_ref: Vec<Pointer>,
-    /// Its other ids for the same charge: reports and our database may use one of them.
+    /// The provider's other ids for the same charge. Reports and our database may use one of them.
     pub aliases: Vec<Pointer>,
-    /// Our payment, as it was sent along.
+    /// Our payment's id, as it was sent to the provider.
     pub reference: Option<Pointer>,
-    /// The order, as it was sent along.
+    /// Our order's id, as it was sent to the provider.
     pub order: Option<Pointer>,
     pub provider_key: Option<Pointer>,
     pub status: Pointer,
-    /// Why a charge was declined, in the provider's code.
+    /// The provider's decline code.
     pub reason: Option<Pointer>,
     pub amount: Pointer,
     pub captured: Option<Pointer>,
     pub refunded: Option<Pointer>,
     pub currency: Pointer,
-    /// When it was made: unix seconds or RFC 3339.
+    /// The creation time, in Unix seconds or RFC 3339.
     pub created: Option<Pointer>,
-    /// Test or live: true/false, or the words live/test.
+    /// The mode: `true` or `"live"`, `false` or `"test"`.
     pub live: Option<Pointer>,
     pub customer: Option<Pointer>,
     pub card: Option<Pointer>,

@@ -1,4 +1,4 @@
-//! How fast a provider is asked: the console must never be the load that makes an incident worse.
+//! Limits the rate of look-ups, so that the console's load never makes an incident worse.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
@@ -8,10 +8,10 @@ use tokio::time::{Instant, sleep_until};
 
 use payments::fault::step;
 
-/// The longest a look-up waits for its turn.
+/// The longest time that a look-up waits for its turn.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Lets a few look-ups start in any one second, and none while the provider wants to be left alone.
+/// Allows a few look-ups a second, and none during a pause that the provider asked for.
 #[derive(Debug)]
 pub struct Pace {
     per_second: usize,
@@ -20,20 +20,20 @@ pub struct Pace {
 
 #[derive(Debug, Default)]
 struct State {
-    /// The starts of the last look-ups, the newest last; some may lie ahead.
+    /// The start times of the last look-ups, oldest first. Some may be in the future.
     starts: VecDeque<Instant>,
     quiet_until: Option<Instant>,
 }
 
-/// Why a look-up may not start.
+/// A look-up may not start yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TooSoon {
-    /// Seconds until it may.
+    /// The number of seconds until it may start.
     pub wait_s: u64,
 }
 
 impl Pace {
-    /// At most `per_second` starts in any one second.
+    /// Allows at most `per_second` starts in any one second.
     pub fn new(per_second: usize) -> Self {
         Self {
             per_second: per_second.max(1),
@@ -46,7 +46,7 @@ impl Pace {
         Ok(())
     }
 
-    /// Leaves the provider alone for that long: it asked for it.
+    /// Pauses all look-ups for the time that the provider asked for.
     pub fn quiet(&self, seconds: u64) {
         let until = Instant::now().checked_add(Duration::from_secs(seconds));
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);

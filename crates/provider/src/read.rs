@@ -1,4 +1,5 @@
-//! Reads one charge out of an answer. One that cannot be read whole is never evidence; whose it is may still be told.
+//! Reads one charge from a response. A partly readable charge is never evidence, but its ids may
+//! still show whose it is.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +19,7 @@ use super::json::{Json, Pointer};
 use super::object::{Fields, ObjectKind, ObjectRole, REFUND};
 use super::template::Id;
 
-/// The longest id or word that is taken.
+/// The maximum length of an id or a status.
 const LONGEST: usize = 512;
 
 /// One charge as far as it can be read.
@@ -39,7 +40,8 @@ pub struct Charge {
     order: Option<OrderId>,
     money: Option<Money>,
     pub created_at: Option<Instant>,
-    /// All of it, or why it cannot be read. The reason names fields, never values.
+    /// The complete charge, or the reason why it cannot be read. The reason names fields, never
+    /// values.
     pub whole: Result<Observed, String>,
 }
 
@@ -80,9 +82,12 @@ fn class(object: &ObjectKind, json: &Json) -> Class {
 
 fn observed(adapter: &Adapter, object: &ObjectKind, json: &Json) -> Result<Observed, String> {
     let fields = &object.fields;
-    text(json, fields.provider_ref.last(), "id")?.ok_or("a charge without its id")?;
+    text(json, fields.provider_ref.last(), "id")?
+        .ok_or("the response has a charge without its id")?;
     let mut refs = refs(fields, json).into_iter();
-    let provider_ref = refs.next().ok_or("a charge without its id")?;
+    let provider_ref = refs
+        .next()
+        .ok_or("the response has a charge without its id")?;
     let raw = text(json, Some(&fields.status), "status")?.unwrap_or_default();
     let money = money(adapter, fields, json)?;
     let class = class(object, json);
@@ -212,29 +217,32 @@ fn refunds(adapter: &Adapter, fields: &Fields, json: &Json, money: &ObservedMone
     items.iter().map(refund).collect()
 }
 
-/// An id or a word; absent when it is null or empty.
+/// Reads an id or a status. Null and the empty string count as absent.
 fn text(json: &Json, at: Option<&Pointer>, field: &str) -> Result<Option<String>, String> {
     let Some(value) = at.and_then(|at| json.at(at)) else {
         return Ok(None);
     };
     match value {
         Json::Text(text) | Json::Number(text) if text.chars().count() <= LONGEST => {
-            // No database keeps a NUL: a word with one would be a look-up that cannot be stored.
+            // PostgreSQL cannot store NUL, so the look-up could not be saved with one.
             Ok(Some(text.replace('\0', "\u{fffd}")).filter(|text| !text.is_empty()))
         }
-        Json::Text(_) | Json::Number(_) => Err(format!("a charge whose {field} is endless")),
-        Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_) => {
-            Err(format!("a charge whose {field} is {}", value.kind()))
-        }
+        Json::Text(_) | Json::Number(_) => Err(format!(
+            "the response has a charge whose {field} is too long"
+        )),
+        Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_) => Err(format!(
+            "the response has a charge whose {field} is {}",
+            value.kind()
+        )),
     }
 }
 
 fn asked_for(adapter: &Adapter, fields: &Fields, json: &Json) -> Result<Money, String> {
-    let code =
-        text(json, Some(&fields.currency), "currency")?.ok_or("a charge without its currency")?;
+    let code = text(json, Some(&fields.currency), "currency")?
+        .ok_or("the response has a charge without its currency")?;
     let value = json
         .at(&fields.amount)
-        .ok_or("a charge without its amount")?;
+        .ok_or("the response has a charge without its amount")?;
     Ok(Money::new(
         adapter.counting.minor(value, &Currency::new(&code))?,
         code,
@@ -361,8 +369,8 @@ impl Charge {
             .any(|id| self.carries(query, id) == Some(true))
     }
 
-    /// Whether it may be a charge of the record that is asked about, checked on our side. `matched` is the id by which
-    /// the provider was asked; `None`: it was asked for all charges of a time.
+    /// Checks on our side whether this may be a charge of the queried record. `matched` is the id
+    /// that was sent to the provider, or `None` for a list by time.
     pub fn may_be_of(&self, query: &Query, matched: Option<Id>) -> bool {
         if self.carries_an_id_of(query) {
             return true;
@@ -406,8 +414,9 @@ impl Charge {
     }
 }
 
-/// What kind of id a text is: its signs, with letters and digits as one, and whether it is a number. An id of another
-/// kind says nothing about ours: `#1001` may be our 1001, and an order's number is never its UUID.
+/// Returns the format of an id: whether it is a number, and its punctuation with each run of
+/// letters and digits reduced to one character. An id of another format says nothing about ours:
+/// `#1001` may be our 1001, and an order's number is never its UUID.
 fn kind(id: &str) -> (bool, String) {
     let mut signs = String::new();
     for c in id
@@ -421,7 +430,7 @@ fn kind(id: &str) -> (bool, String) {
     (id.bytes().all(|byte| byte.is_ascii_digit()), signs)
 }
 
-/// Whether two facts agree; `None` when one side does not say.
+/// Whether two values are equal; `None` if either is missing.
 fn both<T: PartialEq>(asked: Option<&T>, said: Option<&T>) -> Option<bool> {
     Some(asked? == said?)
 }

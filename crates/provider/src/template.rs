@@ -1,4 +1,4 @@
-//! Path templates: where an id goes into a request, encoded so that it can only ever be an id.
+//! Path templates. An id is encoded when it is filled in, so that it cannot change the request.
 
 use chrono::SecondsFormat;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, utf8_percent_encode};
@@ -27,7 +27,7 @@ impl Id {
         Self::Order,
     ];
 
-    /// The word between the braces.
+    /// Returns the placeholder's name.
     pub fn word(self) -> &'static str {
         self.into()
     }
@@ -41,7 +41,7 @@ impl Id {
         }
     }
 
-    /// What the record has for it, as the provider was sent it.
+    /// Returns the record's value for this id, as it was sent to the provider.
     pub fn value(self, query: &Query, encoding: KeyEncoding) -> Option<String> {
         match self {
             Self::ProviderRef => query.provider_ref.as_ref().map(|id| id.as_str().to_owned()),
@@ -52,14 +52,14 @@ impl Id {
     }
 }
 
-/// Which values a look-up may be asked about.
+/// The values that a look-up accepts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Values {
-    /// Any: percent-encoding is enough.
+    /// Any value. Percent-encoding is enough.
     #[default]
     Any,
-    /// Letters, digits and a few signs: the value goes into a query language of the provider, where a
-    /// quotation mark would change the question.
+    /// Only letters, digits and a few punctuation marks. The value goes into the provider's query
+    /// language, where a quotation mark would change the query.
     Plain,
 }
 
@@ -72,14 +72,14 @@ enum Piece {
     MetadataName,
 }
 
-/// One end of the time that is asked about.
+/// One end of the requested period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Edge {
     From,
     To,
 }
 
-/// How a provider writes a time.
+/// A provider's time format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Form {
     UnixSeconds,
@@ -93,11 +93,11 @@ const TIMES: [(&str, Edge, Form); 4] = [
     ("to_rfc3339", Edge::To, Form::Rfc3339),
 ];
 
-/// `/v1/charges/{provider_ref}`, taken apart once.
+/// A parsed template, such as `/v1/charges/{provider_ref}`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Template(Vec<Piece>);
 
-/// Why a look-up is not asked.
+/// The reason why a look-up is not sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum NotAsked {
     /// The record has no such id.
@@ -111,19 +111,22 @@ pub enum NotAsked {
 }
 
 impl Template {
-    /// Reads a template; only the four ids and the two ends of a time may stand in braces.
+    /// Parses a template. The placeholders are the four ids, the two ends of a period and
+    /// `{metadata}`.
     pub fn parse(text: &str) -> Result<Self, String> {
         if !text.starts_with('/') {
-            return Err("a path starts with /, such as \"/v1/charges/{provider_ref}\"".to_owned());
+            return Err(
+                "a path must start with /, such as \"/v1/charges/{provider_ref}\"".to_owned(),
+            );
         }
         if text.contains('#') || text.chars().any(|c| c.is_whitespace() || c.is_control()) {
-            return Err("a path has no spaces and no #".to_owned());
+            return Err("a path must not contain spaces or #".to_owned());
         }
         let mut pieces = Vec::new();
         let mut rest = text;
         while let Some((literal, after)) = rest.split_once('{') {
             let Some((word, tail)) = after.split_once('}') else {
-                return Err("a { without its }".to_owned());
+                return Err("the path has a { without a closing }".to_owned());
             };
             let id = Id::ALL
                 .into_iter()
@@ -137,7 +140,7 @@ impl Template {
                     .chain(TIMES.into_iter().map(|(known, ..)| known))
                     .collect();
                 return Err(format!(
-                    "{{{word}}} is not an id; known: {}",
+                    "{{{word}}} is not a known placeholder; use one of: {}",
                     known.join(", ")
                 ));
             };
@@ -154,10 +157,13 @@ impl Template {
         let by_id = pieces.iter().any(|piece| matches!(piece, Piece::Id(_)));
         match (ends(Edge::From), ends(Edge::To), by_id) {
             (true, true, _) | (false, false, true) => Ok(Self(pieces)),
-            (false, false, false) => {
-                Err("a look-up has to ask by an id, such as {provider_ref}, or by time: {from} and {to}".to_owned())
+            (false, false, false) => Err(
+                "the path needs an id, such as {provider_ref}, or a period: {from} and {to}"
+                    .to_owned(),
+            ),
+            (true, false, _) | (false, true, _) => {
+                Err("a period needs both {from} and {to}".to_owned())
             }
-            (true, false, _) | (false, true, _) => Err("a time needs both its ends: {from} and {to}".to_owned()),
         }
     }
 
@@ -184,7 +190,8 @@ impl Template {
         self.fill(|_| None, Some(window), Values::Any)
     }
 
-    /// The path and query to ask, every id percent-encoded. `ids` are those of the record, `window` is in the provider's time.
+    /// Returns the path and query, with every id percent-encoded. `ids` gives the record's ids, and
+    /// `window` is in the provider's time.
     pub fn fill(
         &self,
         ids: impl Fn(Id) -> Option<String>,
@@ -213,7 +220,8 @@ impl Template {
                     let value = ids(*id)
                         .filter(|value| !value.is_empty())
                         .ok_or(NotAsked::Absent(*id))?;
-                    // A URL reader takes these for "here" and "one up", encoded or not.
+                    // URL parsers treat these as relative path segments, even when they are
+                    // encoded.
                     let walks = value == "." || value == "..";
                     let odd = values == Values::Plain
                         && !value

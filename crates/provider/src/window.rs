@@ -1,25 +1,26 @@
-//! The times that a few records ask about, in the provider's own time, those that overlap as one: a list by time is
-//! then read once for all of them.
+//! The periods that are listed for a set of records. Overlapping periods are merged, so that a list
+//! by time is read once for all of them.
 
 use payments::query::{Query, Window};
 use payments::time::Seconds;
 
-/// How far the provider's clock may be from ours.
+/// The assumed maximum difference between the provider's clock and ours.
 const SKEW: Seconds = Seconds(300);
 
-/// One stretch of time, and how many records ask about it.
+/// One period, and the number of records that it covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Span {
     pub window: Window,
     pub records: usize,
 }
 
-/// The stretches of some records, none of which overlap.
+/// The periods of a set of records. They do not overlap.
 #[derive(Debug, Default)]
 pub struct Spans(Vec<Span>);
 
 impl Spans {
-    /// Of all these records. `settle` is how long after a call a charge may still appear.
+    /// Returns the periods that cover these records. A charge may still appear up to `settle` after
+    /// its request.
     pub fn covering(queries: &[Query], settle: Seconds) -> Self {
         let mut windows: Vec<Window> = queries
             .iter()
@@ -42,7 +43,7 @@ impl Spans {
         Self(spans)
     }
 
-    /// The stretch that holds all the time of a record; `None` when nobody knows its time.
+    /// Returns the period that covers a record, or `None` if the record's time is not known.
     pub fn holding(&self, query: &Query) -> Option<Span> {
         let from = query.window?.from;
         self.0

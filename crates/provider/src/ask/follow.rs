@@ -25,7 +25,7 @@ impl Asking<'_> {
             look_up.matched == Some(Id::ProviderRef) && look_up.object == object.name
         };
         let look_up = self.adapter.look_ups.iter().find(is_fitting);
-        let look_up = look_up.ok_or_else(|| silent("it cannot be asked by a charge's id"))?;
+        let look_up = look_up.ok_or_else(|| silent("this provider has no look-up by charge id"))?;
         let target = target(&look_up.path, id, look_up.values)?;
         let Some(json) = self.request(look_up.into(), &target, steps).await? else {
             return Ok(None);
@@ -38,7 +38,7 @@ impl Asking<'_> {
         charges.retain(|charge| charge.refs.contains(id));
         match charges.pop() {
             None if !is_empty => Err(silent(
-                "it answered with another charge than the one asked for",
+                "the provider returned another charge than the requested one",
             )),
             found => Ok(found),
         }
@@ -66,7 +66,9 @@ impl Asking<'_> {
                 // A charge that was found is not lost because its payment intent could not be read.
                 (Ok(None) | Err(_), ObjectRole::Charge) => break,
                 (Ok(None), ObjectRole::Wrapper) => {
-                    return Err(silent(format!("it refers to {id}, which it does not know")));
+                    return Err(silent(format!(
+                        "the response refers to {id}, which the provider does not know"
+                    )));
                 }
                 (Err(rest), ObjectRole::Wrapper) => return Err(rest),
             };
@@ -97,7 +99,7 @@ impl Asking<'_> {
         Ok(wrapper)
     }
 
-    /// Asks how the disputes of a disputed charge ended. Without an answer it stays disputed.
+    /// Asks how the disputes of a disputed charge ended. If that fails, the charge stays disputed.
     pub async fn with_disputes(&self, mut charge: Charge, steps: &mut Vec<LookupStep>) -> Charge {
         let list = self.adapter.object(&charge.object).disputes.as_ref();
         let asked = list.zip(charge.own_id.clone());
@@ -141,7 +143,7 @@ impl Asking<'_> {
     ) -> Result<Vec<Charge>, Rest> {
         let Some(Json::List(items)) = list else {
             return Err(silent(
-                "the answer has no list where the adapter expects one",
+                "the response has no list where the adapter expects one",
             ));
         };
         Ok(items

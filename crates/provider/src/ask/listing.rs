@@ -1,4 +1,4 @@
-//! Lists everything that happened in a time, for live reconciliation.
+//! Lists everything that happened in a period, for live reconciliation.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use super::super::object::ObjectKind;
 use super::super::read::Charge;
 use super::{Asking, Listed, Rest, Wanted};
 
-/// So many pages of a [`ChargeList`] are in memory at once.
+/// The number of pages of a [`ChargeList`] that are in memory at once.
 const PAGES_AT_ONCE: usize = 3;
 
 /// Up to this many charges are asked about their wrappers one by one. For more, listing the wrappers is cheaper.
@@ -22,7 +22,7 @@ const FEW_CHARGES: usize = 2;
 /// Most customers pay within this time of opening a checkout. Older wrappers are asked for one by one.
 const USUAL_CHECKOUT: Seconds = Seconds(3_600);
 
-/// The charges made in a time that are not read yet.
+/// The unread part of the charges made in a period.
 #[derive(Debug)]
 pub struct ChargeList {
     window: Window,
@@ -60,11 +60,11 @@ pub struct Pages {
     /// The link fields of each charge, in the same order.
     pub fields: Vec<LinkFields>,
     pub requests: usize,
-    /// `None` at the list's true end.
+    /// The remaining pages; `None` at the end of the list.
     pub rest: Option<ChargeList>,
 }
 
-/// The charges whose refunds or disputes were made in a time.
+/// The charges that got a refund or a dispute in a period.
 #[derive(Debug, Default)]
 pub struct Changes {
     /// Their main ids.
@@ -73,7 +73,7 @@ pub struct Changes {
 }
 
 impl Asking<'_> {
-    /// The next pages of a list, or why it cannot be read whole.
+    /// Reads the next pages of a list. Fails if the list cannot be read completely.
     pub async fn pages(&mut self, look_up: &LookUp, mut list: ChargeList) -> Result<Pages, Rest> {
         self.account.clone_from(&list.account);
         let cursor = list.cursor.take();
@@ -159,7 +159,7 @@ impl Asking<'_> {
         Ok(())
     }
 
-    /// Lists the refunds and disputes of a time.
+    /// Lists the refunds and disputes of a period.
     pub async fn changes(&self, window: Window) -> Result<Changes, Rest> {
         let mut changes = Changes::default();
         for look_up in &self.adapter.changes {

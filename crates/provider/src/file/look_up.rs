@@ -1,4 +1,5 @@
-//! Reads one look-up of an adapter: what is asked, the shape of the answer, and what silence is worth.
+//! Parses one look-up of an adapter: the request, the shape of the response, and whether an empty
+//! result proves anything.
 
 use super::super::adapter::{
     Consistency, Cursor, LookUp, NoSuchObject, Paging, Shape, Support, Usage,
@@ -9,7 +10,7 @@ use super::super::object::ObjectKind;
 use super::super::template::{Id, Template, Values};
 use super::{one_of, pointer, required, text, value};
 
-/// A `not_found` table.
+/// Parses a `not_found` table.
 pub fn no_such_object(mut section: Section<'_>) -> NoSuchObject {
     let status = section
         .number("status")
@@ -31,7 +32,7 @@ pub fn no_such_object(mut section: Section<'_>) -> NoSuchObject {
     }
 }
 
-/// One `[[lookup]]`; `absent` is the file's own "no such object".
+/// Parses one `[[lookup]]`. `absent` is the adapter's top-level `not_found`.
 pub fn read(
     mut section: Section<'_>,
     absent: Option<&NoSuchObject>,
@@ -59,12 +60,13 @@ pub fn read(
     {
         section.wrong(
             &matched.span(),
-            "\"any\" is for a list by time, which asks by no id: {from} and {to}",
+            "\"any\" is for a list by time, whose path has {from} and {to} and no id",
         );
     }
     let own_absent = section.section("not_found").map(no_such_object);
     let shape = shape(&mut section);
-    // The file's own "no such object" is what a look-up of one object says. A list says it by being empty.
+    // The top-level `not_found` applies to look-ups of one object. A list reports absence by being
+    // empty.
     let absent = own_absent.or_else(|| absent.filter(|_| shape == Shape::One).cloned());
     let optional = section
         .typed("optional", "true or false", toml::de::DeValue::as_bool)
@@ -145,7 +147,7 @@ fn paging(mut section: Section<'_>) -> Paging {
     {
         section.wrong(
             &found.span(),
-            "\"last_ref\" needs `more`: nothing else says where the list ends",
+            "\"last_ref\" needs `more`, because nothing else shows where the list ends",
         );
     }
     section.close();

@@ -1,4 +1,5 @@
-//! Reads how one kind of object is read: the top of an adapter file, or one `[objects.NAME]`.
+//! Parses the description of one kind of object: the top level of an adapter file, or one
+//! `[objects.NAME]`.
 
 use super::super::declared::Section;
 use super::super::json::Pointer;

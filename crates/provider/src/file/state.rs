@@ -1,4 +1,5 @@
-//! Reads what the states of a charge mean: its status words, and states that several fields tell together.
+//! Parses the meaning of a charge's statuses, and the states that several fields determine
+//! together.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +24,7 @@ const CLASSES: [(&str, Class); 9] = [
     ("charged_back", Class::ChargedBack),
 ];
 
-/// The class of each status word. A word in two classes is a mistake.
+/// Parses the class of each status. A status may be in only one class.
 pub fn words(mut section: Section<'_>) -> BTreeMap<String, Class> {
     let mut words = BTreeMap::new();
     for (key, class) in CLASSES {
@@ -33,10 +34,7 @@ pub fn words(mut section: Section<'_>) -> BTreeMap<String, Class> {
         let place = listed.span();
         for word in listed.into_inner() {
             if words.insert(word.clone(), class).is_some() {
-                section.wrong(
-                    &place,
-                    format!("the status word \"{word}\" is listed twice"),
-                );
+                section.wrong(&place, format!("the status \"{word}\" is listed twice"));
             }
         }
     }
@@ -44,7 +42,7 @@ pub fn words(mut section: Section<'_>) -> BTreeMap<String, Class> {
     words
 }
 
-/// One `[[state]]`: a class, and the fields that tell it.
+/// Parses one `[[state]]`, which has a class and the conditions for it.
 pub fn read(mut section: Section<'_>) -> Option<State> {
     section.require("class");
     let class = section.parsed("class", |word| one_of(word, &CLASSES));
@@ -73,7 +71,7 @@ pub fn read(mut section: Section<'_>) -> Option<State> {
     })
 }
 
-/// One value, or a list of which one is enough. `"*"` is anything but null.
+/// Parses one value, or a list of alternatives. `"*"` matches anything but null.
 fn wanted(value: &DeValue<'_>) -> Option<Vec<Wanted>> {
     match value {
         DeValue::String(text) if text == "*" => Some(vec![Wanted::Any]),

@@ -38,7 +38,7 @@ parameter = "after"
         "line 8: `fields.ref`",
         "`fields.amount` is missing",
         "listed twice",
-        "{customer} is not an id",
+        "{customer} is not a known placeholder",
         "`lookup.match`",
         "`lookup.consistency` is missing",
         "needs `items`",
@@ -100,10 +100,10 @@ consistency = "strong"
         .join("\n");
     for part in [
         "line 4: `uncaptured`: must be one of: falls_off, counts_as_refunded",
-        "line 10: this header is not free to set",
-        "line 11: this header is not free to set",
-        "line 12: this header is not free to set",
-        "line 13: its value has characters that cannot be sent",
+        "line 10: this header cannot be set here",
+        "line 11: this header cannot be set here",
+        "line 12: this header cannot be set here",
+        "line 13: the header's value contains characters that cannot be sent",
         "line 16: `fields.aliases`: a JSON pointer starts with /",
         "line 21: `state.class`: must be one of:",
         "line 22: `state.when./disputed` must be a text",

@@ -22,16 +22,16 @@ async fn answered(
 async fn statuses_that_are_no_answer() {
     let good = charge("ch_1", "succeeded");
     for (status, part) in [
-        (401, "does not know us"),
-        (403, "may not read"),
-        (429, "slow down"),
-        (500, "trouble"),
-        (503, "trouble"),
-        (201, "not an answer"),
-        (204, "not an answer"),
-        (206, "not an answer"),
-        (400, "not an answer"),
-        (409, "not an answer"),
+        (401, "rejected the credentials"),
+        (403, "not allowed to read"),
+        (429, "rate limit"),
+        (500, "server error"),
+        (503, "server error"),
+        (201, "unexpected HTTP status"),
+        (204, "unexpected HTTP status"),
+        (206, "unexpected HTTP status"),
+        (400, "unexpected HTTP status"),
+        (409, "unexpected HTTP status"),
     ] {
         let body = if status == 204 { "" } else { good.as_str() };
         unreachable(&answered(status, &[], body.as_bytes()).await, part);
@@ -53,13 +53,13 @@ async fn only_the_declared_404_is_no_such_object() {
     }
     unreachable(
         &answered(404, &[("content-type", "text/html")], b"<h1>Not found</h1>").await,
-        "a page for people",
+        "an HTML page",
     );
     unreachable(&answered(404, &[], b"").await, "JSON");
     // The same words with another status are another answer.
     unreachable(
         &answered(500, &[], NO_SUCH_CHARGE.as_bytes()).await,
-        "trouble",
+        "server error",
     );
 }
 
@@ -72,11 +72,11 @@ async fn bodies_that_cannot_be_read() {
             charge("ch_1", "succeeded").as_bytes(),
         )
         .await,
-        "a page for people",
+        "an HTML page",
     );
     unreachable(
         &answered(200, &[], b"  <!doctype html><p>maintenance").await,
-        "a page for people",
+        "an HTML page",
     );
     unreachable(&answered(200, &[], b"{\"id\":\"ch_1\"").await, "JSON");
     unreachable(&answered(200, &[], b"{\"id\":\"ch_\xff\"}").await, "UTF-8");
@@ -114,7 +114,7 @@ async fn charges_that_are_half_readable_are_no_evidence() {
         unreachable(&answered(200, &[], bad.as_bytes()).await, part);
     }
     let endless = good.replace("\"A1\"", &format!("\"{}\"", "A".repeat(600)));
-    unreachable(&answered(200, &[], endless.as_bytes()).await, "endless");
+    unreachable(&answered(200, &[], endless.as_bytes()).await, "too long");
 }
 
 #[tokio::test]
@@ -129,7 +129,7 @@ async fn a_slow_provider_and_a_lost_connection() {
         json(200, charge("ch_1", "succeeded"))
     })
     .await;
-    unreachable(&ask(lab(), &server, &only_ref()).await, "time-out");
+    unreachable(&ask(lab(), &server, &only_ref()).await, "timeout");
 
     let cut = Server::raw(
         b"HTTP/1.1 200 OK\r\ncontent-type: application/json\r\ncontent-length: 500\r\n\r\n{\"id\":",
@@ -171,7 +171,7 @@ async fn a_provider_that_asks_for_quiet_gets_it() {
         }
     ));
     let second = provider.lookup(&only_ref()).await;
-    unreachable(&second, "left alone");
+    unreachable(&second, "asked for a pause");
     assert!(
         matches!(second.steps.as_slice(), [step] if step.asked == "nothing" && step.retry_after_s.is_some())
     );

@@ -63,7 +63,7 @@ async fn a_list_that_is_cut_off_leaves_others_possible() {
     let evidence = ask(lab(), &server, &by_key()).await;
     assert_eq!(
         (found(&evidence).len(), open_question(&evidence)),
-        (4, "by key: its list goes on after 4 pages: cut off")
+        (4, "by key: the list was cut off after 4 pages")
     );
     assert_eq!(server.seen().len(), 4);
 }
@@ -74,7 +74,7 @@ async fn pages_that_go_round_are_noticed() {
     let evidence = ask(lab(), &server, &by_key()).await;
     assert_eq!(
         open_question(&evidence),
-        "by key: its pages go round in a circle"
+        "by key: the provider returned the same page cursor twice"
     );
     assert_eq!(server.seen().len(), 2);
 }
@@ -82,9 +82,12 @@ async fn pages_that_go_round_are_noticed() {
 #[tokio::test]
 async fn a_list_must_say_that_it_is_whole() {
     for (body, part) in [
-        (r#"{"data":[]}"#.to_owned(), "whether its list is whole"),
-        (page(&[], "\"no\""), "whether its list is whole"),
-        (page(&[], "true"), "not where"),
+        (
+            r#"{"data":[]}"#.to_owned(),
+            "whether the list has more pages",
+        ),
+        (page(&[], "\"no\""), "whether the list has more pages"),
+        (page(&[], "true"), "has no cursor"),
         (r#"{"data":{},"has_more":false}"#.to_owned(), "no list"),
         (r#"{"has_more":false}"#.to_owned(), "no list"),
         (r"[]".to_owned(), "no list"),

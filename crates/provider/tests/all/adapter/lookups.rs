@@ -126,7 +126,7 @@ async fn a_silent_part_leaves_others_possible() {
     };
     assert_eq!(
         (observed.len(), unanswered.as_deref()),
-        (1, Some("by order: 500: it has trouble itself"))
+        (1, Some("by order: 500: the provider had a server error"))
     );
 }
 

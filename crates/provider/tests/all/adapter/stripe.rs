@@ -257,7 +257,8 @@ async fn a_decline_counts_only_when_nothing_else_can_have_paid() {
     };
     let evidence = ask(vec![before("canceled")], Api::Usual, &record("a")).await;
     assert!(
-        absent(&evidence, Absence::Consistent).contains("pi_b is another payment's, and declined")
+        absent(&evidence, Absence::Consistent)
+            .contains("pi_b was declined and belongs to another payment")
     );
     for alive in ["succeeded", "processing", "requires_payment_method"] {
         assert_eq!(
@@ -305,7 +306,7 @@ async fn what_was_found_stays_when_another_question_has_no_answer() {
     assert_eq!(
         unanswered,
         Some(
-            "intents by time, charges by time, by order, by reference, by key: 500: it has trouble itself"
+            "intents by time, charges by time, by order, by reference, by key: 500: the provider had a server error"
         )
     );
     // Without the list, a search that is not there leaves others possible.
@@ -521,7 +522,7 @@ async fn a_list_of_another_time_is_not_trusted() {
     let evidence = ask(vec![early], Api::Usual, &record("a")).await;
     assert!(
         absent(&evidence, Absence::MayHaveMissed)
-            .contains("by time: charges that were not asked for")
+            .contains("by time: the provider returned unrelated charges")
     );
     let evidence = ask(
         Vec::new(),
@@ -532,7 +533,10 @@ async fn a_list_of_another_time_is_not_trusted() {
         },
     )
     .await;
-    assert!(absent(&evidence, Absence::MayHaveMissed).contains("nobody knows when it was charged"));
+    assert!(
+        absent(&evidence, Absence::MayHaveMissed)
+            .contains("the time of the charge request is not known")
+    );
 }
 
 #[tokio::test]
@@ -564,7 +568,7 @@ async fn a_list_is_read_to_its_end_or_proves_nothing() {
     absent(&evidence, Absence::Consistent);
     let (evidence, pages) = ask(many(101)).await;
     assert_eq!(pages, 50);
-    assert!(absent(&evidence, Absence::MayHaveMissed).contains("none on 50 pages, and it goes on"));
+    assert!(absent(&evidence, Absence::MayHaveMissed).contains("none on the first 50 pages"));
     let mut last = many(99);
     last.push(intent("a", "succeeded"));
     assert_eq!(one(&ask(last).await.0).0.provider_ref.as_str(), "pi_a");
