@@ -345,11 +345,11 @@ async fn the_providers_own_sentence_is_shown() {
     for (message, shown) in [
         (
             "Invalid API Key provided: rk_test_1",
-            "401: it does not know us; check the secret. It says: Invalid API Key provided: <secret>",
+            "401: the provider rejected the credentials; check the secret. The provider says: Invalid API Key provided: <secret>",
         ),
         (
             "Ask ada@example.com\r\n\u{1b}[2J about rk_live_abcdefgh123.",
-            "It says: Ask <e-mail 2> [2J about <secret 1>",
+            "The provider says: Ask <e-mail 2> [2J about <secret 1>",
         ),
         (endless.as_str(), "xxx…"),
     ] {
