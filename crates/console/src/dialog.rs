@@ -1,8 +1,9 @@
-//! What lies over a screen, one at a time. A dialog reads a [`World`] and returns an [`Out`].
+//! Dialogs, which are shown over a screen one at a time. A dialog reads a [`World`] and returns an
+//! [`Out`].
 
 #![expect(
     clippy::wildcard_enum_match_arm,
-    reason = "a key that a step does not name does nothing"
+    reason = "a step ignores the keys that it does not handle"
 )]
 
 use ratatui::layout::Rect;
@@ -27,20 +28,20 @@ pub mod steps;
 
 #[derive(Debug)]
 pub enum Dialog {
-    /// What can be done with a record, or with the marked ones.
+    /// The action menu for one record or for the marked records.
     Menu(menu::Menu),
-    /// The way from a wish to a change, for one record or many.
+    /// The steps that confirm and run an action on one or several records.
     Plan(Box<plan::PlanDialog>),
     /// The reason and the ticket with which a finding is acknowledged.
     Acknowledge(Box<acknowledge::AcknowledgeDialog>),
-    /// Why nothing is deleted.
+    /// The card that explains why nothing can be deleted.
     NoDelete(no_delete::Card),
-    /// A page to read.
+    /// A read-only page, such as the help.
     Reader(reader::Reader),
 }
 
 impl Dialog {
-    /// Which keys the dialog takes.
+    /// Returns the scope of the key bindings that apply in this dialog.
     pub fn scope(&self) -> Scope {
         match self {
             Self::Menu(menu) if menu.id.is_none() => Scope::Marked,
@@ -52,7 +53,7 @@ impl Dialog {
         }
     }
 
-    /// The field that takes typing now.
+    /// Returns the text field that has the focus.
     pub fn field(&mut self) -> Option<&mut Field> {
         match self {
             Self::Plan(plan) => plan.steps.field(),

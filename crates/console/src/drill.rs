@@ -1,4 +1,5 @@
-//! A drill: an incident played with a clock, a coach and a debrief. It looks on, and never changes what a key does.
+//! A drill: a demo incident with a timer, a coach and a debrief. It only observes, and never
+//! changes what a key does.
 
 use std::collections::BTreeSet;
 
@@ -14,9 +15,9 @@ pub mod learn;
 
 #[derive(Debug, Clone, Default)]
 pub struct Drill {
-    /// When the incident showed on the console: the clock runs from here.
+    /// The time at which the incident became visible. The timer starts here.
     visible: Option<Instant>,
-    /// Since when nothing is stuck any more: the clock stands.
+    /// The time since which nothing is stuck. The timer stops here.
     done: Option<Instant>,
     /// Every record that was stuck while the drill ran.
     pub met: BTreeSet<RecordId>,
@@ -34,7 +35,7 @@ impl Drill {
         }
     }
 
-    /// Minutes and seconds since the incident showed: `03:07`.
+    /// Returns the minutes and seconds since the incident became visible, such as `03:07`.
     pub fn clock(&self, now: Now) -> String {
         self.time_of(self.done.unwrap_or(now.0))
     }
@@ -48,7 +49,7 @@ impl Drill {
     }
 }
 
-/// The records that are stuck in the picture on screen. `None`: not known.
+/// Returns the stuck records of the snapshot on screen, or `None` if they are not known.
 pub fn stuck(world: &World) -> Option<&[Record]> {
     world.snapshot()?.stuck.value().map(Vec::as_slice)
 }

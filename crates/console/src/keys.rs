@@ -1,4 +1,4 @@
-//! Keys: their names, the table of what they do, and the fields that take typed text.
+//! Key names, key bindings and text fields.
 
 pub mod field;
 pub mod input;

@@ -28,7 +28,8 @@ pub struct AcknowledgeDialog {
     pub form: Form,
 }
 
-/// Why nothing can be acknowledged now. It takes what a note takes: `--act`, fresh data and an operator's login.
+/// Returns the reason why nothing can be acknowledged now. The requirements are those of a note:
+/// `--act`, fresh data and an operator's database user.
 pub fn why_not(world: &World, now: Now) -> Option<String> {
     world.why_no_plan(Request::Note, now)
 }
@@ -83,7 +84,7 @@ impl AcknowledgeDialog {
             Line::plain(self.subject.description.clone()),
             Line::new(
                 Role::Dim,
-                "It leaves the alarm for good. No payment changes, and no money moves.",
+                "It will no longer raise an alarm. No payment changes and no money moves.",
             ),
             Line::empty(),
         ];

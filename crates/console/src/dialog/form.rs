@@ -1,4 +1,4 @@
-//! What a person types before a change: reason, ticket, and the phrase.
+//! The fields that an operator fills in before a change: reason, ticket and confirmation phrase.
 
 use std::collections::BTreeMap;
 
@@ -7,24 +7,24 @@ use crate::ui::{Line, Role};
 use guard::plan::{Refused, Words, letters};
 use payments::policy::Context;
 
-/// Most characters of a reason or a phrase, and of any other field.
+/// The maximum length in characters of a reason or phrase (`LONG`) and of other fields (`SHORT`).
 const LONG: usize = 200;
 const SHORT: usize = 40;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FieldName {
-    /// To whom a record is escalated.
+    /// The person to whom a record is escalated.
     Owner,
     Reason,
     /// A reason that may be empty.
     Remark,
     Ticket,
-    /// The incident for which no approval is waited for.
+    /// The incident that justifies acting without approval.
     Incident,
     Phrase,
 }
 
-/// A field and the words above it.
+/// A field and its label.
 pub type Asked = (FieldName, &'static str);
 
 pub const REASON: Asked = (FieldName::Reason, "Reason (what you saw, not what you do):");
@@ -35,14 +35,14 @@ pub struct Form {
     /// The fields of the reason step, top to bottom.
     asked: &'static [Asked],
     typed: BTreeMap<FieldName, Field>,
-    /// Which of the asked fields has the cursor.
+    /// The index in `asked` of the field that has the focus.
     at: usize,
-    /// Why the words were not accepted, the last time.
+    /// The reason why the input was last rejected.
     trouble: Option<Refused>,
 }
 
 impl Form {
-    /// Shows these fields. What was typed before stays.
+    /// Shows these fields. Text that was typed earlier is kept.
     pub fn ask(&mut self, asked: &'static [Asked]) {
         (self.asked, self.at, self.trouble) = (asked, 0, None);
     }
@@ -76,7 +76,7 @@ impl Form {
             .map_or_else(|| Field::default().shown(), Field::shown)
     }
 
-    /// A field that is not on the form says nothing, whatever it holds.
+    /// Returns the input. A field that is not shown counts as empty, even if it holds text.
     pub fn words(&self) -> Words {
         let is_asked = |name| self.asked.iter().any(|(asked, _)| *asked == name);
         let text = |name| {
@@ -105,7 +105,8 @@ impl Form {
         Some(())
     }
 
-    /// Takes the guard's verdict on the words. After a refusal the cursor is in the first field that is wrong.
+    /// Records the guard's validation result. After a rejection, the focus moves to the first
+    /// invalid field.
     pub fn is_accepted(&mut self, verdict: Result<(), Refused>, context: &Context) -> bool {
         let is_wrong = |(name, _): &Asked| match name {
             FieldName::Reason => letters(self.text(*name)) < context.policy.reason_min,
@@ -141,7 +142,10 @@ impl Form {
                 );
                 lines.push(Line::new(
                     Role::Dim,
-                    format!("   {letters} of at least {least} letters; {count}/{LONG}"),
+                    format!(
+                        "   {letters} letters (at least {least} needed); {count}/{LONG} \
+                     characters"
+                    ),
                 ));
             }
         }
@@ -153,7 +157,7 @@ impl Form {
         );
         let Context { operator, role, .. } = context;
         let who =
-            format!("You: {operator} (database role {role}). This text stays in the log for ever.");
+            format!("You: {operator} (database role {role}). This text is logged permanently.");
         lines.push(Line::new(Role::Dim, who));
         lines
     }

@@ -1,7 +1,8 @@
-//! The plan dialog for many records: one list is confirmed, then each record is read again, armed, sent and read back.
+//! The plan dialog for several records. The operator confirms one list. Each record is then reread,
+//! armed, sent and verified.
 //!
-//! Which record may be armed when is for [`BulkArmed`] to say. Each reading and action has a run of its own, so that no
-//! answer is taken for another record's.
+//! [`BulkArmed`] decides when a record may be armed. Each read and each action has its own run
+//! number, so that a response is never attributed to the wrong record.
 
 use super::form::{FieldName, TICKET};
 use super::steps::{Finished, Phase, Steps, Wish, plan_again};
@@ -29,16 +30,16 @@ type Facts = Result<Box<RecordFacts>, Refused>;
 #[derive(Debug)]
 pub struct Many {
     request: BulkRequest,
-    /// The records that were chosen, and those of them that were read so far.
+    /// The selected records. `read` holds those that have been read so far.
     targets: Vec<Target>,
     read: Vec<Marked>,
-    /// The list, from being drawn up until it is started.
+    /// The plan for the list, until it is started.
     pub plan: Option<BulkPlan>,
     armed: Option<BulkArmed>,
     pub entries: Vec<Entry>,
-    /// What was chosen and is not on the list.
+    /// Selected records that were excluded from the plan.
     pub left_out: Vec<LeftOut>,
-    /// The next record is not sent before then.
+    /// The earliest time at which the next record may be sent.
     pub turn: Option<Instant>,
 }
 
@@ -47,7 +48,7 @@ pub struct Many {
 pub struct Entry {
     pub id: RecordId,
     money: Option<Money>,
-    /// What is asked, in a few words.
+    /// A short description of the planned change.
     asked: String,
     /// The result, or why nothing was sent; `None` before either is known.
     pub end: Option<Result<Finished, Refused>>,
@@ -75,12 +76,12 @@ impl Many {
         self.armed.as_ref().map(BulkArmed::progress)
     }
 
-    /// The record that is on its way, or next.
+    /// Returns the record that is in progress or comes next.
     pub(super) fn current(&self) -> Option<&Entry> {
         self.entries.iter().find(|entry| entry.end.is_none())
     }
 
-    /// Takes the keys that differ for many records; `None` for all others.
+    /// Handles the keys that are specific to several records. Returns `None` for other keys.
     pub(super) fn on_command(
         &mut self,
         steps: &mut Steps,
@@ -110,14 +111,15 @@ impl Many {
                 Open::PlanMany(self.request, targets, Start::Confirmed).into()
             }
             (Command::Guard(GuardCommand::TakeBack | GuardCommand::BreakGlass), _) => Out::info(
-                "That is for one record's plan: close this, open the record, then a.",
+                "That key applies to a single record's plan. Close this plan, open the \
+                 record and press a.",
                 now,
             ),
             _ => return None,
         })
     }
 
-    /// One record was read: the next one is, or the plan is drawn up.
+    /// Handles a record that was read, then reads the next one or builds the plan.
     pub(super) fn prepared(
         &mut self,
         steps: &mut Steps,
@@ -151,7 +153,7 @@ impl Many {
         }
     }
 
-    /// Goes on from a step that was answered.
+    /// Advances from a step that the operator completed.
     pub(super) fn next(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
         let context = &world.setup.context;
         let Some(plan) = self.plan.as_ref().filter(|_| !self.entries.is_empty()) else {
@@ -162,7 +164,7 @@ impl Many {
                 steps.ask(&[
                     (
                         FieldName::Reason,
-                        "Reason for all of them (what you saw, not what you do):",
+                        "Reason for all records (what you saw, not what you do):",
                     ),
                     TICKET,
                 ]);
@@ -198,16 +200,16 @@ impl Many {
         self.tick(steps, world, now)
     }
 
-    /// Goes on when it is time to: reads the next record again, or ends the run.
+    /// Rereads the next record when it is due, or ends the run.
     pub(super) fn tick(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
         let (Phase::Pausing, Some(armed)) = (&steps.phase, &mut self.armed) else {
             return Out::none();
         };
-        let stopped = (steps.wish != Wish::GoOn).then(|| "You stopped it.".to_owned());
+        let stopped = (steps.wish != Wish::GoOn).then(|| "You stopped the run.".to_owned());
         if let Some(why) = stopped.or_else(|| world.why_not(steps.request, now)) {
             armed.stop(Refused::new(
                 why,
-                "Nothing was sent for the rest; marks stay.",
+                "Nothing was sent for the remaining records. They stay marked.",
             ));
         }
         match armed.progress() {
@@ -223,7 +225,7 @@ impl Many {
         }
     }
 
-    /// The next record was read again: it is armed and sent, or refused.
+    /// Handles a record that was reread: arms and sends it, or records the refusal.
     pub(super) fn checked(
         &mut self,
         steps: &mut Steps,
@@ -282,7 +284,8 @@ impl Many {
         out.and(self.tick(steps, world, now).effects)
     }
 
-    /// A rule that breaks stops the run; rules that were read again let it go on after the canary.
+    /// Stops the run if a rule is newly violated. After the canary, the run continues once the
+    /// rules have been checked again.
     pub(super) fn on_poll(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
         if let (Some(armed), Some(snapshot), false) =
             (&mut self.armed, world.snapshot(), steps.is_over())
@@ -296,7 +299,7 @@ impl Many {
 fn entry(plan: &Plan) -> Entry {
     let record = plan.record();
     let asked = match plan.change() {
-        Change::Adopt { provider_ref, .. } => format!("adopt {provider_ref}"),
+        Change::Adopt { provider_ref, .. } => format!("mark as paid: {provider_ref}"),
         _ => format!(
             "ask {}",
             record

@@ -1,6 +1,7 @@
-//! The action menu: what can be done with a record or with the marked ones, and why not more.
+//! The action menu for one record or for the marked records.
 //!
-//! What cannot be done stays visible with its reason. A letter or Enter leads to a plan, never to an act.
+//! Unavailable actions stay visible, with the reason. A key opens a plan and never runs an action
+//! directly.
 
 use ratatui::layout::Rect;
 
@@ -23,7 +24,7 @@ use payments::time::Now;
 
 #[derive(Debug, Clone)]
 pub struct Menu {
-    /// The record; `None`: the marked ones.
+    /// The record, or `None` for the marked records.
     pub id: Option<RecordId>,
     /// The entry under the cursor.
     pub at: usize,
@@ -83,7 +84,7 @@ impl Menu {
                 Line::new(Role::Dim, "   MARKED  ").and(Role::Heading, world.marks.summary());
             let changed = world.marks.changes(&world.picture).into_iter();
             let changed = changed
-                .map(|said| Line::new(Role::Caution, format!(" ! {said}: left out of a plan.")));
+                .map(|said| Line::new(Role::Caution, format!(" ! {said}. Plans skip these.")));
             (
                 format!("the {} MARKED", world.marks.len()),
                 std::iter::once(head).chain(changed).collect(),
@@ -94,14 +95,14 @@ impl Menu {
         lines.push(Line::empty());
         let never = Line::new(
             Role::Dim,
-            " -  Delete, edit an amount, set a state by hand: ",
+            " -  Deleting, editing an amount, setting a state by hand: ",
         );
-        lines.push(never.and(Role::Heading, "do not exist here."));
+        lines.push(never.and(Role::Heading, "not possible."));
         let del = label(Scope::Menu, Command::App(AppCommand::NoDelete));
         lines.push(
             Line::plain("    Press ")
                 .and(Role::Key, del)
-                .then(" for the reason and the safe way."),
+                .then(" to see why, and what to do instead."),
         );
         lines.extend([
             Line::empty(),
@@ -109,7 +110,7 @@ impl Menu {
         ]);
         if self.id.is_none() {
             lines.push(Line::plain(
-                "All other actions are for one record: Esc, Enter on its row, then a. The marks:",
+                "Other actions need one record: close this, open it and press a. Marked:",
             ));
             lines.extend(world.marks.iter().map(|one| marked(world, one)));
         }
@@ -143,7 +144,7 @@ impl Menu {
                 world.why_no_plan(request, now),
                 self.says(world, request, now),
             ) {
-                // The reason is the same for all: it is said once, below.
+                // The reason applies to all actions, so it is shown once, below the list.
                 (Some(why), _) => {
                     off.push(key);
                     off_because = Some(why);
@@ -152,7 +153,7 @@ impl Menu {
                 (None, Ok(does)) => lines.push(line.then(format!("  {does}"))),
                 (None, Err(why)) => {
                     let because = if said.as_ref() == Some(&why) {
-                        "the same."
+                        "same as above."
                     } else {
                         &why
                     };
@@ -162,44 +163,43 @@ impl Menu {
                 }
             }
         }
-        let are = if off.len() == 1 { "is" } else { "are" };
         lines.extend(off_because.map(|why| {
-            Line::new(Role::Caution, format!(" ! {} {are} off: ", off.join(", "))).then(why)
+            Line::new(
+                Role::Caution,
+                format!(" ! Turned off ({}): ", off.join(", ")),
+            )
+            .then(why)
         }));
         lines
     }
 
-    /// What a request would do, or why the guard would refuse it.
+    /// Describes what a request would do, or why the guard would refuse it.
     fn says(&self, world: &World, request: Request, now: Now) -> Result<String, String> {
         let hold_of = |id: &RecordId| Some(world.records.get(id)?.detail.terms.hold);
         let does = match (request, &self.id) {
             (Request::LookUp, None) => "2 a second. No charge, no change of state.",
-            (_, None) => {
-                "at most 10: one canary first. No new charge. What needs more is left out."
-            }
+            (_, None) => "at most 10, a canary first. No new charge. Other cases are left out.",
             (Request::Resume, Some(id)) if let Some(step) = world.step(id, now) => {
                 resume_title(&step)
             }
             (Request::Hold, Some(id)) if hold_of(id) != Some(HoldKind::Lease) => {
                 match hold_of(id) {
-                    Some(_) => "advisory: keeps other operators away, not your workers.",
-                    None => "keeps other operators away for a while.",
+                    Some(_) => "advisory: blocks other operators, but not your workers.",
+                    None => "blocks other operators for a while.",
                 }
             }
             (Request::Release, Some(id)) if hold_of(id) != Some(HoldKind::Lease) => {
                 "lets other operators act again."
             }
             (Request::Withdraw, Some(id)) if decision::newest(world, id).is_some() => {
-                "your service can no longer take it."
+                "your service can no longer claim it."
             }
             (_, Some(_)) => request.does(),
         };
         let facts = self.id.as_ref().and_then(|id| world.records.get(id));
         match facts.map(|facts| draw(request, facts, &world.setup.context, now)) {
             Some(Err(refused)) => Err(refused.to_string()),
-            Some(Ok(plan)) if *plan.need() != Need::No => {
-                Ok(format!("{does}; a second person approves it"))
-            }
+            Some(Ok(plan)) if *plan.need() != Need::No => Ok(format!("{does}; needs approval")),
             Some(Ok(_)) | None => Ok(does.to_owned()),
         }
     }
@@ -214,8 +214,8 @@ fn marked(world: &World, mark: &Mark) -> Line {
         Line::plain(format!("   {}", mark.target.id)).and(Role::Heading, format!("  {money}"));
     match mark.standing(&world.picture) {
         MarkState::Same => line,
-        MarkState::Changed => line.and(Role::Caution, "  changed since"),
-        MarkState::Gone => line.and(Role::Caution, "  left the lists"),
+        MarkState::Changed => line.and(Role::Caution, "  changed since marked"),
+        MarkState::Gone => line.and(Role::Caution, "  no longer listed"),
         MarkState::NotKnown => line.and(Role::Unknown, "  NOT KNOWN"),
     }
 }

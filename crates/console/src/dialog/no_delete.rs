@@ -1,7 +1,7 @@
-//! The card that says why nothing can be deleted here, and what to do instead.
+//! The card that explains why nothing can be deleted, and what to do instead.
 //!
-//! In full the first time in a session; afterwards one line, and the next press brings the card
-//! back. Every delete habit leads here: Del, D, x, Ctrl-k, and the commands `:delete` and its kin.
+//! The first attempt in a session shows the whole card. Later attempts show one line, and a second
+//! press shows the card again. Del, D, x, Ctrl-k and commands such as `:delete` all lead here.
 
 use ratatui::layout::Rect;
 
@@ -16,7 +16,7 @@ use guard::action::Request;
 use payments::ids::RecordId;
 use payments::time::Now;
 
-/// Commands of the command line that lead here.
+/// The commands that open the card.
 pub const COMMANDS: &[&str] = &[
     "delete", "del", "rm", "remove", "drop", "purge", "kill", "truncate",
 ];
@@ -35,7 +35,7 @@ impl Card {
                 Open::Plan(request, id.clone(), Start::Confirmed).into()
             }
             (Command::Ask(_), None) => {
-                Out::info("Actions belong to one record. 2 or 3 lists them.", now).closing()
+                Out::info("Select a record first. Tabs 2 and 3 list the records.", now).closing()
             }
             (Command::Row(RowCommand::Back), _) => Open::Nothing.into(),
             (Command::App(AppCommand::Copy), on) => {
@@ -70,23 +70,27 @@ fn lines(world: &World, on: Option<&RecordId>) -> Vec<Line> {
     let mut lines = vec![
         Line::plain(what).and(Role::Heading, " Nothing happened and nothing was sent."),
         Line::empty(),
-        Line::new(Role::Heading, "Why: ")
-            .then("this record is what stops a second charge. If it is gone, the next retry by the client can charge the customer again."),
+        Line::new(Role::Heading, "Why: ").then(
+            "the idempotency record prevents a second charge. Without it, the client's next \
+             retry can charge the customer again.",
+        ),
         Line::empty(),
-        Line::plain("This console has no delete, no edit and no forced state. "),
+        Line::plain("This console cannot delete, edit or force the state of a record. "),
     ];
     if let Some(facts) = &world.facts {
         lines.push(match facts.excess_rights.value() {
-            Some(excess) if excess.is_empty() => {
-                Line::plain("Its database role has no right to it either (checked at start: DELETE no, TRUNCATE no).")
-            }
+            Some(excess) if excess.is_empty() => Line::plain(
+                "Its database role has neither DELETE nor TRUNCATE (checked at startup).",
+            ),
             Some(_) => Line::new(
                 Role::Caution,
-                " ! Its database role may more than it should; the console still has no such command.",
+                " ! Its database role has more privileges than it needs, but the console has \
+                 no such command.",
             ),
             None => Line::new(
                 Role::Unknown,
-                " ? Whether its database role could is NOT KNOWN; the console still has no such command.",
+                " ? Whether its database role could delete is NOT KNOWN, but the console has \
+                 no such command.",
             ),
         });
     }
@@ -96,7 +100,7 @@ fn lines(world: &World, on: Option<&RecordId>) -> Vec<Line> {
         (Request::LookUp, "find out what really happened"),
         (Request::Resume, "finish the work from the last safe point"),
         (Request::Note, "leave a note on the record"),
-        (Request::HandOver, "give it to a person, with what you saw"),
+        (Request::HandOver, "pass it to a person, with what you saw"),
     ] {
         let key = label(Scope::NoDelete, Command::Ask(request));
         lines.push(
@@ -108,7 +112,7 @@ fn lines(world: &World, on: Option<&RecordId>) -> Vec<Line> {
     lines.push(Line::empty());
     lines.push(Line::new(
         Role::Dim,
-        "Old records leave by the service's own retention job only: see :retention",
+        "Only your service's retention job removes old records. See :retention",
     ));
     lines
 }

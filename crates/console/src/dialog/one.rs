@@ -1,4 +1,4 @@
-//! The plan dialog for one record: a plan of one's own, or somebody's request for approval.
+//! The plan dialog for one record. It shows the operator's own plan or an approval request.
 
 use super::form::{Asked, FieldName, REASON, TICKET};
 use super::second::{self, PlanGoal, Second};
@@ -24,12 +24,12 @@ mod approval_view;
 mod result;
 mod view;
 
-/// A request for approval is on screen at most this long before it is read again.
+/// The interval at which an approval request on screen is reread.
 const REREAD_AFTER: Seconds = Seconds(5);
 
 type Facts = Result<Box<RecordFacts>, Refused>;
 
-/// A hand back that was made: the newest of its record that is newer than `after`.
+/// Identifies a retry request that was made: the record's newest one after `after`.
 #[derive(Debug, Clone, Copy)]
 pub struct HandedBack {
     pub after: Option<ResumeId>,
@@ -38,13 +38,13 @@ pub struct HandedBack {
 #[derive(Debug)]
 pub struct One {
     pub id: RecordId,
-    /// The request for approval that is read here; none: a plan of one's own.
+    /// The approval request that is shown, or `None` for the operator's own plan.
     pub(super) answers: Option<ApprovalId>,
     way: PlanGoal,
     pub(super) second: Second,
-    /// The plan, from being drawn up until it is armed.
+    /// The plan, until it is armed.
     pub(super) plan: Option<Plan>,
-    /// What was promised, kept for the result.
+    /// The planned changes, kept for the result page.
     promises: Vec<PlanLine>,
     pub(super) finished: Option<Finished>,
 }
@@ -75,7 +75,7 @@ impl One {
             })
     }
 
-    /// The record whose hand back the result page follows.
+    /// Returns the record whose retry request the result page tracks.
     pub fn followed(&self) -> Option<&RecordId> {
         self.handed_back(&self.finished.as_ref()?.outcome)
             .map(|_| &self.id)
@@ -88,7 +88,7 @@ impl One {
             .or_else(|| self.second.phrase())
     }
 
-    /// A question, its answer, and a plan that waits change nothing about money.
+    /// Whether this dialog can change a payment. Requesting, giving or awaiting approval cannot.
     pub(super) fn writes(&self, steps: &Steps) -> bool {
         let waits = steps.phase == Phase::Plan && self.second.way_on() != Some(PlanGoal::Act);
         matches!(self.way, PlanGoal::Act | PlanGoal::BreakGlass) && !waits
@@ -100,11 +100,11 @@ impl One {
             .map_or(ConfirmLevel::Phrase, |plan| plan.change().ladder())
     }
 
-    /// Goes to the first step on the way to a goal.
+    /// Goes to the first step towards a goal.
     fn head_for(&mut self, steps: &mut Steps, way: PlanGoal) {
         const INCIDENT: Asked = (
             FieldName::Incident,
-            "Incident for which nobody is waited for:",
+            "Incident that cannot wait for approval:",
         );
         self.way = way;
         steps.ask(match (way, steps.request, self.level()) {
@@ -112,13 +112,16 @@ impl One {
             (PlanGoal::BreakGlass, ..) => &[INCIDENT, REASON, TICKET],
             (PlanGoal::Refuse, ..) => &[(
                 FieldName::Remark,
-                "Why not (may be empty; whoever asked reads it):",
+                "Reason for refusing (optional; the requester sees it):",
             )],
             (PlanGoal::TakeBack, ..) => {
-                &[(FieldName::Remark, "Why it is taken back (may be empty):")]
+                &[(FieldName::Remark, "Reason for withdrawing (optional):")]
             }
             (_, Request::HandOver, _) => &[
-                (FieldName::Owner, "To whom (empty = to whoever takes it):"),
+                (
+                    FieldName::Owner,
+                    "Escalate to (leave empty to let anyone claim it):",
+                ),
                 REASON,
             ],
             (_, Request::Note, _) => &[(FieldName::Reason, "Note (what you saw):")],
@@ -130,7 +133,7 @@ impl One {
         }
     }
 
-    /// Takes the keys that differ for one record; `None` for all others.
+    /// Handles the keys that are specific to one record. Returns `None` for other keys.
     pub(super) fn on_command(
         &mut self,
         steps: &mut Steps,
@@ -169,7 +172,7 @@ impl One {
         })
     }
 
-    /// Takes a key that turns to another goal. It leads to a page, and sends nothing.
+    /// Handles a key that switches to another goal. It opens a page and sends nothing.
     fn turn(&mut self, steps: &mut Steps, world: &World, command: GuardCommand, now: Now) -> Out {
         let to = match (&self.second, command, &self.plan) {
             (Second::Own(ApprovalProgress::Waits(request)), GuardCommand::TakeBack, _) => {
@@ -192,8 +195,8 @@ impl One {
                 can.back.clone().map_or(Ok(PlanGoal::TakeBack), Err)
             }
             _ => Err(Refused::new(
-                "No request for this very plan waits.",
-                "Enter is the next step.",
+                "This plan has no pending approval request.",
+                "Press Enter for the next step.",
             )),
         };
         match (to, world.why_not(Request::Resume, now)) {
@@ -204,7 +207,7 @@ impl One {
         Out::none()
     }
 
-    /// Goes on from a step that was answered.
+    /// Advances from a step that the operator completed.
     pub(super) fn next(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
         let context = &world.setup.context;
         if steps.phase == Phase::Reason
@@ -220,7 +223,7 @@ impl One {
                     Some(way) => self.head_for(steps, way),
                     None => {
                         return Out::info(
-                            "It waits for a second person. Nothing was sent; 8 lists it.",
+                            "This plan is waiting for approval (see tab 8). Nothing was sent.",
                             now,
                         )
                         .closing();
@@ -242,17 +245,17 @@ impl One {
         if self.way == PlanGoal::BreakGlass && !policy.ticket_pattern.accepts(words.incident.trim())
         {
             return Err(Refused::new(
-                "The incident is not an incident or ticket id.",
-                "Type it like INC-2291.",
+                "That is not a valid incident or ticket id.",
+                "Type an id such as INC-2291.",
             ));
         }
-        // An answer has no plan: no is as easy as yes, and needs no explanation.
+        // Refusing or withdrawing a request has no plan, and so needs no reason.
         self.plan
             .iter()
             .try_for_each(|plan| plan.accepts_reason(&words, policy))
     }
 
-    /// The last step before anything is sent: the record is read again.
+    /// Rereads the record. This is the last step before anything is sent.
     fn check(&self, steps: &mut Steps, world: &World, now: Now) -> Out {
         if let Some(why) = world.why_not(steps.request, now) {
             return Out::caution(why, now);
@@ -270,7 +273,7 @@ impl One {
     ) -> Out {
         match facts.and_then(|facts| self.draw_up(steps, &facts, world, now)) {
             Err(refused) => steps.refuse(refused),
-            // A request that is read again keeps its place on screen.
+            // A request that is reread keeps its scroll position.
             Ok(()) if self.answers.is_some() && steps.phase == Phase::Plan => {}
             Ok(()) => steps.go(Phase::Plan),
         }
@@ -300,7 +303,7 @@ impl One {
         let plan = draw(steps.request, facts, context, now)?;
         let progress = plan.standing(facts, context);
         if let ApprovalProgress::Approved(request) = &progress {
-            // The words that were approved; they can still be changed.
+            // Prefill the approved reason and ticket. They can still be edited.
             steps.form.set(FieldName::Reason, &request.reason);
             steps.form.set(
                 FieldName::Ticket,
@@ -326,7 +329,7 @@ impl One {
         Out::none().and(armed)
     }
 
-    /// The last check, on facts that were read just now. The plan is used up either way.
+    /// Runs the final check on freshly read facts. The plan is consumed whether or not it passes.
     fn arm(
         &mut self,
         steps: &Steps,
@@ -378,7 +381,7 @@ impl One {
                 ReadBack::Yes("until this console is closed".to_owned())
             }
             (Ok(Some(after)), ..) => promise.read_back(after),
-            (Ok(None) | Err(_), ..) => ReadBack::NotKnown("not read back".to_owned()),
+            (Ok(None) | Err(_), ..) => ReadBack::NotKnown("not verified".to_owned()),
         };
         let read_back = self
             .promises
@@ -393,7 +396,8 @@ impl One {
         )
     }
 
-    /// A request that was answered meanwhile is not answered again, and one that is read is kept new.
+    /// Stops the dialog if the request was decided in the meantime, and refreshes a request that is
+    /// on screen.
     pub(super) fn on_poll(&self, steps: &mut Steps, world: &World, now: Now) -> Out {
         let waited = self
             .second
@@ -421,7 +425,7 @@ impl One {
                 let why = format!("{number}: {}.", answered.outcome_text());
                 steps.refuse(Refused::new(
                     why.clone(),
-                    "Nothing was sent. Read it again (n).",
+                    "Nothing was sent. Press n to reload the request.",
                 ));
                 Out::caution(why, now)
             }

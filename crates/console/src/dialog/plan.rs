@@ -1,6 +1,7 @@
-//! The one dialog between a wish and a change, for one record or many.
+//! The dialog that every change goes through, for one record or several.
 //!
-//! Owns when a key may answer a step, and when a plan is too old. What may be done is for the crate `guard` to say.
+//! It decides when a key may confirm a step and when a plan has expired. The `guard` crate decides
+//! which changes are allowed.
 
 use ratatui::layout::Rect;
 
@@ -24,7 +25,7 @@ use guard::record_facts::RecordFacts;
 use payments::ids::RecordId;
 use payments::time::Now;
 
-/// Most columns of a page.
+/// The maximum width of a page, in columns.
 const WIDTH: u16 = 100;
 
 #[derive(Debug)]
@@ -74,7 +75,7 @@ impl PlanDialog {
         }
     }
 
-    /// What has to be typed.
+    /// Returns the confirmation phrase.
     pub fn phrase(&self) -> Option<&Phrase> {
         match &self.subject {
             Subject::One(one) => one.phrase(),
@@ -82,7 +83,7 @@ impl PlanDialog {
         }
     }
 
-    /// The record for which something was sent that has no answer yet.
+    /// Returns the record whose action was sent and has no response yet.
     pub fn sent(&self) -> Option<&RecordId> {
         match &self.subject {
             _ if self.steps.phase != Phase::Acting => None,
@@ -101,7 +102,8 @@ impl PlanDialog {
         is_planned && changes && self.steps.request != Request::LookUp
     }
 
-    /// The result whose outcome is not known. Nothing is sent after such a one, so there is one at most.
+    /// Returns the result whose outcome is unknown. There is at most one, because nothing is sent
+    /// after it.
     fn unknown(&mut self) -> Option<&mut Finished> {
         let last = match &mut self.subject {
             Subject::One(one) => one.finished.as_mut(),
@@ -160,7 +162,8 @@ impl PlanDialog {
         Out::none()
     }
 
-    /// Enter never answers a step that was not seen, nor a phrase that is not the same.
+    /// Handles Enter. It never confirms a step that was not shown yet, or a phrase that does not
+    /// match.
     fn enter(&mut self, world: &World, now: Now) -> Out {
         self.expire(world, now);
         let is_seen = self.steps.on_screen.can_be_answered(now);
@@ -169,7 +172,7 @@ impl PlanDialog {
             .is_some_and(|phrase| phrase.is(self.steps.form.text(FieldName::Phrase)));
         let goes_on = match self.steps.phase {
             Phase::Plan | Phase::Send => is_seen,
-            // A reason that is the last step waits in `One::next`.
+            // If the reason is the last step, `One::next` checks that it was shown.
             Phase::Reason => true,
             Phase::Phrase => is_seen && is_typed,
             _ => false,
@@ -186,14 +189,19 @@ impl PlanDialog {
         match self.unknown().map(|finished| finished.ask_log(run)) {
             Some(Some(question)) => question.into(),
             Some(None) => Out::info(
-                "No intent was written, so there is nothing to ask for. 8 shows the log.",
+                "The audit log has no intent entry for this action, so there is nothing to \
+                 check. See tab 8.",
                 now,
             ),
-            None => Out::info("The outcome is known: it is on this page.", now),
+            None => Out::info(
+                "The outcome is already known and is shown on this page.",
+                now,
+            ),
         }
     }
 
-    /// Takes an answer to this run. An answer that does not fit the step is ignored.
+    /// Handles a response for this run. A response that does not belong to the current step is
+    /// ignored.
     pub fn on_answer(&mut self, world: &World, msg: GuardMsg, now: Now) -> Out {
         let steps = &mut self.steps;
         let off = world
@@ -201,7 +209,7 @@ impl PlanDialog {
             .map(|why| Refused::new(why, "Nothing was sent."));
         let checked = |read| off.map_or_else(|| facts(read), Err);
         match (msg, &steps.phase, &mut self.subject) {
-            // A page that is being read may be read again; a later step never falls back to it.
+            // The plan page may be refreshed, but a later step never returns to it.
             (GuardMsg::Prepared(read), Phase::Preparing | Phase::Plan, Subject::One(one)) => {
                 one.prepared(steps, world, facts(read), now)
             }
@@ -222,8 +230,10 @@ impl PlanDialog {
                 if let Some(finished) = self.unknown() {
                     finished.log = Some(match read {
                         Ok(Some(entry)) => Ok(*entry),
-                        Ok(None) => Err("The log has no outcome for it yet.".to_owned()),
-                        Err(error) => Err(format!("It could not be read back: {error}.")),
+                        Ok(None) => {
+                            Err("The audit log has no outcome for this action yet.".to_owned())
+                        }
+                        Err(error) => Err(format!("The audit log could not be read: {error}.")),
                     });
                 }
                 Out::none()
@@ -232,21 +242,23 @@ impl PlanDialog {
         }
     }
 
-    /// Refuses a plan or a request whose time is over while it is on screen, not only when Enter is pressed.
+    /// Refuses a plan or request as soon as it expires on screen, without waiting for Enter.
     fn expire(&mut self, world: &World, now: Now) {
-        // The database's clock goes on while the picture is old.
+        // The database's clock keeps running while the snapshot is stale.
         let over = self
             .one()
             .and_then(|one| one.second.over(world.picture.db_now(now)));
         if self.plans().iter().any(|plan| now.0 > plan.expires_at()) {
-            self.steps.refuse(plan_again("The plan is too old."));
+            self.steps.refuse(plan_again("The plan has expired."));
         } else if let Some(why) = over.filter(|_| self.steps.is_open()) {
-            self.steps
-                .refuse(Refused::new(why, "Nothing was sent. Read it again (n)."));
+            self.steps.refuse(Refused::new(
+                why,
+                "Nothing was sent. Press n to reload the request.",
+            ));
         }
     }
 
-    /// Time passed: plans grow old, and a run goes on.
+    /// Handles a timer tick: expires plans and continues a run.
     pub fn on_wake(&mut self, world: &World, now: Now) -> Out {
         self.expire(world, now);
         match &mut self.subject {
@@ -255,7 +267,7 @@ impl PlanDialog {
         }
     }
 
-    /// A poll came: a change that was planned for a version that is gone is refused.
+    /// Handles a poll. A plan is refused if its record has a new version.
     pub fn on_poll(&mut self, world: &World, now: Now) -> Out {
         let changed = self.plans().iter().map(Plan::record).find_map(|planned| {
             let seen = world
@@ -266,7 +278,7 @@ impl PlanDialog {
                 .one()
                 .map_or_else(|| planned.id.to_string(), |_| "The record".to_owned());
             Some(format!(
-                "{which} changed while you read ({} -> {}).",
+                "{which} changed while the plan was open (version {} -> {}).",
                 planned.version.short(),
                 seen.version.short()
             ))
@@ -284,7 +296,7 @@ impl PlanDialog {
         }
     }
 
-    /// The page of the step; also what is copied.
+    /// Returns the page of the current step. This is also the text that is copied.
     fn page(&self, world: &World, width: usize, now: Now) -> Vec<Line> {
         let mut lines = Vec::new();
         if let Phase::Refused(Refused { why, way_out }) = &self.steps.phase {
@@ -300,7 +312,7 @@ impl PlanDialog {
             lines.push(Line::plain(format!("   {way_out}")));
             lines.push(Line::new(
                 Role::Dim,
-                format!("   {sent}n = new plan, Esc = close."),
+                format!("   {sent}Press n for a new plan, or Esc to close."),
             ));
         }
         lines.extend(match &self.subject {
@@ -332,7 +344,7 @@ impl PlanDialog {
             .one()
             .filter(|_| title.width(canvas.charset()) > width.saturating_sub(4))
         {
-            // The frame cuts the title: what is acted on must be readable whole.
+            // The frame truncates the title, but the record's id must be readable in full.
             lines.insert(
                 0,
                 Line::new(Role::Heading, "RECORD ").then(one.id.to_string()),
@@ -363,9 +375,10 @@ impl PlanDialog {
     }
 }
 
-/// The re-read record, or why there is none to go on with.
+/// Returns the reread record, or the reason why the plan cannot continue.
 fn facts(read: Read) -> Result<Box<RecordFacts>, Refused> {
-    let gone = "Nothing was sent. Escalate it: somebody removed it, and a retry may charge again.";
+    let gone = "Nothing was sent. Escalate this: someone removed the record, so a retry may charge \
+     again.";
     read.map_err(|error| plan_again(format!("The record could not be read: {error}.")))?
-        .ok_or_else(|| Refused::new("There is no such record any more.", gone))
+        .ok_or_else(|| Refused::new("The record no longer exists.", gone))
 }

@@ -1,4 +1,4 @@
-//! A page to read: the help, made from the key table; the SQL behind the numbers; what was found.
+//! Read-only pages: the help (generated from the key table), a screen's SQL, and search results.
 
 use ratatui::layout::Rect;
 
@@ -20,9 +20,9 @@ pub struct Reader {
     title: String,
     lines: Vec<Line>,
     from: usize,
-    /// What `y` copies in place of the page.
+    /// The text that `y` copies instead of the page.
     copied: Option<String>,
-    /// Only lines with these letters are shown.
+    /// Only lines that contain this text are shown.
     search: Field,
     /// `Scope::Line` while the search is typed.
     scope: Scope,
@@ -48,7 +48,7 @@ impl Reader {
         (self.scope == Scope::Line).then_some(&mut self.search)
     }
 
-    /// The lines that the search leaves, each under its heading.
+    /// Returns the lines that match the search, each under its heading.
     fn shown(&self) -> Vec<Line> {
         let wanted = self.search.text().to_lowercase();
         let (mut shown, mut heading) = (Vec::new(), None);
@@ -71,7 +71,7 @@ impl Reader {
             }
         }
         if shown.is_empty() {
-            vec![Line::plain("No line has these letters. Esc shows all.")]
+            vec![Line::plain("No line matches. Press Esc to show all lines.")]
         } else {
             shown
         }
@@ -129,7 +129,7 @@ impl Reader {
     }
 }
 
-/// The help: the keys of the scopes in force first, then all others.
+/// Builds the help page. The keys of the active scopes come first.
 pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, &str)]) -> Reader {
     let mut order = here.to_vec();
     order.extend(Scope::ALL.iter().filter(|s| !here.contains(s)));
@@ -173,7 +173,7 @@ pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, 
             .iter()
             .filter(|binding| binding.scope == scope && seat.allows(binding.command));
         let mark = if here.contains(&scope) {
-            "  (works here)"
+            "  (active here)"
         } else {
             ""
         };
@@ -206,12 +206,12 @@ pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, 
     Reader::new("Help", lines)
 }
 
-/// The SQL of the questions behind a screen.
+/// Builds the page that shows the SQL queries of a screen.
 pub fn sql(world: &World, screen: &str, questions: &[&str]) -> Reader {
     let mut lines = vec![
         Line::new(
             Role::Dim,
-            "Every read is one SELECT in a read-only transaction with a time limit.",
+            "Each query is one SELECT in a read-only transaction with a timeout.",
         ),
         Line::empty(),
     ];
@@ -221,7 +221,7 @@ pub fn sql(world: &World, screen: &str, questions: &[&str]) -> Reader {
         if texts.is_empty() {
             lines.push(Line::new(
                 Role::Unknown,
-                format!(" ? {question}: this profile does not answer it"),
+                format!(" ? {question}: this query is not available with your mapping"),
             ));
         }
         for (name, text) in texts {
@@ -236,41 +236,47 @@ pub fn sql(world: &World, screen: &str, questions: &[&str]) -> Reader {
     Reader::new(format!("SQL behind {screen}"), lines)
 }
 
-/// How a second person sits down at a demo; or why nobody can.
+/// Builds the page that explains how to open a demo's approver console, or returns why there is
+/// none.
 pub fn second(world: &World) -> Result<Reader, &'static str> {
     let command = match &world.setup.second {
         SecondOperator::Free(command) => command,
         SecondOperator::None => {
             return Err(
-                "Only a demo has a second seat. Here the second person has a console of their own.",
+                "The :second command works only in a demo. Here, the approver starts their \
+                 own console.",
             );
         }
         SecondOperator::Here => {
             return Err(
-                "This is the second seat: you look up, approve and refuse what the first one asks.",
+                "This is already the approver's console. Here you look up payments and \
+                 approve or refuse requests.",
             );
         }
     };
     let lines = vec![
         Line::plain(
-            "Handing back, and ending a payment without the provider's no, need a second person.",
+            "You need approval to let the service retry, or to end a payment that the \
+             provider did not decline.",
         ),
         Line::plain(
-            "Nobody decides about their own plan. To be both, run this in another terminal:",
+            "Nobody can approve their own plan. To play the approver, run this in another \
+             terminal:",
         ),
         Line::empty(),
         Line::new(Role::Key, format!("  {command}")),
         Line::empty(),
         Line::plain(
-            "There you are somebody else, with a login that looks up, approves and refuses, and nothing more.",
+            "That console has its own database user, which can only look up, approve and \
+             refuse.",
         ),
-        Line::plain("It is the same throw-away world, and it ends with this console."),
+        Line::plain("It uses the same temporary database, which ends with this console."),
         Line::empty(),
         Line::new(Role::Key, "y").then(" copies the command."),
     ];
     Ok(Reader {
         copied: Some(command.clone()),
-        ..Reader::new("A second seat", lines)
+        ..Reader::new("The approver's console", lines)
     })
 }
 
@@ -288,11 +294,11 @@ pub fn page(page: &Page) -> Reader {
     }
 }
 
-/// What was found for an id.
+/// Builds the page that lists the records found for an id.
 pub fn found(text: &str, candidates: &[Candidate]) -> Reader {
     let mut lines = vec![
         Line::plain(format!(
-            "{} records carry {}. Open one with its command:",
+            "{} records match {}. Type one of these commands to open a record:",
             candidates.len(),
             safe_value(text)
         )),

@@ -1,7 +1,7 @@
-//! The second person in the flow: a plan of one's own that needs one, and somebody's request that is read and answered.
+//! The approval state of the plan dialog, for the requester and for the approver.
 //!
-//! Owns where the person is heading and what is known of the request. Every check is the domain's
-//! (`guard::approval`), made when the request is shown and again, on facts re-read, before anything is sent.
+//! All checks are in `guard::approval`. They run when the request is shown, and again on reread
+//! facts before anything is sent.
 
 use guard::approval::{self, ApprovalAction, ApprovalProgress, ApprovalRequest, ApprovalState};
 use guard::plan::{Phrase, Refused, Words};
@@ -11,51 +11,51 @@ use payments::ids::ApprovalId;
 use payments::policy::Context;
 use payments::time::{Instant, clock};
 
-/// Where the person is heading.
+/// The goal of the operator in the plan dialog.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PlanGoal {
-    /// To carry the plan out.
+    /// Run the plan.
     Act,
-    /// To ask a second person for it.
+    /// Request approval for the plan.
     Ask,
-    /// To carry it out without the answer, for an incident.
+    /// Run the plan without approval, during an incident.
     BreakGlass,
-    /// To say yes to somebody's plan.
+    /// Approve someone else's plan.
     Approve,
     Refuse,
-    /// To take one's own question back.
+    /// Withdraw one's own request.
     TakeBack,
 }
 
-/// What is known of the second person.
+/// The approval state that the dialog shows.
 #[derive(Debug)]
 pub enum Second {
-    /// Nothing: none is needed, or the record was not read yet.
+    /// No approval is needed, or the record has not been read yet.
     Nobody,
-    /// Where a plan of one's own stands.
+    /// The approval progress of the operator's own plan.
     Own(ApprovalProgress),
-    /// One's newest request for the record, beside a plan that could not be drawn up.
+    /// The operator's newest request for the record, when no plan could be built.
     Last(Box<ApprovalRequest>),
-    /// A request that is read.
+    /// An approval request that is on screen.
     Reading(Box<Answering>),
 }
 
-/// A request that is read, and which answers this person could give.
+/// An approval request, and the decisions that this operator can make about it.
 #[derive(Debug)]
 pub struct Answering {
     pub request: ApprovalRequest,
-    /// What has to be typed for a yes, or why there is none.
+    /// The phrase that approves the request, or the reason why it cannot be approved.
     pub yes: Result<Phrase, Refused>,
-    /// Why there is no no.
+    /// The reason why the request cannot be refused.
     pub no: Option<Refused>,
-    /// Why the request cannot be withdrawn.
+    /// The reason why the request cannot be withdrawn.
     pub back: Option<Refused>,
-    /// What this person's own look-up says, in words.
+    /// A description of this operator's own look-up.
     pub looked_up: String,
 }
 
 impl Second {
-    /// Where Enter leads from a plan of one's own; `None`: the plan waits.
+    /// Returns the goal that Enter leads to, or `None` while the plan waits for approval.
     pub fn way_on(&self) -> Option<PlanGoal> {
         match self {
             Self::Own(ApprovalProgress::ToAsk { .. }) => Some(PlanGoal::Ask),
@@ -65,7 +65,7 @@ impl Second {
         }
     }
 
-    /// Why the request is over at this time of the database; `None` while it is not.
+    /// Returns a message if the request has expired at the database time `at`.
     pub fn over(&self, at: Instant) -> Option<String> {
         let ApprovalRequest {
             number,
@@ -75,17 +75,19 @@ impl Second {
             ..
         } = self.request()?;
         match (state, *expires_at, *act_until) {
-            (ApprovalState::Waiting, end, _) if at > end => {
-                Some(format!("{number}: nobody answered until {}.", clock(end)))
-            }
-            (ApprovalState::Approved, _, Some(end)) if at > end => {
-                Some(format!("{number} was good until {}.", clock(end)))
-            }
+            (ApprovalState::Waiting, end, _) if at > end => Some(format!(
+                "{number} expired at {} without a decision.",
+                clock(end)
+            )),
+            (ApprovalState::Approved, _, Some(end)) if at > end => Some(format!(
+                "The approval of {number} expired at {}.",
+                clock(end)
+            )),
             _ => None,
         }
     }
 
-    /// What has to be typed to approve.
+    /// Returns the phrase that approves the request.
     pub fn phrase(&self) -> Option<&Phrase> {
         match self {
             Self::Reading(answering) => answering.yes.as_ref().ok(),
@@ -93,7 +95,7 @@ impl Second {
         }
     }
 
-    /// The request it is about, if there is one.
+    /// Returns the approval request, if there is one.
     pub fn request(&self) -> Option<&ApprovalRequest> {
         match self {
             Self::Own(ApprovalProgress::Waits(request) | ApprovalProgress::Approved(request))
@@ -105,7 +107,7 @@ impl Second {
     }
 }
 
-/// The request among the facts, and what may be answered.
+/// Finds the request in the facts and works out which decisions are possible.
 pub(super) fn reading(
     number: ApprovalId,
     facts: &RecordFacts,
@@ -118,8 +120,8 @@ pub(super) fn reading(
         .cloned()
         .ok_or_else(|| {
             Refused::new(
-                format!("{number} is not on the list any more."),
-                "The log has it (8). Ask for a new request.",
+                format!("Request {number} is no longer listed."),
+                "See the audit log (tab 8), and ask for a new request.",
             )
         })?;
     Ok(Answering {
@@ -146,16 +148,17 @@ fn looked_up(facts: &RecordFacts, context: &Context) -> String {
             )
         }
         Some(theirs) => format!(
-            "you have not looked up yet: a l. The newest look-up is {}'s, at {}: {}",
+            "none yet (press a, then l). The newest look-up is by {}, at {}: {}",
             theirs.operator,
             clock(theirs.started_at),
             theirs.outcome.word()
         ),
-        None => "you have not looked up yet: a l".to_owned(),
+        None => "none yet (press a, then l)".to_owned(),
     }
 }
 
-/// The answer of this person, checked on facts re-read just now; and what it promises.
+/// Checks the operator's decision against freshly read facts. Returns the action and its planned
+/// changes.
 pub(super) fn answer(
     way: PlanGoal,
     number: ApprovalId,
@@ -182,8 +185,8 @@ pub(super) fn answer(
         ),
         PlanGoal::Act | PlanGoal::Ask | PlanGoal::BreakGlass => {
             return Err(Refused::new(
-                "This is no answer to a request.",
-                "Nothing was sent. Read it again (n).",
+                "This action does not apply to an approval request.",
+                "Nothing was sent. Press n to reload the request.",
             ));
         }
     };

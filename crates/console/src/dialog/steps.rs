@@ -16,52 +16,52 @@ use payments::time::Now;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Phase {
-    /// Records are being read to draw up a plan.
+    /// Records are being read to build a plan.
     Preparing,
-    /// The plan is on screen, or somebody's request for approval.
+    /// The plan or an approval request is on screen.
     Plan,
     Reason,
-    /// What exactly goes to a second person.
+    /// The preview of what is sent to the approver.
     Send,
     Phrase,
-    /// The next of many records waits for its turn.
+    /// The run waits before its next record.
     Pausing,
-    /// A record is being read again, right before it is armed.
+    /// A record is being reread, right before it is armed.
     Checking,
-    /// Sent; no answer yet.
+    /// The action was sent and has no response yet.
     Acting,
     Result,
-    /// Nothing was sent, and why.
+    /// The plan was refused, and nothing was sent.
     Refused(Refused),
 }
 
-/// What the person wants while something is on its way.
+/// The operator's choice while an action is in progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Wish {
     GoOn,
-    /// To send nothing more.
+    /// Send nothing more.
     Stop,
-    /// To leave without waiting for the answer.
+    /// Quit without waiting for the response.
     Leave,
 }
 
 #[derive(Debug)]
 pub struct Steps {
-    /// Answers to other runs are ignored.
+    /// Responses for other runs are ignored.
     pub run: Run,
     pub request: Request,
     pub start: Start,
     pub phase: Phase,
     pub wish: Wish,
     pub form: Form,
-    /// When the step came on screen.
+    /// The time at which the step was first drawn.
     pub on_screen: OnScreen,
     /// The first line that is shown.
     pub from: usize,
 }
 
 impl Steps {
-    /// `ticket` is that of the last action.
+    /// Starts the steps. `ticket` is prefilled from the previous action.
     pub fn new(run: Run, request: Request, start: Start, ticket: &str) -> Self {
         let (mut form, on_screen) = (Form::default(), OnScreen::not_yet());
         form.set(FieldName::Ticket, ticket);
@@ -82,7 +82,8 @@ impl Steps {
         }
     }
 
-    /// Goes to a step. A key that was meant for the step before does not answer it, and a phrase is typed anew.
+    /// Goes to a step. A key meant for the previous step cannot confirm it, and the phrase must be
+    /// typed again.
     pub fn go(&mut self, phase: Phase) {
         if phase == Phase::Phrase {
             self.form.set(FieldName::Phrase, "");
@@ -99,7 +100,7 @@ impl Steps {
         self.go(Phase::Refused(refused));
     }
 
-    /// Whether a plan is there and not confirmed yet.
+    /// Whether a plan is shown and not confirmed yet.
     pub fn is_open(&self) -> bool {
         matches!(
             self.phase,
@@ -111,7 +112,7 @@ impl Steps {
         matches!(self.phase, Phase::Result | Phase::Refused(_))
     }
 
-    /// The field that takes typing in this step.
+    /// Returns the field that has the focus in this step.
     pub fn focus(&self) -> Option<FieldName> {
         match self.phase {
             Phase::Reason => self.form.focus(),
@@ -138,12 +139,15 @@ impl Steps {
             self.on_screen.can_be_answered(now),
             phrase.left(typed),
         ) {
-            (true, true, _) => Line::new(Role::Write, format!(" the same: Enter {does} it ")),
-            (true, false, _) => Line::new(Role::Write, " the same "),
+            (true, true, _) => Line::new(Role::Write, format!(" matches: Enter {does} the plan ")),
+            (true, false, _) => Line::new(Role::Write, " matches "),
             (false, _, Some(left)) => {
-                Line::new(Role::Dim, format!("not yet the same ({left} to go)"))
+                Line::new(Role::Dim, format!("incomplete ({left} more to type)"))
             }
-            (false, _, None) => Line::new(Role::Caution, " ! not the same: Backspace goes back"),
+            (false, _, None) => Line::new(
+                Role::Caution,
+                " ! does not match: press Backspace to correct it",
+            ),
         };
         [
             Line::plain(asks),
@@ -155,7 +159,7 @@ impl Steps {
             Line::empty(),
             Line::new(
                 Role::Dim,
-                "Pasting is off. Enter does nothing until the text is the same.",
+                "Pasting is disabled. Enter does nothing until the text matches.",
             ),
         ]
     }
@@ -164,15 +168,15 @@ impl Steps {
 /// The result for one record.
 #[derive(Debug)]
 pub struct Finished {
-    /// What the database said.
+    /// The outcome that the database reported.
     pub outcome: Outcome,
-    /// Each line of the plan and what the re-read record says about it.
+    /// Each line of the plan, with its verification against the reread record.
     pub read_back: Vec<(String, ReadBack)>,
-    /// Why the record could not be read back.
+    /// The reason why the change could not be verified.
     pub trouble: Option<String>,
-    /// What the provider said, after a look-up.
+    /// The provider's response, after a look-up.
     pub evidence: Option<Evidence>,
-    /// What the log says about an outcome that was not known.
+    /// The audit log's entry for an outcome that was unknown.
     pub log: Option<Result<LogEntry, String>>,
 }
 
@@ -187,8 +191,10 @@ impl Finished {
     ) -> Self {
         let trouble = match after {
             Ok(Some(_)) => None,
-            Ok(None) => Some("The record was not found when it was read back.".to_owned()),
-            Err(error) => Some(format!("The record could not be read back: {error}.")),
+            Ok(None) => Some("Not verified: the record was not found afterwards.".to_owned()),
+            Err(error) => Some(format!(
+                "Not verified: the record could not be read afterwards: {error}."
+            )),
         };
         Self {
             outcome,
@@ -199,7 +205,7 @@ impl Finished {
         }
     }
 
-    /// Asks the log for an outcome that is not known.
+    /// Returns the effect that reads an unknown outcome from the audit log.
     pub fn ask_log(&self, run: Run) -> Option<Effect> {
         let Outcome::Unknown { intent, .. } = &self.outcome else {
             return None;
@@ -214,19 +220,22 @@ impl Finished {
                     result.as_deref().unwrap_or("no result"),
                     detail.as_deref().unwrap_or(""),
                 );
-                Line::new(Role::Info, format!(" i The log says: {result}. {detail}"))
+                Line::new(
+                    Role::Info,
+                    format!(" i The audit log shows: {result}. {detail}"),
+                )
             }
-            Err(why) => Line::new(Role::Unknown, format!(" ? {why} Press r to ask again.")),
+            Err(why) => Line::new(Role::Unknown, format!(" ? {why} Press r to check again.")),
         })
     }
 }
 
 /// A refusal after which a new plan may succeed.
 pub fn plan_again(why: impl Into<String>) -> Refused {
-    Refused::new(why.into(), "Nothing was sent. Make a new plan (n).")
+    Refused::new(why.into(), "Nothing was sent. Press n for a new plan.")
 }
 
-/// A heading and its words on one row.
+/// Returns a row with a heading and its text.
 pub fn row(name: &str, text: impl Into<String>) -> Line {
     Line::new(Role::Heading, format!("{name:<21} ")).then(text)
 }

@@ -18,20 +18,20 @@ pub fn hint(world: &World, place: &Place, now: Now) -> Option<String> {
     Some(match (lesson.job, place.record()) {
         (Job::Finish, Some(id)) => about_record(world, id, now).to_owned(),
         _ if !shows_trouble(world) => {
-            "No alarm now. Watch 1 Overview; q ends with the debrief.".to_owned()
+            "No alarm now. Watch tab 1, or press q to end with a debrief.".to_owned()
         }
         _ if !is_there => format!(
             "Something is wrong. Read the first sentence, then press {}.",
             lesson.shown_on.0
         ),
         (Job::Understand, _) => {
-            "Whom does it harm, and what stops it? q ends with the debrief.".to_owned()
+            "Who is affected, and what would stop it? Press q for the debrief.".to_owned()
         }
         (Job::Finish, None) if left == 0 => {
-            "No record is stuck now. q ends with the debrief.".to_owned()
+            "No record is stuck now. Press q to end with a debrief.".to_owned()
         }
         (Job::Finish, None) => {
-            format!("{left} stuck, the oldest on top. Enter opens it; L asks about all.")
+            format!("{left} stuck, oldest first. Enter opens one; L looks up all.")
         }
     })
 }
@@ -47,19 +47,19 @@ fn about_record(world: &World, id: &RecordId, now: Now) -> &'static str {
     }
     match world.step(id, now) {
         None | Some(Step::LookUpFirst { .. }) => {
-            "Was this customer charged? l asks the provider: it only reads."
+            "Was this customer charged? Press l for a read-only look-up."
         }
         Some(Step::Adopt { .. }) => {
-            "The provider took the money. a r finishes it, with no new charge."
+            "Already charged. Press a, then r, to mark as paid. No new charge."
         }
         Some(Step::FinishAsFailed { .. }) => {
-            "The provider's own no is evidence. a r finishes it as failed."
+            "The provider declined it. Press a, then r, to mark it as failed."
         }
         Some(Step::HandBack | Step::FinishAsNotCharged | Step::FinishAsReversed { .. }) => {
-            "This needs a second person: a r asks, :second makes you one."
+            "Press a, then r, to request approval. Approve it with :second."
         }
-        Some(Step::Wait { .. }) => "Nothing is certain yet. J goes on; l asks again later.",
-        Some(Step::Refuse(_)) => "Not yours to finish: NEXT says why. a h escalates it.",
-        Some(Step::NothingToDo) => "This one is finished. Esc goes back to the list.",
+        Some(Step::Wait { .. }) => "Nothing is certain yet. Press J to move on, and look up later.",
+        Some(Step::Refuse(_)) => "You cannot finish it (see NEXT). Press a, then h, to escalate.",
+        Some(Step::NothingToDo) => "This record is finished. Press Esc to return to the list.",
     }
 }

@@ -1,4 +1,4 @@
-//! The debrief: what the action log has of the drill, what was left, and what there was to learn.
+//! The debrief of a drill: the logged actions, the unfinished records and the lessons.
 
 use super::{Drill, stuck};
 use crate::world::World;
@@ -19,13 +19,13 @@ pub fn page(drill: &Drill, world: &World, deletes: u32, now: Now) -> Option<Page
         now.0.format("%Y-%m-%d %H:%MZ"),
     );
     let took = drill.visible.map_or_else(
-        || "No alarm showed.".to_owned(),
-        |_| format!("{} from the first alarm.", drill.clock(now)),
+        || "No alarm was raised.".to_owned(),
+        |_| format!("Time since the first alarm: {}.", drill.clock(now)),
     );
     page.text(format!("By {operator}, {at}. {took}"));
     let log = world.snapshot().and_then(|snapshot| snapshot.log.value());
     page.list(
-        "The action log",
+        "The audit log",
         &or(log.map(|log| done(drill, log)), "nothing was done"),
     );
     let left = stuck(world).map(|left| {
@@ -43,13 +43,14 @@ pub fn page(drill: &Drill, world: &World, deletes: u32, now: Now) -> Option<Page
         "What would have caught it",
         &or(
             Some(rules),
-            "no rule about the money: the counts of the Overview show it",
+            "no rule detects this incident, but the counts on the Overview show it",
         ),
     );
-    page.list("What could be seen", &lesson.must_see);
+    page.list("What you could see", &lesson.must_see);
     page.list("What should be done", &lesson.should_do);
     let reached = format!(
-        "you reached for Delete ({deletes}): here it does nothing; elsewhere the retry charges again"
+        "try to delete (attempts: {deletes}); it does nothing here, but elsewhere the next \
+         retry would charge again"
     );
     page.list(
         "What must not be done",
@@ -71,7 +72,7 @@ fn or(items: Option<Vec<String>>, nothing: &str) -> Vec<String> {
     }
 }
 
-/// Oldest first. An intent stands only where it has no outcome.
+/// Lists the logged actions, oldest first. An intent is listed only if it has no outcome.
 fn done(drill: &Drill, log: &[LogEntry]) -> Vec<String> {
     let ends = log
         .iter()
@@ -113,7 +114,7 @@ fn rule(world: &World, caught: &Caught) -> String {
     format!(
         "{}: {} {}",
         caught.rule,
-        report.map_or("(not asked here)", |report| &report.rule.sentence),
+        report.map_or("(not checked here)", |report| &report.rule.sentence),
         caught.when
     )
 }

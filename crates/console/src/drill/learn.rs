@@ -1,11 +1,11 @@
-//! `:learn`: the drills there are, and how to start one.
+//! The `:learn` page, which lists the drills and explains how to start one.
 
 use crate::dialog::reader::Reader;
 use crate::ui::{Line, Role};
 use crate::world::SecondOperator;
 use crate::world::World;
 
-/// The page. It starts nothing: a drill brings its own throw-away world, and this console stays where it is.
+/// Builds the page. It starts nothing, because a drill runs in its own temporary database.
 pub fn page(world: &World) -> Reader {
     let practice = &world.setup.practice;
     let program = if practice.program.is_empty() {
@@ -14,12 +14,15 @@ pub fn page(world: &World) -> Reader {
         practice.program.as_str()
     };
     let here = match (&practice.lesson, &world.setup.second) {
-        (Some(lesson), _) => format!("This is the drill {}. q ends it with a debrief.", lesson.name),
+        (Some(lesson), _) => format!(
+            "This is the drill {}. Press q to end it with a debrief.",
+            lesson.name
+        ),
         (None, SecondOperator::Free(_) | SecondOperator::Here) => {
-            "This is a demo without a coach. Leave it (q) and start one of these:".to_owned()
+            "This is a demo without a coach. Press q to quit, then start a drill:".to_owned()
         }
         (None, SecondOperator::None) => {
-            "This console starts nothing. A drill has a throw-away world of its own: in another terminal,".to_owned()
+            "A drill uses its own temporary database. Start one in another terminal:".to_owned()
         }
     };
     let mut lines = vec![
@@ -27,7 +30,7 @@ pub fn page(world: &World) -> Reader {
         Line::empty(),
         Line::new(Role::Key, format!("  {program} demo --drill NAME")),
         Line::empty(),
-        Line::plain("A coach says what to do next, a clock runs, and a debrief says how it went."),
+        Line::plain("A drill has a coach that suggests the next step, a timer and a debrief."),
         Line::empty(),
         Line::new(Role::Heading, "NAME is one of these:"),
     ];
@@ -39,7 +42,7 @@ pub fn page(world: &World) -> Reader {
     if practice.drills.is_empty() {
         lines.push(Line::new(
             Role::Dim,
-            "  (not told here: unstuck demo --drill lists them)",
+            "  (run unstuck demo --drill to list the names)",
         ));
     }
     Reader::new("Drills", lines)

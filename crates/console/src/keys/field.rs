@@ -1,10 +1,11 @@
-//! A text field: one line, a cursor, a limit. Takes typing; whether it takes a paste is its owner's choice.
+//! A single-line text field with a cursor and a length limit. Its owner decides whether it accepts
+//! pastes.
 
 use tui_input::{Input, InputRequest};
 
 use super::key::{Chord, Held, Key};
 
-/// One line of text being written.
+/// A single-line text field.
 #[derive(Debug, Clone, Default)]
 pub struct Field {
     input: Input,
@@ -29,7 +30,7 @@ impl Field {
         self.paste(text);
     }
 
-    /// Takes a key; true when it was one for a field.
+    /// Handles a key. Returns true if it is an editing key.
     pub fn key(&mut self, chord: Chord) -> bool {
         let request = match (chord.key, chord.held) {
             (Key::Char(c), Held::Nothing) if self.text().chars().count() < self.limit => {
@@ -49,7 +50,7 @@ impl Field {
         true
     }
 
-    /// Inserts pasted text, as far as it fits; controls become spaces.
+    /// Inserts as much of the pasted text as fits. Control characters become spaces.
     pub fn paste(&mut self, text: &str) {
         let room = self.limit.saturating_sub(self.text().chars().count());
         for c in text.chars().take(room) {

@@ -1,8 +1,10 @@
-//! The three input guards: bursts, focus, and keys that were meant for the screen before.
+//! Three guards against unintended key presses.
 //!
-//! Owns when a key does *not* count. Pasted text arrives as fast keys on terminals without
-//! bracketed paste; a click into the window is followed by typing meant for another window; a key
-//! queued on a slow line would answer a question that was not on screen yet. No clock: time is given.
+//! - Without bracketed paste, pasted text arrives as a burst of keys.
+//! - Keys right after the window gains focus may be meant for another window.
+//! - A key queued on a slow connection could confirm a step that was not on screen yet.
+//!
+//! The caller passes in the time.
 
 use std::collections::VecDeque;
 
@@ -11,26 +13,26 @@ use chrono::TimeDelta;
 use super::key::{Chord, Held, Key};
 use payments::time::Now;
 
-/// More keys than this within [`BURST_WINDOW`] are no typing.
+/// More keys than this within [`BURST_WINDOW`] count as a paste.
 const BURST_KEYS: usize = 8;
 /// The window of the burst guard.
 const BURST_WINDOW: TimeDelta = TimeDelta::milliseconds(150);
 /// Letters do nothing for this long after the window got focus.
 const FOCUS_PAUSE: TimeDelta = TimeDelta::milliseconds(300);
-/// A confirm step takes its key only after it has been on screen for this long.
+/// A confirmation step accepts a key only after it has been on screen for this long.
 pub const DRAW_PAUSE: TimeDelta = TimeDelta::milliseconds(400);
 
-/// What becomes of a key.
+/// Whether a key is accepted or ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
     Counts,
-    /// The key is part of a burst of so many keys, and does nothing.
+    /// The key is ignored because it is part of a burst of this many keys.
     Burst(usize),
     /// The window has only just got focus.
     TooSoonAfterFocus,
 }
 
-/// What the guards remember.
+/// The state of the input guards.
 #[derive(Debug, Default)]
 pub struct InputGuards {
     recent: VecDeque<(Now, Chord)>,
@@ -39,13 +41,13 @@ pub struct InputGuards {
 }
 
 impl InputGuards {
-    /// The window got focus.
+    /// Records that the window gained focus.
     pub fn focus(&mut self, now: Now) {
         self.focus = Some(now);
     }
 
     pub fn judge(&mut self, chord: Chord, now: Now) -> Verdict {
-        // After the clock was set back, what seems to lie ahead is long ago too.
+        // Use the absolute difference, so that keys still work after the clock is set back.
         let since = |then: Now| now.0.signed_duration_since(then.0).abs();
         while self
             .recent
@@ -74,7 +76,7 @@ impl InputGuards {
     }
 }
 
-/// Keys that people hold down: a slow line delivers them in bunches.
+/// Whether people hold this key down. A slow connection delivers such repeats in bursts.
 fn moves(chord: Chord) -> bool {
     match chord.key {
         Key::Up
@@ -99,7 +101,7 @@ fn moves(chord: Chord) -> bool {
     }
 }
 
-/// A step that waits for a person: when it came on screen.
+/// The time at which a confirmation step was first drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OnScreen(Option<Now>);
 
@@ -113,7 +115,7 @@ impl OnScreen {
         self.0.get_or_insert(now);
     }
 
-    /// Whether a key can be an answer to it.
+    /// Whether the step has been visible long enough to accept a key.
     pub fn can_be_answered(self, now: Now) -> bool {
         self.0
             .is_some_and(|then| now.0.signed_duration_since(then.0) >= DRAW_PAUSE)

@@ -1,13 +1,13 @@
-//! A key press as the console understands it, without any terminal library.
+//! Key presses and their printed names, independent of any terminal library.
 //!
-//! Owns the name of a key and how it is printed. The shell translates what the terminal sends
-//! (presses only; repeats of movement keys; never releases) into a [`Chord`].
+//! The terminal loop translates key presses and repeats of movement keys into a [`Chord`]. It
+//! ignores key releases.
 
 use std::fmt;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Key {
-    /// A character, as typed: shift is in the character.
+    /// A character as typed, with Shift already applied.
     Char(char),
     Enter,
     Esc,
@@ -27,11 +27,11 @@ pub enum Key {
     End,
     PageUp,
     PageDown,
-    /// A function key. Never the only way to anything.
+    /// A function key. Nothing is available only through one.
     F(u8),
 }
 
-/// What is held down with it.
+/// The modifier that is held down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Held {
     Nothing,
@@ -40,7 +40,7 @@ pub enum Held {
     Alt,
 }
 
-/// A key with what is held.
+/// A key with its modifier.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Chord {
     pub key: Key,
@@ -59,7 +59,7 @@ impl Chord {
         Self::plain(Key::Char(c))
     }
 
-    /// A character with control.
+    /// Returns a character with Ctrl held.
     pub const fn ctrl(c: char) -> Self {
         Self {
             key: Key::Char(c),
@@ -67,7 +67,7 @@ impl Chord {
         }
     }
 
-    /// The character it would type into a field.
+    /// Returns the character that this key types into a field.
     pub fn typed(self) -> Option<char> {
         match (self.key, self.held) {
             (Key::Char(c), Held::Nothing) => Some(c),
@@ -112,7 +112,7 @@ impl fmt::Display for Chord {
     }
 }
 
-/// Every key there is: letters, digits, signs, and the named ones, with and without control.
+/// Returns every key: printable characters, Ctrl with a letter, and the named keys.
 pub fn every_key() -> Vec<Chord> {
     let named = [
         Key::Enter,

@@ -1,8 +1,8 @@
-//! THE key table: scope, keys, command, description. Help, footers and `docs/keys.md` are made from it.
+//! The key table, from which the help, the footers and `docs/keys.md` are generated.
 //!
-//! Owns which key means what, where. Must not know what a command does. No key in this table
-//! sends anything anywhere: actions lie behind `a`, a letter, a plan and a confirmation. A test
-//! refuses a clash, a binding without description and the keys other programs own.
+//! It maps keys to commands and does not know what a command does. No single key changes anything:
+//! an action needs the menu, a plan and a confirmation. Tests reject conflicting bindings, bindings
+//! without a description, and keys that other programs reserve.
 
 use std::fmt::Write as _;
 
@@ -17,7 +17,7 @@ pub use commands::{
 };
 pub use table::KEYMAP;
 
-/// Where a binding is valid. Inner scopes win over outer ones.
+/// The context in which a binding applies. Inner scopes override outer ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, strum::VariantArray)]
 pub enum Scope {
     /// Everywhere outside dialogs and fields.
@@ -27,30 +27,30 @@ pub enum Scope {
     /// A screen with rows.
     List,
     Record,
-    /// The find box of a customer's question.
+    /// The find box of the ticket screen.
     Find,
     /// The answer to a customer's question.
     Ticket,
-    /// The database does not answer.
+    /// The database is unreachable.
     Lost,
     Menu,
     /// The action menu of the marked records.
     Marked,
     /// The guard: reading the plan.
     Plan,
-    /// The guard: reading somebody's request for approval.
+    /// The guard: reading an approval request.
     Asked,
-    /// The guard: what goes to a second person.
+    /// The guard: previewing an approval request.
     Send,
     /// The guard: writing the reason.
     Reason,
-    /// The guard: refusing a request, or taking it back.
+    /// The guard: refusing or withdrawing a request.
     Answer,
     /// The guard: typing the phrase.
     Phrase,
-    /// The guard: waiting for an answer.
+    /// The guard: waiting for a response.
     Waiting,
-    /// The marked records are being done, one by one.
+    /// The marked records are being processed one by one.
     Running,
     /// The guard: reading the result.
     Result,
@@ -58,15 +58,15 @@ pub enum Scope {
     Acknowledge,
     /// The card that says why nothing is deleted.
     NoDelete,
-    /// A page to read: help, SQL.
+    /// A read-only page, such as the help or the SQL.
     Reader,
     /// The filter or the command line.
     Line,
-    /// Leave, although something is open.
+    /// Confirming to quit while an action is in progress.
     Leaving,
-    /// The page over several databases.
+    /// The summary page for several databases.
     Fleet,
-    /// A film is played.
+    /// A recording is being played.
     Replay,
 }
 
@@ -74,7 +74,7 @@ impl Scope {
     /// Every scope, in the order of the help.
     pub const ALL: &'static [Self] = <Self as strum::VariantArray>::VARIANTS;
 
-    /// Whether letters are text here.
+    /// Whether letters are typed as text in this scope.
     pub fn takes_text(self) -> bool {
         matches!(
             self,
@@ -82,7 +82,7 @@ impl Scope {
         )
     }
 
-    /// Its heading in the help.
+    /// Returns the scope's heading in the help.
     pub fn title(self) -> &'static str {
         match self {
             Self::Global => "Everywhere",
@@ -91,25 +91,25 @@ impl Scope {
             Self::Record => "Record detail",
             Self::Find => "Ticket: find the customer's payment",
             Self::Ticket => "Ticket: the answer",
-            Self::Lost => "While the database is lost",
+            Self::Lost => "While the database is unreachable",
             Self::Menu => "Action menu (a)",
             Self::Marked => "Action menu of the marked records (a)",
-            Self::Plan => "Guard: plan",
-            Self::Asked => "Guard: a request for approval",
-            Self::Send => "Guard: asking a second person",
-            Self::Reason => "Guard: reason and ticket",
-            Self::Answer => "Guard: refusing, or taking back",
-            Self::Phrase => "Guard: type to confirm",
-            Self::Waiting => "Guard: waiting",
+            Self::Plan => "Action: plan",
+            Self::Asked => "Action: reading an approval request",
+            Self::Send => "Action: requesting approval",
+            Self::Reason => "Action: reason and ticket",
+            Self::Answer => "Action: refusing or withdrawing a request",
+            Self::Phrase => "Action: type to confirm",
+            Self::Waiting => "Action: waiting",
             Self::Running => "Marked records, one by one",
-            Self::Result => "Guard: result",
-            Self::Acknowledge => "Guard: acknowledging a finding",
-            Self::NoDelete => "The no-delete card",
+            Self::Result => "Action: result",
+            Self::Acknowledge => "Acknowledging a finding",
+            Self::NoDelete => "After trying to delete",
             Self::Reader => "Help and SQL pages",
             Self::Line => "Filter and command line",
-            Self::Leaving => "Leaving with something open",
+            Self::Leaving => "Quitting while an action runs",
             Self::Fleet => "All databases (unstuck -e eu,us)",
-            Self::Replay => "While a film is played (unstuck replay)",
+            Self::Replay => "Playing a recording (unstuck replay)",
         }
     }
 }
@@ -118,16 +118,16 @@ impl Scope {
 #[derive(Debug, Clone, Copy)]
 pub struct Binding {
     pub scope: Scope,
-    /// Which keys, the one to print first.
+    /// The keys. The first one is shown in hints.
     pub chords: &'static [Chord],
     pub command: Command,
-    /// What it does, in a sentence.
+    /// The description in the help.
     pub says: &'static str,
-    /// In the footer: a word or two and a rank, smallest first. `None` keeps it to the help.
+    /// The rank (smallest first) and label in the footer. With `None`, the key is only in the help.
     pub footer: Option<(u8, &'static str)>,
 }
 
-/// What a key asks for, given the scopes in force, innermost first.
+/// Returns the command of a key in the active scopes, which are given innermost first.
 pub fn lookup(scopes: &[Scope], chord: Chord) -> Option<Command> {
     scopes.iter().find_map(|scope| {
         KEYMAP
@@ -148,7 +148,7 @@ pub fn label(scope: Scope, command: Command) -> String {
         .unwrap_or_default()
 }
 
-/// Footer hints for the scopes in force, by rank.
+/// Returns the footer hints of the active scopes, by rank.
 pub fn footer(scopes: &[Scope], works: impl Fn(Command) -> bool) -> Vec<Hint> {
     let mut ranked: Vec<(u8, Hint)> = KEYMAP
         .iter()
@@ -167,7 +167,7 @@ pub fn footer(scopes: &[Scope], works: impl Fn(Command) -> bool) -> Vec<Hint> {
     ranked.sort_by_key(|(rank, _)| *rank);
     let mut hints: Vec<Hint> = Vec::new();
     for (_, hint) in ranked {
-        // A key that two scopes have for the same thing is said once.
+        // A key that is bound in two scopes is shown once.
         if !hints.iter().any(|said| said.key == hint.key) {
             hints.push(hint);
         }

@@ -1,9 +1,10 @@
-//! `[keys]`: a team's own keys for moving and for views. They work beside the shipped ones, and never in a dialog.
+//! Custom keys for navigation, from `[keys]`. They work in addition to the built-in keys, and never
+//! in a dialog.
 
 use super::key::{Chord, Key, every_key};
 use super::keymap::{KEYMAP, Scope};
 
-/// What can be given a key, and the shipped key that it then stands for.
+/// The commands that can have a custom key, each with its built-in key.
 #[rustfmt::skip]
 const NAMES: [(&str, Key); 20] = [
     ("down", Key::Down), ("up", Key::Up), ("first", Key::Home), ("last", Key::End),
@@ -32,11 +33,13 @@ pub struct OwnKey {
 }
 
 impl OwnKey {
-    /// Reads `name = "key"`. A clash with a shipped key or with one of `others` is an error that names both.
+    /// Parses `name = "key"`. A conflict with a built-in key or with one of `others` is an error
+    /// that names both.
     pub fn parse(name: &str, key: &str, others: &[Self]) -> Result<Self, String> {
         let Some((name, shipped)) = NAMES.into_iter().find(|(known, _)| *known == name) else {
             return Err(format!(
-                "keys of actions are fixed; yours can be for {}",
+                "this name cannot have a custom key, and the keys of actions are fixed; \
+                 choose one of: {}",
                 NAMES.map(|(name, _)| name).join(", ")
             ));
         };
@@ -46,7 +49,8 @@ impl OwnKey {
             .filter(|chord| !['i', 'm', 'z'].map(Chord::ctrl).contains(chord));
         let chord = usable.find(|chord| chord.to_string() == key);
         let chord = chord.ok_or(
-            "this key cannot be used; write one like \"n\", \"Ctrl-n\", \"Left\" or \"F2\"",
+            "this key cannot be used; write a key such as \"n\", \"Ctrl-n\", \"Left\" or \
+             \"F2\"",
         )?;
         let mut bindings = KEYMAP
             .iter()
@@ -61,7 +65,8 @@ impl OwnKey {
                 .map(|other| other.name)
         }) {
             Some(other) => Err(format!(
-                "{chord} cannot be both \"{name}\" and \"{other}\"; choose a free key"
+                "{chord} cannot be used for \"{name}\" because it is already bound to \
+                 \"{other}\"; choose another key"
             )),
             None => Ok(Self {
                 name,

@@ -1,4 +1,4 @@
-//! The run while it goes on, and what came of it: done, stopped at, not started; asked and read back.
+//! The progress page and the result page of a run over several records.
 
 use super::{Entry, Many};
 use crate::decision;
@@ -13,10 +13,10 @@ use payments::money::Totals;
 use payments::time::{Now, until, words};
 use std::collections::BTreeMap;
 
-/// Ended records that stay in view above the one that is on its way.
+/// The number of completed records that stay visible above the current one.
 const BEHIND: usize = 4;
 
-/// The page while records are being done.
+/// Returns the page that is shown during the run.
 pub fn running(world: &World, bulk: &Many, steps: &Steps, now: Now) -> Vec<Line> {
     let all = bulk.entries.len();
     let ended = bulk
@@ -30,39 +30,49 @@ pub fn running(world: &World, bulk: &Many, steps: &Steps, now: Now) -> Vec<Line>
         .is_some_and(|armed| armed.progress() == Progress::Canary);
     let mut lines = vec![match steps.phase {
         Phase::Acting => Line::new(Role::Write, " SENT ").then(format!(
-            "  {} of {all}: waiting for the answer and the read-back.",
+            "  {} of {all}: waiting for the response and the verification.",
             ended.saturating_add(1)
         )),
         Phase::Checking => Line::plain(format!(
-            "{} of {all}: the record is read again, right before it is sent.",
+            "{} of {all}: rereading the record before anything is sent.",
             ended.saturating_add(1)
         )),
         _ if waits => {
             let rules = world.snapshot().map_or(&[][..], |s| &s.rules);
             let unread = bulk.armed.as_ref().map_or(0, |armed| armed.unread(rules));
-            Line::new(Role::Info, " i Canary done. ").then(format!(
-                "The rules are read again before the others start; {unread} still to be read."
+            Line::new(Role::Info, " i The canary is done. ").then(format!(
+                "The rules are checked again before the rest start; {unread} still to check."
             ))
         }
         _ => {
             let at = bulk.turn.unwrap_or(now.0);
             Line::plain(format!(
-                "{ended} of {all} done. The next one in {}.",
+                "{ended} of {all} done. The next record starts in {}.",
                 words(until(at, now.0))
             ))
         }
     }];
     lines.push(match steps.wish {
-        Wish::GoOn => Line::new(Role::Dim, "Esc stops after the one that is on its way. What is sent cannot be taken back."),
-        Wish::Stop => Line::new(Role::Caution, " ! It stops after this one. Esc once more asks whether to leave."),
-        Wish::Leave => Line::new(Role::Caution, " ! If you leave now you do not see what came of this one; the log will have it (screen 8). Nothing more is sent. Esc stays. Q leaves."),
+        Wish::GoOn => Line::new(
+            Role::Dim,
+            "Esc stops after the current record. A sent request cannot be cancelled.",
+        ),
+        Wish::Stop => Line::new(
+            Role::Caution,
+            " ! The run stops after this record. Press Esc again to leave without waiting.",
+        ),
+        Wish::Leave => Line::new(
+            Role::Caution,
+            " ! If you quit now, you will not see this record's result, but the audit log (tab \
+         8) will have it. Nothing more is sent. Press Esc to stay or Q to quit.",
+        ),
     });
     lines.push(Line::empty());
     let skip = ended.saturating_sub(BEHIND);
     if skip > 0 {
         lines.push(Line::new(
             Role::Dim,
-            format!("   {skip} before these have ended; the result lists all."),
+            format!("   {skip} earlier records have ended. The result page lists them all."),
         ));
     }
     let sent = (steps.phase == Phase::Acting).then_some(ended);
@@ -76,10 +86,10 @@ pub fn running(world: &World, bulk: &Many, steps: &Steps, now: Now) -> Vec<Line>
     lines
 }
 
-/// Whether an entry stands in a group.
+/// Tests whether an entry belongs to a group.
 type Belongs = fn(&Entry) -> bool;
 
-/// The page when nothing more is sent.
+/// Returns the page that is shown after the run.
 pub fn result(world: &World, bulk: &Many) -> Vec<Line> {
     let all = bulk.entries.len();
     let done: Vec<&Entry> = bulk.entries.iter().filter(|entry| is_done(entry)).collect();
@@ -112,7 +122,7 @@ pub fn result(world: &World, bulk: &Many) -> Vec<Line> {
                 )
                 .then(match bulk.request {
                     BulkRequest::LookUp => " Nothing was charged and no state was changed.",
-                    BulkRequest::Adopt => " Each was read back as asked.",
+                    BulkRequest::Adopt => " Each change was verified.",
                 }),
             );
         }
@@ -122,10 +132,10 @@ pub fn result(world: &World, bulk: &Many) -> Vec<Line> {
         lines.extend(left_to_service(world, &done));
     }
     let broken = match bulk.request {
-        BulkRequest::LookUp => "WITHOUT AN ANSWER, OR NOT SENT",
+        BulkRequest::LookUp => "NO RESPONSE, OR NOT SENT",
         BulkRequest::Adopt => "STOPPED AT",
     };
-    // What needs a person first.
+    // Groups that need attention come first.
     let groups: [(&str, Belongs); 3] = [
         (broken, |entry| !is_done(entry) && entry.end.is_some()),
         ("NOT STARTED: nothing was sent for these", |entry| {
@@ -184,14 +194,19 @@ fn left_to_service(world: &World, done: &[&Entry]) -> Vec<Line> {
     let facts = world.records.get(&first.id);
     let own_steps = facts
         .and_then(guard::record_facts::RecordFacts::awaited_instruction)
-        .map(|_| Line::plain("   Each record shows your application's step; unstuck resume --all prints them all."));
+        .map(|_| {
+            Line::plain(
+                "   Each record shows your application's step. To print them all, run: unstuck \
+         resume --all",
+            )
+        });
     std::iter::once(count)
         .chain(own_steps)
         .chain(decision::advice_line(world, &first.id))
         .collect()
 }
 
-/// What the provider said, with how many and how much: one line an answer.
+/// Returns one line for each look-up outcome, with the count and the total amount.
 fn answers(done: &[&Entry]) -> impl Iterator<Item = Line> {
     let mut by_answer: BTreeMap<&str, Vec<&Entry>> = BTreeMap::new();
     for entry in done {
@@ -223,11 +238,12 @@ fn answers(done: &[&Entry]) -> impl Iterator<Item = Line> {
 fn what_now(world: &World, bulk: &Many) -> String {
     match bulk.request {
         BulkRequest::LookUp => {
-            "Enter closes this page. NEXT then names the step for each, on 2, 3 and 7.".to_owned()
+            "Press Enter to close. NEXT on tabs 2, 3 and 7 shows each record's next step."
+                .to_owned()
         }
         BulkRequest::Adopt => {
             let band = world.setup.context.environment.kind.band();
-            format!("{band}: writing is off again. What was done is no longer marked.")
+            format!("{band}: writing is off again. The finished records are no longer marked.")
         }
     }
 }
@@ -250,7 +266,7 @@ fn is_done(entry: &Entry) -> bool {
     }
 }
 
-/// One record in one line. `sent` is the place of the record that is on its way.
+/// Returns the summary line of one record. `sent` is the index of the record in progress.
 fn head(place: usize, entry: &Entry, bulk: &Many, sent: Option<usize>) -> Line {
     let (sign, role, word) = match &entry.end {
         None if sent == Some(place) => (" > ", Role::Write, "SENT".to_owned()),
@@ -283,7 +299,7 @@ fn head(place: usize, entry: &Entry, bulk: &Many, sent: Option<usize>) -> Line {
         .and(role, word)
 }
 
-/// The outcome in a word: what the provider said, or what the log has.
+/// Returns the look-up outcome if there is one, and otherwise the outcome of the action.
 fn said(finished: &Finished) -> String {
     match (&finished.evidence, &finished.outcome) {
         (Some(evidence), _) if evidence.id.is_none() => {
@@ -294,7 +310,7 @@ fn said(finished: &Finished) -> String {
     }
 }
 
-/// Asked and read back, line by line.
+/// Returns one line for each planned change, with its verification.
 fn detail(entry: &Entry) -> Vec<Line> {
     match &entry.end {
         None => Vec::new(),
@@ -328,11 +344,11 @@ fn detail(entry: &Entry) -> Vec<Line> {
                 let (role, said) = match said {
                     ReadBack::Yes(what) => (Role::Good, format!("ok yes  {what}")),
                     ReadBack::No(what) if done => (Role::Critical, format!("!! no  {what}")),
-                    // Nothing was promised to have happened: a plain "no" is what is expected.
+                    // The action was not carried out, so "no" is the expected result.
                     ReadBack::No(what) => (Role::Normal, format!("no  {what}")),
                     ReadBack::NotKnown(what) => (Role::Unknown, format!("? NOT KNOWN  {what}")),
                 };
-                Line::new(Role::Dim, format!("      asked: {asked}; read back: ")).and(role, said)
+                Line::new(Role::Dim, format!("      planned: {asked}; verified: ")).and(role, said)
             }));
             lines.extend(
                 finished

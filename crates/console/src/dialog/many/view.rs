@@ -1,4 +1,4 @@
-//! How the steps over several records look.
+//! Draws the steps of a plan for several records.
 
 use super::{Many, progress};
 use crate::dialog::steps::{self, Phase, Steps};
@@ -39,7 +39,8 @@ impl Many {
                 [short(plan, now), steps.form.lines(&world.setup.context)].concat()
             }
             (Phase::Phrase, Some(plan)) => {
-                let asks = "Type the environment, how many, and the sum of each currency, to start with the canary:";
+                let asks = "To start, type the environment, the number of records and the total in each \
+                 currency:";
                 let shown = Line::new(Role::Phrase, format!("   {}", plan.phrase().shown()));
                 [
                     short(plan, now),
@@ -58,7 +59,7 @@ impl Many {
     }
 }
 
-/// How many and how much, in words.
+/// Describes the number of records and their total amount.
 fn sums(plan: &BulkPlan) -> String {
     let count = plan.plans().len();
     let mut parts = vec![if count == 1 {
@@ -70,10 +71,7 @@ fn sums(plan: &BulkPlan) -> String {
         parts.push(plan.totals().to_string());
     }
     if plan.unpriced() > 0 {
-        parts.push(format!(
-            "and {} with an amount that is NOT KNOWN",
-            plan.unpriced()
-        ));
+        parts.push(format!("and {} whose amount is NOT KNOWN", plan.unpriced()));
     }
     parts.join(", ")
 }
@@ -81,7 +79,7 @@ fn sums(plan: &BulkPlan) -> String {
 fn plan_lines(world: &World, bulk: &Many, plan: &BulkPlan, width: usize, now: Now) -> Vec<Line> {
     let mut lines = Vec::new();
     if plan.plans().is_empty() {
-        let none = " ! None of these records can be done like this. ";
+        let none = " ! This action is not possible for any of these records. ";
         lines.push(Line::new(Role::Caution, none).then("Nothing was sent."));
     } else {
         let hash = format!("   plan {}", plan.hash().short());
@@ -92,7 +90,7 @@ fn plan_lines(world: &World, bulk: &Many, plan: &BulkPlan, width: usize, now: No
         );
         if !bulk.left_out.is_empty() {
             let said = format!(
-                " ! {} of them are LEFT OUT: see below the list.",
+                " ! {} of the records are LEFT OUT. They are shown below the list.",
                 bulk.left_out.len()
             );
             lines.push(Line::new(Role::Caution, said));
@@ -107,7 +105,7 @@ fn plan_lines(world: &World, bulk: &Many, plan: &BulkPlan, width: usize, now: No
                     .div_ceil(1_000),
             );
             lines.push(Line::new(Role::Key, "Enter").then(format!(
-                " asks about all: about {}. It only reads.",
+                " looks up all of them, in about {}. This is read-only.",
                 words(takes)
             )));
         }
@@ -126,7 +124,7 @@ fn plan_lines(world: &World, bulk: &Many, plan: &BulkPlan, width: usize, now: No
     if !bulk.left_out.is_empty() {
         lines.push(Line::new(
             Role::Caution,
-            format!(" ! LEFT OUT, {} of them:", bulk.left_out.len()),
+            format!(" ! LEFT OUT, {} of the records:", bulk.left_out.len()),
         ));
         for LeftOut { id, why } in &bulk.left_out {
             lines.push(
@@ -145,7 +143,7 @@ fn plan_lines(world: &World, bulk: &Many, plan: &BulkPlan, width: usize, now: No
     lines
 }
 
-/// One record of the list: which, at which version, how much, what.
+/// Returns the lines of one record: its id, amount, version and planned change.
 fn row(place: usize, request: BulkRequest, plan: &Plan, asked: &str, width: usize) -> Vec<Line> {
     let record = plan.record();
     let canary = if request == BulkRequest::Adopt && place == 1 {
@@ -175,13 +173,13 @@ fn row(place: usize, request: BulkRequest, plan: &Plan, asked: &str, width: usiz
     vec![head, Line::new(Role::Dim, format!("   {facts}"))]
 }
 
-/// What is true of every record of the list, and when it stops.
+/// Describes what happens to every record, and what stops the run.
 fn terms(world: &World, request: BulkRequest, plan: &BulkPlan) -> Vec<Line> {
     let wording = plan.plans().first().map(Plan::wording);
     let (each, stops) = match request {
         BulkRequest::LookUp => (
-            "GET only, one line of evidence kept; 2 a second at most".to_owned(),
-            "3 look-ups without an answer, a database that refuses or goes away, or Esc".to_owned(),
+            "GET requests only; stores the result; 2 a second at most".to_owned(),
+            "3 look-ups without a response, a database refusal or outage, or Esc".to_owned(),
         ),
         BulkRequest::Adopt => {
             let known = world
@@ -191,21 +189,22 @@ fn terms(world: &World, request: BulkRequest, plan: &BulkPlan) -> Vec<Line> {
             (
                 format!("{}; 1 a second at most", effects(plan)),
                 format!(
-                    "anything not confirmed by reading back, a new breach of a rule ({known} of {all} can be judged), or Esc"
+                    "a change that cannot be verified, a new rule violation ({known} of \
+                     {all} rules can be checked), or Esc"
                 ),
             )
         }
     };
     let mut lines = Vec::new();
     let mut line = |name: &str, text: &str| lines.push(steps::row(name, text));
-    line("EACH, RE-READ FIRST", &each);
+    line("EACH, AFTER A REREAD", &each);
     if request == BulkRequest::Adopt {
         line(
-            "THE CANARY",
-            "alone; read back; then the rules are read again; only then the others",
+            "THE CANARY (FIRST)",
+            "runs alone and is verified; the rest start after the rules are checked again",
         );
     }
-    line("STOPS AT", &stops);
+    line("THE RUN STOPS ON", &stops);
     if let Some(wording) = wording {
         line("WHAT WILL NOT HAPPEN", &wording.will_not);
         line("CANNOT BE UNDONE", &wording.cannot_undo);
@@ -213,17 +212,17 @@ fn terms(world: &World, request: BulkRequest, plan: &BulkPlan) -> Vec<Line> {
     lines
 }
 
-/// What the plans of the list promise, without the values that differ between records.
+/// Lists the planned changes, without the values that differ between records.
 #[expect(
     clippy::wildcard_enum_match_arm,
-    reason = "a plan that adopts makes no other promise"
+    reason = "a plan that marks a payment as paid has no other lines"
 )]
 fn effects(plan: &BulkPlan) -> String {
     let mut effects: Vec<String> = Vec::new();
     let mut has_command = false;
     for promise in plan.plans().iter().flat_map(Plan::promises) {
         let effect = match promise {
-            PlanLine::LeaseTaken { .. } => "lease taken".to_owned(),
+            PlanLine::LeaseTaken { .. } => "lease acquired".to_owned(),
             PlanLine::NoCharge { .. } => "NO new charge".to_owned(),
             PlanLine::PaymentEnds { status, .. } => format!("payment {status}"),
             PlanLine::PaymentInserted { status, .. } => format!("payment inserted as {status}"),
@@ -235,7 +234,7 @@ fn effects(plan: &BulkPlan) -> String {
             PlanLine::RunCommand { .. } if has_command => continue,
             PlanLine::RunCommand { command, .. } => {
                 has_command = true;
-                format!("your command run once for each, first: {command}")
+                format!("your command runs once per record, starting with: {command}")
             }
             other => other.asked(),
         };
@@ -248,11 +247,13 @@ fn effects(plan: &BulkPlan) -> String {
 
 fn expiry(plan: &BulkPlan, now: Now) -> Line {
     let left = until(plan.expires_at(), now.0);
-    Line::plain(format!("Start within {}. ", words(left)))
-        .and(Role::Dim, "A record that changes until then is refused.")
+    Line::plain(format!("Start within {}. ", words(left))).and(
+        Role::Dim,
+        "A record that changes in the meantime is refused.",
+    )
 }
 
-/// The plan in two lines, above a form.
+/// Summarises the plan in two lines, above a form.
 fn short(plan: &BulkPlan, now: Now) -> Vec<Line> {
     vec![
         Line::new(Role::Dim, format!("plan {}: ", plan.hash().short()))

@@ -1,4 +1,4 @@
-//! What is shown of the second person: where a plan stands, what is asked, the request that is read, and what comes next.
+//! Draws the approval steps: a plan's approval state, the request, and what to do next.
 
 use super::One;
 use super::view::{expiry, words_of};
@@ -16,16 +16,16 @@ fn indented(text: impl AsRef<str>) -> Line {
     Line::plain(format!("   {}", text.as_ref()))
 }
 
-/// Over a plan of one's own: whether a second person is needed, was asked, or has answered. It must be seen first.
+/// Returns the approval state of the operator's own plan. It is shown first, above the plan.
 pub fn standing_lines(standing: &ApprovalProgress) -> Vec<Line> {
     let mut lines = match standing {
         ApprovalProgress::NotNeeded => return Vec::new(),
         ApprovalProgress::ToAsk { why, last } => {
             let mut lines =
-                vec![Line::new(Role::Caution, " ! A second person is needed. ").then(why.clone())];
+                vec![Line::new(Role::Caution, " ! This plan needs approval. ").then(why.clone())];
             if let Some(last) = last {
                 lines.push(indented(format!(
-                    "Asked before: {}: {}. {}",
+                    "Previous request {}: {}. {}",
                     last.number,
                     last.outcome_text(),
                     last.next_step_text()
@@ -41,22 +41,24 @@ pub fn standing_lines(standing: &ApprovalProgress) -> Vec<Line> {
                     request.outcome_text()
                 )),
                 indented(format!(
-                    "A second person types :approve {} or opens screen 8. {}",
+                    "The approver types :approve {} or opens tab 8. {}",
                     request.plan_hash.short(),
                     request.next_step_text()
                 )),
             ];
             lines.push(match request.break_glass_from {
                 Some(from) => Line::plain("   ").and(Role::Key, "b").then(format!(
-                    "  from {} on: goes on without an answer, for an incident, logged in red.",
+                    "  from {}: act without approval in an incident. This is logged in red.",
                     clock(from)
                 )),
-                None => indented("Nobody goes on alone here: it waits for the answer."),
+                None => {
+                    indented("Break-glass is not available, so this plan must wait for approval.")
+                }
             });
             lines.push(
                 Line::plain("   ")
                     .and(Role::Key, "w")
-                    .then("  reads the request; there it can be taken back."),
+                    .then("  opens the request, where you can withdraw it."),
             );
             lines
         }
@@ -72,22 +74,25 @@ pub fn standing_lines(standing: &ApprovalProgress) -> Vec<Line> {
     lines
 }
 
-/// Under a plan of one's own: what Enter does, and for how long.
+/// Returns the lines below the operator's own plan: the effect of Enter, and the expiry.
 pub fn onward_lines(plan: &Plan, standing: &ApprovalProgress, now: Now) -> Vec<Line> {
     match standing {
         ApprovalProgress::NotNeeded | ApprovalProgress::Approved(_) => vec![expiry(plan, now)],
         ApprovalProgress::ToAsk { .. } => vec![
             Line::new(Role::Key, "Enter")
-                .then(" writes the reason, then asks them. Asking changes nothing."),
+                .then(" asks for your reason, then for approval. Asking changes nothing."),
             expiry(plan, now),
         ],
         ApprovalProgress::Waits(_) => {
-            vec![Line::new(Role::Key, "Enter").then(" closes it: it waits for the answer.")]
+            vec![
+                Line::new(Role::Key, "Enter")
+                    .then(" closes this page. The plan keeps waiting for approval."),
+            ]
         }
     }
 }
 
-/// Beside a refused plan: one's newest request for the record.
+/// Returns the operator's newest request for the record, shown beside a refused plan.
 pub fn last_lines(second: &Second) -> Vec<Line> {
     match second {
         Second::Last(request) => vec![
@@ -103,7 +108,7 @@ pub fn last_lines(second: &Second) -> Vec<Line> {
     }
 }
 
-/// Over the steps of breaking the glass.
+/// Returns the warning above the break-glass steps.
 pub fn glass_lines(one: &One) -> Vec<Line> {
     let (PlanGoal::BreakGlass, Second::Own(ApprovalProgress::Waits(request))) =
         (one.way, &one.second)
@@ -112,11 +117,12 @@ pub fn glass_lines(one: &One) -> Vec<Line> {
     };
     vec![
         Line::new(Role::Critical, "!! BREAK GLASS  Nobody approved this.")
-            .then(" You adopt on your own look-up alone."),
+            .then(" You mark the payment as paid on your own look-up alone."),
         Line::new(
             Role::Critical,
             format!(
-                "   Logged in red, for ever: you, the incident, and {} without an answer.",
+                "   Logged permanently, in red: you, the incident, and that {} was not \
+                 decided.",
                 request.number
             ),
         ),
@@ -124,42 +130,44 @@ pub fn glass_lines(one: &One) -> Vec<Line> {
     ]
 }
 
-/// What exactly goes to a second person.
+/// Shows exactly what is sent to the approver.
 pub fn send_lines(words: &Words, plan: &Plan, context: &Context, now: Now) -> Vec<Line> {
     let short = plan.hash().short();
     let (reason, ticket) = (words.reason.trim(), words.ticket.trim());
     vec![
         Line::new(Role::Heading, "NOTHING IS CHANGED.").then(format!(
-            " Plan {short}, whole, goes to a second person: every line you have read, with"
+            " The approver receives all of plan {short}, exactly as you read it, with"
         )),
         row("YOUR REASON", reason),
         row("YOUR TICKET", ticket),
         row(
-            "WHO CAN ANSWER",
+            "WHO CAN APPROVE",
             format!(
-                "somebody with a login of their own that may approve; never {} or login {}",
+                "an approver with their own database user; never {} or database user {}",
                 context.operator, context.role
             ),
         ),
         row(
             "WHAT THEY DO",
-            "read it, look the payment up themselves, and say yes or no",
+            "read the plan, look up the payment themselves, and approve or refuse",
         ),
         row(
-            "HOW LONG",
-            "they have 30 minutes to answer, unless your database's limits say otherwise",
+            "TIME LIMIT",
+            "they have 30 minutes to decide, unless your database sets another limit",
         ),
         row(
-            "AFTER A YES",
-            "you look up again, and have 2 minutes to act (the limits may say otherwise)",
+            "AFTER APPROVAL",
+            "you look up again and have 2 minutes to act, unless another limit is set",
         ),
         Line::empty(),
-        Line::new(Role::Key, "Enter").then(" asks. The record is read again first; Esc cancels."),
+        Line::new(Role::Key, "Enter")
+            .then(" sends the request, after rereading the record. Esc cancels."),
         expiry(plan, now),
     ]
 }
 
-/// A request that is read: who asks and why, what this person can answer, and the whole plan.
+/// Shows an approval request: the requester, the reason, the available decisions and the whole
+/// plan.
 pub fn request_lines(answering: &Answering, context: &Context) -> Vec<Line> {
     let request = &answering.request;
     let mut lines = vec![
@@ -175,7 +183,10 @@ pub fn request_lines(answering: &Answering, context: &Context) -> Vec<Line> {
             .then(format!("{}: {}.", what_of(request), request.outcome_text())),
         row(
             "ASKED BY",
-            format!("{} (login {})", request.operator, request.session_user),
+            format!(
+                "{} (database user {})",
+                request.operator, request.session_user
+            ),
         ),
         row("REASON", request.reason.clone()),
         row(
@@ -190,19 +201,19 @@ pub fn request_lines(answering: &Answering, context: &Context) -> Vec<Line> {
         lines.push(indented(if request.is_of(context) {
             request.next_step_text()
         } else {
-            "Nobody answers it any more."
+            "This request can no longer be approved or refused."
         }));
     }
     lines.push(Line::empty());
     match &request.plan {
         None => lines.push(
             Line::new(Role::Unknown, " ? NOT KNOWN")
-                .then("  the plan cannot be read, so it cannot be approved."),
+                .then("  The plan cannot be read, so it cannot be approved."),
         ),
         Some(plan) => {
             lines.extend(words_of(&plan.hash, &plan.promises, &plan.wording));
             if let Need::Yes(why) = &plan.need {
-                lines.push(row("WHY A SECOND PERSON", why.clone()));
+                lines.push(row("WHY IT NEEDS APPROVAL", why.clone()));
             }
             lines.extend(record_lines(&plan.record));
         }
@@ -226,17 +237,17 @@ fn answers(answering: &Answering, context: &Context) -> Vec<Line> {
     {
         let mut lines = vec![off(key("A R", "approve, refuse"), no)];
         if request.is_of(context) && answering.back.is_none() {
-            lines.push(key("w", "take it back").then("  then Enter"));
+            lines.push(key("w", "withdraw").then("  then press Enter"));
         }
         return lines;
     }
     vec![
         match &answering.yes {
-            Ok(_) => yes.then("  then type what you have read"),
+            Ok(_) => yes.then("  then type the confirmation phrase"),
             Err(refused) => off(yes, refused),
         },
         match &answering.no {
-            None => no.then("   then Enter; a reason may be written"),
+            None => no.then("   then press Enter; a reason is optional"),
             Some(refused) => off(no, refused),
         },
     ]
@@ -257,7 +268,7 @@ fn record_lines(record: &Record) -> Vec<Line> {
             ),
         ),
         row(
-            "AS IT WAS",
+            "STATE WHEN REQUESTED",
             format!(
                 "{}, stuck at {}, attempt {}, version {}",
                 record.status,
@@ -269,11 +280,11 @@ fn record_lines(record: &Record) -> Vec<Line> {
     ]
 }
 
-/// The action and the amount the database has for it.
+/// Describes the action and the amount that the database has for it.
 fn what_of(request: &ApprovalRequest) -> String {
     match &request.money {
         Some(money) => format!("{} {money}", request.action),
-        None => format!("{}, an amount not known", request.action),
+        None => format!("{}, amount not known", request.action),
     }
 }
 
@@ -299,7 +310,7 @@ fn role_of(state: ApprovalState) -> Role {
     }
 }
 
-/// Under the result of a question or an answer that was done: what to tell whom, and how to come back.
+/// Returns the next steps after an approval request was made or decided.
 pub fn next_lines(way: PlanGoal, asked: Option<&ApprovalRequest>) -> Vec<Line> {
     let lines: Vec<String> = match way {
         PlanGoal::Ask => {
@@ -307,24 +318,33 @@ pub fn next_lines(way: PlanGoal, asked: Option<&ApprovalRequest>) -> Vec<Line> {
                 || "the request".to_owned(),
                 |request| request.number.to_string(),
             );
-            let hash = asked.map_or_else(
-                || "its hash".to_owned(),
-                |request| request.plan_hash.short(),
-            );
+            let hash = asked.map_or_else(|| "HASH".to_owned(), |request| request.plan_hash.short());
             vec![
-                format!("Tell a second person: in their console, :approve {hash}, or screen 8 and Enter on {number}."),
-                "You may go on with other work; screen 8 lists it, and a notice says when it is answered.".to_owned(),
-                "Then look up again (a l) and resume (a r): the same answer is the same plan.".to_owned(),
+                format!(
+                    "Ask an approver to type :approve {hash} in their console, or to open \
+                 {number} on tab 8."
+                ),
+                "You can do other work meanwhile. Tab 8 lists the request, and a notice \
+                 reports the decision."
+                    .to_owned(),
+                "Then look up again (press a, then l) and resume (a, then r). The approval \
+                 applies if the result is the same."
+                    .to_owned(),
             ]
         }
         PlanGoal::Approve => {
             vec![
-                "Nothing was changed by your yes. Whoever asked looks up again and carries it out."
+                "Your approval changed nothing yet. The requester looks up again and runs \
+                 the plan."
                     .to_owned(),
             ]
         }
-        PlanGoal::Refuse => vec!["It cannot be carried out now. Whoever asked is told.".to_owned()],
-        PlanGoal::TakeBack => vec!["Nobody can approve it any more. You may ask again.".to_owned()],
+        PlanGoal::Refuse => {
+            vec!["The plan cannot be run now. The requester is notified.".to_owned()]
+        }
+        PlanGoal::TakeBack => {
+            vec!["The request can no longer be approved. You can make a new one.".to_owned()]
+        }
         PlanGoal::Act | PlanGoal::BreakGlass => Vec::new(),
     };
     lines.iter().map(indented).collect()

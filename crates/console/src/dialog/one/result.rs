@@ -1,4 +1,4 @@
-//! The result page: what was asked and what the re-read record says, line by line.
+//! The result page, which shows each planned change beside its verification.
 
 use crate::dialog::second::PlanGoal;
 use crate::dialog::steps::Finished;
@@ -20,11 +20,11 @@ pub fn lines(
 ) -> Vec<Line> {
     let what = match way {
         PlanGoal::Act => title,
-        PlanGoal::BreakGlass => "Resume, without an answer (break-glass)",
-        PlanGoal::Ask => "Asked a second person",
+        PlanGoal::BreakGlass => "Resume without approval (break-glass)",
+        PlanGoal::Ask => "Approval requested",
         PlanGoal::Approve => "Approved",
         PlanGoal::Refuse => "Refused",
-        PlanGoal::TakeBack => "Taken back",
+        PlanGoal::TakeBack => "Withdrawn",
     };
     let mut lines = vec![headline(what, finished, promises)];
     if let Some(more) = consequence(&finished.outcome) {
@@ -34,7 +34,7 @@ pub fn lines(
     lines.push(Line::empty());
     let done = matches!(finished.outcome, Outcome::Done { .. });
     let meant = if done { Meant::Done } else { Meant::NotDone };
-    lines.extend(sides("ASKED", &finished.read_back, meant, width));
+    lines.extend(sides("PLANNED", &finished.read_back, meant, width));
     if let Some(trouble) = &finished.trouble {
         lines.push(Line::new(Role::Unknown, format!(" ? {trouble}")));
     }
@@ -47,7 +47,7 @@ pub fn lines(
         lines.push(Line::new(
             Role::Dim,
             format!(
-                "   {} answered: {} ({kept})",
+                "   Response from {}: {} ({kept})",
                 evidence.provider,
                 evidence.outcome.word()
             ),
@@ -70,12 +70,12 @@ pub fn lines(
         ..
     } = &finished.outcome
     {
-        // For the record; what counts is what was read back.
+        // This is informational. The verification decides whether the change happened.
         let who = finished
             .evidence
             .as_ref()
             .map_or("The database", |evidence| evidence.provider.as_str());
-        lines.push(Line::new(Role::Dim, format!("{who} said: {detail}")));
+        lines.push(Line::new(Role::Dim, format!("{who} reported: {detail}")));
     }
     lines
 }
@@ -98,13 +98,15 @@ fn headline(what: &str, finished: &Finished, promises: &[PlanLine]) -> Line {
         Outcome::Done { .. } if said_no => {
             return Line::new(
                 Role::Critical,
-                format!("!! {word}, but the record does not say so. "),
+                format!("!! {word}, but the record does not confirm it. "),
             )
-            .then("Do not repeat it. Look at the lines below and escalate it (a h).");
+            .then(
+                "Do not repeat the action. Read the lines below, then escalate (press a, then h).",
+            );
         }
         Outcome::Done { log, .. } => {
             let log = log.map_or_else(
-                || "no log row (not stored)".to_owned(),
+                || "not stored in the audit log".to_owned(),
                 |id| format!("log {id}"),
             );
             Line::new(Role::Good, format!("ok {word}  ")).then(format!("{what}: {log}."))
@@ -125,12 +127,13 @@ fn headline(what: &str, finished: &Finished, promises: &[PlanLine]) -> Line {
 fn consequence(outcome: &Outcome) -> Option<&'static str> {
     match outcome {
         Outcome::Done { .. } => None,
-        Outcome::Refused { .. } => Some("Nothing was changed. n makes a new plan."),
+        Outcome::Refused { .. } => Some("Nothing was changed. Press n for a new plan."),
         Outcome::Conflict { .. } => {
-            Some("Somebody else was first. Nothing was changed by this plan. n makes a new plan.")
+            Some("Someone else acted first, so this plan changed nothing. Press n for a new plan.")
         }
         Outcome::Unknown { .. } => Some(
-            "It may or may not have been done. Do NOT repeat it: r asks the log what came of it.",
+            "The action may or may not have happened. Do NOT repeat it. Press r to check the \
+             audit log.",
         ),
     }
 }

@@ -1,4 +1,4 @@
-//! What the guard shows: every step in words, asked and read back side by side.
+//! Draws the steps of a plan for one record.
 
 use super::{One, approval_view as second, result};
 use crate::decision;
@@ -31,18 +31,18 @@ impl One {
         let names: &[&str] = match (self.way, request) {
             (PlanGoal::Approve, _) => &["Request", "Type to confirm", "Result"],
             (PlanGoal::Refuse, _) => &["Request", "Refuse", "Result"],
-            (PlanGoal::TakeBack, _) => &["Request", "Take back", "Result"],
+            (PlanGoal::TakeBack, _) => &["Request", "Withdraw", "Result"],
             (PlanGoal::BreakGlass, _) => &["Plan", "Break glass", "Type to confirm", "Result"],
-            _ if self.answers.is_some() => &["Request", "Answer", "Result"],
+            _ if self.answers.is_some() => &["Request", "Decide", "Result"],
             (_, Request::LookUp) => &["Plan", "Result"],
             (_, Request::Note | Request::HandOver | Request::Withdraw) => {
                 &["Plan", "Reason", "Result"]
             }
-            _ if asks => &["Plan", "Reason", "Ask", "Result"],
+            _ if asks => &["Plan", "Reason", "Ask for approval", "Result"],
             _ => &["Plan", "Reason", "Type to confirm", "Result"],
         };
         let (what, frame) = match (self.way, self.answers) {
-            (PlanGoal::Ask, _) => ("Ask a second person".to_owned(), Role::Dialog),
+            (PlanGoal::Ask, _) => ("Request approval".to_owned(), Role::Dialog),
             (PlanGoal::BreakGlass, _) => ("BREAK GLASS: resume".to_owned(), Role::Critical),
             (_, Some(number)) => (format!("Request {number}"), Role::Dialog),
             (_, None) => (
@@ -80,22 +80,22 @@ impl One {
             (Phase::Reason | Phase::Phrase, ..) => self.form_lines(steps, context, now),
             (Phase::Checking, ..) => vec![
                 Line::plain(
-                    "Checking: the record is read again. Everything the plan rests on must still be the same.",
+                    "Rereading the record to check that nothing the plan relies on has \
+                     changed.",
                 ),
                 Line::new(Role::Dim, "Nothing has been sent yet. Esc cancels."),
             ],
             (Phase::Acting, ..) if steps.wish == Wish::Leave => vec![
-                Line::new(Role::Write, " SENT ").and(Role::Caution, "  no answer yet."),
+                Line::new(Role::Write, " SENT ").and(Role::Caution, "  no response yet."),
                 Line::plain(
-                    "If you leave now you do not see what came of it; the log will have it (screen 8).",
+                    "If you quit now, you will not see the result, but the audit log (tab 8) \
+                     will have it.",
                 ),
-                Line::plain("Esc stays. Q leaves anyway."),
+                Line::plain("Press Esc to stay, or Q to quit anyway."),
             ],
             (Phase::Acting, ..) => vec![
                 Line::new(Role::Write, " SENT "),
-                Line::plain(
-                    "Waiting for the answer and the read-back. It cannot be taken back now.",
-                ),
+                Line::plain("Waiting for the response and verification. It is too late to cancel."),
             ],
             (Phase::Refused(_), ..) => second::last_lines(&self.second),
             _ => self
@@ -122,7 +122,7 @@ impl One {
                 ("run", "runs")
             };
             let asks = format!(
-                "Type the environment, the scope, the end of the key and the amount, to {verb} it:"
+                "To {verb} the plan, type the environment, scope, end of the key and amount:"
             );
             lines.extend(steps.phrase_lines(
                 &asks,
@@ -134,19 +134,20 @@ impl One {
         }
         lines.extend(steps.form.lines(context));
         let does = if self.way == PlanGoal::Refuse {
-            " refuses it."
+            " refuses the request."
         } else {
-            " takes it back."
+            " withdraws the request."
         };
         lines.extend(self.answers.map(|_| {
             Line::new(Role::Key, "Enter")
                 .then(does)
-                .then(" Nothing else is asked.")
+                .then(" There is no further confirmation.")
         }));
         lines
     }
 
-    /// The result with what follows from it. Where a hand back stands comes right below the headline.
+    /// Returns the result and the next steps. The state of a retry request comes right below the
+    /// headline.
     fn result(
         &self,
         request: Request,
@@ -188,7 +189,7 @@ impl One {
             if self.way == PlanGoal::Ask && matches!(world.setup.second, SecondOperator::Free(_)) {
                 lines.push(
                     Line::new(Role::Info, " i ")
-                        .then("Alone? :second shows how to be the second person."),
+                        .then("Practising alone? Type :second to open the approver's console."),
                 );
             }
         }
@@ -216,7 +217,7 @@ fn plan_lines(
     lines
 }
 
-/// A plan in its own words: what will happen, what will not, and what it rests on.
+/// Describes a plan: what will happen, what will not, and what it relies on.
 pub fn words_of(hash: &PlanHash, promises: &[PlanLine], wording: &Wording) -> Vec<Line> {
     let mut lines = vec![
         Line::new(Role::Heading, "WHAT WILL HAPPEN, IN ORDER")
@@ -237,12 +238,12 @@ pub fn words_of(hash: &PlanHash, promises: &[PlanLine], wording: &Wording) -> Ve
     lines
 }
 
-/// The request in one line, above an answer.
+/// Summarises the request above the approver's form.
 fn short_request(request: &ApprovalRequest) -> Vec<Line> {
     let money = request
         .money
         .as_ref()
-        .map_or_else(|| "an amount not known".to_owned(), ToString::to_string);
+        .map_or_else(|| "an unknown amount".to_owned(), ToString::to_string);
     let asked: Vec<String> = request
         .plan
         .iter()
@@ -250,7 +251,7 @@ fn short_request(request: &ApprovalRequest) -> Vec<Line> {
         .collect();
     vec![
         Line::new(Role::Dim, format!("{} ", request.number)).then(format!(
-            "{} asks to {} {money} of {}.",
+            "{} requests: {} {money}, record {}.",
             request.operator, request.action, request.id
         )),
         Line::new(Role::Dim, format!("plan {}: ", request.plan_hash.short()))
@@ -265,7 +266,7 @@ pub fn expiry(plan: &Plan, now: Now) -> Line {
     line.and(Role::Dim, "If the record changes, the plan is refused.")
 }
 
-/// The plan in three lines, above a form.
+/// Summarises the plan above a form.
 fn short_plan(plan: &Plan, now: Now) -> Vec<Line> {
     let asked: Vec<String> = plan
         .promises()
@@ -279,7 +280,7 @@ fn short_plan(plan: &Plan, now: Now) -> Vec<Line> {
     ]
 }
 
-/// The phrase with the end of the key marked: the part to read with care.
+/// Returns the phrase with the end of the key highlighted, because that part needs the most care.
 fn marked(wanted: &str, one: &One) -> Line {
     let hash = one
         .plan

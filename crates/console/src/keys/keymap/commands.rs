@@ -1,63 +1,63 @@
-//! What a key can ask for, in small closed groups.
+//! The commands that keys are bound to.
 use guard::action::Request;
 
-/// How far to move.
+/// A cursor or scroll movement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Motion {
     Down,
     Up,
     First,
     Last,
-    /// Half a page on.
+    /// Half a page down.
     HalfDown,
-    /// Half a page back.
+    /// Half a page up.
     HalfUp,
     PageDown,
     PageUp,
 }
 
-/// What a key asks of the rows or the text on screen.
+/// A command for the rows or text on screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum RowCommand {
     /// Move the cursor or scroll.
     Move(Motion),
     /// Open what is under the cursor; in the guard, the next step.
     Enter,
-    /// One step back; never acts.
+    /// Go back one step. This never runs an action.
     Back,
     Sort,
-    /// Turn the order round.
+    /// Reverse the sort order.
     Reverse,
     /// Next record of the list.
     Next,
     /// Previous record of the list.
     Previous,
-    /// Words or raw values.
+    /// Switch between the diagram, the table and the raw values.
     Raw,
-    /// Mark the record under the cursor, or take its mark away.
+    /// Mark or unmark the record under the cursor.
     Mark,
-    /// Take all marks away.
+    /// Clear all marks.
     Unmark,
-    /// Rows of the next kind only, then all again.
+    /// Show only the next group of rows, and all rows after the last group.
     Only,
     /// Ask the provider about the record under the cursor.
     LookUp,
-    /// Ask the provider about all that is shown.
+    /// Ask the provider about all records that are shown.
     LookUpAll,
 }
 
-/// What a key asks of the console as a whole.
+/// A command for the console as a whole.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum AppCommand {
-    /// Leave at the top level, else back.
+    /// Quit at the top level, and otherwise go back.
     Quit,
-    /// Cancel; twice at the top level leaves.
+    /// Cancel. Pressed twice at the top level, it quits.
     Interrupt,
     /// Help for this screen.
     Help,
     CommandLine,
     Filter,
-    /// Take new rows in and sort.
+    /// Show new rows and sort again.
     Resort,
     Pause,
     /// Copy the key or text.
@@ -70,17 +70,17 @@ pub enum AppCommand {
     HistoryForward,
     LastView,
     Redraw,
-    /// Try the database now.
+    /// Reconnect to the database now.
     Reconnect,
-    /// What can be done with this record.
+    /// Open the action menu.
     Actions,
-    /// A delete habit: opens the card.
+    /// Explain why nothing can be deleted.
     NoDelete,
-    /// Finish the word that is being typed.
+    /// Complete the word that is being typed.
     Complete,
 }
 
-/// What a key asks of the guard.
+/// A command for the plan dialog.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum GuardCommand {
     NextField,
@@ -88,62 +88,62 @@ pub enum GuardCommand {
     PreviousField,
     /// A new plan for the same record.
     Again,
-    /// Ask once more what came of it.
+    /// Check the audit log again for an unknown outcome.
     ReadBack,
-    /// Say yes to the request that is read.
+    /// Approve the request on screen.
     Approve,
     Refuse,
-    /// Take one's own question back.
+    /// Withdraw one's own approval request.
     TakeBack,
-    /// Go on without an answer, for an incident.
+    /// Continue without approval, during an incident.
     BreakGlass,
-    /// Leave although something is running.
+    /// Quit although an action is in progress.
     LeaveAnyway,
 }
 
-/// What a key asks of a film that is played.
+/// A command for the playback of a recording.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum ReplayCommand {
-    /// The next thing that happened, then wait.
+    /// Show the next frame and pause.
     Step,
     NextChange,
     Faster,
     Slower,
-    /// From the start again.
+    /// Restart from the beginning.
     Restart,
 }
 
-/// What a key asks about a customer's question.
+/// A command for a support case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum TicketCommand {
     /// Whether the customer of the record was charged twice.
     Verdict,
     /// Copy the facts for engineering.
     Facts,
-    /// The customer's text in the other language.
+    /// Show the customer's reply in the next language.
     Language,
-    /// Others to whom the same happened; there, the other window of time.
+    /// List other cases with the same cause, or switch that list's time window.
     Others,
-    /// Write it to files.
+    /// Export to files.
     Export,
-    /// Write the sheet of charges to give back.
+    /// Write the refund sheet.
     Refunds,
 }
 
-/// What a key asks for.
+/// The command of a key binding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Command {
-    /// To the screen of the digit that was pressed.
+    /// Go to the screen whose digit was pressed.
     Go,
-    /// Something about a customer's question.
+    /// A command for a support case.
     Ticket(TicketCommand),
-    /// Something about rows or text.
+    /// A command for rows or text.
     Row(RowCommand),
-    /// Something about the console.
+    /// A command for the console.
     App(AppCommand),
     Guard(GuardCommand),
-    /// Something about the film that is played.
+    /// A command for the playback of a recording.
     Replay(ReplayCommand),
-    /// Prepare an action: only from the menu and the no-delete card, and only as far as a plan.
+    /// Open the plan of an action. It is bound only in the menus and on the no-delete card.
     Ask(Request),
 }
