@@ -1,7 +1,8 @@
-//! What the model asks the world to do. Data only: "what would this key do" is an equality test.
+//! The side effects that the model requests. They are plain data, so tests can compare them.
 //!
-//! Exactly three effects can change anything. They carry an [`Armed`], an [`ApprovalAction`] or an [`Acknowledgement`],
-//! which only the guard's own checks can make. Everything else reads, copies or leaves.
+//! Exactly three effects can change anything. They carry an [`Armed`], an [`ApprovalAction`] or an
+//! [`Acknowledgement`], which only the guard's checks can create. All other effects read, copy or
+//! quit.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,13 +15,13 @@ use payments::time::Instant;
 use triage::search_term::SearchTerm;
 use triage::verdict::Cause;
 
-/// One run of the guard. An answer that carries an older one is ignored.
+/// The number of a run of the guard. Responses for an older run are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Run(pub u64);
 
 impl Run {
-    /// Becomes the next run, and returns it.
+    /// Advances to the next run and returns it.
     #[must_use]
     pub fn advance(&mut self) -> Self {
         self.0 = self.0.saturating_add(1);
@@ -28,28 +29,29 @@ impl Run {
     }
 }
 
-/// One question of the find box. An answer that carries an older one is ignored.
+/// The number of a search in the find box. Responses for an older search are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Question(pub u64);
 
-/// What the ticket screen wants to read; answered by `Msg::Ticket`.
+/// A request of the ticket screen. The response is `Msg::Ticket`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TicketWish {
-    /// Finds records that a text may be about.
+    /// Finds the records that match a search term.
     Find(Question, SearchTerm),
-    /// Everything that is known about the order of a record.
+    /// Reads everything that is known about a record's order.
     Case(RecordId),
-    /// Others to whom the same happened, since a time.
+    /// Finds other cases with the same cause since a given time.
     Others(Cause, Instant),
-    /// Asks the provider about all of them, and writes the charges to give back to a file; answered by `Msg::Said`.
+    /// Looks up all those cases and writes the charges to refund to a file. The response is
+    /// `Msg::Said`.
     Refunds(Cause, Instant, RecordId),
 }
 
-/// A file to be written beside the console.
+/// A file to write to the current directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExportFile {
-    /// Its name, without a folder; another file of that name is never touched.
+    /// The file name, without a directory. An existing file of that name is never overwritten.
     pub name: String,
     pub text: String,
 }
@@ -58,38 +60,39 @@ pub struct ExportFile {
 pub enum Effect {
     Quit,
     Redraw,
-    /// Poll now; when the database is lost, try it now.
+    /// Poll now, or reconnect now if the connection is lost.
     PollNow,
-    /// Read a record whole; answered by `Msg::RecordFacts`.
+    /// Read a record in full. The response is `Msg::RecordFacts`.
     Open(RecordId),
-    /// Find records by any id; answered by `Msg::Found`.
+    /// Find records by any id. The response is `Msg::Found`.
     Find(String),
-    /// Re-read a record to draw up a plan; answered by `GuardMsg::Prepared`.
+    /// Reread a record to build a plan. The response is `GuardMsg::Prepared`.
     Prepare(Run, RecordId),
-    /// Re-read a record right before arming; answered by `GuardMsg::Checked`.
+    /// Reread a record right before arming. The response is `GuardMsg::Checked`.
     Check(Run, RecordId),
-    /// Do it (a look-up asks the provider; anything else goes to the database) and read the record
-    /// back; answered by `GuardMsg::Acted`.
+    /// Run the action and reread the record. A look-up goes to the provider, and anything else to
+    /// the database. The response is `GuardMsg::Acted`.
     Act(Run, Box<Armed>),
-    /// Ask a second person, answer as one, or take back what waits, and read the record back; answered by
+    /// Make, decide or withdraw an approval request, and reread the record. The response is
     /// `GuardMsg::Acted`, without evidence.
     ApprovalAction(Run, Box<ApprovalAction>),
-    /// Log that a finding is acknowledged; answered by `Msg::Said`.
+    /// Log that a finding is acknowledged. The response is `Msg::Said`.
     Acknowledge(Box<Acknowledgement>),
-    /// Ask what came of an intent; answered by `GuardMsg::ReadBack`.
+    /// Read the outcome of an intent from the audit log. The response is `GuardMsg::ReadBack`.
     ReadBack(Run, LogId),
-    /// Put a text on the clipboard; answered by `Msg::Said`.
+    /// Copy text to the clipboard. The response is `Msg::Said`.
     Copy(String),
-    /// Read something for the ticket screen; answered by `Msg::Ticket`.
+    /// Read data for the ticket screen. The response is `Msg::Ticket`.
     Ticket(TicketWish),
-    /// Write new files into the current folder, readable by their owner alone; answered by `Msg::Said`.
+    /// Write new files to the current directory, readable only by their owner. The response is
+    /// `Msg::Said`.
     Export(Vec<ExportFile>),
-    /// Write down that something was refused here.
+    /// Log that the console refused something.
     Refused(RefusedEvent),
 }
 
 impl Effect {
-    /// Whether it can change anything outside the console, the log of refusals aside.
+    /// Whether the effect can change anything outside the console, apart from logging a refusal.
     pub fn changes_something(&self) -> bool {
         match self {
             Self::Act(..) | Self::ApprovalAction(..) | Self::Acknowledge(_) => true,

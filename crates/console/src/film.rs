@@ -1,7 +1,8 @@
-//! The console as a film may show it: without customers, and without words that people wrote.
+//! A copy of the console for recordings, without customer data or free text.
 //!
-//! A second model gets every message of the real one. What must not be seen is replaced in the message, so nothing has
-//! to be found and covered on the picture. Its effects are dropped: it only draws.
+//! A second model receives every message of the real one. Private data is replaced in the message,
+//! so nothing has to be found and hidden on the screen. The second model only draws, and its
+//! effects are dropped.
 
 use crate::out::Out;
 use crate::place::Place;
@@ -23,7 +24,8 @@ mod case;
 mod free_text;
 mod typed;
 
-/// A console in which people's words are `x`, and customers, cards and credentials are masks.
+/// A console in which free text is replaced by `x`, and customers, cards and credentials are
+/// masked.
 #[derive(Debug)]
 pub struct MaskedConsole {
     model: Model,
@@ -31,7 +33,7 @@ pub struct MaskedConsole {
 }
 
 impl MaskedConsole {
-    /// Starts as the real console starts.
+    /// Creates the masked console from the real console's setup.
     pub fn new(setup: Setup) -> Self {
         Self {
             model: Model::new(setup),
@@ -43,12 +45,12 @@ impl MaskedConsole {
         self.model.world.size
     }
 
-    /// Draws the picture of the real console with everything private masked.
+    /// Draws the real console's screen with all private data masked.
     pub fn view(&self, frame: &mut Frame<'_>, now: Now) {
         view(&self.model, frame, now);
     }
 
-    /// Takes a message that the real console is about to take.
+    /// Handles a message just before the real console does.
     pub fn hear(&mut self, real: &Model, msg: &Msg, now: Now) {
         let opened = typed::opens(real, msg).and_then(|id| self.masked(&id));
         if let Some(msg) = self.without_words(real, msg, now) {
@@ -63,10 +65,12 @@ impl MaskedConsole {
         }
     }
 
-    /// The message as a stranger may see it. `None` when it cannot be masked: the film then shows less, never more.
+    /// Masks a message. Returns `None` if that fails, so that the recording shows less and never
+    /// more.
     fn without_words(&mut self, real: &Model, msg: &Msg, now: Now) -> Option<Msg> {
         Some(match msg {
-            // The words of a command are not typed here, so its line is closed and not answered.
+            // The command's arguments are masked in this model, so its line is closed instead of
+            // run.
             Msg::Key(_) if typed::opens(real, msg).is_some() => Msg::Key(Chord::plain(Key::Esc)),
             Msg::Key(chord) => Msg::Key(typed::key(real, &self.model, *chord, now)),
             Msg::Paste(text) => Msg::Paste(typed::paste(real, text)),
@@ -118,7 +122,7 @@ impl MaskedConsole {
         })
     }
 
-    /// A value with every text in it masked.
+    /// Masks every string in a value.
     fn masked<T: Serialize + DeserializeOwned>(&mut self, value: &T) -> Option<T> {
         let mut value = serde_json::to_value(value).ok()?;
         self.mask(&mut value);

@@ -1,7 +1,7 @@
-//! Several databases in one terminal: a whole console for each, and one page over all of them.
+//! Several databases in one terminal, with a console for each and a summary page.
 //!
-//! Consoles share nothing. A key goes to the one on view and its effects to that one's database, so an action cannot
-//! reach another.
+//! The consoles share nothing. A key goes to the visible console, and its effects go to that
+//! console's database, so an action cannot reach another database.
 
 use ratatui::Frame;
 
@@ -19,23 +19,23 @@ use payments::time::{Instant, Now, Seconds};
 
 mod page;
 
-/// Up to so many databases are all watched closely.
+/// Up to this many databases are all polled at the full rate.
 const FEW: usize = 4;
 
-/// So long after the last key, the screen is drawn with each poll, and else after this rest.
+/// After this long without a key, the screen is redrawn only on each poll or after `IDLE_REST`.
 const IDLE_AFTER: Seconds = Seconds(30);
 const IDLE_REST: Seconds = Seconds(3);
 
 #[derive(Debug)]
 pub struct Fleet {
     pub consoles: Vec<Model>,
-    /// The console on view; on the page over all, the one under the cursor.
+    /// The index of the visible console, or of the one under the cursor on the summary page.
     pub at: usize,
     shown: Shown,
     input: InputGuards,
     touched: Instant,
     drawn: Instant,
-    /// The attention of the consoles that are not distant.
+    /// The attention level of the consoles that are not `Attention::Distant`.
     near: Attention,
 }
 
@@ -86,8 +86,9 @@ impl Fleet {
             .filter(|_| self.shown == Shown::One)
     }
 
-    /// Whether a message can wait for the next frame: a poll of a database that is not on view, or one that brings
-    /// the Overview no other payments while its clock moves every second.
+    /// Whether a message can wait for the next frame. This is true for a poll of a database that is
+    /// not visible, and for a poll that does not change the payments at risk on the Overview, which
+    /// is redrawn every second anyway.
     pub fn can_wait(&self, place: usize, msg: &Msg, now: Now) -> bool {
         let Msg::Polled(polled) = msg else {
             return false;
@@ -107,7 +108,7 @@ impl Fleet {
             && self.consoles.get(self.at).is_some_and(Model::is_browsing)
     }
 
-    /// When the next frame is due, if nothing happens.
+    /// Returns the time of the next frame if nothing else happens.
     pub fn next_wake(&self, now: Now) -> Instant {
         let due = self
             .consoles
@@ -120,7 +121,8 @@ impl Fleet {
         }
     }
 
-    /// Takes a message for the console at this place; the effects are that console's. The terminal speaks to `at`.
+    /// Handles a message for the console at this index and returns that console's effects. Terminal
+    /// input goes to `at`.
     pub fn update(&mut self, place: usize, msg: Msg, now: Now) -> Vec<Effect> {
         if matches!(msg, Msg::Key(_) | Msg::Resized(..)) {
             self.touched = now.0;
@@ -163,7 +165,7 @@ impl Fleet {
         Vec::new()
     }
 
-    /// A key on the page over all.
+    /// Handles a key on the summary page.
     fn press(&mut self, chord: Chord, now: Now) -> Vec<Effect> {
         let Some(console) = self.consoles.get(self.at) else {
             return vec![Effect::Quit];

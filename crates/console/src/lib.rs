@@ -1,11 +1,10 @@
-//! The console as a value: model, messages, update, effects, screens.
+//! The terminal user interface: model, messages, update, effects and screens.
 //!
-//! `update(&mut Model, Msg, Now) -> Vec<Effect>` and `view(&Model, &mut Frame, Now)` are pure: the
-//! program less the world. Must not know: runtime, database, terminal, clock. What a key would do
-//! is therefore an equality test.
+//! `update(&mut Model, Msg, Now) -> Vec<Effect>` and `view(&Model, &mut Frame, Now)` are pure. They
+//! use no runtime, database, terminal or clock, so a test can check a key by comparing its effects.
 //!
-//! For the shell: after each frame that was written, send [`msg::Msg::Drawn`]; sleep no longer than
-//! until `Model::next_wake`, then send [`msg::Msg::Wake`]; run the effects; never await one.
+//! The caller must send [`msg::Msg::Drawn`] after each frame, send [`msg::Msg::Wake`] no later than
+//! `Model::next_wake`, and run the effects without awaiting them.
 
 pub mod decision;
 pub mod dialog;

@@ -1,11 +1,11 @@
-//! A list whose rows keep their place while a person reads.
+//! A list whose rows do not move while someone is reading it.
 //!
-//! Owns order, cursor and what arrived meanwhile. The cursor is an identity, never a position:
-//! when fifty newer rows come in, it is still on the same record. Must not know what a row is.
+//! It tracks the order, the cursor and the number of new rows. The cursor is an id, not a position,
+//! so it stays on the same record when new rows arrive.
 
 use crate::keys::keymap::Motion;
 
-/// A frozen order with a cursor on an identity.
+/// A fixed row order with a cursor on one id.
 #[derive(Debug, Clone)]
 pub struct ListState<Id> {
     order: Vec<Id>,
@@ -28,14 +28,14 @@ impl<Id> Default for ListState<Id> {
 /// Whether a person is reading the list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reading {
-    /// Rows keep their place; new ones are announced.
+    /// Rows stay in place, and new rows are only counted.
     Yes,
-    /// Rows are taken in and sorted.
+    /// New rows are added and the list is sorted.
     No,
 }
 
 impl<Id: Clone + PartialEq> ListState<Id> {
-    /// Takes the rows there are now, in the wanted order.
+    /// Updates the list with the current rows, given in sorted order.
     pub fn sync(&mut self, wanted: Vec<Id>, reading: Reading) {
         let place = self.position();
         if reading == Reading::No || self.order.is_empty() {
@@ -65,18 +65,18 @@ impl<Id: Clone + PartialEq> ListState<Id> {
         &self.order
     }
 
-    /// The identity under the cursor.
+    /// Returns the id under the cursor.
     pub fn cursor(&self) -> Option<&Id> {
         self.cursor.as_ref()
     }
 
-    /// Where the cursor is.
+    /// Returns the index of the cursor.
     pub fn position(&self) -> Option<usize> {
         let cursor = self.cursor.as_ref()?;
         self.order.iter().position(|id| id == cursor)
     }
 
-    /// How many rows wait to be taken in.
+    /// Returns the number of new rows that are not shown yet.
     pub fn arrived(&self) -> usize {
         self.arrived
     }
@@ -89,12 +89,12 @@ impl<Id: Clone + PartialEq> ListState<Id> {
     }
 }
 
-/// What the console does with any list, whatever its rows are.
+/// The cursor operations of a list, independent of its row type.
 pub trait Cursor {
     /// Moves the cursor; `page` is how many rows are on screen.
     fn go(&mut self, motion: Motion, page: usize);
 
-    /// True once, after the row under the cursor left.
+    /// Returns true once after the row under the cursor has left the list.
     fn take_gone(&mut self) -> bool;
 }
 

@@ -1,4 +1,4 @@
-//! The console as one value: what is known, what is on screen, what is being typed. `update` changes it, `view` draws it.
+//! The whole state of the console. `update` changes it and `view` draws it.
 
 use crate::dialog::Dialog;
 use crate::dialog::plan::{PlanDialog, Subject};
@@ -19,14 +19,14 @@ use guard::log::Outcome;
 use payments::ids::{ApprovalId, RecordId};
 use payments::time::{Instant, Now};
 
-/// What a line of text is being typed for.
+/// The purpose of the line that is being typed.
 #[derive(Debug, Clone)]
 pub enum Typing {
-    /// The rows of the screen; what the filter was before.
+    /// A filter for the rows. It holds the previous filter, which Esc restores.
     Filter(String),
-    /// How many commands back in the history the line is.
+    /// A command. It holds the number of steps back in the command history.
     Command(usize),
-    /// What a customer gave, to be found.
+    /// A search for a customer's payment.
     Find,
 }
 
@@ -36,7 +36,7 @@ pub struct LineInput {
     pub field: Field,
 }
 
-/// Whether the console is about to leave.
+/// Whether the console is about to quit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leave {
     No,
@@ -55,26 +55,27 @@ pub struct Model {
     pub screens: Screens,
     pub dialog: Option<Dialog>,
     pub line: Option<LineInput>,
-    /// The commands of this session, the latest last. They may name customers, so no file keeps them.
+    /// The commands of this session, the latest last. They may name customers, so they are never
+    /// saved.
     pub commands: Vec<String>,
     pub notice: Option<Notice>,
     pub input: InputGuards,
-    /// How often somebody tried to delete in this session.
+    /// The number of attempts to delete in this session.
     pub delete_presses: u32,
     pub leave: Leave,
     /// The newest run that any plan dialog had.
     pub last_run: Run,
-    /// The ticket of the last action: filled in for the next.
+    /// The ticket of the last action, which is prefilled for the next one.
     pub last_ticket: String,
-    /// The request for approval that is being read, while a look-up for it lies over it.
+    /// The approval request to return to after a look-up that was started from it.
     pub reading: Option<(RecordId, ApprovalId)>,
-    /// The outcome that came while the console was leaving: printed once the terminal is restored.
+    /// An outcome that arrived while quitting. It is printed after the terminal is restored.
     pub last_outcome: Option<(RecordId, Request, Outcome)>,
     pub drill: Option<Drill>,
 }
 
 impl Model {
-    /// A console that knows nothing yet.
+    /// Creates a console that has no data yet.
     pub fn new(setup: Setup) -> Self {
         let mut model = Self {
             place: Place::Screen(if setup.team.seat == Seat::Support {
@@ -98,7 +99,8 @@ impl Model {
             reading: None,
             last_outcome: None,
         };
-        // From the first key on: an id that lost its first letters may be somebody else's.
+        // Open the box before the first key, because an id without its first letters may match
+        // another customer.
         if model.world.setup.team.seat == Seat::Support {
             model.open_find_box();
         }
@@ -128,7 +130,7 @@ impl Model {
         }
     }
 
-    /// The shipped key that a team's own key stands for; any other key as it is.
+    /// Translates a custom key to its built-in key. Other keys are returned unchanged.
     pub fn shipped(&self, chord: Chord) -> Chord {
         let own = self
             .world
@@ -140,7 +142,7 @@ impl Model {
         own.map_or(chord, |own| own.stands_for)
     }
 
-    /// Key scopes in force, innermost first.
+    /// Returns the active key scopes, innermost first.
     pub fn scopes(&self, now: Now) -> Vec<Scope> {
         let place = match (self.dialog.as_ref().map(Dialog::scope), &self.place) {
             _ if self.line.is_some() => return vec![Scope::Line],
@@ -157,7 +159,8 @@ impl Model {
             .collect()
     }
 
-    /// When the picture changes by itself: the next whole second, a notice's end, or the turn of the next record.
+    /// Returns the time of the next redraw: the next whole second, the end of a notice, or the
+    /// start of the next record.
     pub fn next_wake(&self, now: Now) -> Instant {
         let second = chrono::DateTime::from_timestamp(now.0.timestamp().saturating_add(1), 0)
             .unwrap_or(now.0);

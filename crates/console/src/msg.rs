@@ -1,4 +1,4 @@
-//! What can happen to the model.
+//! The messages that update the model.
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use triage::case::Case;
 use triage::others::Other;
 use triage::verdict::Cause;
 
-/// A record that was read whole; `None` when there is none.
+/// The result of reading a record in full. It is `None` if the record does not exist.
 pub type Read = Result<Option<Box<RecordFacts>>, StoreError>;
 
 #[derive(Debug)]
@@ -32,22 +32,22 @@ pub enum Msg {
     Resumed,
     /// The terminal has this many columns and rows.
     Resized(u16, u16),
-    /// The frame for the model as it is was written to the terminal.
+    /// The frame for the current model was written to the terminal.
     Drawn,
     /// Time passed; see `Model::next_wake`.
     Wake,
-    /// The console connected and knows where it is.
+    /// The console connected to the database.
     Connected(Box<ServerFacts>),
-    /// A poll came back. An older generation than the last one taken is ignored.
+    /// A poll finished. It is ignored if a newer one has already arrived.
     Polled(Polled),
-    /// A record was read whole; `None` when there is none.
+    /// A record was read in full.
     RecordFacts(RecordId, Read),
-    /// What was found for an id.
+    /// The result of a search for an id.
     Found(String, Result<Vec<Candidate>, StoreError>),
     Guard(Run, GuardMsg),
-    /// An answer for the ticket screen.
+    /// A response for the ticket screen.
     Ticket(TicketMsg),
-    /// The shell has something to say: a copy done, a task that died.
+    /// A notice to show, such as a finished copy or a failed task.
     Said(String),
     /// The process was asked to end (SIGTERM, SIGHUP).
     Terminate,
@@ -56,18 +56,18 @@ pub enum Msg {
 /// The result of one poll.
 #[derive(Debug, Clone)]
 pub struct Polled {
-    /// Which poll: grows by one per poll.
+    /// The sequence number of the poll.
     pub generation: u64,
     pub result: Result<Arc<Snapshot>, StoreError>,
-    /// After a failure: when the next try is due.
+    /// The time of the next attempt, after a failure.
     pub next_try: Option<Instant>,
 }
 
-/// An answer to the guard.
+/// A response for the plan dialog.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GuardMsg {
-    /// The record, re-read to draw up a plan.
+    /// The record, reread to build a plan.
     Prepared(Read),
     /// The record, re-read right before arming.
     Checked(Read),
@@ -77,25 +77,26 @@ pub enum GuardMsg {
     ReadBack(Result<Option<Box<LogEntry>>, StoreError>),
 }
 
-/// An answer for the ticket screen.
+/// A response for the ticket screen.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TicketMsg {
-    /// Records that the text of a question may be about.
+    /// The records that match a search.
     Found(Question, Result<Vec<Candidate>, StoreError>),
-    /// What is known about the order of a record; `None` when there is nothing.
+    /// The case of a record's order, or `None` if nothing is known about it.
     Case(RecordId, Result<Option<Box<Case>>, StoreError>),
-    /// Others to whom the same happened, since a time.
+    /// Other cases with the same cause since a given time.
     Others(Cause, Instant, Result<Vec<Other>, StoreError>),
 }
 
-/// The result of an action, and the record read back after it.
+/// The result of an action, with the record as it was afterwards.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Acted {
-    /// What the database said.
+    /// The outcome that the database reported.
     pub outcome: Outcome,
-    /// What the provider said, after a look-up. Kept for the session when it has no id.
+    /// The provider's response, after a look-up. Without an id, it is kept in memory for this
+    /// session.
     pub evidence: Option<Evidence>,
-    /// The record, read back.
+    /// The record, reread after the action.
     pub after: Result<Option<RecordFacts>, StoreError>,
 }

@@ -1,12 +1,12 @@
-//! A notice: one sentence about what just happened. It leaves by itself and never takes a key.
+//! A short message about what just happened. It disappears by itself and never consumes a key.
 
 use crate::ui::Role;
 use payments::time::{Instant, Now, Seconds};
 
-/// How long a notice stays.
+/// The time for which a notice is shown.
 const STAYS: Seconds = Seconds(8);
 
-/// One sentence, for a while.
+/// A message that is shown for a limited time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Notice {
     pub text: String,
@@ -23,7 +23,7 @@ impl Notice {
         }
     }
 
-    /// Something was not done, and why.
+    /// Creates a warning, such as the reason why something was not done.
     pub fn caution(text: impl Into<String>, now: Now) -> Self {
         Self {
             text: text.into(),

@@ -1,4 +1,5 @@
-//! What a screen or dialog asks for. Data only: `update/apply.rs` does it.
+//! The requests that a screen or dialog returns. They are plain data, which `update/apply.rs`
+//! applies.
 
 use crate::effect::Effect;
 use crate::notice::Notice;
@@ -20,7 +21,7 @@ pub struct Out {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MarkChange {
-    /// Marks a record, or takes its mark away.
+    /// Marks or unmarks a record.
     Toggle(RecordId),
     Remove(RecordId),
     Clear,
@@ -29,37 +30,37 @@ pub enum MarkChange {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Go {
     To(Place),
-    /// To a part of a screen.
+    /// Go to a part of a screen.
     Into(ScreenId, Focus),
-    /// So many records on in the list that the record was opened from.
+    /// Move by this many records in the list from which the record was opened.
     Neighbour(isize),
 }
 
-/// What lies over the screen next.
+/// The dialog to open next.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Open {
     Nothing,
-    /// The request for approval from which this record's menu was opened; else nothing.
+    /// The approval request from which this record's menu was opened, if there is one.
     Before(RecordId),
     Menu(RecordId),
     Plan(Request, RecordId, Start),
     PlanMany(BulkRequest, Vec<Target>, Start),
-    /// Somebody's request for approval.
+    /// An approval request.
     Approval(RecordId, ApprovalId),
     NoDelete,
     FindBox,
 }
 
-/// When a dialog goes on from its plan.
+/// The moment at which a dialog proceeds from its plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Start {
     /// When a person has read the plan and presses Enter.
     Confirmed,
-    /// By itself. Only a look-up does that: it only reads.
+    /// Immediately. Only a look-up does this, because it is read-only.
     AtOnce,
 }
 
-/// So many records are looked up without a question.
+/// Up to this many records are looked up without confirmation.
 const AT_ONCE: usize = 25;
 
 impl Out {

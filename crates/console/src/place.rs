@@ -1,4 +1,4 @@
-//! Places a person can be at.
+//! Navigation: screens, record pages and their history.
 
 use payments::ids::RecordId;
 
@@ -6,7 +6,7 @@ use payments::ids::RecordId;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ScreenId(pub char);
 
-/// The screens that others lead to.
+/// The screens that other screens link to.
 impl ScreenId {
     pub const OVERVIEW: Self = Self('1');
     pub const STUCK: Self = Self('2');
@@ -26,11 +26,11 @@ pub enum Focus {
     Cause(String),
     Rule(String),
     Record(RecordId),
-    /// The rows that this filter leaves.
+    /// The rows that match this filter.
     Filter(String),
 }
 
-/// What is on screen under any dialog.
+/// The page that is shown below any dialog.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Place {
     Screen(ScreenId),
@@ -49,7 +49,7 @@ impl Place {
         }
     }
 
-    /// Whether typed or pasted text is a customer's question here.
+    /// Whether typed or pasted text goes to the find box here.
     pub fn takes_question(&self) -> bool {
         matches!(self, Self::Screen(ScreenId::TICKET) | Self::Ticket(..))
     }
@@ -67,11 +67,11 @@ impl Place {
 pub struct Past {
     /// Earlier places, the latest last.
     pub back: Vec<Place>,
-    /// Where `]` goes, next at the end.
+    /// The places that `]` goes to, the next one last.
     pub forward: Vec<Place>,
 }
 
-/// How times are shown.
+/// The format in which times are shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TimeFormat {
     Ages,

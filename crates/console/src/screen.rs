@@ -1,8 +1,8 @@
-//! The screens, in one list. A new one is a file here that implements [`Screen`], and its line in the list.
+//! The list of screens. To add one, implement [`Screen`] in a new file and add it to the list.
 
 #![expect(
     clippy::wildcard_enum_match_arm,
-    reason = "a screen takes its own keys and leaves the others"
+    reason = "a screen handles its own keys and ignores the others"
 )]
 
 use std::any::Any;

@@ -1,4 +1,4 @@
-//! A list as files: comma-separated values (RFC 4180) for a spreadsheet, Markdown for a report. Customers are masked.
+//! Exports a list as CSV (RFC 4180) and as Markdown. Customers are masked.
 
 use crate::effect::ExportFile;
 use crate::ui::Span;
@@ -11,7 +11,7 @@ use payments::time::Now;
 
 #[derive(Debug)]
 pub struct Sheet {
-    /// The names of its files begin so.
+    /// The prefix of the file names.
     pub name: &'static str,
     pub heads: Vec<&'static str>,
     pub rows: Vec<Vec<String>>,
@@ -31,7 +31,7 @@ impl Sheet {
         }
     }
 
-    /// A table as a screen shows it, without the signs and with nothing cut.
+    /// Creates a sheet from a screen's table, without the signs and without truncation.
     pub fn from_table(
         name: &'static str,
         columns: &[Column],
@@ -79,7 +79,7 @@ pub fn cell(value: Option<impl ToString>) -> String {
     value.map(|value| value.to_string()).unwrap_or_default()
 }
 
-/// Amount and currency, so that a spreadsheet can add.
+/// Returns the amount and the currency as separate cells, so that a spreadsheet can add amounts.
 pub fn money_cells(money: Option<Money>) -> [String; 2] {
     [
         cell(money.as_ref().map(Money::amount)),
@@ -97,7 +97,7 @@ fn line(cells: &[String], masks: &mut Masks) -> String {
     line
 }
 
-/// A cell no spreadsheet takes for a formula, and no separator breaks.
+/// Quotes a cell so that a spreadsheet neither runs it as a formula nor splits it.
 fn quoted(cell: &str) -> String {
     let cell = &safe_value(cell);
     let guarded = if cell.starts_with(['=', '+', '-', '@', '\t', '\r']) {

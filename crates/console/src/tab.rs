@@ -1,4 +1,5 @@
-//! What a screen is: it keeps its own state, reads a [`World`] and returns an [`Out`].
+//! The interface of a screen. A screen keeps its own state, reads a [`World`] and returns an
+//! [`Out`].
 
 use std::any::Any;
 use std::fmt::Debug;
@@ -25,11 +26,11 @@ pub struct Name {
     pub word: &'static str,
     /// Its line in the help.
     pub says: &'static str,
-    /// The questions whose answers it shows, for `s`.
+    /// The names of its queries, which `s` shows.
     pub questions: &'static [&'static str],
 }
 
-/// A name and a view make a screen. Tab, digit, command and help follow from them.
+/// A screen. Its tab, digit, command and help line are derived from its [`Name`].
 pub trait Screen: Any + Debug + Send {
     fn name(&self) -> Name;
 
@@ -40,15 +41,15 @@ pub trait Screen: Any + Debug + Send {
         (String::new(), Role::Normal)
     }
 
-    /// Takes in what a poll brought.
+    /// Updates the screen from the latest poll.
     fn sync(&mut self, _: &World, _: Reading) {}
 
-    /// The list that the keys for moving move.
+    /// Returns the list that the movement keys apply to.
     fn cursor(&mut self) -> Option<&mut dyn Cursor> {
         None
     }
 
-    /// Takes a key; `None` leaves it to the console.
+    /// Handles a key. `None` passes it on to the console.
     fn on_command(&mut self, _: &World, _: RowCommand, _: Now) -> Option<Out> {
         None
     }
@@ -65,7 +66,7 @@ pub trait Screen: Any + Debug + Send {
         None
     }
 
-    /// What `y` copies.
+    /// Returns the text that `y` copies.
     fn copied(&self, world: &World) -> Option<String> {
         self.target(world).map(|id| id.to_string())
     }

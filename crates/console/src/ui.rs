@@ -1,8 +1,8 @@
-//! How things look: theme, safe text, layout, widgets over plain data.
+//! Themes, safe text, layout and widgets.
 //!
-//! Owns every colour ([`theme`]), and the one gate through which
-//! text reaches a cell ([`canvas`]). Must not know screens, keys, messages, databases or clocks:
-//! widgets are given plain data and draw it.
+//! All colours are in [`theme`], and all text reaches the terminal through [`canvas`]. This module
+//! does not depend on screens, keys, messages, databases or clocks. Widgets only draw the data that
+//! they are given.
 
 pub mod canvas;
 pub mod layout;
@@ -15,7 +15,7 @@ pub use line::{Line, Span};
 use payments::text::glyphs::{Charset, Glyphs};
 pub use theme::{Role, Theme};
 
-/// How this console looks today: the theme and the characters it may use. Chosen once, at start.
+/// The theme and the character set, which are chosen once at startup.
 #[derive(Debug, Clone)]
 pub struct Look {
     /// Roles and their styles.
@@ -25,7 +25,7 @@ pub struct Look {
 }
 
 impl Look {
-    /// A look from its two halves.
+    /// Creates a look from a theme and a character set.
     pub fn new(theme: Theme, charset: Charset) -> Self {
         Self {
             theme,
@@ -33,7 +33,7 @@ impl Look {
         }
     }
 
-    /// Which characters may be drawn.
+    /// Returns the character set that may be drawn.
     pub fn charset(&self) -> Charset {
         self.glyphs.charset
     }

@@ -1,4 +1,4 @@
-//! What happens: one message in, the model changed, effects out. No IO, no clock, no runtime.
+//! Applies one message to the model and returns the effects. It uses no IO, clock or runtime.
 
 use crate::dialog::steps::Wish;
 use crate::dialog::{Dialog, reader};
@@ -35,7 +35,8 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
         Msg::Paste(text) => return line::paste(model, &text, now),
         Msg::Focus => model.input.focus(now),
         Msg::Resumed => {
-            // The picture is as old as the pause was long, and whoever came back types on.
+            // The data is stale after a suspension, and the next keys may be meant for another
+            // program.
             model.input.focus(now);
             return Effect::PollNow.into();
         }
@@ -49,7 +50,7 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
                 && said.as_ref() != Some(why)
                 && model.world.setup.acting == Acting::On
             {
-                return Out::caution(format!("Only reading here: {why}"), now);
+                return Out::caution(format!("Read-only mode: {why}"), now);
             }
         }
         Msg::Polled(polled) => return polls::take(model, polled, now),
@@ -62,7 +63,8 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
                 .find_box()
                 .map(|find| find.on_found(question, found))
                 .unwrap_or_default();
-            // Somebody who types, reads a plan or went on is not taken to another page.
+            // Do not change the page while the operator is typing, reading a plan or on another
+            // screen.
             let waits = model.place == Place::Screen(ScreenId::TICKET) && model.is_browsing();
             return Out {
                 go: out.go.filter(|_| waits),
@@ -81,11 +83,11 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
             model.in_plan(|plan, _| plan.steps.wish = Wish::Stop);
             model.leave = Leave::WhenSettled;
             return Out::caution(
-                "Asked to end: waiting for the outcome of the running action first.",
+                "Shutdown requested. Waiting for the outcome of the running action first.",
                 now,
             );
         }
-        // Without its dialog, a reading that is on its way leads to no action.
+        // Closing the dialog ensures that a pending read cannot lead to an action.
         Msg::Terminate => return Out::from(Effect::Quit).closing(),
     }
     Out::none()
@@ -106,35 +108,42 @@ fn record(model: &mut Model, id: RecordId, read: Read, now: Now) -> Out {
         Ok(None) => Some((id, "there is no record with this scope and key".to_owned())),
         Err(error) => Some((id, error.to_string())),
     };
-    // The answer for the customer rests on the same rows, and must not lag behind the record above it.
+    // The support verdict uses the same rows, so it must not lag behind the record.
     polls::hand_back_news(model, now).and(model.read_case().filter(|_| has_changed))
 }
 
 fn found(model: &mut Model, text: &str, found: Result<&[Candidate], &StoreError>, now: Now) -> Out {
     match found {
-        Err(error) => Out::caution(format!("Nothing could be looked for: {error}."), now),
-        // A plan is not taken from under a person's eyes.
+        Err(error) => Out::caution(format!("The search failed: {error}."), now),
+        // Never replace a dialog that the operator is reading.
         Ok(all) if model.dialog.is_some() => Out::info(
             format!(
-                "{} found for {text}. Ask again when this is closed.",
+                "{} found for {text}. Close this dialog and search again.",
                 all.len()
             ),
             now,
         ),
-        Ok([]) => Out::info(format!("Nothing carries {text}."), now),
+        Ok([]) => Out::info(format!("No record matches {text}."), now),
         Ok([one]) => Out::to(Place::Record(one.id.clone(), model.place.screen())),
         Ok(several) => model.read(reader::found(text, several)),
     }
 }
 
-/// Gives an answer to the plan dialog that asked for it, after the world has learned from it.
+/// Updates the world from a response, then passes the response to the plan dialog that requested
+/// it.
 fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
     let plan = match (&mut model.dialog, &msg) {
         (Some(Dialog::Plan(plan)), _) if plan.steps.run == run => plan,
-        // The dialog is gone, the outcome is not.
+        // Report the outcome even though its dialog was closed.
         (_, GuardMsg::Acted(acted)) => {
-            return Out::info(format!("An action ended: {}.", acted.outcome.word()), now)
-                .and([Effect::PollNow]);
+            return Out::info(
+                format!(
+                    "An earlier action ended with the outcome: {}.",
+                    acted.outcome.word()
+                ),
+                now,
+            )
+            .and([Effect::PollNow]);
         }
         _ => return Out::none(),
     };
@@ -163,7 +172,7 @@ fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
     let out = plan
         .on_answer(&model.world, msg, now)
         .and(leaves.then_some(Effect::Quit));
-    // A new answer is read from its first line.
+    // Scroll to the top of the new answer.
     model.screens.answer.from = 0;
     model.screens.answer.judge_again(&model.world);
     out.and(model.read_case())

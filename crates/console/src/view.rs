@@ -1,6 +1,6 @@
-//! The whole picture: band, tabs, rule or banner, the screen's body, a dialog over it, notice, keys.
+//! Draws a whole frame: band, tabs, banner, screen, dialog, notice and footer.
 //!
-//! Pure: the same model at the same moment is the same picture. Must not change anything.
+//! Drawing is pure. The same model at the same time gives the same frame.
 
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -45,7 +45,7 @@ pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
             );
             canvas.line(
                 head,
-                &as_of.then("  Numbers and ages are of that moment. Trend: not known now."),
+                &as_of.then("  Numbers and ages are from that time. The trend is not known."),
             );
             body = rest;
         }
@@ -72,7 +72,7 @@ pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
         canvas.lay_over(None);
     }
     if model.dialog.is_some() && page.room < LayoutSize::Preview {
-        // Too narrow for a dialog beside anything: scraps of the screen around it only distract.
+        // In a narrow window, fragments of the screen around the dialog would only distract.
         canvas.clear(page.body, Role::Normal);
     }
     if let Some(dialog) = &model.dialog {
@@ -89,7 +89,7 @@ pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
     );
 }
 
-/// Whether the footer offers a key: not where all it does is to say that it is for another screen.
+/// Whether the footer shows a key. Keys that only work on other screens are hidden.
 fn is_offered(model: &Model, command: Command) -> bool {
     let only_on: [(Command, &[ScreenId]); 4] = [
         (
@@ -126,14 +126,15 @@ fn is_offered(model: &Model, command: Command) -> bool {
     model.world.setup.team.seat.allows(command) && !(is_idle && model.is_browsing())
 }
 
-/// The coach's rows and their place, which a drill takes from the body: one row where it fits, two in a narrow window.
+/// Returns the coach's rows and their area, which is taken from the body. A narrow window needs two
+/// rows.
 fn coach(
     model: &Model,
     page: &mut Page,
     canvas: &Canvas<'_>,
     now: Now,
 ) -> Option<(Rect, Vec<Line>)> {
-    // A dialog says itself what its keys do.
+    // A dialog explains its own keys.
     let clock = model
         .drill
         .as_ref()
@@ -191,7 +192,7 @@ fn band_of(model: &Model, freshness: Freshness, now: Now) -> Band {
         .as_ref()
         .is_some_and(|facts| facts.read_only.is_some());
     if read_only || model.world.setup.acting == Acting::Off {
-        extra.push("read only".into());
+        extra.push("read-only".into());
     }
     Band {
         environment: (environment.badge(), band_role(environment.kind)),
@@ -288,11 +289,12 @@ fn rule(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness
 }
 
 fn lost_banner(model: &Model, now: Now) -> String {
-    // It answers; nobody has said what its tables mean.
+    // The database responds, but its tables are not mapped.
     if let Some(StoreError::CannotAnswer { .. }) =
         model.world.picture.errors.back().map(|last| &last.why)
     {
-        return "XX THE DATABASE ANSWERS, ITS TABLES DO NOT FIT. Nothing is known. XX".to_owned();
+        return "XX CONNECTED, BUT THE TABLES DO NOT MATCH THE MAPPING. Nothing is known. XX"
+            .to_owned();
     }
     let since = model
         .world
@@ -304,13 +306,13 @@ fn lost_banner(model: &Model, now: Now) -> String {
     let seen = if model.world.picture.snapshot().is_some() {
         format!("Numbers are as of {}.", model.world.picture.as_of())
     } else {
-        "Nothing has been seen yet.".to_owned()
+        "No data has been read yet.".to_owned()
     };
     format!("XX DATABASE LOST{since}. {seen} Actions are off. XX")
 }
 
 fn notice(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness, now: Now) {
-    // What is to be found is typed in the box at the top of its screen.
+    // Search text is typed in the box at the top of its own screen.
     if let Some(line) = model
         .line
         .as_ref()
@@ -339,7 +341,7 @@ fn notice(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshne
         };
         let text = Line::new(notice.role, format!("{sign}{}", notice.text));
         let rows = wrapped(&[text], usize::from(area.width), canvas);
-        // A long one takes the row above, too.
+        // A long notice also uses the row above.
         let more = u16::from(rows.len() > 1 && area.y > 3);
         let place = Rect {
             y: area.y.saturating_sub(more),
@@ -350,7 +352,7 @@ fn notice(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshne
         canvas.lines(place, &rows);
         return;
     }
-    // A small window has no rule: what the banner says must still be on it.
+    // A small window has no row for the banner, so show it here.
     if matches!(freshness, Freshness::Lost(_)) && canvas.area().height < 12 {
         canvas.line(area, &Line::new(Role::Lost, lost_banner(model, now)));
     }

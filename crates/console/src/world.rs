@@ -1,6 +1,7 @@
-//! What is known: the latest poll, records read whole, marks, and how the console was started.
+//! The data that screens draw: the latest poll, records read in full, marks and the startup
+//! settings.
 //!
-//! Screens read a [`World`]; only `update` writes it. Must not know screens, dialogs or keys.
+//! Screens read a [`World`], and only `update` writes it. It does not depend on screens or dialogs.
 
 use std::collections::BTreeMap;
 
@@ -34,17 +35,18 @@ use marks::Marks;
 use picture::{Freshness, LatestPoll};
 use team::Team;
 
-/// Records that are kept after they were read whole; the oldest readings go.
+/// The maximum number of records kept in full. The oldest reads are dropped first.
 const KEPT: usize = 500;
 
-/// The reading of a record that waits no more is kept for this long, unless somebody looks at one.
+/// The time for which a record that is no longer listed is kept, unless a record or dialog is open.
 const ENDED_KEPT: Seconds = Seconds(60);
 
-/// Look-ups that are not stored are kept for so many records, and so many of each: as many as are read of stored ones.
+/// The limits for look-ups kept in memory: the number of records, and the look-ups for each. The
+/// second equals the limit for stored look-ups.
 const LOOKED_UP: usize = 1_000;
 const LOOK_UPS: usize = 50;
 
-/// Whether the console was started to act.
+/// Whether the console may make changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Acting {
     /// With `--act`.
@@ -52,31 +54,32 @@ pub enum Acting {
     Off,
 }
 
-/// Whether a second person can sit down beside this console: only a demo, where somebody practises alone, has a seat.
+/// Whether an approver's console can be opened beside this one. Only a demo offers one, for
+/// practising alone.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum SecondOperator {
-    /// There is none: the second person has a console of their own.
+    /// Not offered. The approver starts their own console.
     #[default]
     None,
-    /// This command, in another terminal, opens it.
+    /// This command opens the approver's console in another terminal.
     Free(String),
     Here,
 }
 
-/// What the console is started with.
+/// The startup settings of the console.
 #[derive(Debug, Clone)]
 pub struct Setup {
-    /// Who, where, under which policy. The role is filled in on connecting.
+    /// The operator, environment and policy. The role is filled in on connecting.
     pub context: Context,
     /// Whether changes may be planned.
     pub acting: Acting,
     pub look: Look,
-    /// How often the poller polls.
+    /// The polling interval.
     pub poll_every: Seconds,
     pub normals: Normals,
-    /// Where a second person can sit down.
+    /// The approver's console of a demo.
     pub second: SecondOperator,
-    /// What there is to practise, and the drill this console was started for.
+    /// The available drills, and the one that is running.
     pub practice: Practice,
     pub team: Team,
 }
@@ -84,7 +87,7 @@ pub struct Setup {
 #[derive(Debug)]
 pub struct World {
     pub setup: Setup,
-    /// What was learned on connecting.
+    /// The facts about the server, read on connecting.
     pub facts: Option<ServerFacts>,
     /// The snapshot and its age.
     pub picture: LatestPoll,
@@ -93,13 +96,13 @@ pub struct World {
     pub histories: BTreeMap<Signal, History>,
     /// Records marked for an action on several.
     pub marks: Marks,
-    /// How times are shown.
+    /// The format in which times are shown.
     pub zone: TimeFormat,
-    /// Records read whole, the newest reading of each.
+    /// The newest full read of each record.
     pub records: BTreeMap<RecordId, RecordFacts>,
-    /// The record that could not be read whole, the last time that was tried, and why.
+    /// The last record that could not be read in full, and the error.
     pub trouble: Option<(RecordId, String)>,
-    /// What was handed back to the service's recoverer, and what became of it.
+    /// The retry requests for the service's recoverer, and their states.
     pub hand_backs: HandBacks,
     /// Look-ups that are not stored: kept for this session.
     pub session_evidence: BTreeMap<RecordId, Vec<Evidence>>,
@@ -108,7 +111,7 @@ pub struct World {
 }
 
 impl World {
-    /// A world of which nothing is known yet.
+    /// Creates a world that has no data yet.
     pub fn new(setup: Setup) -> Self {
         Self {
             setup,
@@ -130,14 +133,14 @@ impl World {
         self.picture.snapshot()
     }
 
-    /// How far the numbers can be trusted to be now.
+    /// Returns how current the data is.
     pub fn freshness(&self, now: Now) -> Freshness {
         self.picture
             .freshness(self.attention.poll_every(self.setup.poll_every), now)
     }
 
-    /// The moment ages are counted to, by the database's clock: now, or, when the picture is old, the
-    /// moment it was taken. An old picture does not go on ageing by itself: it is "as of".
+    /// Returns the database time from which ages are computed. For a stale snapshot it is the time
+    /// of the snapshot, so that its ages stop growing.
     pub fn db_now(&self, now: Now) -> Instant {
         match self.picture.snapshot() {
             Some(snapshot) if self.freshness(now).is_old() => snapshot.db_now,
@@ -145,7 +148,7 @@ impl World {
         }
     }
 
-    /// A record by id, from the newest reading there is.
+    /// Returns the newest known version of a record.
     pub fn record(&self, id: &RecordId) -> Option<&Record> {
         let read = self.records.get(id).map(|d| &d.detail.record);
         match (self.picture.record(id), read) {
@@ -155,7 +158,7 @@ impl World {
         }
     }
 
-    /// Why a record could not be read whole, the last time that was tried.
+    /// Returns the error from the last attempt to read this record in full.
     pub fn trouble_of(&self, id: &RecordId) -> Option<&str> {
         self.trouble
             .as_ref()
@@ -163,7 +166,7 @@ impl World {
             .map(|(_, why)| why.as_str())
     }
 
-    /// What may be done next with a record, when it was read whole.
+    /// Returns the next step for a record that was read in full.
     pub fn step(&self, id: &RecordId, now: Now) -> Option<Step> {
         let facts = self.records.get(id)?;
         let context = &self.setup.context;
@@ -171,7 +174,7 @@ impl World {
         Some(step_for(facts, context, &context.holder(), at).step)
     }
 
-    /// The picture, and how bad it is.
+    /// Returns the snapshot and its alarms.
     pub fn assessed(&self) -> Option<(&Snapshot, &Assessment)> {
         let seen = self.picture.shown()?;
         Some((
@@ -181,7 +184,7 @@ impl World {
         ))
     }
 
-    /// Why payments wait: groups with one cause each, the largest first.
+    /// Groups the waiting payments by cause, the largest group first.
     pub fn causes(&self) -> &[Group] {
         let Some(seen) = self.picture.shown() else {
             return &[];
@@ -190,7 +193,7 @@ impl World {
             .get_or_init(|| cause::groups(&seen.snapshot, &self.waiting()).into())
     }
 
-    /// The listed records that the first sentence counts.
+    /// Returns the listed records that the Overview's headline counts.
     pub fn waiting(&self) -> Vec<&Record> {
         let Some(seen) = self.picture.shown() else {
             return Vec::new();
@@ -207,7 +210,7 @@ impl World {
             .map_or_else(Vec::new, |group| group.records.clone())
     }
 
-    /// Whom the provider is asked about in one go: those it was not asked about lately first, then the oldest.
+    /// Orders records for a bulk look-up: the least recently looked up first, then the oldest.
     pub fn to_look_up<'r>(&self, records: impl Iterator<Item = &'r Record>) -> Vec<Target> {
         let asked = |id: &RecordId| Some(self.records.get(id)?.evidence.first()?.started_at);
         let mut all: Vec<&Record> = records.collect();
@@ -215,8 +218,8 @@ impl World {
         all.into_iter().map(Record::target).collect()
     }
 
-    /// Why a request cannot be started at all, with a way out. What depends on the record is
-    /// the guard's to say.
+    /// Returns the reason why a request cannot be started at all, with advice. The guard makes the
+    /// checks that depend on the record.
     pub fn why_not(&self, request: Request, now: Now) -> Option<String> {
         if let Some(why) = self.picture.why_no_action(self.setup.poll_every, now) {
             return Some(why);
@@ -229,22 +232,25 @@ impl World {
             || (seat == team::Seat::Support && self.setup.acting == Acting::Off)
         {
             return Some(
-                "That is for payments on-call. Y on the answer copies the facts to send them."
+                "Only payments on-call can do that. Press Y on the answer page to copy the \
+                 facts for them."
                     .into(),
             );
         }
         if self.setup.acting == Acting::Off {
-            return Some("This console was started to read. Start with --act to plan it.".into());
+            return Some("Read-only mode. Restart with --act to make changes.".into());
         }
         match &self.facts {
-            None => {
-                Some("What this database allows is not known yet. Wait for the connection.".into())
-            }
+            None => Some(
+                "Your privileges in this database are not known yet. Wait for the connection."
+                    .into(),
+            ),
             Some(facts) => facts.read_only.clone(),
         }
     }
 
-    /// The same for a plan of one's own. Somebody who only approves may read plans, and make none.
+    /// Like [`Self::why_not`], for the operator's own plan. Someone who may only approve can read
+    /// plans but not make them.
     pub fn why_no_plan(&self, request: Request, now: Now) -> Option<String> {
         self.why_not(request, now)
             .or_else(|| self.facts.as_ref()?.closed.get(&request).cloned())
@@ -255,7 +261,7 @@ impl World {
         usize::from(self.size.1.saturating_sub(12)).max(1)
     }
 
-    /// Keeps the record that an answer to the plan dialog carries.
+    /// Stores the record from a response for the plan dialog.
     pub fn keep_from(&mut self, answer: &mut GuardMsg) {
         match answer {
             GuardMsg::Prepared(read) | GuardMsg::Checked(read) => {
@@ -270,7 +276,7 @@ impl World {
         }
     }
 
-    /// Adds the session's own look-ups to a record that was read whole, and keeps it.
+    /// Adds this session's look-ups to a record that was read in full, and stores it.
     pub fn keep(&mut self, facts: &mut RecordFacts) {
         let id = facts.detail.record.id.clone();
         if let Some(own) = self.session_evidence.get(&id) {
@@ -303,7 +309,7 @@ impl World {
         });
     }
 
-    /// Forgets old readings of records that are on no list. Whoever opens one reads it anew.
+    /// Drops old reads of records that are no longer listed. Opening one reads it again.
     pub fn forget_ended(&mut self, now: Now) {
         let (oldest, picture) = (ENDED_KEPT.before(self.db_now(now)), &self.picture);
         self.records
@@ -311,7 +317,7 @@ impl World {
     }
 }
 
-/// Takes the oldest out when there is one too many.
+/// Removes the oldest entry if there are more than `most`.
 fn drop_oldest<T, At: Ord>(all: &mut BTreeMap<RecordId, T>, most: usize, at: impl Fn(&T) -> At) {
     if all.len() > most
         && let Some(oldest) = all

@@ -1,12 +1,12 @@
-//! A customer's question as a film has it: what happened, and nobody's name.
+//! Removes customer identities from a support case, for recordings.
 //!
-//! The judge compares customers, so two of them stay two; which ones they were is gone.
+//! The verdict compares customers, so different customers get different placeholders.
 
 use super::typed::stand_in;
 use crate::msg::TicketMsg;
 use triage::case::Case;
 
-/// An answer for the ticket screen without people's words.
+/// Removes free text from a response for the ticket screen.
 pub(super) fn of_heard(heard: &mut TicketMsg) {
     match heard {
         TicketMsg::Found(_, Ok(candidates)) => {
@@ -21,7 +21,7 @@ pub(super) fn of_heard(heard: &mut TicketMsg) {
     }
 }
 
-/// Why a candidate matched may repeat what the customer gave, after the first words.
+/// Masks a match reason after its first word, because the rest may repeat the customer's input.
 fn matched(why: &str) -> String {
     match why.split_once(' ') {
         Some((what, rest)) => format!("{what} {}", stand_in(rest)),

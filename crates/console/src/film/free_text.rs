@@ -1,5 +1,5 @@
-//! People's own words, as the database keeps them: reasons and notes name customers more often than not. A
-//! film has their shape and nothing of what they say.
+//! Masks stored free text for recordings, because reasons and notes often name customers. Only the
+//! shape of the text is kept.
 
 use std::borrow::Cow;
 
@@ -13,7 +13,7 @@ use guard::record_facts::RecordFacts;
 use guard::snapshot::Snapshot;
 use payments::answer::Answer;
 
-/// A picture without them.
+/// Masks the free text in a snapshot.
 pub(super) fn of_snapshot(snapshot: &mut Snapshot) {
     known(&mut snapshot.log).iter_mut().for_each(of_entry);
     for handed in known(&mut snapshot.handed_over) {
@@ -25,7 +25,7 @@ pub(super) fn of_snapshot(snapshot: &mut Snapshot) {
     known(&mut snapshot.resumes).iter_mut().for_each(of_resume);
 }
 
-/// A record without them.
+/// Masks the free text in a record.
 pub(super) fn of_facts(facts: &mut RecordFacts) {
     for line in known(&mut facts.timeline)
         .iter_mut()
@@ -34,7 +34,7 @@ pub(super) fn of_facts(facts: &mut RecordFacts) {
         let Some(detail) = &mut line.detail else {
             continue;
         };
-        // Who it was stays; what they wrote follows.
+        // Keep the operator's name and mask the text after it.
         let (who, words) = match detail
             .split_once(", ")
             .filter(|(who, _)| who.starts_with("by "))
@@ -49,7 +49,7 @@ pub(super) fn of_facts(facts: &mut RecordFacts) {
     facts.resumes.iter_mut().for_each(of_resume);
 }
 
-/// An answer to the guard without them.
+/// Masks the free text in a response for the guard.
 pub(super) fn of_heard(heard: &mut GuardMsg) {
     match heard {
         GuardMsg::Prepared(Ok(Some(facts))) | GuardMsg::Checked(Ok(Some(facts))) => of_facts(facts),
@@ -65,7 +65,7 @@ pub(super) fn of_heard(heard: &mut GuardMsg) {
     }
 }
 
-/// What the shell says, without what was just typed: it repeats what was copied.
+/// Masks form input in a notice, which may repeat copied text.
 pub(super) fn of_said(text: &str, model: &Model) -> String {
     let own_words = [FieldName::Reason, FieldName::Remark, FieldName::Owner];
     let fields = model
@@ -84,7 +84,7 @@ pub(super) fn of_said(text: &str, model: &Model) -> String {
 fn of_entry(entry: &mut LogEntry) {
     hide_some(&mut entry.reason);
     if entry.entry == "event" {
-        // What somebody typed that does not exist.
+        // The detail holds an unsupported command as someone typed it.
         hide_some(&mut entry.detail);
     }
 }

@@ -1,4 +1,4 @@
-//! What is kept of typing: as much as leads to the same picture, and nothing of what people wrote.
+//! Masks keyboard input for recordings. It keeps only what is needed to draw the same screen.
 
 use crate::dialog::form::FieldName;
 use crate::dialog::{Dialog, no_delete};
@@ -13,13 +13,14 @@ use crate::update::command;
 use payments::ids::RecordId;
 use payments::time::Now;
 
-/// A letter that no phrase, no row and no key has: it stands for one that led nowhere.
+/// A character that is in no phrase, row or key binding. It replaces input that had no effect.
 const WRONG: char = '\u{b7}';
 
-/// Longest pasted text of which the length is kept.
+/// The number of pasted characters that are kept.
 const PASTED: usize = 4_096;
 
-/// The key as the masked console gets it: it leads to the same picture, and says nothing of what was typed.
+/// Returns the key for the masked console. It leads to the same screen without revealing typed
+/// text.
 pub(super) fn key(real: &Model, masked: &Model, chord: Chord, now: Now) -> Chord {
     let Some(letter) = chord.typed() else {
         return chord;
@@ -32,7 +33,7 @@ pub(super) fn key(real: &Model, masked: &Model, chord: Chord, now: Now) -> Chord
         }
     };
     match field(real) {
-        // A letter that means nothing here may be meant for another window.
+        // An unbound letter may have been meant for another window.
         InField::None | InField::Box => kept(
             keymap::lookup(&real.scopes(now), real.shipped(chord)).is_some(),
             WRONG,
@@ -48,7 +49,7 @@ pub(super) fn key(real: &Model, masked: &Model, chord: Chord, now: Now) -> Chord
                 hidden(letter),
             )
         }
-        // The next letter of the masked phrase: an id in it may be masked.
+        // Use the next letter of the masked phrase, because an id in it may be masked.
         InField::Phrase if phrase_letter(real) == Some(letter) => {
             Chord::char(phrase_letter(masked).unwrap_or(WRONG))
         }
@@ -63,7 +64,7 @@ pub(super) fn key(real: &Model, masked: &Model, chord: Chord, now: Now) -> Chord
     }
 }
 
-/// The pasted text as the masked console gets it.
+/// Returns the pasted text for the masked console.
 pub(super) fn paste(real: &Model, text: &str) -> String {
     let text: String = text.chars().take(PASTED).collect();
     match field(real) {
@@ -81,19 +82,19 @@ pub(super) fn paste(real: &Model, text: &str) -> String {
     }
 }
 
-/// Whether a filter would leave any row of a list.
+/// Whether any row of a list matches a filter.
 fn leaves_any(real: &Model, screen: ScreenId, filter: &str) -> bool {
     real.screens
         .list(screen)
         .is_some_and(|list| list.leaves_any(&real.world, filter))
 }
 
-/// As many letters that stand for nothing.
+/// Returns a placeholder text of the same length.
 fn nothing(text: &str) -> String {
     text.chars().map(|_| WRONG).collect()
 }
 
-/// A text of the same shape that says nothing.
+/// Returns a masked text of the same shape.
 pub(super) fn stand_in(text: &str) -> String {
     text.chars().map(hidden).collect()
 }
@@ -108,20 +109,21 @@ fn hidden(letter: char) -> char {
     }
 }
 
-/// What a typed letter goes into.
+/// The field that receives a typed letter.
 enum InField {
-    /// No field: it is a key.
+    /// No field has the focus, so the letter is a key binding.
     None,
-    /// A filter: what it has in common with the rows it leaves stands on screen anyway, and nothing else is kept.
+    /// A filter. It is kept only while it matches rows, because those are visible anyway.
     Rows(ScreenId, Field),
-    /// No field for keys; a paste goes into the find box.
+    /// No field has the focus, but a paste goes into the find box.
     Box,
-    /// Words of a person's own: reason, owner.
+    /// Free text, such as a reason or an owner.
     Free,
-    /// The ticket or incident: it has to fit a pattern, and the log of actions shows it to everybody.
+    /// The ticket or incident. It must match a pattern, and the audit log shows it to everyone.
     Ticket,
     Phrase,
-    /// The command line: its word stays, its arguments do not, except the beginning of a plan's hash.
+    /// The command line. The command is kept and its arguments are masked, except for a plan's
+    /// hash.
     Command(Field),
 }
 
@@ -145,7 +147,7 @@ fn field(model: &Model) -> InField {
     }
 }
 
-/// The letter the confirm phrase has next, after what was typed of it so far.
+/// Returns the next letter of the confirmation phrase.
 fn phrase_letter(model: &Model) -> Option<char> {
     let plan = model.plan()?;
     plan.phrase()?

@@ -1,4 +1,5 @@
-//! The page over all databases: one sentence, the causes they share, and a line for each with its own age.
+//! The summary page for all databases: a headline, their shared causes, and one row for each
+//! database.
 
 use ratatui::Frame;
 
@@ -21,10 +22,10 @@ const COLUMNS: &[Column] = &[
     Column::words("DATABASE", 8, 0).up_to(32),
     Column::words("KIND", 4, 1).up_to(9),
     Column::words("DATA", 8, 0).up_to(16),
-    Column::words("WHAT", 30, 1).up_to(160),
+    Column::words("STATUS", 30, 1).up_to(160),
 ];
 
-/// What a database shows now. Of an old picture nothing is known.
+/// The current state of a database. A stale snapshot counts as not known.
 struct Seen<'w> {
     world: &'w World,
     assessment: Option<&'w Assessment>,
@@ -121,7 +122,7 @@ fn head(all: &[Seen<'_>]) -> Vec<Line> {
         .collect()
 }
 
-/// The page as it is copied.
+/// Returns the page as text, for copying.
 pub fn text(consoles: &[Model], now: Now) -> String {
     let all: Vec<Seen<'_>> = consoles
         .iter()
@@ -168,7 +169,7 @@ pub fn view(consoles: &[Model], at: usize, frame: &mut Frame<'_>, now: Now) {
     );
 }
 
-/// Under the tabs of one console: the key back, with the worst sign of the other databases.
+/// Draws the key that returns to the summary page, with the worst level among the other databases.
 pub fn way_back(consoles: &[Model], shown: &Model, frame: &mut Frame<'_>, now: Now) {
     let others = consoles.iter().filter(|other| !std::ptr::eq(*other, shown));
     let worst = others
@@ -181,7 +182,7 @@ pub fn way_back(consoles: &[Model], shown: &Model, frame: &mut Frame<'_>, now: N
     )
     .and(Role::Key, "0 ");
     let page = Page::for_area(frame.area());
-    // The banner of an old picture is not covered.
+    // Do not cover the banner about stale data.
     let place = if shown.world.freshness(now).is_old() {
         page.footer
     } else {

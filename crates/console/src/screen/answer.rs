@@ -1,4 +1,5 @@
-//! The answer to a customer's question about a record: was it charged twice, how sure is that, and what may be said.
+//! The answer page of a support case: whether the customer was charged twice, the confidence, and
+//! the reply.
 
 use ratatui::layout::Rect;
 
@@ -29,27 +30,27 @@ mod view;
 use judge::Answered;
 use others::Others;
 
-/// The most records of one case that are read whole and looked up in one go.
+/// The maximum number of a case's records that are read in full and looked up together.
 const MOST_RECORDS: usize = 25;
 
 #[derive(Debug, Default)]
 pub struct State {
-    /// What the customer gave, when the record was found by it.
+    /// The search text, if the record was found through a search.
     asked: Option<String>,
     /// The case of the record that is open.
     answered: Option<Box<Answered>>,
-    /// Why the case could not be read, the last time.
+    /// The error from the last attempt to read the case.
     trouble: Option<String>,
-    /// Which of the team's languages the customer is answered in.
+    /// The index of the reply's language among the team's languages.
     language: usize,
     /// The first row that is shown.
     pub from: usize,
-    /// Others to whom the same happened, while they are on view.
+    /// Other cases with the same cause, while their list is shown.
     others: Option<Others>,
 }
 
 impl State {
-    /// A record was opened: what is known about another one is forgotten.
+    /// Resets the page for a record that was opened.
     pub fn open(&mut self, id: &RecordId, asked: Option<String>) {
         let answered = self.answered.take().filter(|answered| answered.id == *id);
         *self = Self {
@@ -60,7 +61,7 @@ impl State {
         };
     }
 
-    /// The record that is open; among others, the one under the cursor.
+    /// Returns the open record, or the one under the cursor in the list of other cases.
     pub fn target<'a>(&'a self, open: &'a RecordId) -> Option<&'a RecordId> {
         self.others
             .as_ref()
@@ -75,7 +76,7 @@ impl State {
         Some(self.answered.as_ref()?.read_at)
     }
 
-    /// Judges the case once more, with what was read and looked up since.
+    /// Recomputes the verdict with the newest reads and look-ups.
     pub fn judge_again(&mut self, world: &World) {
         self.answered = self
             .answered
@@ -92,12 +93,12 @@ impl State {
     ) -> Out {
         let Ok(Some(read)) = read else {
             self.trouble = Some(read.err().map_or_else(
-                || "nothing is known about it any more".into(),
+                || "the database no longer has any data about this record".into(),
                 |why| why.to_string(),
             ));
             return Out::none();
         };
-        // Every record of the case is read whole, so that all of them can be looked up in one go.
+        // Read every record of the case in full, so that they can be looked up together.
         let unread = read
             .keys_to_ask()
             .into_iter()
@@ -146,7 +147,7 @@ impl State {
         .filter(|all| all.len() > 1)
     }
 
-    /// What `y` copies: the text for the customer; of others, the list.
+    /// Returns the text that `y` copies: the reply for the customer, or the list of other cases.
     pub fn copied(&self, world: &World) -> Option<String> {
         let (answered, language) = (
             self.answered.as_ref()?,
@@ -175,7 +176,7 @@ impl State {
             }
             (RowCommand::Enter, None, _) => {
                 return Some(Out::info(
-                    "No record is named here: its ref is all there is.",
+                    "This row has only a provider id, so there is no record to open.",
                     now,
                 ));
             }
@@ -208,9 +209,10 @@ impl State {
                 let others = Others::after(before.as_ref(), cause, world.db_now(now));
                 self.others.insert(others).question().into()
             }
-            (TicketCommand::Others | TicketCommand::Refunds, _, None) => {
-                Out::info("There is no cause here to look for others by.", now)
-            }
+            (TicketCommand::Others | TicketCommand::Refunds, _, None) => Out::info(
+                "No cause was identified, so similar cases cannot be searched for.",
+                now,
+            ),
             (TicketCommand::Language, ..) => {
                 self.language += 1;
                 Out::none()
@@ -230,7 +232,7 @@ impl State {
             ),
             None => vec![not_known(
                 "the answer",
-                self.trouble.as_deref().unwrap_or("being read"),
+                self.trouble.as_deref().unwrap_or("loading"),
             )],
         }
     }

@@ -1,7 +1,7 @@
-//! 8 Audit: which plans wait for a second person, and who did, tried or was refused what. The log is append-only.
+//! Tab 8, Log: the approval requests and the append-only audit log.
 //!
 //! ```text
-//!    STATE    WHAT   RECORD            AMOUNT      ASKED BY  UNTIL
+//!    STATE    ACTION RECORD            AMOUNT      ASKED BY  EXPIRES
 //!  ! waiting  adopt  shop-eu/…7Q4K-91  EUR 128.40  kim       14:33:27Z
 //!    ID     TIME       WHO    WHAT    TARGET            RESULT
 //!    au_17  14:03:41Z  dana   adopt   shop-eu/…7Q4K-91  done
@@ -36,7 +36,7 @@ const NAME: Name = Name {
     id: ScreenId::LOG,
     titles: ["Log", "Log"],
     word: "audit",
-    says: "Log: who did, tried or was refused what",
+    says: "Log: approval requests, and who did or tried what",
     questions: &[
         "get_approvals",
         "get_requests",
@@ -50,7 +50,7 @@ const NAME: Name = Name {
 pub enum Row {
     /// A request for approval.
     Asked(ApprovalId),
-    /// A row of the log.
+    /// An entry of the audit log.
     Logged(LogId),
 }
 
@@ -70,7 +70,7 @@ impl Screen for State {
         Some(&mut self.list)
     }
 
-    /// Newest first: the cursor of a visit before would hide what happened since.
+    /// Moves the cursor to the newest row, because an old position would hide what happened since.
     fn focus(&mut self, _: &World, _: Focus) {
         self.list.go(Motion::First, 1);
     }
@@ -90,7 +90,7 @@ impl Screen for State {
         }
     }
 
-    /// How many plans wait for a second person.
+    /// Returns the number of plans that wait for approval.
     fn count(&self, world: &World) -> (String, Role) {
         let waits = world
             .snapshot()
@@ -109,7 +109,8 @@ impl Screen for State {
         };
         let requests = asked::order(snapshot).into_iter().map(Row::Asked);
         let log = snapshot.log.value().into_iter().flatten();
-        // Somebody waits for a request, and for the line of what they just did: both are shown at once.
+        // Show new requests and the operator's own entries at once, because someone is waiting for
+        // them.
         let own = log
             .clone()
             .filter(|entry| entry.operator.as_ref() == Some(&world.setup.context.operator));
@@ -140,22 +141,24 @@ impl Screen for State {
         let Some(snapshot) = world.snapshot() else {
             canvas.line(
                 area,
-                &not_known("the log", "no picture of the database yet"),
+                &not_known("the audit log", "no data from the database yet"),
             );
             return;
         };
         let state = &self.list;
         let mut lines = vec![
-            Line::plain(" Audit: append-only, newest first. Times are the database's clock."),
+            Line::plain(
+                " Audit log: append-only, newest first. Times are from the database's clock.",
+            ),
             handed_over(world, snapshot, now),
         ];
         lines.extend(handed::list_lines(world, now));
         if let Some(why) = snapshot.approvals.unanswered() {
-            lines.push(not_known("what waits for a second person", why));
+            lines.push(not_known("pending approval requests", why));
         }
         lines.extend(rows::arrived(
             state.arrived(),
-            "new lines: press R to take them in.",
+            "new entries. Press R to show them.",
         ));
         let rest = sentence(canvas, area, &lines);
         let requests: Vec<Row> = state
@@ -193,7 +196,7 @@ impl Screen for State {
             );
         }
         if snapshot.log.value().is_none() {
-            rows::instead(canvas, second, "the log", snapshot.log.why_not());
+            rows::instead(canvas, second, "the audit log", snapshot.log.why_not());
         } else if log.is_empty() {
             canvas.line(
                 second,
@@ -220,7 +223,7 @@ impl Screen for State {
     }
 }
 
-/// Rows for the requests, their head and a gap: all that wait as a rule, never more than half.
+/// Returns the height for the requests, their header and a gap, up to half of the space.
 fn room_for(requests: usize, height: u16, form: Form) -> u16 {
     if requests == 0 {
         return 0;
@@ -239,7 +242,7 @@ fn handed_over(world: &World, snapshot: &Snapshot, now: Now) -> Line {
             "what was escalated",
             snapshot.handed_over.why_not().unwrap_or_default(),
         ),
-        Some(list) if list.is_empty() => Line::new(Role::Dim, " Nothing is escalated and waiting."),
+        Some(list) if list.is_empty() => Line::new(Role::Dim, " No escalation is waiting."),
         Some(list) => {
             let oldest = list.iter().map(|h| h.at).min();
             let oldest = oldest.map_or_else(String::new, |at| {
@@ -249,12 +252,12 @@ fn handed_over(world: &World, snapshot: &Snapshot, now: Now) -> Line {
                 let owner = h
                     .owner
                     .as_ref()
-                    .map_or_else(|| "whoever takes it".into(), ToString::to_string);
+                    .map_or_else(|| "anyone".into(), ToString::to_string);
                 format!(" {} from {} to {owner}: {}", h.id, h.by, h.note)
             });
             Line::new(
                 Role::Caution,
-                format!(" ! {} escalated, not taken up{oldest}.", list.len()),
+                format!(" ! {} escalated and not claimed{oldest}.", list.len()),
             )
             .then(first)
         }

@@ -1,4 +1,4 @@
-//! 4 Conflicts: 409 (key in use) and 422 (key reused with other content), by client, route and key.
+//! Tab 4, Conflicts: 409 (key in use) and 422 (key reused with other content), by client, route and key.
 //!
 //! ```text
 //!    SCOPE    ROUTE           KEY       409  422  LAST     LIKELY
@@ -34,7 +34,7 @@ const NAME: Name = Name {
 /// The rule that an honest retry is never refused; its file is in `queries/*/rules`.
 const HONEST_RETRY: &str = "I15";
 
-/// What identifies a line.
+/// The identity of a row.
 pub type Id = (Scope, String, Option<Key>);
 
 #[derive(Debug, Clone, Default)]
@@ -92,7 +92,7 @@ impl Screen for State {
             return;
         };
         let mut sorted: Vec<&Offender> = offenders.iter().collect();
-        // A client bug first, then the loudest.
+        // Rows with 422 come first, then the highest counts.
         sorted.sort_by_key(|o| {
             std::cmp::Reverse((o.mismatches > 0, o.conflicts.saturating_add(o.mismatches)))
         });
@@ -113,7 +113,7 @@ impl Screen for State {
         let Some(snapshot) = world.snapshot() else {
             canvas.line(
                 area,
-                &not_known("conflicts", "no picture of the database yet"),
+                &not_known("conflicts", "no data from the database yet"),
             );
             return;
         };
@@ -131,7 +131,7 @@ impl Screen for State {
                         .map_or_else(|| "none".into(), |s| format!("{}.{}%", s / 10, s % 10))
                 };
                 Line::plain(format!(
-                    " Last 5 min: {} answers · 409: {} ({}) · 422: {} ({})",
+                    " Last 5 min: {} responses · 409: {} ({}) · 422: {} ({})",
                     sum.requests,
                     sum.conflict,
                     share(sum.conflict),
@@ -144,25 +144,27 @@ impl Screen for State {
         lines.push(match ours(snapshot).count() {
             0 => Line::new(
                 Role::Dim,
-                " 409 = a retry while the key is in use. 422 = a client bug: one key, two contents.",
+                " 409 = a retry while the key is in use. 422 = a client reused a key with \
+                 other content.",
             ),
             _ => Line::new(
                 Role::Caution,
-                " ! OUR bug: the same request was refused as another one (5: I15 is VIOLATED).",
+                " ! OUR bug: an identical retry was refused with 422 (rule I15 is VIOLATED, \
+                 see tab 5).",
             )
             .then(" 409 = a retry while the key is in use."),
         });
         let state = &self.list;
         lines.extend(rows::arrived(
             state.arrived(),
-            "new arrived: press R to re-sort.",
+            "new rows. Press R to show them.",
         ));
         let rest = sentence(canvas, area, &lines);
         let Some(offenders) = snapshot.offenders.value() else {
             rows::instead(
                 canvas,
                 rest,
-                "who causes them",
+                "which clients cause them",
                 snapshot.offenders.why_not(),
             );
             return;
@@ -170,7 +172,7 @@ impl Screen for State {
         if state.order().is_empty() {
             canvas.line(
                 rest,
-                &Line::plain("ok Nobody got 409 or 422 in the window."),
+                &Line::plain("ok No client got 409 or 422 in this time window."),
             );
             return;
         }
@@ -198,7 +200,7 @@ fn how_to_turn_on(why: &str) -> [Line; 3] {
             " To turn them on, add [responses] with file = \"PATH\" of your access log to \
              unstuck.toml. A command or [responses.prometheus] works too.",
         ),
-        Line::new(Role::Dim, format!(" No table has them: {why}")),
+        Line::new(Role::Dim, format!(" No mapped table provides them: {why}")),
     ]
 }
 
@@ -223,7 +225,7 @@ fn origin_line(origin: &Origin) -> Line {
     Line::new(Role::Dim, classified).and(role, format!("{} not parsed.", lines.unparsed))
 }
 
-/// Honest retries that were refused: a 422 of these is no client's bug.
+/// Returns the identical retries that were refused. Their 422 is not the client's bug.
 fn ours(snapshot: &Snapshot) -> impl Iterator<Item = &Breach> {
     snapshot
         .rules
@@ -249,8 +251,8 @@ fn cells(world: &World, offender: &Offender, now: Now) -> Vec<Span> {
     // Without a key, a retry cannot be matched to a stuck record, so it cannot be called normal.
     let lacks_key = offender.key.is_none() && world.snapshot().and_then(origin).is_some();
     let (sign, role, likely) = match (offender.mismatches, ours, stuck) {
-        (1.., true, _) => (" !", Role::Caution, "OUR bug (I15): the same request"),
-        (1.., false, _) => (" !", Role::Caution, "client bug: one key, 2 contents"),
+        (1.., true, _) => (" !", Role::Caution, "OUR bug (I15): identical retry"),
+        (1.., false, _) => (" !", Role::Caution, "client bug: key reused"),
         (0, _, true) => (" !", Role::Caution, "retries of a stuck record"),
         (0, _, false) if lacks_key => ("  ", Role::Dim, "not known: the source has no key"),
         (0, _, false) => ("  ", Role::Normal, "normal retries"),

@@ -1,9 +1,9 @@
-//! 5 Invariants: is the money correct right now, which rule broke, since when, which rows.
+//! Tab 5, Rules: the state of each rule, and the rows that violate it.
 //!
 //! ```text
 //!    ID   RULE IN WORDS                           STATE      ROWS  CHECKED
 //! !! I3   every success has a done record         VIOLATED      2  7s ago
-//!  ? I8   settlement equals our books             NOT KNOWN     -  why
+//!  ? I8   settlement equals our database          NOT KNOWN     -  why
 //! ```
 
 use ratatui::layout::Rect;
@@ -32,7 +32,7 @@ const NAME: Name = Name {
     id: ScreenId::RULES,
     titles: ["Rules", "Rules"],
     word: "invariants",
-    says: "Rules: is the money correct right now",
+    says: "Rules: checks that the money is correct right now",
     questions: &["rules"],
 };
 
@@ -92,7 +92,7 @@ impl Screen for State {
         }
     }
 
-    /// The rows that break the rule under the cursor; where none does, the rules.
+    /// Exports the violations of the rule under the cursor, or the list of rules if it has none.
     fn sheet(&self, world: &World, now: Now) -> Option<Sheet> {
         let Some(broken) = report(world, self).filter(|report| !report.breaches().is_empty())
         else {
@@ -148,7 +148,8 @@ impl Screen for State {
         self.row = self
             .row
             .filter(|row| under.is_some_and(|report| *row < report.breaches().len()));
-        // "5 then Enter" has to open what broke: the cursor may still be on a rule that has nothing to open.
+        // Pressing 5 and Enter must open the violation, so move the cursor off a rule that has
+        // none.
         if reading == Reading::No
             && under.is_some_and(|report| rank(report) > 1)
             && let Some(worst) = reports.first().filter(|report| rank(report) < 2)
@@ -182,7 +183,7 @@ impl Screen for State {
                 Some(moved(row, motion, 5, rows.saturating_sub(1)))
             }
             (RowCommand::Enter, None) if rows == 0 => {
-                return Some(Out::info("No rows break this rule.", now));
+                return Some(Out::info("This rule has no violations to show.", now));
             }
             (RowCommand::Enter, None) => Some(0),
             (RowCommand::Back, Some(_)) => None,
@@ -195,7 +196,7 @@ impl Screen for State {
         let Some(snapshot) = world.snapshot() else {
             return canvas.line(
                 area,
-                &not_known("the rules", "no picture of the database yet"),
+                &not_known("the rules", "no data from the database yet"),
             );
         };
         let rest = sentence(canvas, area, &head(world, snapshot, now));
@@ -253,7 +254,7 @@ fn head(world: &World, snapshot: &Snapshot, now: Now) -> Vec<Line> {
         .filter(|r| !matches!(r.state, RuleState::Off { .. }))
         .count();
     let mut violated: Vec<&RuleReport> = snapshot.rules.iter().filter(|r| rank(r) < 2).collect();
-    // The sentence is about the first row of the table.
+    // The headline describes the first row of the table.
     violated.sort_by_key(|r| rank(r));
     let unjudged = snapshot.rules.iter().filter(|r| rank(r) == 2).count();
     let mut lines = Vec::new();
@@ -268,7 +269,7 @@ fn head(world: &World, snapshot: &Snapshot, now: Now) -> Vec<Line> {
             lines.push(
                 Line::new(
                     role,
-                    format!("{sign} {} of {all} invariants VIOLATED", violated.len()),
+                    format!("{sign} {} of {all} rules VIOLATED", violated.len()),
                 )
                 .then(format!(": {}", first.rule.sentence)),
             );
@@ -296,33 +297,32 @@ fn head(world: &World, snapshot: &Snapshot, now: Now) -> Vec<Line> {
         None if unjudged == 0 && all > 0 && unaudited(snapshot) == 0 => {
             lines.push(Line::new(
                 Role::Good,
-                format!("ok All {all} invariants were checked and hold."),
+                format!("ok All {all} rules were checked. No violations."),
             ));
         }
         None if unjudged == 0 && all > 0 => lines.push(
             Line::new(
                 Role::Good,
-                format!("ok All {all} invariants hold for recent rows."),
+                format!("ok No violations of the {all} rules in recent rows."),
             )
             .then(format!(
-                " {} are still reading older rows (holds*).",
+                " {} are still checking older rows (passed*).",
                 unaudited(snapshot)
             )),
         ),
         None if all == unjudged => {
-            lines.push(
-                Line::new(Role::Unknown, " ? NOT KNOWN").then("  No invariant could be checked."),
-            );
+            lines
+                .push(Line::new(Role::Unknown, " ? NOT KNOWN").then("  No rule could be checked."));
         }
         None => lines.push(Line::new(Role::Unknown, " ? NOT KNOWN").then(format!(
-            "  None of {} checked invariants is violated.",
+            "  None of the {} rules that could be checked is violated.",
             all - unjudged
         ))),
     }
     if unjudged > 0 {
         lines.push(
             Line::new(Role::Unknown, format!(" ? {unjudged} NOT KNOWN"))
-                .then(": could not be checked. That is not the same as true."),
+                .then(": could not be checked, so there may be violations."),
         );
     }
     lines
@@ -341,11 +341,11 @@ fn cells(world: &World, report: &RuleReport, now: Now) -> Vec<Span> {
         RuleState::Holds {
             checked_at,
             reach: Reach::Since(_),
-        } => ("ok", Role::Good, "holds*", "0".into(), ago(*checked_at)),
+        } => ("ok", Role::Good, "passed*", "0".into(), ago(*checked_at)),
         RuleState::Holds {
             checked_at,
             reach: Reach::All(_) | Reach::Index(_),
-        } => ("ok", Role::Good, "holds", "0".into(), ago(*checked_at)),
+        } => ("ok", Role::Good, "passed", "0".into(), ago(*checked_at)),
         RuleState::Violated { checked_at, .. } => {
             let (sign, role) = match report.rule.severity {
                 Severity::Critical => ("!!", Role::Critical),
@@ -367,7 +367,7 @@ fn cells(world: &World, report: &RuleReport, now: Now) -> Vec<Span> {
     ]
 }
 
-/// The rows of the rule under the cursor, or why there are none.
+/// Draws the violations of the rule under the cursor, or explains why there are none.
 fn breaches(
     world: &World,
     report: &RuleReport,
@@ -397,7 +397,8 @@ fn breaches(
                 Line::new(Role::Unknown, " ? NOT KNOWN").then(format!(": {why}")),
                 Line::new(
                     Role::Dim,
-                    " 'holds' = checked and true. 'NOT KNOWN' = could not be checked; not the same.",
+                    " NOT KNOWN means that the rule could not be checked. It may still be \
+                     violated.",
                 ),
             ];
             let lines = wrapped(&lines, usize::from(area.width), canvas);
@@ -415,7 +416,7 @@ fn breaches(
             let reach = match reach {
                 Reach::Since(back_to) => {
                     format!(
-                        "holds* = passes back to {}; older rows are still being read.",
+                        "No violations since {}. Older rows are still being checked.",
                         since(*back_to, at)
                     )
                 }
@@ -424,8 +425,11 @@ fn breaches(
                     let sentences = summaries.filter_map(|summary| summary.sentence(at));
                     sentences.map(|one| one + ". ").collect()
                 }
-                Reach::All(when) => format!("all rows passed {} ago.", words(age(*when, at))),
-                Reach::Index(name) => format!("the unique index {name} refuses every breach."),
+                Reach::All(when) => format!(
+                    "No violations in any row, as of {} ago.",
+                    words(age(*when, at))
+                ),
+                Reach::Index(name) => format!("The unique index {name} prevents all violations."),
             };
             canvas.line(area, &Line::new(Role::Dim, format!(" {reach}")));
         }

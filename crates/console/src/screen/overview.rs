@@ -1,4 +1,4 @@
-//! 1 Overview: how bad, getting worse, since when, why, what next.
+//! Tab 1, Overview: what is wrong, its trend, since when, why, and what to do.
 //!
 //! ```text
 //!  !! 6 PAYMENTS STUCK   Customers may have been charged.
@@ -35,7 +35,7 @@ const NAME: Name = Name {
     id: ScreenId::OVERVIEW,
     titles: ["Overview", "Overview"],
     word: "overview",
-    says: "Overview: how bad, since when, why, what next",
+    says: "Overview: what is wrong, since when, why, and what to do",
     questions: &[
         "get_pulse",
         "get_rates",
@@ -46,17 +46,17 @@ const NAME: Name = Name {
     ],
 };
 
-/// What Enter opens.
+/// The target that Enter opens.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Item {
     /// The records with one cause.
     Cause(String),
-    /// The rows that break a rule.
+    /// The rows that violate a rule.
     Rule(String),
     Screen(ScreenId),
 }
 
-/// A line, and what it is about.
+/// A line and the item that it opens.
 #[derive(Debug, Clone, Default)]
 struct Row {
     line: Line,
@@ -68,9 +68,9 @@ pub struct State {
     pub list: ListState<Item>,
 }
 
-/// From this width on, the charts stand beside the signals.
+/// The minimum width at which the charts are shown beside the signals.
 const WIDE: u16 = 100;
-/// Columns of the signals.
+/// The width of the signals table.
 const SIGNALS: u16 = 50;
 
 impl Screen for State {
@@ -83,7 +83,7 @@ impl Screen for State {
     }
 
     fn sync(&mut self, world: &World, _: Reading) {
-        // A cursor that nobody moved stays on the worst, whatever comes.
+        // A cursor that was never moved stays on the worst item.
         if self.list.position() == Some(0) {
             self.list = ListState::default();
         }
@@ -100,11 +100,11 @@ impl Screen for State {
             }
             (RowCommand::Enter, Some(Item::Screen(id))) => Go::Into(id, Focus::Whole).into(),
             (RowCommand::Enter, None) => Out::info(
-                "Nothing here needs to be opened. 2 to 8 are the other screens.",
+                "There is nothing to open here. Press 2 to 8 for the other tabs.",
                 now,
             ),
             (RowCommand::LookUpAll, _) => match world.snapshot().map(|_| world.waiting())? {
-                waiting if waiting.is_empty() => Out::info("No payment waits for an answer.", now),
+                waiting if waiting.is_empty() => Out::info("No payment needs a look-up.", now),
                 waiting => Out::look_up(world.to_look_up(waiting.into_iter())),
             },
             _ => return None,
@@ -144,8 +144,8 @@ impl Screen for State {
 }
 
 impl State {
-    /// Draws the story and says how many rows it took. One that does not fit loses its empty rows, then follows the
-    /// cursor.
+    /// Draws the summary and returns its height. If it does not fit, it drops its empty rows and
+    /// then scrolls with the cursor.
     fn story(&self, mut rows: Vec<Row>, canvas: &mut Canvas<'_>, area: Rect) -> u16 {
         let is_on = |row: &Row| row.item.is_some() && row.item.as_ref() == self.list.cursor();
         let room = usize::from(area.height);
@@ -200,7 +200,7 @@ fn list_of(world: &World, why: &str) -> ScreenId {
     }
 }
 
-/// The sentence, as it is copied.
+/// Returns the summary as text, for copying.
 pub fn sentence(world: &World, now: Now) -> String {
     let rows = story::rows(world, usize::MAX, now);
     let words: Vec<String> = rows

@@ -1,14 +1,14 @@
-//! 6 Reconciliation: where the provider's reports and our books disagree, how old, who has it.
+//! Tab 6, Settlement: the breaks between the provider's reports and our database.
 //!
 //! ```text
 //!    KIND       COUNT             MONEY  OLDEST  MEANING
-//! !! orphan         2        EUR 143.90   9m02s  theirs, not ours: likely stuck
+//! !! orphan         2        EUR 143.90   9m02s  only in the report: likely stuck
 //!    ID     KIND     OURS        THEIRS    DIFFER   AGE    OWNER
 //! !! rb_71  orphan      -     EUR 75.00  EUR 75.00  9m02s  -
 //! ```
 //!
-//! A break is a question, not an error. Must never change the books: there is no action here but the menu's, and
-//! that only for a break whose record is known.
+//! A break is a difference to check, and not always an error. The screen never changes a payment.
+//! Actions are available only through the menu, for a break whose record is known.
 
 use std::collections::BTreeMap;
 
@@ -47,7 +47,7 @@ const NAME: Name = Name {
     id: ScreenId::SETTLEMENT,
     titles: ["Settlement", "Settled"],
     word: "reconciliation",
-    says: "Settlement: where the provider's reports and our books disagree",
+    says: "Settlement: differences between provider reports and our database",
     questions: &["get_reports", "get_breaks"],
 };
 
@@ -55,9 +55,9 @@ const NAME: Name = Name {
 #[derive(Debug, Clone, Default)]
 pub struct State {
     pub list: ListState<i64>,
-    /// The one kind that is shown; `None` is every kind.
+    /// The kind that is shown, or `None` for all kinds.
     pub kind: Option<BreakKind>,
-    /// By what rows are sorted.
+    /// The sort key.
     pub sort: Sort,
     pub order: Order,
 }
@@ -119,7 +119,8 @@ impl Screen for State {
     fn on_command(&mut self, world: &World, command: RowCommand, now: Now) -> Option<Out> {
         match command {
             RowCommand::Enter if self.list.cursor().is_some() => {
-                let none = "No record of ours is known for this break. y copies it, for whoever asks the provider.";
+                let none = "This break has no known record. Press y to copy it for a query to the \
+                 provider.";
                 return Some(Out::record_or(self.target(world), NAME.id, none, now));
             }
             RowCommand::Sort => self.sort = self.sort.next(),
@@ -137,15 +138,10 @@ impl Screen for State {
         let Some(all) = known(world) else {
             let why = world
                 .snapshot()
-                .map_or(Some("no picture of the database yet"), |seen| {
+                .map_or(Some("no data from the database yet"), |seen| {
                     seen.reconciliation.why_not()
                 });
-            return rows::instead(
-                canvas,
-                area,
-                "where the reports and our books disagree",
-                why,
-            );
+            return rows::instead(canvas, area, "settlement breaks", why);
         };
         if all.reports.is_empty() {
             sentence(canvas, area, &head::no_report());
@@ -169,7 +165,8 @@ impl Screen for State {
 
     fn sync(&mut self, world: &World, reading: Reading) {
         let Some(all) = known(world) else { return };
-        // A kind whose last break was settled would hide all the others behind an empty list.
+        // Reset the filter when its last break is settled, or an empty list would hide the other
+        // kinds.
         if !all.breaks.iter().any(|one| Some(one.kind) == self.kind) {
             self.kind = None;
         }
@@ -203,7 +200,8 @@ fn report_of<'a>(all: &'a Reconciliation, one: &Break) -> Option<&'a Report> {
     all.reports.iter().find(|report| report.hash == one.report)
 }
 
-/// How many breaks are older than a day: what the Overview counts. `None` when that is not known.
+/// Returns the number of breaks older than a day and the time of the oldest, or `None` if not
+/// known.
 pub fn old_breaks(snapshot: &Snapshot) -> Option<(usize, Option<Instant>)> {
     let all = snapshot.reconciliation.value()?;
     let old = all
@@ -222,7 +220,7 @@ const COLUMNS: &[Column] = &[
     Column::numbers("DIFFER BY", 11, 3).up_to(22),
     Column::words("AGE", 6, 2).up_to(16),
     Column::words("OWNER", 6, 2).up_to(16),
-    Column::ids("REF", 12, 4).up_to(28),
+    Column::ids("PROVIDER ID", 12, 4).up_to(28),
 ];
 
 fn cells(world: &World, one: &Break, now: Now) -> Vec<Span> {
@@ -254,8 +252,9 @@ fn cells(world: &World, one: &Break, now: Now) -> Vec<Span> {
     ]
 }
 
-/// What this screen is for, on every picture of it.
-const QUESTION: &str = " A break is a question, not an error. This screen never changes the books.";
+/// The reminder that is always shown at the bottom of this screen.
+const QUESTION: &str =
+    " A break is a difference to check, not always an error. This tab only reads.";
 
 /// Kinds, ages and the list; in a small window also a line about the break under the cursor.
 fn breaks(
@@ -305,10 +304,10 @@ fn breaks(
     }
 }
 
-/// Rows the reports get beside the list, when there is a break to show above them.
+/// The height reserved for the reports below the details of a break.
 const REPORTS_HEIGHT: u16 = 9;
 
-/// From 120 columns: the break under the cursor whole, and the reports.
+/// Draws the selected break's details and the reports, in windows of 120 columns or more.
 fn beside_breaks(
     world: &World,
     state: &State,

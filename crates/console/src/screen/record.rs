@@ -1,8 +1,8 @@
-//! Record detail: what happened to this one, in order, with evidence; and what may be done next.
+//! The record page: one record's history, its evidence and its next step.
 //!
 //! ```text
-//!  !! UNKNOWN   We asked acme-psp to charge EUR 128.40. We have no final answer.
-//!    NEXT  look up first (a l): No look-up has been made.
+//!  !! UNKNOWN   We asked acme-psp to charge EUR 128.40. The outcome is unknown.
+//!    NEXT  look up at the provider first (press a, then l).
 //!    ●━━━━━━━━◉╌╌╌╌╌╌╌╌○╌╌╌╌○     order ord_88213   payment pay_88213
 //!  WHAT HAPPENED   seconds since 13:41:15Z
 //!    0.0  ├── POST /payments ───▶│
@@ -32,10 +32,10 @@ mod summary;
 
 pub use summary::{key_left, next_lines, preview_lines, sentence_of, sign_of};
 
-/// How the record is shown.
+/// The view of the record's history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Shown {
-    /// What happened as a drawing, where there is room for one.
+    /// A sequence diagram, if there is room for one.
     #[default]
     Drawing,
     Table,
@@ -43,14 +43,14 @@ pub enum Shown {
     Raw,
 }
 
-/// Scroll position and form.
+/// The scroll position and the selected view.
 #[derive(Debug, Clone, Default)]
 pub struct State {
     pub from: usize,
     pub shown: Shown,
 }
 
-/// A record on its page, with what is known to be the answer for its customer.
+/// The data for a record's page, including the support verdict if it is known.
 #[derive(Debug, Clone, Copy)]
 pub struct Page<'a> {
     pub world: &'a World,
@@ -113,7 +113,7 @@ impl State {
         if self.shown == Shown::Raw {
             lines.push(Line::new(
                 Role::Heading,
-                " RAW  as stored, made safe to show",
+                " RAW  as stored, with unsafe characters escaped",
             ));
             lines.extend(facts::raw_lines(world, id));
             return lines;
@@ -132,7 +132,7 @@ impl State {
     }
 }
 
-/// What `y` copies: the record's identity, and the team's links for it.
+/// Returns the text that `y` copies: the record's id and the team's links for it.
 pub fn copied(world: &World, id: &RecordId) -> String {
     facts::links(world, id).fold(
         safe_value(&id.to_string()).into_owned(),
@@ -144,11 +144,11 @@ fn head_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(record) = world.record(id) else {
         let mut lines = vec![not_known(
             &format!("record {id}"),
-            world.trouble_of(id).unwrap_or("being read"),
+            world.trouble_of(id).unwrap_or("loading"),
         )];
         if world.trouble_of(id).is_some() {
             lines.push(Line::plain(
-                "   v judges what else our books know of it: requests, payments, the provider's word.",
+                "   Press v to see what else is known: requests, payments and provider data.",
             ));
         }
         return lines;

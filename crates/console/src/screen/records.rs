@@ -1,14 +1,15 @@
-//! 2 Stuck and 3 Unknown: the records that wait, why, and what can be done with each.
+//! Tabs 2 and 3, Stuck and Unknown: the waiting records, their causes and their next steps.
 //!
 //! ```text
-//!  !! 9 STUCK   EUR 1,086.70   lease over for more than 5 min
+//!  !! 9 STUCK   EUR 1,086.70   their lease expired more than 5 min ago
 //!      6  acme-psp answered late or not at all
 //!      3  no answer of acme-psp is stored                      f shows one group
 //!     SCOPE    KEY        AGE     STUCK AT         AMOUNT      TRY  NEXT
 //! > !! shop-eu  …7Q4K-91   21m23s  provider_called  EUR 128.40    3  lookup
 //! ```
 //!
-//! A row is a record id; what is drawn is looked up by it, so a row can never show one record and act on another.
+//! Each row is a record id, and its cells are looked up by that id. A row can therefore never show
+//! one record and act on another.
 
 use ratatui::layout::Rect;
 
@@ -45,16 +46,16 @@ pub use marking::change;
 use sorting::compare;
 pub use sorting::{Order, Sort};
 
-/// So many groups stand over the rows.
+/// The maximum number of groups shown above the rows.
 const GROUPS: usize = 3;
-/// Columns of what is said about the record under the cursor.
+/// The width of the preview pane.
 const PREVIEW: u16 = 46;
 
 const STUCK: Name = Name {
     id: ScreenId::STUCK,
     titles: ["Stuck", "Stuck"],
     word: "stuck",
-    says: "Stuck: records that hold customers back",
+    says: "Stuck: idempotency records that block customers' retries",
     questions: &["get_stuck"],
 };
 
@@ -62,11 +63,11 @@ const UNKNOWN: Name = Name {
     id: ScreenId::UNKNOWN,
     titles: ["Unknown", "Unkn"],
     word: "unknown",
-    says: "Unknown: payments that may have taken money without us knowing",
+    says: "Unknown: payments with unknown outcome, which may have been charged",
     questions: &["get_unknown"],
 };
 
-/// Which records a list is made of.
+/// The records that a list shows.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Which {
     #[default]
@@ -79,9 +80,9 @@ pub enum Which {
 pub struct State {
     pub which: Which,
     pub list: ListState<RecordId>,
-    /// Words a row must have.
+    /// The filter that rows must match.
     pub filter: String,
-    /// By what rows are sorted.
+    /// The sort key.
     pub sort: Sort,
     pub order: Order,
     /// Only records with this cause.
@@ -110,7 +111,7 @@ impl State {
             .map_or(&[], Vec::as_slice)
     }
 
-    /// Whether a filter would leave any row.
+    /// Whether any row matches a filter.
     pub fn leaves_any(&self, world: &World, filter: &str) -> bool {
         self.records(world)
             .iter()
@@ -201,7 +202,7 @@ impl Screen for State {
             Focus::Whole | Focus::Rule(_) => return,
         }
         self.sync(world, Reading::No);
-        // The person hid the row: that is no news.
+        // The operator hid the row, so no notice is needed.
         self.list.take_gone();
     }
 
@@ -248,7 +249,7 @@ impl Screen for State {
         let Some(snapshot) = world.snapshot() else {
             canvas.line(
                 area,
-                &not_known("this list", "no picture of the database yet"),
+                &not_known("this list", "no data from the database yet"),
             );
             return;
         };
@@ -263,7 +264,7 @@ impl Screen for State {
             lines.push(Line::new(
                 Role::Info,
                 format!(
-                    " i {} new arrived: press R to re-sort.",
+                    " i {} new records. Press R to show them.",
                     self.list.arrived()
                 ),
             ));
@@ -281,10 +282,13 @@ impl Screen for State {
         if self.list.order().is_empty() {
             let text = match self.records(world).len() {
                 0 if !snapshot.doubts.is_empty() => {
-                    " ? None is seen. That is not the same as none."
+                    " ? No records are visible, but there may be some."
                 }
-                0 => "ok No such records.",
-                _ => " ! The filter hides every record. / changes it, Esc shows all groups.",
+                0 => "ok No records.",
+                _ => {
+                    " ! The filter hides every record. Press / to change it, or Esc for all \
+                 groups."
+                }
             };
             canvas.line(rest, &Line::plain(text));
             return;
@@ -294,7 +298,7 @@ impl Screen for State {
 }
 
 impl State {
-    /// The rows, and what the record under the cursor means: beside them, or below.
+    /// Draws the rows, with a preview of the selected record beside or below them.
     fn rows(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let room = canvas.room();
         let (list, preview) = if room.has_preview() {
@@ -345,15 +349,15 @@ impl State {
         let pulse = |signal| snapshot.pulse_of(signal);
         let (signal, state) = match self.which {
             Which::Stuck => (Signal::Stuck, "STUCK"),
-            Which::Unknown => (Signal::Unknown, "WITHOUT AN ANSWER"),
+            Which::Unknown => (Signal::Unknown, "WITH UNKNOWN OUTCOME"),
         };
         let limit = spoken(world.setup.context.policy.stuck_after);
         let more = match self.which {
-            Which::Stuck => format!("their lease is over for more than {limit}"),
+            Which::Stuck => format!("their lease expired more than {limit} ago"),
             Which::Unknown => {
                 match pulse(Signal::Pending).filter(|pending| pending.count.least() > 0) {
                     Some(pending) => format!(
-                        "money may have moved; {} more are pending for long",
+                        "money may have moved; {} more are pending too long",
                         pending.count
                     ),
                     None => "money may have moved".to_owned(),
@@ -361,18 +365,20 @@ impl State {
             }
         };
         match pulse(signal) {
-            None => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ")
-                .then(format!("   how many are {}", state.to_lowercase())),
+            None => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then(format!(
+                "   the number of payments {}",
+                state.to_lowercase()
+            )),
             Some(p) if p.count.least() == 0 => match snapshot.doubts.first() {
                 Some(doubt) => Line::new(Role::Unknown, format!(" ? {}", doubt.what)),
                 None => Line::new(
                     Role::Good,
-                    format!("ok   Nothing is {}.", state.to_lowercase()),
+                    format!("ok   No payments {}.", state.to_lowercase()),
                 ),
             },
             Some(p) => {
                 let money = if p.money.is_empty() {
-                    "an amount that is not known".to_owned()
+                    "amount not known".to_owned()
                 } else {
                     p.money.to_string()
                 };
@@ -383,7 +389,7 @@ impl State {
         }
     }
 
-    /// Why the records of this list wait: a list of one cause is one line.
+    /// Returns one line for each cause of the records in this list.
     fn group_lines(&self, world: &World) -> Vec<Line> {
         let groups = self.groups(world);
         let shown = groups
@@ -408,7 +414,7 @@ impl State {
         lines
     }
 
-    /// Which rows are shown, and in which order.
+    /// Describes the filter, the sort order and the number of rows.
     fn order_line(&self, world: &World, snapshot: &Snapshot) -> Line {
         let glyphs = world.setup.look.glyphs;
         let arrow = if self.order == Order::Pressing {
@@ -422,7 +428,7 @@ impl State {
             &self.filter
         };
         let total = self.records(world).len();
-        // The poll brings one page: what lies beyond it is said, not hidden.
+        // A poll returns one page of records, so say if there are more.
         let page = match self.all(snapshot) {
             Some(all) if usize::try_from(all.least()).is_ok_and(|all| all > total) => {
                 format!(" (oldest of {all})")
@@ -432,7 +438,7 @@ impl State {
         if let Some(term) = filter::not_understood(world, &self.filter) {
             return Line::new(
                 Role::Caution,
-                format!(" ! {term} is not understood. Like this: amount>1000.50 age>1h try>2"),
+                format!(" ! Invalid filter term {term}. Examples: amount>1000.50 age>1h try>2"),
             );
         }
         let shown = self.list.order().len();
@@ -442,11 +448,11 @@ impl State {
             .then(format!("{} {arrow}", self.sort.word()))
             .and(
                 Role::Dim,
-                format!("   {shown} of {total}{page}, rows keep their place"),
+                format!("   {shown} of {total}{page}, rows stay in place"),
             )
     }
 
-    /// How many there are in all, when that is known.
+    /// Returns the total number of records, if it is known.
     fn all(&self, snapshot: &Snapshot) -> Option<Count> {
         let count = |signal| snapshot.pulse_of(signal).map(|pulse| pulse.count);
         match self.which {
@@ -466,10 +472,11 @@ impl State {
     }
 }
 
-/// Columns an identity may take in front of a sentence.
+/// The maximum width of a record's id in front of a sentence.
 const NAME_WIDTH: usize = 48;
 
-/// 80x24: what the record under the cursor means, and that nothing is deleted here.
+/// Draws the lines below the list at 80x24: the selected record's state and the note about
+/// deleting.
 fn under(
     world: &World,
     id: &RecordId,
@@ -495,7 +502,7 @@ fn under(
     }
     wrapped.push(Line::new(
         Role::Dim,
-        " Records are never deleted here. Del shows why and what to do instead.",
+        " Records are never deleted here. Press Del to see why, and what to do instead.",
     ));
     canvas.lines(area, &wrapped);
 }
@@ -508,7 +515,7 @@ fn count(world: &World, signal: Signal) -> (String, Role) {
     match snapshot.pulse_of(signal) {
         None if snapshot.signals_off.contains_key(&signal) => ("-".into(), Role::Dim),
         None => ("?".into(), Role::Unknown),
-        // None that we see, of rows that may be hidden or old.
+        // A count of zero is not trusted while rows may be hidden or stale.
         Some(pulse) if pulse.count.least() == 0 && !snapshot.doubts.is_empty() => {
             ("?".into(), Role::Unknown)
         }

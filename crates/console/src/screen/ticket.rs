@@ -1,4 +1,4 @@
-//! 7 Ticket: one box for whatever the customer gave, and the records that may be meant.
+//! Tab 7, Ticket: a search box for whatever the customer provided, and the matching records.
 
 use guard::store_error::StoreError;
 use ratatui::layout::Rect;
@@ -21,23 +21,23 @@ use payments::time::Now;
 use triage::candidates::{Candidate, MOST_CANDIDATES, Matched};
 use triage::search_term::SearchTerms;
 
-/// Rows of typed text that are shown, the last ones.
+/// The number of rows of typed text that are shown, counted from the end.
 const TYPED_ROWS: usize = 4;
 
 const NAME: Name = Name {
     id: ScreenId::TICKET,
     titles: ["Ticket", "Ticket"],
     word: "ticket",
-    says: "Ticket: was this customer charged twice, and what may I say",
+    says: "Ticket: whether a customer was charged twice, and what to reply",
     questions: &["get_find", "get_find_paid", "get_case"],
 };
 
-/// How far the search got.
+/// The progress of the search.
 #[derive(Debug, Clone, Default)]
 enum Finding {
     #[default]
     Nothing,
-    /// What was found so far, while more terms are looked for.
+    /// The results so far, while more terms are being searched for.
     Asked(Vec<Candidate>),
     Found(Vec<Candidate>),
     Failed(String),
@@ -47,11 +47,11 @@ enum Finding {
 pub struct State {
     /// The text of the box with its cursor, while somebody types.
     pub typed: Option<String>,
-    /// What was asked, as it was typed.
+    /// The search text, as it was typed.
     pub asked: String,
     question: Question,
     finding: Finding,
-    /// Words of the question that were not looked for yet: one of them may be an id.
+    /// The words of the search text that have not been tried yet. Any of them may be an id.
     terms: SearchTerms,
     list: ListState<RecordId>,
 }
@@ -111,7 +111,7 @@ impl State {
     }
 }
 
-/// The candidate that needs no choice: all that was found is one order of one scope.
+/// Returns the record to open directly, if all results belong to one order of one scope.
 pub fn direct(candidates: &[Candidate]) -> Option<&RecordId> {
     let first = candidates
         .first()
@@ -156,23 +156,26 @@ impl Screen for State {
 
     fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, _: Now) {
         let mut lines = vec![
-        Line::new(Role::Heading, " Was this customer charged twice? What may I say?"),
+        Line::new(Role::Heading, " Was this customer charged twice, and what should I reply?"),
         Line::plain(" Paste what the customer gave you, or press ").and(Role::Key, "/").then(
-            " and type it: an order, payment, key, provider ref, customer, an amount with its day, or the whole message.",
+            " and type it: an order, payment, key, provider id, customer, an amount with its \
+             date, or the whole message.",
         ),
     ];
         lines.extend(box_lines(self, area.width, canvas));
         match &self.finding {
             Finding::Nothing => {}
-            Finding::Asked(_) => lines.push(Line::new(Role::Info, " i being looked for")),
-            Finding::Failed(why) => lines.push(not_known("whose payment it is", why)),
+            Finding::Asked(_) => lines.push(Line::new(Role::Info, " i searching…")),
+            Finding::Failed(why) => lines.push(not_known("which payment this is", why)),
             Finding::Found(found) if found.is_empty() => {
                 lines.push(not_known(
-                "whose payment it is",
-                "nothing here carries that. Ask the customer for the order, or for what the bank statement says; without a day an amount is looked for in the last week only.",
-            ));
+                    "which payment this is",
+                    "nothing matches. Ask the customer for the order number or the text on the \
+                 bank statement. An amount without a date is searched for in the last week \
+                 only.",
+                ));
                 lines.push(Line::plain(
-                    "   Nothing found does not mean nothing charged: promise nothing.",
+                    "   The customer may still have been charged, so do not promise anything.",
                 ));
                 let doubts = world
                     .snapshot()
@@ -186,8 +189,13 @@ impl Screen for State {
                 let many = self.list.order().len();
                 lines.push(
                     Line::plain(format!(
-                        " {many} {} be meant. Choose the one whose order and amount the customer names, then ",
-                        if many == 1 { "record may" } else { "records may" }
+                        " {many} {}. Select the one with the customer's order and amount, \
+                         then press ",
+                        if many == 1 {
+                            "record matches"
+                        } else {
+                            "records match"
+                        }
                     ))
                     .and(Role::Key, "Enter")
                     .then("."),
@@ -203,14 +211,16 @@ impl Screen for State {
                 }
                 if found.iter().any(|one| one.matched == Matched::Amount) {
                     lines.push(
-                    Line::new(Role::Caution, " ! Found by amount and day only: ")
-                        .then("it may be anybody's. Ask for the order, or for what the bank statement says, before you say anything."),
-                );
+                        Line::new(Role::Caution, " ! Matched by amount and date only: ").then(
+                            "this may be anyone's payment. Before you reply, ask for the order \
+                         number or the text on the bank statement.",
+                        ),
+                    );
                 }
                 if found.iter().any(|one| one.matched == Matched::Hint) {
                     lines.push(Line::new(
                         Role::Caution,
-                        " ! Found by e-mail or card digits only: ask for the order.",
+                        " ! Matched by e-mail or card digits only. Ask for the order number.",
                     ));
                 }
                 lines.extend(scopes_line(found));
@@ -237,7 +247,7 @@ impl Screen for State {
     }
 }
 
-/// Two clients' orders may have the same name: whoever chooses is told.
+/// Warns if the results span several scopes, because two clients may use the same order id.
 fn scopes_line(found: &[Candidate]) -> Option<Line> {
     let mut scopes: Vec<&str> = found
         .iter()
@@ -248,9 +258,9 @@ fn scopes_line(found: &[Candidate]) -> Option<Line> {
     (scopes.len() > 1).then(|| {
         Line::new(
             Role::Caution,
-            format!(" ! They are of {} scopes: ", scopes.len()),
+            format!(" ! The results are from {} scopes: ", scopes.len()),
         )
-        .then("the same order or key in another scope is another client's, and another customer.")
+        .then("the same order or key in another scope belongs to another client and customer.")
     })
 }
 
@@ -282,7 +292,7 @@ fn box_lines(State { typed, asked, .. }: &State, width: u16, canvas: &Canvas<'_>
     lines.push(
         Line::plain("       ")
             .and(Role::Key, "Enter")
-            .then(" finds it    ")
+            .then(" searches    ")
             .and(Role::Key, "Esc")
             .then(" leaves the box"),
     );

@@ -1,8 +1,8 @@
-//! The one gate to the screen: every word drawn passes here and is made safe.
+//! The only code that writes to the screen buffer. It sanitises all text.
 //!
-//! Owns clipping, styles by role and the overlay of old data. ratatui lets direction overrides,
-//! zero-width characters and (through `set_symbol`) whole escape sequences into a cell; nothing
-//! outside this file writes to the buffer. Must not know screens.
+//! It also handles clipping, styles and the overlay for stale data. Sanitising is needed because
+//! ratatui lets direction overrides, zero-width characters and (through `set_symbol`) whole escape
+//! sequences into a cell.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -17,7 +17,7 @@ use super::theme::Role;
 use payments::text::glyphs::Charset;
 use payments::text::safe_text_in;
 
-/// A place to draw, with a look.
+/// A screen buffer and the look to draw with.
 pub struct Canvas<'a> {
     buffer: &'a mut Buffer,
     look: &'a Look,
@@ -38,7 +38,7 @@ impl<'a> Canvas<'a> {
         self.buffer.area
     }
 
-    /// How much room the whole window has.
+    /// Returns the size class of the whole window.
     pub fn room(&self) -> LayoutSize {
         LayoutSize::for_area(self.area())
     }
@@ -48,12 +48,13 @@ impl<'a> Canvas<'a> {
         self.look
     }
 
-    /// Which characters it may use.
+    /// Returns the character set that may be drawn.
     pub fn charset(&self) -> Charset {
         self.look.charset()
     }
 
-    /// Lays a role over everything drawn from here on (data that is old), or none.
+    /// Sets or clears a role that is applied to everything drawn afterwards, such as for stale
+    /// data.
     pub fn lay_over(&mut self, over: Option<Role>) {
         self.over = over;
     }
@@ -66,7 +67,7 @@ impl<'a> Canvas<'a> {
         }
     }
 
-    /// One row of words at the top of `area`; what does not fit is cut.
+    /// Draws one line at the top of `area`, truncated to fit.
     pub fn line(&mut self, area: Rect, line: &Line) {
         let area = area.intersection(self.buffer.area);
         if area.is_empty() {
@@ -121,7 +122,7 @@ impl<'a> Canvas<'a> {
         x
     }
 
-    /// Copies a cell of a recorded terminal. Its letters are made safe like any others.
+    /// Copies a cell of a recorded terminal, and sanitises its text.
     pub fn recorded(&mut self, at: (u16, u16), cell: &vt100::Cell) {
         let style = self.look.theme.recorded(cell);
         let Some(symbol) = safe_text_in(cell.contents(), self.charset())
@@ -139,7 +140,7 @@ impl<'a> Canvas<'a> {
         }
     }
 
-    /// Rows from the top of `area`; returns how many were drawn.
+    /// Draws lines from the top of `area`, and returns how many were drawn.
     pub fn lines(&mut self, area: Rect, lines: &[Line]) -> u16 {
         let mut used = 0;
         for (y, line) in (area.y..area.bottom()).zip(lines) {
@@ -156,7 +157,7 @@ impl<'a> Canvas<'a> {
         used
     }
 
-    /// A row of words that ends at the right edge.
+    /// Draws a right-aligned line.
     pub fn line_right(&mut self, area: Rect, line: &Line) {
         let width = u16::try_from(line.width(self.charset()))
             .unwrap_or(u16::MAX)
@@ -171,7 +172,7 @@ impl<'a> Canvas<'a> {
         );
     }
 
-    /// Gives an area a role without changing its words (a selected row, a band).
+    /// Applies a role's style to an area without changing its text, such as for a selected row.
     pub fn tint(&mut self, area: Rect, role: Role) {
         let style = self.look.theme.style(role);
         if style != Style::new() {
@@ -180,7 +181,7 @@ impl<'a> Canvas<'a> {
         }
     }
 
-    /// Empties an area, in a role.
+    /// Clears an area to a role's style.
     pub fn clear(&mut self, area: Rect, role: Role) {
         let area = area.intersection(self.buffer.area);
         let style = self.look.theme.style(role);
@@ -192,7 +193,7 @@ impl<'a> Canvas<'a> {
         }
     }
 
-    /// A box with a title; returns its inside.
+    /// Draws a box with a title, and returns its inner area.
     pub fn frame(&mut self, area: Rect, title: &Line, role: Role) -> Rect {
         let area = area.intersection(self.buffer.area);
         if area.width < 4 || area.height < 2 {

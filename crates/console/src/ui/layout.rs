@@ -1,11 +1,11 @@
-//! Where things stand at each size.
+//! The layout for each window size.
 //!
-//! Owns the breakpoints: under 80x24 one column of cards (never a refusal), 80x24 one pane, from
-//! 120 columns a preview pane, from 140x40 two columns. Must not know what is drawn.
+//! Below 80x24, rows are drawn as cards in one column, and no size is refused. 80x24 has one pane,
+//! 120 columns add a preview pane, and 140x40 has two columns.
 
 use ratatui::layout::Rect;
 
-/// How much room there is.
+/// The size class of a window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LayoutSize {
     /// Under 80x24: one column, each record a card.
@@ -18,7 +18,7 @@ pub enum LayoutSize {
 }
 
 impl LayoutSize {
-    /// The room an area gives.
+    /// Returns the size class of an area.
     pub fn for_area(area: Rect) -> Self {
         match (area.width, area.height) {
             (140.., 40..) => Self::Two,
@@ -37,23 +37,23 @@ impl LayoutSize {
 /// The fixed parts of every screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Page {
-    /// Line 1: where we are, how old the picture is, the time.
+    /// Line 1: the environment, the age of the data and the time.
     pub band: Rect,
-    /// Line 2: screens, or where in them.
+    /// Line 2: the tabs, or the path to the open record.
     pub tabs: Rect,
     pub rule: Rect,
-    /// Between: the screen's own.
+    /// The content of the screen.
     pub body: Rect,
-    /// Last line but one: what just happened, or an input line.
+    /// The second line from the bottom: a notice or an input line.
     pub notice: Rect,
     /// Last line: the keys.
     pub footer: Rect,
-    /// How much room there is.
+    /// The size class.
     pub room: LayoutSize,
 }
 
 impl Page {
-    /// Cuts an area into the parts; what finds no room is empty.
+    /// Splits an area into the parts. A part that has no room is empty.
     pub fn for_area(area: Rect) -> Self {
         let room = LayoutSize::for_area(area);
         let (band, rest) = top(area, 1);
@@ -108,13 +108,13 @@ pub fn left(area: Rect, width: u16) -> (Rect, Rect) {
     )
 }
 
-/// Two columns, the left one taking `share` of a hundred.
+/// Splits an area into two columns. The left one gets `share` percent.
 pub fn columns(area: Rect, share: u16) -> (Rect, Rect) {
     let width = u32::from(area.width).saturating_mul(u32::from(share)) / 100;
     left(area, u16::try_from(width).unwrap_or(area.width))
 }
 
-/// Without one column on each side.
+/// Removes one column on each side.
 pub fn inset(area: Rect) -> Rect {
     let gap = u16::from(area.width > 2);
     Rect {

@@ -1,7 +1,6 @@
-//! A line of text with roles: what a screen hands to the canvas.
+//! A line of text whose spans have roles, and its wrapping.
 //!
-//! Owns the pair (role, words) and wrapping across roles. Must not know colours: a role is a
-//! meaning, the theme decides how it looks.
+//! A role is a meaning. The theme decides how it looks.
 
 use unicode_width::UnicodeWidthStr as _;
 
@@ -9,15 +8,15 @@ use super::theme::Role;
 use payments::text::glyphs::Charset;
 use payments::text::{LONGEST_VALUE, safe_text_in, wide};
 
-/// Words with one meaning.
+/// A piece of text with one role.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Span {
-    /// What the words mean.
+    /// The meaning of the text.
     pub role: Role,
     pub text: String,
 }
 
-/// One row of words.
+/// One row of text.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Line(pub Vec<Span>);
 
@@ -36,7 +35,7 @@ impl Line {
         Self::default()
     }
 
-    /// Adds words in a role.
+    /// Appends text in a role.
     #[must_use]
     pub fn and(mut self, role: Role, text: impl Into<String>) -> Self {
         self.push(role, text);
@@ -48,7 +47,7 @@ impl Line {
         self.and(Role::Normal, text)
     }
 
-    /// Adds words in a role.
+    /// Appends text in a role.
     pub fn push(&mut self, role: Role, text: impl Into<String>) {
         let text = capped(text.into());
         if !text.is_empty() {
@@ -67,7 +66,7 @@ impl Line {
         self.0.iter().map(|s| s.text.as_str()).collect()
     }
 
-    /// The words of several lines, as they are copied.
+    /// Joins lines into plain text, for copying.
     pub fn text(lines: &[Self]) -> String {
         lines
             .iter()
@@ -126,7 +125,7 @@ impl Line {
             .collect()
     }
 
-    /// One row after the other, on the same row.
+    /// Appends another line's spans to this line.
     #[must_use]
     pub fn join(mut self, other: Self) -> Self {
         self.0.extend(other.0);
@@ -134,7 +133,8 @@ impl Line {
     }
 }
 
-/// No span is longer than any screen: a name of a megabyte must not be wrapped anew for every frame.
+/// Truncates text that is longer than any screen, so that a huge value is not wrapped for every
+/// frame.
 fn capped(text: String) -> String {
     if text.len() <= LONGEST_VALUE {
         return text;

@@ -1,8 +1,8 @@
-//! Themes: which style each meaning has. The only file that knows colours.
+//! Themes, which give each role a style. This is the only file that names colours.
 //!
-//! Owns the roles, the theme files (`themes/<name>.toml`, embedded, with `inherits`) and the
-//! reduction to no colour. Must not know screens. Adding a theme is one file and one line in
-//! [`FILES`]. Colours are the fixed ones of 256, or the terminal's own sixteen by name.
+//! Theme files (`themes/<name>.toml`) are embedded and can inherit from each other. To add one, add
+//! its file and a line in [`FILES`]. A colour is a fixed index of the 256-colour palette, or the
+//! name of one of the terminal's own sixteen.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use ratatui::style::{Color, Modifier, Style};
 use serde::Deserialize;
 use thiserror::Error;
 
-/// Every theme there is: name and file.
+/// The name and text of every built-in theme.
 pub const FILES: &[(&str, &str)] = &[
     ("ansi", include_str!("../../../../themes/ansi.toml")),
     ("dark", include_str!("../../../../themes/dark.toml")),
@@ -18,7 +18,7 @@ pub const FILES: &[(&str, &str)] = &[
     ("mono", include_str!("../../../../themes/mono.toml")),
 ];
 
-/// What a piece of the screen means.
+/// The meaning of a piece of the screen.
 #[derive(
     Debug,
     Clone,
@@ -49,7 +49,7 @@ pub enum Role {
     BadgeUnknown,
     /// Checked and good (no colour: quiet is fine).
     Good,
-    /// The row or tab the person is on.
+    /// The selected row or tab.
     Selected,
     #[strum(serialize = "band.production")]
     BandProduction,
@@ -57,27 +57,27 @@ pub enum Role {
     BandStaging,
     #[strum(serialize = "band.development")]
     BandDevelopment,
-    /// Where we are: demo or lab.
+    /// The band of a demo.
     #[strum(serialize = "band.demo")]
     BandDemo,
     #[strum(serialize = "band.unknown")]
     BandUnknown,
-    /// This is a recording, not a place.
+    /// The band of a recording.
     #[strum(serialize = "band.replay")]
     BandReplay,
     /// A change is possible now.
     Write,
-    /// The picture is old.
+    /// The data is stale.
     Stale,
-    /// Laid over a body whose numbers are old.
+    /// The overlay for a screen whose data is stale.
     Old,
-    /// The database does not answer.
+    /// The database is unreachable.
     Lost,
     /// Frame of a dialog.
     Dialog,
     /// A key a person may press.
     Key,
-    /// What must be typed.
+    /// The confirmation phrase.
     Phrase,
     /// The part of a phrase to read with care.
     Read,
@@ -109,7 +109,7 @@ impl Role {
     }
 }
 
-/// Why a theme cannot be used.
+/// The reason why a theme cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ThemeError {
     #[error("there is no theme {name:?}; choose one of: {known}")]
@@ -120,7 +120,7 @@ pub enum ThemeError {
     /// The theme inherits itself through other themes.
     #[error("theme {name:?} inherits itself: {chain}")]
     InheritsItself { name: String, chain: String },
-    /// A role nobody draws with.
+    /// The file names a role that does not exist.
     #[error("theme {name:?}: unknown role {role:?}")]
     UnknownRole { name: String, role: String },
     /// A colour or modifier that is not one of the known names.
@@ -132,7 +132,8 @@ pub enum ThemeError {
         word: String,
     },
     #[error(
-        "theme {name:?}: {role:?} on colour {ground} has a contrast of {contrast} to 1; choose colours with 4.5 or more"
+        "theme {name:?}: {role:?} on colour {ground} has a contrast of {contrast} to 1; \
+         choose colours with a contrast of at least 4.5"
     )]
     Faint {
         name: String,
@@ -141,7 +142,10 @@ pub enum ThemeError {
         contrast: String,
     },
     /// After inheriting, a role has no style.
-    #[error("theme {name:?} gives no style to {role:?}")]
+    #[error(
+        "theme {name:?} has no style for the role {role:?}; add one, or inherit from a built-in \
+     theme"
+    )]
     MissingRole { name: String, role: &'static str },
 }
 
@@ -179,10 +183,10 @@ pub struct Theme {
 }
 
 impl Theme {
-    /// A theme by name, from the embedded files.
+    /// Loads a built-in theme by name.
     ///
     /// # Errors
-    /// When there is none of that name. (That the embedded ones are sound is tested.)
+    /// If there is no theme of that name.
     pub fn named(name: &str) -> Result<Self, ThemeError> {
         Self::from_files(name, FILES)
     }
@@ -248,7 +252,7 @@ impl Theme {
                     what,
                     word,
                 })?;
-                // The nearer file wins.
+                // A theme overrides the themes that it inherits from.
                 styles.entry(*role).or_insert(style);
             }
             (next, terminal) = (file.inherits, terminal.or(file.terminal));
@@ -315,7 +319,7 @@ impl Theme {
     /// The style of a cell of a recorded terminal; without its colours where this theme has none.
     #[expect(
         clippy::disallowed_methods,
-        reason = "a film shows the colours that were recorded"
+        reason = "a recording shows the colours that were recorded"
     )]
     pub fn recorded(&self, cell: &vt100::Cell) -> Style {
         let colour = |seen: vt100::Color| match seen {
@@ -386,7 +390,7 @@ fn colour(word: &str) -> Option<Color> {
         "cyan" => Color::Cyan,
         "white" => Color::Gray,
         "bright white" => Color::White,
-        // The first sixteen are the terminal's to choose.
+        // The first sixteen colours are not fixed, because the terminal chooses them.
         fixed => Color::Indexed(fixed.parse().ok().filter(|index| *index >= 16)?),
     })
 }

@@ -1,4 +1,4 @@
-//! Widgets over plain data. None knows a record, a screen or a key.
+//! Widgets that draw plain data. They do not depend on records, screens or keys.
 
 pub mod band;
 pub mod chart;

@@ -1,4 +1,4 @@
-//! Does what a screen or dialog asked for: goes to places, with a history, and opens dialogs.
+//! Applies the requests of screens and dialogs: navigation with its history, and opening dialogs.
 
 use crate::dialog::Dialog;
 use crate::dialog::many::Many;
@@ -24,10 +24,10 @@ use payments::time::Now;
 
 /// Places kept in history.
 const HISTORY: usize = 50;
-/// Most characters in the find box: a customer's message, not a book.
+/// The maximum number of characters in the find box, which is enough for a customer's message.
 const LONGEST_QUESTION: usize = 1_000;
 const NO_DELETE: &str =
-    "Deleting is not possible here; nothing was sent. Del again for the full text.";
+    "Deleting is not possible here. Nothing was sent. Press Del again to see why.";
 
 impl Model {
     pub fn apply(&mut self, out: Out, now: Now) -> Vec<Effect> {
@@ -83,15 +83,15 @@ impl Model {
         }
     }
 
-    /// Takes the latest poll into the screen on view. The others take it when somebody goes there.
+    /// Updates the visible screen from the latest poll. Other screens are updated when they are
+    /// opened.
     pub(super) fn sync(&mut self, reading: Reading) -> Option<&'static str> {
         let screen = self.screens.get_mut(self.place.screen())?;
         screen.sync(&self.world, reading);
         let is_gone = screen.cursor()?.take_gone()
             && self.place.record().is_none()
             && self.target().is_some();
-        is_gone
-            .then_some("The row under the cursor left the list: the cursor is on the one after it.")
+        is_gone.then_some("The selected row is no longer listed. The cursor moved to the next row.")
     }
 
     fn go(&mut self, go: Go, now: Now) -> Out {
@@ -128,7 +128,7 @@ impl Model {
                     .and_then(|here| order.get(here.checked_add_signed(step)?))
                     .cloned()
                 else {
-                    return Out::info("There is no further record in this list.", now);
+                    return Out::info("There are no more records in this list.", now);
                 };
                 self.focus(from, Focus::Record(next.clone()));
                 self.arrive(Place::Record(next, from))
@@ -138,7 +138,8 @@ impl Model {
 
     /// Shows a place, and leaves the history as it is.
     pub(super) fn arrive(&mut self, place: Place) -> Out {
-        // Back from a record, its list is still being read; any other screen sorts first.
+        // A list keeps its order when the operator returns from one of its records. Other screens
+        // are sorted.
         let returns = self.place.record().is_some() && self.place.screen() == place.screen();
         (
             self.place,
@@ -174,10 +175,10 @@ impl Model {
                     id: Some(id.clone()),
                     at: 0,
                 }));
-                // The reasons in the menu need the record whole, as it is now.
+                // The menu's reasons need the full, current record.
                 return Effect::Open(id).into();
             }
-            // A customer's answer rests on every record of the order.
+            // The support verdict depends on every record of the order.
             Open::Plan(Request::LookUp, id, start)
                 if self.place.record() == Some(&id)
                     && self.reading.is_none()
@@ -202,9 +203,11 @@ impl Model {
                     targets.first().map(|first| first.id.clone()),
                 ) {
                     (Some(why), _) => Out::caution(why, now),
-                    (None, None) => {
-                        Out::info("No record is left for this. Space marks one.", now).closing()
-                    }
+                    (None, None) => Out::info(
+                        "No records are left for this action. Press Space to mark a record.",
+                        now,
+                    )
+                    .closing(),
                     (None, Some(first)) => self.start_plan(
                         many.request(),
                         start,
@@ -218,7 +221,8 @@ impl Model {
                 let subject = Subject::One(Box::new(One::new(id.clone(), Some(number))));
                 return self.start_plan(Request::Resume, Start::Confirmed, subject, id);
             }
-            // The card in full the first time; afterwards one line, and the card while that line is shown.
+            // Show the whole card the first time, and later one line. A press while that line is
+            // shown opens the card.
             Open::NoDelete
                 if self.delete_presses > 0
                     && self.notice.take_if(|said| said.text == NO_DELETE).is_none() =>
@@ -243,7 +247,7 @@ impl Model {
         subject: Subject,
         first: RecordId,
     ) -> Out {
-        // "Nothing was sent" must not stand below the next plan.
+        // Remove the "Nothing was sent" notice, which would be misleading below the next plan.
         self.notice
             .take_if(|said| said.text.starts_with("Cancelled"));
         let steps = Steps::new(self.last_run.advance(), request, start, &self.last_ticket);
@@ -261,7 +265,7 @@ impl Model {
         self.dialog = Some(Dialog::NoDelete(Card { on, from: 0 }));
     }
 
-    /// Sets the line that is being typed, and shows its screen what it holds.
+    /// Sets the input line and passes its text to the screen that uses it.
     pub(super) fn set_line(&mut self, line: Option<LineInput>) {
         if let Some(LineInput {
             typing: Typing::Filter(_),

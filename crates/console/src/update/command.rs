@@ -1,4 +1,5 @@
-//! The command line: screens and records by name. Never a shell, never an action.
+//! The command line, which opens screens and records by name. It never runs a shell or changes a
+//! payment.
 
 use crate::dialog::acknowledge::{self, AcknowledgeDialog};
 use crate::dialog::{Dialog, no_delete, reader};
@@ -15,27 +16,27 @@ use payments::time::Now;
 
 /// Every command besides the names of the screens.
 const COMMANDS: &[(&str, &str)] = &[
-    ("open SCOPE KEY", "open a record by its identity"),
+    ("open SCOPE KEY", "open a record by its scope and key"),
     (
         "approve HASH",
-        "a plan that waits for a second person, by the beginning of its hash: yes or no",
+        "review a pending approval request, given the start of its plan's hash",
     ),
     (
         "acknowledge",
-        "take the finding under the cursor on 5 or 6 out of the alarm, with a logged reason",
+        "stop the selected finding (tab 5 or 6) from raising an alarm; the reason is logged",
     ),
     (
         "find TEXT",
-        "find records by order, payment, key, provider ref or customer",
+        "find records by order, payment, key, provider id or customer",
     ),
     (
         "second",
-        "in a demo: how to sit down as the second person, in another terminal",
+        "in a demo: show how to open the approver's console in another terminal",
     ),
-    ("learn", "the drills there are, and how to start one"),
-    ("retention", "how old records leave"),
-    ("help", "this page"),
-    ("quit", "leave"),
+    ("learn", "list the drills and show how to start one"),
+    ("retention", "explain how old records are removed"),
+    ("help", "show this page"),
+    ("quit", "quit the console"),
 ];
 
 /// The first word of every command.
@@ -77,7 +78,7 @@ pub(super) fn run(model: &mut Model, text: &str, now: Now) -> Out {
             now,
         ),
         ("find", "") => Out::info(
-            "Type :find and an order, payment, key, provider ref or customer.",
+            "Type :find followed by an order, payment, key, provider id or customer.",
             now,
         ),
         ("open" | "find", what) => Effect::Find(what.to_owned()).into(),
@@ -96,7 +97,8 @@ pub(super) fn run(model: &mut Model, text: &str, now: Now) -> Out {
             .map_or_else(|why| Out::info(why, now), |page| model.read(page)),
         ("learn", _) => model.read(drill::learn::page(&model.world)),
         ("retention", _) => Out::info(
-            "Old records leave by the service's own retention job only, after the key's retention. Never from here.",
+            "Only your service's retention job removes old records, after the key's \
+             retention period. This console never does.",
             now,
         ),
         _ if no_delete::COMMANDS.contains(&word.to_lowercase().as_str()) => {
@@ -113,7 +115,10 @@ pub(super) fn run(model: &mut Model, text: &str, now: Now) -> Out {
             })
             .into()
         }
-        _ => Out::info(format!("There is no command :{word}. ? lists them."), now),
+        _ => Out::info(
+            format!("There is no command :{word}. Press ? for the list of commands."),
+            now,
+        ),
     }
 }
 
@@ -122,8 +127,8 @@ fn open_acknowledgement(model: &mut Model, now: Now) -> Out {
     let screen = model.screens.get(model.place.screen());
     let screen = screen.filter(|_| model.place.record().is_none());
     let Some(subject) = screen.and_then(|screen| screen.finding(&model.world)) else {
-        let how =
-            "Put the cursor on a row of the rules P1 to P5 (5, then Enter) or on a mismatch (6).";
+        let how = "First select a finding: a row of rules P1 to P5 (press 5, then Enter) or a \
+             break on tab 6.";
         return Out::info(how, now);
     };
     if let Some(why) = acknowledge::why_not(&model.world, now) {
@@ -134,13 +139,14 @@ fn open_acknowledgement(model: &mut Model, now: Now) -> Out {
     Out::none()
 }
 
-/// Finds the one request whose plan begins so; one that waits comes before those that are over.
+/// Finds the request whose plan hash has this prefix. Pending requests take precedence over closed
+/// ones.
 fn approve(world: &World, start: &str) -> Result<Open, String> {
     let all = world
         .snapshot()
         .and_then(|snapshot| snapshot.approvals.value());
     let all = all
-        .ok_or("Which plans wait for a second person is not known here. 8 says why.")?
+        .ok_or("The approval requests are not available. Tab 8 shows why.")?
         .iter();
     let found = all.filter(|request| {
         request
@@ -157,12 +163,17 @@ fn approve(world: &World, start: &str) -> Result<Open, String> {
         &waiting[..]
     } {
         [one] => Ok(Open::Approval(one.id.clone(), one.number)),
-        _ if start.is_empty() => Err(format!("{} plans wait. 8 lists them.", waiting.len())),
+        _ if start.is_empty() => Err(format!(
+            "{} plans are waiting for approval. See tab 8.",
+            waiting.len()
+        )),
         [] => Err(format!(
-            "No plan that was asked for begins with {start}. 8 lists what waits."
+            "No approval request has a plan hash that starts with {start}. See tab 8 for \
+             pending requests."
         )),
         several => Err(format!(
-            "{} plans begin with {start}: type more of it, or choose on screen 8.",
+            "{} plan hashes start with {start}. Type more of the hash, or choose a request \
+             on tab 8.",
             several.len()
         )),
     }

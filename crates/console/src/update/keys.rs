@@ -1,4 +1,5 @@
-//! A key: whether it counts, and who takes it. The line comes first, then the dialog, the screen, the console.
+//! Filters and routes key presses. The input line comes first, then the dialog, the screen and the
+//! console.
 
 use super::{command, line};
 use crate::dialog::menu::Menu;
@@ -24,16 +25,19 @@ pub fn press(model: &mut Model, chord: Chord, now: Now) -> Out {
         Verdict::Burst(_) if scopes.contains(&Scope::Phrase) => {
             line::edit(model, |phrase| phrase.set(""));
             return Out::caution(
-                "Too fast for typing: the phrase was cleared. Type it again.",
+                "The input was too fast to be typed, so the phrase was cleared. Type it \
+                 again.",
                 now,
             );
         }
         Verdict::Burst(count) if !is_typing => {
             let out = Out::caution(
-                format!("Ignored {count} fast keys, looks like pasted text."),
+                format!(
+                    "Ignored {count} keys that arrived very quickly and looked like pasted text."
+                ),
                 now,
             );
-            // A look-up that the first keys of the burst began was not meant.
+            // Cancel a look-up that the first keys of the burst started by accident.
             let begun = model.plan().filter(|plan| {
                 plan.steps.start == Start::AtOnce && plan.steps.phase != Phase::Acting
             });
@@ -103,18 +107,22 @@ fn on_screen(model: &mut Model, asked: RowCommand, now: Now) -> Option<Out> {
     }
 }
 
-/// The keys that the screen left.
+/// Handles the row commands that the screen did not handle.
 fn rows(model: &mut Model, asked: RowCommand, now: Now) -> Out {
     let said = match asked {
         RowCommand::Back => return back(model, now),
         RowCommand::LookUp if let Some(id) = model.target() => {
             return Open::Plan(Request::LookUp, id, Start::AtOnce).into();
         }
-        RowCommand::LookUp => "l asks about one payment: put the cursor on it. L asks about all.",
-        RowCommand::LookUpAll => "L asks about all that 1, 2 or 3 shows.",
-        RowCommand::Sort | RowCommand::Reverse => "This screen has one order.",
-        RowCommand::Mark | RowCommand::Unmark => "Marks are for records on 2 and 3.",
-        RowCommand::Only => "Rows here are of one kind. 2, 3 and 6 have several.",
+        RowCommand::LookUp => {
+            "Select a payment before you press l, or press L to look up all payments."
+        }
+        RowCommand::LookUpAll => {
+            "The L key looks up all payments on tab 1, 2 or 3. Go to one of those tabs first."
+        }
+        RowCommand::Sort | RowCommand::Reverse => "This screen cannot be sorted.",
+        RowCommand::Mark | RowCommand::Unmark => "Records can be marked only on tabs 2 and 3.",
+        RowCommand::Only => "This screen has no groups. Tabs 2, 3 and 6 do.",
         RowCommand::Move(_)
         | RowCommand::Enter
         | RowCommand::Next
@@ -149,7 +157,7 @@ fn history(model: &mut Model, asked: AppCommand, now: Now) -> Out {
         past.back.pop()
     };
     let Some(to) = to else {
-        return Out::info("There is no further place in the history.", now);
+        return Out::info("The history goes no further.", now);
     };
     let left = if asked == AppCommand::HistoryBack {
         &mut past.forward
@@ -165,7 +173,7 @@ fn ticket(model: &mut Model, asked: TicketCommand, now: Now) -> Out {
         (TicketCommand::Verdict, place) => match model.target() {
             Some(id) => Out::to(Place::Ticket(id, place.screen())),
             None => Out::info(
-                "There is no record under the cursor. 7 finds one by what the customer gave.",
+                "No record is selected. Use tab 7 to search by the customer's details.",
                 now,
             ),
         },
@@ -176,7 +184,7 @@ fn ticket(model: &mut Model, asked: TicketCommand, now: Now) -> Out {
                 .and_then(|screen| screen.sheet(&model.world, now))
             {
                 Some(sheet) if !sheet.rows.is_empty() => Effect::Export(sheet.files(now)).into(),
-                Some(_) | None => Out::info("There is no row to export here.", now),
+                Some(_) | None => Out::info("There are no rows to export here.", now),
             }
         }
         _ => model
@@ -191,7 +199,7 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
         AppCommand::Quit if model.place.record().is_some() => back(model, now),
         AppCommand::Interrupt if model.leave != Leave::AskedOnce => {
             model.leave = Leave::AskedOnce;
-            Out::info("Ctrl-c once more leaves the console.", now)
+            Out::info("Press Ctrl-c again to quit.", now)
         }
         AppCommand::Quit | AppCommand::Interrupt => Effect::Quit.into(),
         AppCommand::Help => command::run(model, "help", now),
@@ -204,7 +212,8 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
         {
             Some(before) => line::open(model, Typing::Filter(before.clone()), &before),
             None => Out::info(
-                "This screen has no filter. Stuck and Unknown have one; on 6, f shows one kind.",
+                "This screen has no filter. Tabs 2 and 3 have one, and on tab 6 the f key \
+                 shows one kind of break.",
                 now,
             ),
         },
@@ -214,11 +223,9 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
         }
         AppCommand::Pause => {
             model.world.picture.toggle_pause(now);
-            let paused = model
-                .world
-                .picture
-                .is_paused()
-                .then_some("Paused: this picture stays. Actions are off. p for now.");
+            let paused = model.world.picture.is_paused().then_some(
+                "The display is paused and actions are off. Press p to return to live data.",
+            );
             model
                 .sync(Reading::Yes)
                 .or(paused)
@@ -250,14 +257,17 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
             history(model, asked, now)
         }
         AppCommand::Redraw => Effect::Redraw.into(),
-        AppCommand::Reconnect => Out::info("Trying the database now.", now).and([Effect::PollNow]),
+        AppCommand::Reconnect => {
+            Out::info("Reconnecting to the database now.", now).and([Effect::PollNow])
+        }
         AppCommand::Actions => actions(model, now),
         AppCommand::NoDelete => Open::NoDelete.into(),
         AppCommand::Complete => Out::none(),
     }
 }
 
-/// Opens the menu of the record a key acts on. On a list with marks the menu is theirs.
+/// Opens the action menu for the selected record, or for the marked records on a list that has
+/// marks.
 fn actions(model: &mut Model, now: Now) -> Out {
     let is_list =
         model.place.record().is_none() && model.screens.list(model.place.screen()).is_some();
@@ -269,14 +279,11 @@ fn actions(model: &mut Model, now: Now) -> Out {
             Out::none()
         }
         (None, Some(id)) => Open::Menu(id).into(),
-        (None, None) => Out::info(
-            "Actions belong to one record, and none is under the cursor. 2 or 3 lists them.",
-            now,
-        ),
+        (None, None) => Out::info("Select a record first. Tabs 2 and 3 list the records.", now),
     }
 }
 
-/// What `y` copies: what the page or the row is about, else the sentence of the Overview.
+/// Returns the text that `y` copies: that of the page or row, or else the Overview's summary.
 fn copied(
     Model {
         world,

@@ -9,7 +9,7 @@ use crate::out::{Open, Out};
 use crate::place::Focus;
 use payments::time::Now;
 
-/// Most characters of a filter or a command.
+/// The maximum length of a filter or a command.
 const LIMIT: usize = 200;
 
 pub(super) fn open(model: &mut Model, typing: Typing, text: &str) -> Out {
@@ -19,7 +19,7 @@ pub(super) fn open(model: &mut Model, typing: Typing, text: &str) -> Out {
     Out::none()
 }
 
-/// Changes the field that takes typing now, if there is one.
+/// Edits the field that has the focus, if there is one.
 pub(super) fn edit(model: &mut Model, change: impl FnOnce(&mut Field)) {
     if let Some(mut line) = model.line.take() {
         change(&mut line.field);
@@ -38,7 +38,7 @@ pub(super) fn paste(model: &mut Model, text: &str, now: Now) -> Out {
     };
     match model.scopes(now).first() {
         Some(Scope::Phrase) => {
-            return Out::caution("Pasting is off here: type what you read.", now);
+            return Out::caution("Pasting is disabled here. Type the phrase.", now);
         }
         Some(scope) if scope.takes_text() => edit(model, |field| field.paste(text)),
         _ => {
@@ -54,7 +54,7 @@ pub(super) fn paste(model: &mut Model, text: &str, now: Now) -> Out {
     Out::none().and(effects)
 }
 
-/// What the line may become; Tab takes the first.
+/// Returns the completions of the line. Tab selects the first.
 pub fn completions(model: &Model, line: &LineInput) -> Vec<String> {
     let mut all: Vec<String> = match line.typing {
         Typing::Command(_) => command::words(model).map(str::to_owned).collect(),

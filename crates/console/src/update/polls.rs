@@ -1,4 +1,4 @@
-//! What a poll brings: the newest picture, what is new in it, and what has to be read again.
+//! Handles a poll: stores the snapshot, reports what changed, and rereads what is out of date.
 
 use crate::effect::Effect;
 use crate::list::Reading;
@@ -13,7 +13,7 @@ use guard::snapshot::Signal;
 use payments::ids::RecordId;
 use payments::time::{Now, Seconds, age};
 
-/// A record on view is read again after this long, and the case of its order after that long.
+/// The intervals at which the open record and its order's case are reread.
 const RECORD_LASTS: Seconds = Seconds(5);
 const CASE_LASTS: Seconds = Seconds(15);
 
@@ -63,7 +63,7 @@ pub fn take(
     }
     let said = model
         .sync(Reading::Yes)
-        .or(is_back.then_some("The database answers again. Numbers are now."));
+        .or(is_back.then_some("The database is reachable again, and the data is current."));
     let said = answered
         .map(|news| Notice::caution(news, now))
         .or(said.map(|said| Notice::info(said, now)));
@@ -92,12 +92,12 @@ pub fn take(
         .and(behind.into_iter().map(Effect::Open))
 }
 
-/// The record whose hand back the result page follows.
+/// Returns the record whose retry request the result page tracks.
 fn followed(model: &Model) -> Option<&RecordId> {
     model.plan()?.one()?.followed()
 }
 
-/// The records on view that changed, or whose reading is old.
+/// Returns the visible records that changed or were read too long ago.
 fn behind(model: &Model, now: Now) -> Vec<RecordId> {
     let world = &model.world;
     let mut on_view: Vec<RecordId> = model
@@ -116,7 +116,7 @@ fn behind(model: &Model, now: Now) -> Vec<RecordId> {
             .picture
             .record(id)
             .is_some_and(|record| record.version != kept.detail.record.version);
-        // What a recoverer is at right now is read with every poll.
+        // A record with an open retry request is reread on every poll.
         let handed_back = world
             .hand_backs
             .get(id)
@@ -128,7 +128,8 @@ fn behind(model: &Model, now: Now) -> Vec<RecordId> {
     on_view
 }
 
-/// Says what became of the hand backs that somebody here waits for, and reads their records again once they ended.
+/// Reports the progress of the retry requests that this operator waits for, and rereads their
+/// records when they end.
 pub fn hand_back_news(model: &mut Model, now: Now) -> Out {
     let (mut out, mut said) = (Out::none(), Vec::new());
     for (request, words) in model
@@ -136,7 +137,7 @@ pub fn hand_back_news(model: &mut Model, now: Now) -> Out {
         .hand_backs
         .take_news(&model.world.setup.context.operator, now)
     {
-        // Who has the page open reads it there.
+        // No notice is needed if the result page already shows it.
         said.extend(words.filter(|_| followed(model) != Some(&request.id)));
         let read_since = model
             .world
@@ -147,12 +148,12 @@ pub fn hand_back_news(model: &mut Model, now: Now) -> Out {
             .extend((!request.state.is_open() && !read_since).then_some(Effect::Open(request.id)));
     }
     let more = said.len().saturating_sub(1);
-    // The first that needs somebody is the one to say.
+    // Prefer the first notice that needs attention.
     out.say = said
         .into_iter()
         .min_by_key(|notice| notice.role == Role::Info);
     if let (Some(notice), 1..) = (&mut out.say, more) {
-        notice.text = format!("{} And {more} more: 8 lists them.", notice.text);
+        notice.text = format!("{} See tab 8 for {more} more.", notice.text);
     }
     out
 }

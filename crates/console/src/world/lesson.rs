@@ -1,17 +1,17 @@
-//! What there is to learn, as plain data: whoever knows the incidents hands it in.
+//! The content of drills as plain data, which the caller provides.
 
 use crate::place::ScreenId;
 
-/// What a drill asks of the person.
+/// The task of a drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Job {
     /// Look up and finish records.
     Finish,
-    /// See it, understand it, and say what should be done; no action of this console cures it.
+    /// Diagnose the incident. No action of this console resolves it.
     Understand,
 }
 
-/// A rule that names the mistake, and when.
+/// A rule that detects the mistake, and when it does.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caught {
     /// The rule's id: `I5`.
@@ -29,7 +29,7 @@ pub struct Lesson {
     pub must_see: Vec<String>,
     pub should_do: Vec<String>,
     pub must_not: Vec<String>,
-    /// The rules that would have caught it, or the mistake most people make in it.
+    /// The rules that would detect the incident, or the most common mistake in handling it.
     pub caught_by: Vec<Caught>,
 }
 
@@ -37,15 +37,15 @@ pub struct Lesson {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Offer {
     pub name: String,
-    /// What happens in it, in one sentence.
+    /// A one-sentence description.
     pub sentence: String,
 }
 
-/// What a console knows about practising.
+/// The available drills and the one that is running.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Practice {
     pub drills: Vec<Offer>,
-    /// How this program is called at a prompt.
+    /// The name by which this program is run in a shell.
     pub program: String,
     /// The drill that this console was started for.
     pub lesson: Option<Lesson>,

@@ -1,14 +1,15 @@
-//! Marks: records a person chose, each at the version that was seen. They outlive polls, sorting and filters.
+//! Records that the operator marked, each at the version that was on screen. Marks survive polls,
+//! sorting and filters.
 //!
-//! A mark is never moved to another version or another row: one whose record changed or left is said to be so,
-//! and stays until a person takes it away.
+//! A mark never moves to another version or row. If its record changes or leaves the lists, the
+//! mark is flagged and stays until the operator removes it.
 
 use super::picture::LatestPoll;
 use payments::ids::{RecordId, Target};
 use payments::money::{Money, Totals};
 use payments::record::Record;
 
-/// The most marks: as many as a person can keep in view.
+/// The maximum number of marks, which is about as many as a person can review.
 pub const MOST: usize = 25;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,7 +20,7 @@ pub struct Mark {
     pub money: Option<Money>,
 }
 
-/// How a mark stands against the picture on screen.
+/// The state of a mark compared with the snapshot on screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MarkState {
     /// The record is as it was marked.
@@ -32,7 +33,7 @@ pub enum MarkState {
     NotKnown,
 }
 
-/// What became of a wish to mark.
+/// The result of toggling a mark.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Toggled {
     Marked,
@@ -40,7 +41,7 @@ pub enum Toggled {
     Unmarked,
     /// The mark was removed, and the record had changed since it was set.
     UnmarkedChanged,
-    /// There are as many marks as there may be.
+    /// The limit of marks is reached.
     Full,
 }
 
@@ -49,7 +50,7 @@ pub enum Toggled {
 pub struct Marks(Vec<Mark>);
 
 impl Marks {
-    /// Marks a record as it is, or takes its mark away.
+    /// Marks a record at its current version, or unmarks it.
     pub fn toggle(&mut self, record: &Record) -> Toggled {
         if let Some(mark) = self.get(&record.id) {
             let changed = mark.target.version != record.version;
@@ -74,12 +75,12 @@ impl Marks {
         self.0.iter().find(|mark| mark.target.id == *id)
     }
 
-    /// Takes one mark away.
+    /// Removes one mark.
     pub fn remove(&mut self, id: &RecordId) {
         self.0.retain(|mark| mark.target.id != *id);
     }
 
-    /// Takes all marks away; how many there were.
+    /// Removes all marks and returns their number.
     pub fn clear(&mut self) -> usize {
         std::mem::take(&mut self.0).len()
     }
@@ -92,7 +93,7 @@ impl Marks {
         self.0.len()
     }
 
-    /// Whether there is none.
+    /// Whether nothing is marked.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -101,18 +102,17 @@ impl Marks {
         self.iter().map(|mark| mark.target.clone()).collect()
     }
 
-    /// How many and how much: `3, EUR 151.90 + JPY 1,200`.
+    /// Formats the count and the total, such as `3, EUR 151.90 + JPY 1,200`.
     pub fn summary(&self) -> String {
         let totals: Totals = self.iter().filter_map(|mark| mark.money.clone()).collect();
         let unpriced = self.iter().filter(|mark| mark.money.is_none()).count();
         let mut parts = vec![self.len().to_string()];
         parts.extend((!totals.is_empty()).then(|| totals.to_string()));
-        parts
-            .extend((unpriced > 0).then(|| format!("{unpriced} with an amount that is NOT KNOWN")));
+        parts.extend((unpriced > 0).then(|| format!("{unpriced} whose amount is NOT KNOWN")));
         parts.join(", ")
     }
 
-    /// What is no longer as it was marked, in words.
+    /// Describes the marks whose records changed.
     pub fn changes(&self, picture: &LatestPoll) -> Vec<String> {
         let count = |state| {
             self.iter()
@@ -120,9 +120,12 @@ impl Marks {
                 .count()
         };
         let said = [
-            (count(MarkState::Changed), "changed since (~)"),
-            (count(MarkState::Gone), "left the lists"),
-            (count(MarkState::NotKnown), "NOT KNOWN: a list was not read"),
+            (count(MarkState::Changed), "changed since marked (~)"),
+            (count(MarkState::Gone), "no longer listed"),
+            (
+                count(MarkState::NotKnown),
+                "NOT KNOWN: a list could not be read",
+            ),
         ];
         said.into_iter()
             .filter(|(count, _)| *count > 0)

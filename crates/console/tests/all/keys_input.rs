@@ -1,4 +1,4 @@
-//! The three input guards: bursts, focus, and keys that were meant for the screen before.
+//! Tests of the guards against unintended key presses.
 
 use chrono::DateTime;
 use console::keys::input::*;

@@ -1,4 +1,4 @@
-//! THE key table: scope, keys, command, description. Help, footers and the README are made from it.
+//! Tests of the key table.
 
 use std::collections::HashSet;
 
@@ -43,7 +43,7 @@ fn scopes_that_are_in_force_together_do_not_hide_each_other() {
     ] {
         for binding in KEYMAP.iter().filter(|b| b.scope == inner) {
             for chord in binding.chords {
-                // The same word for the same thing is no hiding.
+                // Binding a key to the same command again does not hide it.
                 let hidden =
                     lookup(&[Scope::Global], *chord).filter(|hidden| *hidden != binding.command);
                 assert_eq!(hidden, None, "{inner:?} hides {chord}");

@@ -1,4 +1,4 @@
-//! What `console` promises, seen from outside.
+//! Tests of the public interface of `console`.
 
 #[cfg(test)]
 mod keys_input;

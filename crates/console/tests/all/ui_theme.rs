@@ -1,4 +1,4 @@
-//! Themes: which style each meaning has. The only file that knows colours.
+//! Tests of loading and validating themes.
 
 use console::ui::theme::*;
 use ratatui::style::Color;

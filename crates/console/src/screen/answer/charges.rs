@@ -1,4 +1,4 @@
-//! What the customer sees on the statement, beside what our books say about each line.
+//! The table of charges as the customer sees them, each beside its status in our database.
 
 use crate::ui::{Line, Role};
 use payments::evidence::{Class, DisputeState, RefundState};
@@ -9,12 +9,12 @@ use payments::text::wide::{Align, Keep, fit};
 use payments::time::Instant;
 use triage::case::{Case, Charge, PaymentRow, money};
 
-/// Rows shown; a case may have hundreds.
+/// The maximum number of rows shown. A case may have hundreds.
 const MOST: usize = 20;
 
 const UNATTRIBUTED: &str = "unattributed";
 
-/// The table; what the provider was not asked is said so.
+/// Returns the table, with a warning if the provider's charges are not known.
 pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
     let widest = case
         .charges
@@ -52,8 +52,8 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
         [
             "CUSTOMER SEES",
             "WHEN (UTC)",
-            "WHAT IT IS",
-            "OUR BOOKS",
+            "STATUS",
+            "PAYMENT ROW",
             "PROVIDER",
         ],
         Role::Heading,
@@ -62,9 +62,9 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
     let Some(charges) = &case.charges else {
         lines.push(
             Line::new(Role::Unknown, " ? NOT KNOWN  ")
-                .then("the provider was not asked, or did not answer: ")
-                .and(Role::Key, "a l")
-                .then(" asks it, and charges nothing."),
+                .then("The provider was not asked or did not respond. Press ")
+                .and(Role::Key, "l")
+                .then(" to ask. This charges nothing."),
         );
         for payment in case.payments.iter().flatten().take(MOST) {
             let amount = shown(money(payment.amount, payment.currency.as_ref()));
@@ -91,7 +91,9 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
         return lines;
     };
     if charges.is_empty() {
-        lines.push(Line::plain("   The provider knows no charge for it."));
+        lines.push(Line::plain(
+            "   The provider shows no charge for this case.",
+        ));
     }
     let own = charges.iter().map(|charge| (charge, books(case, charge)));
     let possible = case
@@ -124,7 +126,7 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
     if more > 0 {
         lines.push(Line::new(
             Role::Dim,
-            format!("   … {more} more; e exports all of them."),
+            format!("   … {more} more. Press e to export all of them."),
         ));
     }
     lines
@@ -134,7 +136,7 @@ fn shown(money: Option<Money>) -> String {
     money.map_or_else(|| "NOT KNOWN".to_owned(), |money| money.to_string())
 }
 
-/// Day and time; a time of day alone would not tell two days apart.
+/// Formats the date and time, because the charges may be on different days.
 fn moment(at: Option<Instant>) -> String {
     at.map_or_else(
         || "NOT KNOWN".to_owned(),
@@ -142,7 +144,7 @@ fn moment(at: Option<Instant>) -> String {
     )
 }
 
-/// What a charge is to a customer.
+/// Describes the state of a charge from the customer's point of view.
 fn what(charge: &Charge) -> (Role, String) {
     let given_back = charge.refunded.unwrap_or(0) > 0;
     let has_failed_refund = charge
@@ -156,21 +158,21 @@ fn what(charge: &Charge) -> (Role, String) {
         );
     }
     let (role, word) = match charge.class {
-        Some(Class::Succeeded) if given_back => (Role::Caution, "taken, part returned"),
-        Some(Class::Succeeded) if has_failed_refund => (Role::Caution, "taken, refund failed"),
+        Some(Class::Succeeded) if given_back => (Role::Caution, "charged, part refunded"),
+        Some(Class::Succeeded) if has_failed_refund => (Role::Caution, "charged, refund failed"),
         Some(Class::Succeeded) if charge.dispute == Some(DisputeState::Won) => {
-            (Role::Heading, "taken, dispute won")
+            (Role::Heading, "charged, dispute won")
         }
         Some(Class::Open) if charge.declined_because.is_some() => {
             (Role::Dim, "declined, still open")
         }
-        Some(Class::Succeeded) => (Role::Heading, "taken"),
-        Some(Class::Authorised) => (Role::Dim, "hold, not taken"),
+        Some(Class::Succeeded) => (Role::Heading, "charged"),
+        Some(Class::Authorised) => (Role::Dim, "authorised, not charged"),
         Some(Class::Pending) => (Role::Caution, "not final yet"),
-        Some(Class::Open) => (Role::Dim, "waits for customer"),
-        Some(Class::Failed) => (Role::Dim, "declined, not taken"),
-        Some(Class::Reversed) => (Role::Dim, "given back"),
-        Some(Class::Refunding) => (Role::Caution, "refund on its way"),
+        Some(Class::Open) => (Role::Dim, "waiting for customer"),
+        Some(Class::Failed) => (Role::Dim, "declined, not charged"),
+        Some(Class::Reversed) => (Role::Dim, "refunded"),
+        Some(Class::Refunding) => (Role::Caution, "being refunded"),
         Some(Class::Disputed) => (Role::Caution, "disputed with the bank"),
         Some(Class::ChargedBack) => (Role::Dim, "charged back"),
         Some(Class::Unrecognised) | None => (Role::Unknown, "NOT KNOWN"),

@@ -1,4 +1,5 @@
-//! What leaves the screen: the facts for engineering, and the files of a case. Customers are masked in all of them.
+//! Exports of a case: the facts for engineering and the evidence files. Customers are masked in all
+//! of them.
 
 use super::judge::Answered;
 use crate::effect::ExportFile;
@@ -11,10 +12,10 @@ use triage::page::svg::svg;
 use triage::reply::{self, Language};
 use triage::verdict::judge;
 
-/// Longest part of a file's name that comes from an order or a key.
+/// The maximum length of the part of a file name that comes from an order or a key.
 const LONGEST_NAME: usize = 40;
 
-/// The way back to a case, as a command.
+/// Returns the command that opens this case again.
 fn link(answered: &Answered) -> String {
     let link = format!(
         "unstuck triage {} --scope {}",
@@ -44,7 +45,7 @@ pub fn export(answered: &Answered, language: &Language, now: Now) -> Vec<ExportF
         text,
     };
     vec![
-        // A case is plain data: it can always be written.
+        // A case is plain data, so serialising it cannot fail.
         file(
             "json",
             serde_json::to_string_pretty(&masked).unwrap_or_default(),
@@ -64,12 +65,12 @@ pub fn export(answered: &Answered, language: &Language, now: Now) -> Vec<ExportF
     ]
 }
 
-/// A moment as part of a name.
+/// Formats a time for use in a file name.
 pub fn stamp(at: Instant) -> String {
     at.format("%Y%m%dT%H%M%SZ").to_string()
 }
 
-/// A name with nothing in it a file system or a shell would take for something else.
+/// Replaces every character that is special to a file system or a shell.
 pub fn plain(text: &str) -> String {
     let safe = text.chars().map(|c| {
         if c.is_ascii_alphanumeric() || c == '-' {

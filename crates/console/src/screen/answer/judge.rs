@@ -1,4 +1,4 @@
-//! The answer to the question on view: what was read, with the look-ups of this session.
+//! Computes the answer for the open case from the database's rows and this session's look-ups.
 
 use std::collections::BTreeSet;
 
@@ -14,10 +14,10 @@ use triage::verdict::Triage;
 #[derive(Debug)]
 pub struct Answered {
     pub id: RecordId,
-    /// What the database knows about the order, and when, by its clock.
+    /// The case as it was read from the database. `read_at` is the database's time of that read.
     pub read: Case,
     pub read_at: Instant,
-    /// The same with the look-ups of this session.
+    /// The case including this session's look-ups.
     pub case: Case,
     pub triage: Triage,
     pub lanes: Lanes,
@@ -49,7 +49,7 @@ impl Answered {
     }
 }
 
-/// What is known of one key: its record as it was read whole, or the look-ups of this session.
+/// Returns what is known about one key: its full record, or else this session's look-ups.
 fn key_file<'a>(world: &'a World, id: &'a RecordId) -> Option<KeyFile<'a>> {
     match (world.records.get(id), world.session_evidence.get(id)) {
         (Some(facts), _) => Some(KeyFile {

@@ -1,15 +1,15 @@
-//! The answer in words a support person can act on: nothing here asks them to know how a payment works.
+//! The texts of the answer page, written for support staff who need not know how payments work.
 
 use crate::ui::Role;
 use triage::verdict::{Confidence, Next, Note, Triage, Verdict};
 
-/// The answer's first words, and what they mean.
+/// Returns the verdict's headline and its explanation.
 pub fn verdict(triage: &Triage) -> (Role, String, &'static str) {
     let (role, said, means) = match triage.verdict {
         Verdict::ChargedOnce => (
             Role::Good,
             "Charged ONCE.",
-            "One charge took money, and it stands.",
+            "One charge succeeded and is not refunded.",
         ),
         Verdict::ChargedTwice => {
             let said = match triage.charges.len() {
@@ -19,35 +19,39 @@ pub fn verdict(triage: &Triage) -> (Role, String, &'static str) {
             return (
                 Role::Critical,
                 said,
-                "More than one charge took money for one purchase.",
+                "More than one charge succeeded for one purchase.",
             );
         }
         Verdict::NotCharged => (
             Role::Good,
             "NOT CHARGED.",
-            "No money was taken, or all of it went back.",
+            "Nothing was charged, or all of it was refunded.",
         ),
         Verdict::InDoubt => (
             Role::Unknown,
             "IN DOUBT.",
-            "A payment is still open, and no money is confirmed so far.",
+            "A payment is still open, and no charge is confirmed so far.",
         ),
         Verdict::LatentDouble => (
             Role::Caution,
             "Charged ONCE for sure; a second charge is NOT KNOWN.",
-            "Another payment of the same order has no final answer yet.",
+            "Another payment of the same order has no final outcome yet.",
         ),
         Verdict::PaidNotRecorded => (
             Role::Caution,
-            "PAID, and our books do not say so.",
-            "The provider took the money once.",
+            "PAID, but not recorded in our database.",
+            "The provider charged once.",
         ),
         Verdict::TwoOrders => (
             Role::Good,
             "TWO PURCHASES.",
-            "Two orders were paid, once each: nothing was charged twice.",
+            "Two orders were each paid once. Nothing was charged twice.",
         ),
-        Verdict::NotKnown => (Role::Unknown, "NOT KNOWN.", "What we have cannot tell."),
+        Verdict::NotKnown => (
+            Role::Unknown,
+            "NOT KNOWN.",
+            "The available data is not enough to tell.",
+        ),
     };
     (role, said.to_owned(), means)
 }
@@ -57,82 +61,88 @@ pub fn needs_reason(triage: &Triage) -> bool {
     triage.next == Next::HandOver && triage.cause.is_none()
 }
 
-/// What else is true, in a sentence.
+/// Returns the sentence for an additional note.
 pub fn note(note: Note) -> &'static str {
     match note {
-        Note::Replayed => "A retry was given the stored answer: it charged nothing.",
+        Note::Replayed => "A retry received the stored response and charged nothing.",
         Note::HoldOnly => {
-            "The other line is a hold that was never captured: no money was taken for it."
+            "The other statement line is an authorisation hold that was never captured, so \
+             it was not charged."
         }
-        Note::DeclinedBefore => "An attempt before it was declined.",
-        Note::Refunded => "Another charge was taken and given back.",
+        Note::DeclinedBefore => "An earlier attempt was declined.",
+        Note::Refunded => "Another charge was made and then refunded.",
         Note::EventAppliedTwice => {
-            "One event of the provider was applied more than once in our books; the customer paid once."
+            "Our database applied one provider event more than once. The customer paid once."
         }
     }
 }
 
-/// How sure, and what that rests on.
+/// Returns the confidence level and its explanation.
 pub fn confidence(confidence: Confidence) -> (Role, &'static str, &'static str) {
     match confidence {
         Confidence::High => (
             Role::Good,
             "HIGH",
-            "both our books and the provider were read, and nothing is in doubt.",
+            "our database and the provider were both read, and nothing is in doubt.",
         ),
         Confidence::Medium => (
             Role::Caution,
             "MEDIUM",
-            "nothing contradicts it, and a source that would prove it is missing.",
+            "nothing contradicts this, but a source that would prove it is missing.",
         ),
         Confidence::Low => (
             Role::Unknown,
             "LOW",
-            "the evidence does not carry an answer. Promise the customer nothing.",
+            "there is not enough evidence. Do not promise the customer anything.",
         ),
     }
 }
 
-/// What to do: words around the keys to press, keys at odd places.
+/// Returns the next step in pieces. The pieces at odd indexes are keys.
 pub fn next(next: Next) -> &'static [&'static str] {
     match next {
-        Next::TellCustomer => &["Tell the customer: ", "y", " copies the text below."],
-        Next::RefundOne => &[
-            "One charge has to be given back, by whoever may. ",
-            "a h",
-            " hands it to payments on-call; ",
+        Next::TellCustomer => &[
+            "Reply to the customer. Press ",
             "y",
-            " copies the text below.",
+            " to copy the text below.",
+        ],
+        Next::RefundOne => &[
+            "Someone authorised must refund one charge. Press ",
+            "a, then h,",
+            " to escalate to payments on-call, and ",
+            "y",
+            " to copy the text below.",
         ],
         Next::Lookup => &[
-            "Ask the provider: ",
+            "Press ",
             "l",
-            " charges nothing, and this page then answers anew. No answer? ",
-            "a h",
-            " hands it to payments on-call.",
+            " to ask the provider and update this page. It charges nothing. If there is no \
+             response, press ",
+            "a, then h,",
+            " to escalate to payments on-call.",
         ],
         Next::Resume => &[
-            "It has to be finished: ",
-            "a h",
-            " hands it to payments on-call; on-call presses ",
-            "a r",
-            ". Until then: ",
+            "The payment must be finished. Press ",
+            "a, then h,",
+            " to escalate to payments on-call, who resume it with ",
+            "a, then r",
+            ". Meanwhile, press ",
             "y",
-            " copies the text below.",
+            " to copy the text below.",
         ],
         Next::Wait => &[
-            "Look again later: ",
+            "Check again later by pressing ",
             "R",
-            " reads it again. Until then: ",
+            ". Meanwhile, press ",
             "y",
-            " copies the text below.",
+            " to copy the text below.",
         ],
         Next::HandOver => &[
-            "Escalate: ",
-            "a h",
-            " gives it to payments on-call. ",
+            "Press ",
+            "a, then h,",
+            " to escalate to payments on-call. Meanwhile, press ",
             "y",
-            " copies what to say until then.",
+            " to copy the text below.",
         ],
     }
 }

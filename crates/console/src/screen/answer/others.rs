@@ -1,4 +1,5 @@
-//! Who else? Others to whom the same happened, within a window of time, with the money at risk.
+//! The "who else" list: other cases with the same cause within a time window, and the money at
+//! risk.
 
 use std::collections::HashSet;
 
@@ -23,13 +24,13 @@ use payments::time::{Instant, Now, Seconds};
 use triage::others::{MOST_OTHERS, Other};
 use triage::verdict::Cause;
 
-/// How far back is looked, in turn.
+/// The time windows that the list alternates between.
 const WINDOWS: [(Seconds, &str); 2] = [
     (Seconds(86_400), "24 hours"),
     (Seconds(7 * 86_400), "7 days"),
 ];
 
-/// The others, as far as they are known.
+/// The list of other cases and its loading state.
 #[derive(Debug, Clone)]
 pub struct Others {
     cause: Cause,
@@ -41,7 +42,7 @@ pub struct Others {
     pub list: ListState<Id>,
 }
 
-/// What tells one line from the others.
+/// The identity of a row.
 pub type Id = (Option<RecordId>, Option<OrderId>, Option<ProviderRef>);
 
 fn id_of(other: &Other) -> Id {
@@ -53,7 +54,7 @@ fn id_of(other: &Other) -> Id {
 }
 
 impl Others {
-    /// The others with a cause, over the window that comes after the one on view.
+    /// Creates the list for a cause, with the time window that follows the one in `before`.
     pub fn after(before: Option<&Self>, cause: Cause, at: Instant) -> Self {
         let windows = before.map_or(WINDOWS, |before| [before.windows[1], before.windows[0]]);
         Self {
@@ -69,10 +70,11 @@ impl Others {
         Effect::Ticket(TicketWish::Others(self.cause, self.since))
     }
 
-    /// Asks for the sheet: of these, and of the customer who `asked`.
+    /// Requests the refund sheet for these cases and for the record `asked`.
     pub fn refunds(&self, asked: &RecordId, now: Now) -> Out {
         let said = format!(
-            "Asking about everybody of the last {}. Stay until a notice names the file.",
+            "Looking up every case of the last {}. Keep the console open until a notice \
+             names the file.",
             self.windows[0].1
         );
         Out::info(said, now).and([Effect::Ticket(TicketWish::Refunds(
@@ -82,7 +84,7 @@ impl Others {
         ))])
     }
 
-    /// Takes what was found, when it is what was asked for last.
+    /// Stores the result if it belongs to the latest request.
     pub fn take(&mut self, cause: Cause, since: Instant, found: Result<Vec<Other>, StoreError>) {
         if (cause, since) != (self.cause, self.since) {
             return;
@@ -165,7 +167,7 @@ impl Others {
         )
     }
 
-    /// How many there are, as far as they are listed.
+    /// Formats the number of listed cases.
     fn many(&self) -> String {
         match self.known().len() {
             MOST_OTHERS.. => format!("{MOST_OTHERS} or more"),
@@ -186,14 +188,14 @@ impl Others {
             ""
         };
         let sum = if sum.is_empty() {
-            "none that is known".to_owned()
+            "no known amount".to_owned()
         } else {
             format!("{least}{sum}")
         };
         if unpriced == 0 {
             sum
         } else {
-            format!("{sum}, and {unpriced} of NOT KNOWN amount")
+            format!("{sum}, and {unpriced} whose amount is NOT KNOWN")
         }
     }
 
@@ -202,8 +204,8 @@ impl Others {
             Line::new(Role::Heading, " WHO ELSE?  ").then(format!("{}.", self.cause.sentence())),
         ];
         match &self.found {
-            None => lines.push(Line::new(Role::Info, " i being looked for")),
-            Some(Err(why)) => lines.push(not_known("to whom else it happened", why)),
+            None => lines.push(Line::new(Role::Info, " i searching…")),
+            Some(Err(why)) => lines.push(not_known("who else is affected", why)),
             Some(Ok(_)) => lines.push(
                 Line::plain(format!(
                     " {} in the last {}. At risk: ",
@@ -214,13 +216,9 @@ impl Others {
                 .then("."),
             ),
         }
-        let mut keys = vec![
-            ("w", self.windows[1].1),
-            ("Enter", "its answer"),
-            ("Esc", "back"),
-        ];
+        let mut keys = vec![("w", self.windows[1].1), ("Enter", "open"), ("Esc", "back")];
         if world.setup.team.seat == Seat::OnCall {
-            keys.extend([("e", "export"), ("E", "sheet of refunds")]);
+            keys.extend([("e", "export"), ("E", "refund sheet")]);
         }
         lines.push(
             keys.into_iter()
@@ -254,7 +252,7 @@ const COLUMNS: &[Column] = &[
     Column::ids("ORDER", 10, 0).up_to(24),
     Column::numbers("AT RISK", 12, 0).up_to(16),
     Column::ids("KEY", 10, 3).up_to(24),
-    Column::words("WHAT SHOWS IT", 16, 2).up_to(60),
+    Column::words("EVIDENCE", 16, 2).up_to(60),
 ];
 
 fn cells(other: &Other) -> Vec<Span> {
@@ -284,7 +282,7 @@ fn cells(other: &Other) -> Vec<Span> {
     ]
 }
 
-/// The key, or the provider's ref where our books have none.
+/// Returns the key, or the provider id if our database has no key.
 fn key(other: &Other) -> String {
     let theirs = || {
         other

@@ -1,4 +1,4 @@
-//! The answer: what it is, how sure, what to do, what to say, and what it rests on.
+//! Draws the answer: the verdict, its confidence, the next step, the reply and the evidence.
 
 use super::judge::Answered;
 use super::{charges, labels};
@@ -20,7 +20,7 @@ pub fn lines(
 ) -> Vec<Line> {
     let (languages, charset) = (&world.setup.team.languages, world.setup.look.charset());
     let mut lines = head(answered);
-    lines.extend(trouble.map(|why| not_known("whether it is still so", why)));
+    lines.extend(trouble.map(|why| not_known("whether this is still current", why)));
     lines.push(Line::empty());
     lines.extend(charges::lines(&answered.case, width, charset));
     lines.push(Line::empty());
@@ -40,7 +40,7 @@ pub fn lines(
     lines.push(Line::empty());
     let drawing = lanes::drawing(&Sequence::from_lanes(&answered.lanes), width, charset);
     lines.extend(drawing.unwrap_or_else(|| lanes::lines(&answered.lanes, width, charset)));
-    lines.extend([Line::empty(), Line::new(Role::Heading, " WHAT SHOWS IT")]);
+    lines.extend([Line::empty(), Line::new(Role::Heading, " EVIDENCE")]);
     lines.extend(
         answered
             .triage
@@ -56,10 +56,10 @@ pub fn lines(
             .map(|because| Line::plain(format!("   {because}"))),
     );
     if answered.triage.because.is_empty() {
-        lines.push(Line::new(Role::Dim, "   nothing"));
+        lines.push(Line::new(Role::Dim, "   none"));
     }
     if !answered.triage.missing.is_empty() {
-        lines.push(Line::new(Role::Heading, " WHAT WE DO NOT HAVE"));
+        lines.push(Line::new(Role::Heading, " MISSING INFORMATION"));
         lines.extend(
             answered
                 .triage
@@ -74,12 +74,12 @@ pub fn lines(
         Line::new(Role::Dim, read)
             .then("  ")
             .and(Role::Key, "R")
-            .then(" reads it again."),
+            .then(" refreshes this page."),
     );
     lines
 }
 
-/// The answer, how sure, why, and what to do: what has to be on the first screen.
+/// Returns the part that must fit on the first screen: verdict, cause, confidence and next step.
 fn head(answered: &Answered) -> Vec<Line> {
     let triage = &answered.triage;
     let (role, said, means) = labels::verdict(triage);
@@ -94,7 +94,7 @@ fn head(answered: &Answered) -> Vec<Line> {
     }
     if !triage.too_much.is_empty() {
         lines.push(
-            Line::plain("         taken too much: ")
+            Line::plain("         overcharged by: ")
                 .and(Role::Critical, triage.too_much.to_string()),
         );
     }

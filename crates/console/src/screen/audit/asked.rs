@@ -1,4 +1,4 @@
-//! Requests for approval on the Audit screen: those that wait, then those of the last hour.
+//! The approval requests on the Log screen: pending ones first, then those of the last hour.
 
 use crate::ui::widgets::rows::span;
 use crate::ui::widgets::table::Column;
@@ -9,24 +9,24 @@ use guard::snapshot::Snapshot;
 use payments::ids::ApprovalId;
 use payments::time::{Now, Seconds, age, clock, words};
 
-/// How long one that is over stays on the screen.
+/// The time for which a closed request stays on the screen.
 const RECENT: Seconds = Seconds(3_600);
-/// How many of those at most; the log below has all.
+/// The maximum number of closed requests shown. The audit log below has all of them.
 const MOST_OVER: usize = 4;
 
 pub const COLUMNS: &[Column] = &[
     Column::words("ID", 6, 7),
     Column::words("STATE", 9, 0),
-    Column::words("WHAT", 11, 2),
+    Column::words("ACTION", 11, 2),
     Column::ids("RECORD", 16, 1).up_to(40),
     Column::numbers("AMOUNT", 11, 0).up_to(16),
     Column::words("ASKED BY", 8, 1).up_to(14),
     Column::words("AGE", 6, 4),
-    Column::words("UNTIL", 9, 0),
+    Column::words("EXPIRES", 9, 0),
     Column::words("TICKET", 9, 5).up_to(12),
 ];
 
-/// Which are shown, and in which order: what has to be answered first stands first.
+/// Returns the requests to show, those that expire soonest first.
 pub fn order(snapshot: &Snapshot) -> Vec<ApprovalId> {
     let Some(all) = snapshot.approvals.value() else {
         return Vec::new();
@@ -110,7 +110,7 @@ pub fn cells(world: &World, request: &ApprovalRequest, now: Now) -> Vec<Span> {
     ]
 }
 
-/// The one under the cursor, in sentences.
+/// Returns the details of the request under the cursor.
 pub fn detail_lines(request: &ApprovalRequest) -> Vec<Line> {
     vec![
         Line::new(Role::Dim, format!(" {} ", request.number))
@@ -119,9 +119,9 @@ pub fn detail_lines(request: &ApprovalRequest) -> Vec<Line> {
         Line::new(Role::Dim, format!(" plan {} · ", request.plan_hash.short()))
             .and(Role::Key, "Enter")
             .then(if request.state == ApprovalState::Waiting {
-                " reads it whole, and answers it."
+                " opens the request, to approve or refuse it."
             } else {
-                " reads it whole."
+                " opens the request."
             }),
     ]
 }

@@ -1,4 +1,4 @@
-//! Rows of the action log on the Audit screen.
+//! The entries of the audit log on the Log screen.
 
 use crate::ui::widgets::rows::span;
 use crate::ui::widgets::table::Column;
@@ -8,7 +8,7 @@ use guard::log::LogEntry;
 use payments::ids::LogId;
 use payments::time::clock;
 
-/// How the database begins the outcome of what was done without an answer.
+/// The prefix that the database gives to the outcome of a break-glass action.
 const GLASS: &str = "BREAK GLASS";
 
 pub const COLUMNS: &[Column] = &[
@@ -32,7 +32,7 @@ pub fn entry(world: &World, id: LogId) -> Option<&LogEntry> {
         .find(|entry| entry.id == id)
 }
 
-/// Results that deserve a sign.
+/// Returns the sign and style for an entry's result.
 fn role_of(entry: &LogEntry) -> (&'static str, Role) {
     if entry
         .detail
@@ -78,7 +78,7 @@ pub fn cells(entry: &LogEntry) -> Vec<Span> {
     ]
 }
 
-/// The one under the cursor, in sentences.
+/// Returns the details of the entry under the cursor.
 pub fn detail_lines(entry: &LogEntry) -> Vec<Line> {
     let (_, role) = role_of(entry);
     let mut lines = Vec::new();
@@ -99,7 +99,7 @@ pub fn detail_lines(entry: &LogEntry) -> Vec<Line> {
         .map_or_else(|| "-".to_owned(), |h| h.chars().take(6).collect());
     let answers = entry
         .intent
-        .map_or_else(String::new, |i| format!(" · answers {i}"));
+        .map_or_else(String::new, |i| format!(" · outcome of {i}"));
     lines.push(Line::new(
         Role::Dim,
         format!(

@@ -1,4 +1,5 @@
-//! The picture of the incident: what is stuck and the share of 409 on one time axis, with what changed at its true time.
+//! The Overview's charts: stuck payments and the share of 409 on one time axis, with markers for
+//! changes.
 
 use ratatui::layout::Rect;
 
@@ -12,12 +13,12 @@ use guard::snapshot::{Signal, Snapshot, WhatChanged};
 use payments::record::Record;
 use payments::time::{clock, since};
 
-/// The numbers of the marks.
+/// The labels of the change markers.
 const NUMBERS: [&str; 5] = ["①", "②", "③", "④", "⑤"];
-/// Rows of one chart, at most.
+/// The maximum height of one chart.
 const TALLEST: u16 = 6;
 
-/// Draws them; `refused` is how a share of 409 looks today.
+/// Draws the charts. `refused` is the style of the 409 chart.
 pub fn view(
     world: &World,
     snapshot: &Snapshot,
@@ -53,7 +54,7 @@ pub fn view(
         };
         lines.push(
             Line::new(Role::Heading, "409 KEY IN USE")
-                .and(Role::Dim, "   share of answers, by minute"),
+                .and(Role::Dim, "   share of responses, by minute"),
         );
         lines.extend(chart.lines(usize::from(rows)));
     }
@@ -62,14 +63,15 @@ pub fn view(
     canvas.lines(top(area, area.height).0, &lines);
 }
 
-/// When what waits now began. It is the same in every console, and full from the first second.
+/// Charts the start times of the payments that wait now. It needs no history, so it is complete at
+/// startup.
 fn waiting(world: &World, snapshot: &Snapshot, axis: Axis, width: usize, rows: usize) -> Vec<Line> {
     let records = world.waiting();
     let counted = [Signal::Stuck, Signal::Unknown]
         .map(|signal| snapshot.pulse_of(signal).map_or(0, |p| p.count.least()));
     let all = counted.into_iter().max().unwrap_or(0);
     let listed = u64::try_from(records.len()).unwrap_or(0);
-    // The poll brings the oldest: when the others began is not known.
+    // The poll returns only the oldest payments, so the start times of the others are not known.
     let read_to = (listed < all)
         .then(|| {
             records
@@ -99,12 +101,12 @@ fn waiting(world: &World, snapshot: &Snapshot, axis: Axis, width: usize, rows: u
     } else {
         "STUCK PAYMENTS"
     };
-    let mut lines = vec![Line::new(Role::Heading, title).and(Role::Dim, "   by when they began")];
+    let mut lines = vec![Line::new(Role::Heading, title).and(Role::Dim, "   by start time")];
     lines.extend(chart.lines(rows));
     lines
 }
 
-/// What changed in the time of the axis, each with its column. The newest stay.
+/// Returns the newest changes within the axis, each with its column.
 fn marks(snapshot: &Snapshot, axis: Axis, width: usize) -> Vec<(usize, &WhatChanged)> {
     let place = |change: &'_ WhatChanged| axis.place(change.at, width);
     let mut marks: Vec<(usize, &WhatChanged)> = cause::telling(snapshot)
@@ -120,7 +122,7 @@ fn mark_row(marks: &[(usize, &WhatChanged)], width: usize) -> Line {
     let mut row: Vec<&str> = vec![" "; width];
     let mut free = 0;
     for ((place, _), number) in marks.iter().zip(NUMBERS) {
-        // Two at one moment stand side by side.
+        // Two changes at the same moment are drawn side by side.
         let at = (*place).max(free).min(width.saturating_sub(1));
         if let Some(cell) = row.get_mut(at) {
             *cell = number;

@@ -1,4 +1,4 @@
-//! What is known about a database that does not answer.
+//! The connection details that are shown while the database is unreachable.
 
 use ratatui::layout::Rect;
 
@@ -20,11 +20,11 @@ pub fn connection(world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) 
         );
         lines.push(
             Line::plain(format!(
-                "  Reconnect: {} failed in a row, {next} (",
+                "  Failed attempts in a row: {}; {next} (press ",
                 picture.failures()
             ))
             .and(Role::Key, "r")
-            .then(" = now)."),
+            .then(" to try now)."),
         );
         let errors: Vec<String> = picture
             .errors
@@ -34,7 +34,7 @@ pub fn connection(world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) 
         lines.push(Line::new(Role::Dim, format!("  {}", errors.join("  "))));
     }
     lines.push(Line::plain(
-        "  Nothing you press now is kept for later. No action is queued.",
+        "  Keys that you press now are not queued, and no action will run later.",
     ));
     lines.push(Line::plain(
         "  The console stays open and keeps trying. It never exits by itself.",
@@ -49,8 +49,8 @@ fn short(error: &StoreError) -> &'static str {
         E::Unreachable { .. } => "unreachable",
         E::Denied { .. } => "denied",
         E::TimedOut { .. } => "timed out",
-        E::Contract { .. } | E::WrongRule { .. } => "contract",
-        E::CannotAnswer { .. } => "cannot answer",
+        E::Contract { .. } | E::WrongRule { .. } => "schema mismatch",
+        E::CannotAnswer { .. } => "not mapped",
         E::Database { .. } => "refused",
     }
 }

@@ -1,4 +1,5 @@
-//! The signals, each with its normal and its last minutes; below them the providers and what this console costs.
+//! The table of signals with their normal values and recent history, the providers, and this
+//! console's database load.
 
 use ratatui::layout::Rect;
 
@@ -17,9 +18,9 @@ use payments::rule::{RuleReport, RuleState};
 use payments::text::wide::{Align, Keep, fit};
 use payments::time::{Seconds, age, words};
 
-/// Bars of a signal.
+/// The number of bars in a signal's history.
 const BARS: usize = 8;
-/// An open transaction is worth a row from this age on: it makes polls slow.
+/// An open transaction is shown from this age on, because it slows down polls.
 const OLD_TRANSACTION: Seconds = Seconds(60);
 
 pub fn view(world: &World, snapshot: &Snapshot, axis: Axis, canvas: &mut Canvas<'_>, area: Rect) {
@@ -78,7 +79,7 @@ struct Row {
     now: String,
     normal: String,
     bars: Vec<Option<u64>>,
-    /// From which value on a bar is full.
+    /// The minimum value of a full bar.
     full: u64,
 }
 
@@ -98,10 +99,10 @@ impl Row {
 fn rows(world: &World, snapshot: &Snapshot, axis: Axis) -> Vec<Row> {
     let names = [
         (Signal::Stuck, "stuck"),
-        (Signal::Unknown, "without an answer"),
-        (Signal::Pending, "pending for long"),
-        (Signal::Outbox, "not published"),
-        (Signal::Webhooks, "not applied"),
+        (Signal::Unknown, "unknown outcome"),
+        (Signal::Pending, "pending too long"),
+        (Signal::Outbox, "outbox backlog"),
+        (Signal::Webhooks, "webhook backlog"),
         (Signal::HandedOver, "escalated"),
         (Signal::Xmin, "open transaction"),
     ];
@@ -117,14 +118,14 @@ fn rows(world: &World, snapshot: &Snapshot, axis: Axis) -> Vec<Row> {
     }));
     match &snapshot.rates {
         Answer::Known { value, .. } => rows.extend(rates(world, value, axis)),
-        Answer::NotKnown { .. } => rows.push(Row::not_known("answers")),
+        Answer::NotKnown { .. } => rows.push(Row::not_known("responses")),
         Answer::Off { .. } => {}
     }
     rows.push(rules(&snapshot.rules));
     rows
 }
 
-/// One signal; none where the schema has no table for it, or where a side signal is quiet.
+/// Returns a signal's row, or `None` if the signal is not mapped or is a secondary signal at zero.
 fn pulse(
     world: &World,
     snapshot: &Snapshot,
@@ -135,7 +136,7 @@ fn pulse(
     if snapshot.signals_off.contains_key(&signal) {
         return None;
     }
-    // None that we see is not none, when rows may be hidden or old.
+    // A count of zero is not trusted while rows may be hidden or stale.
     let counted = snapshot
         .pulse_of(signal)
         .filter(|pulse| pulse.count.least() > 0 || snapshot.doubts.is_empty());
@@ -214,7 +215,7 @@ fn rates(world: &World, rates: &Rates, axis: Axis) -> Vec<Row> {
             let bars = axis.per_minute(rates, BARS, |minute| {
                 minute.share(pick(minute)).unwrap_or(0)
             });
-            // A trickle must not look like a flood: a bar is full at 2 % at least.
+            // The scale goes up to at least 2 %, so that a low rate does not look alarming.
             Row {
                 level,
                 name,
@@ -226,7 +227,7 @@ fn rates(world: &World, rates: &Rates, axis: Axis) -> Vec<Row> {
         })
         .collect();
     let requests = axis.per_minute(rates, BARS, |minute| minute.requests);
-    // The last whole minute; one that began before the tail was read is not known.
+    // Show the last complete minute. It is not known if it began before the source was read.
     let whole = Seconds(120).before(axis.to);
     let known = rates.known_since.is_some_and(|since| since <= whole);
     let last = rates
@@ -243,7 +244,7 @@ fn rates(world: &World, rates: &Rates, axis: Axis) -> Vec<Row> {
     let now = last.map_or_else(|| "?".into(), |last| last.to_string());
     rows.push(Row {
         level: Level::Ok,
-        name: "answers a minute",
+        name: "responses/min",
         now,
         normal,
         bars: requests,
@@ -266,13 +267,13 @@ fn rules(reports: &[RuleReport]) -> Row {
     let asked = count(|state| !matches!(state, RuleState::Off { .. }));
     let level = match (broken, unjudged) {
         (0, 0) if asked > 0 => Level::Ok,
-        (0, _) => return Row::not_known("rules broken"),
+        (0, _) => return Row::not_known("rules violated"),
         _ => Level::Critical,
     };
     let normal = format!("of {asked}");
     Row {
         level,
-        name: "rules broken",
+        name: "rules violated",
         now: broken.to_string(),
         normal,
         bars: Vec::new(),
@@ -294,7 +295,7 @@ fn providers(snapshot: &Snapshot) -> Vec<Line> {
     };
     let head = format!(
         "   {:<17}{:>7}  {:>7}   p95",
-        "PROVIDER", "calls", "no ans."
+        "PROVIDER", "calls", "timeout"
     );
     let mut lines = vec![Line::new(Role::Dim, head)];
     lines.extend(providers.iter().map(|provider| {
@@ -322,7 +323,7 @@ fn providers(snapshot: &Snapshot) -> Vec<Line> {
     lines
 }
 
-/// What this console costs the database, and what it may do there.
+/// Describes this console's load on the database, and any excess privileges.
 fn console(world: &World, snapshot: &Snapshot) -> Vec<Line> {
     let cost = snapshot.cost;
     let poll = format!(
@@ -338,7 +339,10 @@ fn console(world: &World, snapshot: &Snapshot) -> Vec<Line> {
     if let Some(excess) = excess {
         lines.push(Line::new(
             Role::Caution,
-            format!(" ! the role may more than it should: {}", excess.join(", ")),
+            format!(
+                " ! the role has more privileges than it needs: {}",
+                excess.join(", ")
+            ),
         ));
     }
     lines

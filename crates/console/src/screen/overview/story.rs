@@ -1,4 +1,4 @@
-//! The upper part: what is wrong in one sentence, why, what to do, and what the provider says.
+//! The Overview's summary: what is wrong, why, what to do, and the result of live reconciliation.
 
 use super::{Item, Row, level_role};
 use crate::handed;
@@ -18,20 +18,20 @@ use payments::rule::{RuleReport, RuleState, Severity};
 use payments::text::glyphs::Charset;
 use payments::time::{self, Instant, Now, Seconds, age, clock, spoken};
 
-/// So many causes are named on the first screen.
+/// The maximum number of causes shown.
 const CAUSES: usize = 3;
-/// So many changes.
+/// The maximum number of changes shown.
 const CHANGES: usize = 3;
-/// So many other alarms.
+/// The maximum number of other alarms shown.
 const OTHERS: usize = 3;
-/// A badge is read at a glance, or it is none.
+/// The maximum length of a badge, so that it can be read at a glance.
 const BADGE: usize = 48;
-/// Columns of a label in front of its words.
+/// The width of a label.
 const LABEL: usize = 14;
-/// Letters of a cause or a change.
+/// The maximum length of a cause or a change.
 const LONGEST: usize = 110;
 
-/// What can be opened from here, in its order on the screen.
+/// Returns the items that Enter can open, in screen order.
 pub fn items(world: &World) -> Vec<Item> {
     let Some(snapshot) = world.snapshot() else {
         return vec![];
@@ -48,7 +48,7 @@ pub fn items(world: &World) -> Vec<Item> {
     items
 }
 
-/// What the provider's newest charges say about our books.
+/// Returns the reports of the live reconciliation rules.
 fn provider_rules(snapshot: &Snapshot) -> impl Iterator<Item = &RuleReport> {
     snapshot.rules.iter().filter(|report| {
         is_live_rule(&report.rule.id) && !matches!(report.state, RuleState::Off { .. })
@@ -77,7 +77,7 @@ fn item_of(alarm: &Alarm) -> Option<Item> {
     Some(Item::Screen(screen))
 }
 
-/// Every row at a width.
+/// Returns all rows, wrapped to `width`.
 pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
     let Some((snapshot, assessment)) = world.assessed() else {
         return nothing_yet(world);
@@ -119,10 +119,11 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
     let is_another_alarm = assessment.alarms.iter().any(Alarm::is_waiting_for_service);
     if let Some(remark) = alarm::decided::remark(snapshot, assessment).filter(|_| !is_another_alarm)
     {
-        let line = Line::new(Role::Info, format!(" i {remark}: ")).and(Role::Key, "8");
+        let line = Line::new(Role::Info, format!(" i {remark}. See tab ")).and(Role::Key, "8");
         story.wrapped(&line, 3, None);
     }
-    // Good news from the provider does not keep, and pushes no alarm off a small screen.
+    // A clean reconciliation is hidden when stale, and goes last so that it pushes no alarm off a
+    // small screen.
     if provider_rules(snapshot).all(|report| report.breaches().is_empty()) {
         story.others(assessment);
         if old.is_none() {
@@ -138,7 +139,7 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
     }
     if let Some(waits) = waiting_sentence(snapshot, at) {
         story.push(
-            Line::new(Role::Info, format!(" i {waits}: ")).and(Role::Key, "8"),
+            Line::new(Role::Info, format!(" i {waits}. See tab ")).and(Role::Key, "8"),
             None,
         );
     }
@@ -154,12 +155,12 @@ fn nothing_yet(world: &World) -> Vec<Row> {
         Some(StoreError::CannotAnswer { .. })
     );
     let next = if unfit {
-        "leave with q, and run: unstuck init"
+        "press q to quit, then run: unstuck init"
     } else {
-        "wait for the first answer, or run: unstuck doctor"
+        "wait for the first poll, or run: unstuck doctor"
     };
     let badge =
-        Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then("   No picture of the database yet.");
+        Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then("   No data from the database yet.");
     [
         badge,
         Line::empty(),
@@ -169,17 +170,17 @@ fn nothing_yet(world: &World) -> Vec<Row> {
     .into()
 }
 
-/// What to do about an old picture, before anything it shows.
+/// Returns the advice for a stale snapshot, which replaces the advice of its alarms.
 fn instead(world: &World, snapshot: &Snapshot, now: Now) -> Option<&'static str> {
     match world.freshness(now) {
         Freshness::Lost(_) => {
-            Some("check the database first; the console reconnects by itself (r = now).")
+            Some("check the database first. The console keeps reconnecting; press r to try now.")
         }
         Freshness::Stale(_) if snapshot.behind > Seconds(0) => {
-            Some("ask the primary: this standby is behind, the numbers are old.")
+            Some("connect to the primary. This standby is lagging, so the numbers are old.")
         }
         Freshness::Stale(_) => Some("wait for the next poll; the numbers are old."),
-        Freshness::Paused(_) => Some("p for now; this picture is held."),
+        Freshness::Paused(_) => Some("the display is paused. Press p to return to live data."),
         Freshness::Waiting | Freshness::Fresh(_) | Freshness::Ageing(_) => None,
     }
 }
@@ -194,7 +195,7 @@ impl Story {
         self.rows.push(Row { line, item });
     }
 
-    /// What does not fit goes on below, so far indented.
+    /// Adds a line, wrapped with this indent.
     fn wrapped(&mut self, line: &Line, indent: usize, item: Option<&Item>) {
         let rows = line.wrap(self.width.saturating_sub(3), indent, Charset::Unicode);
         self.rows.extend(rows.into_iter().map(|line| Row {
@@ -223,7 +224,7 @@ impl Story {
         let (badge, role) = match first.level {
             Level::Critical => ("!!", Role::BadgeCritical),
             Level::Caution => (" !", Role::BadgeCaution),
-            // It says NOT KNOWN itself.
+            // The sentence already says NOT KNOWN.
             Level::NotKnown | Level::Ok => {
                 return self.alarm(first.level, &first.sentence(), "", None);
             }
@@ -245,7 +246,8 @@ impl Story {
         self.wrapped(&line, 4, None);
     }
 
-    /// Money, since when, and whether it grows. A part that does not fit goes to the next row, whole.
+    /// Adds the amount, the start time and the trend. A part that does not fit moves to the next
+    /// row as a whole.
     fn facts(
         &mut self,
         assessment: &Assessment,
@@ -283,9 +285,9 @@ impl Story {
     fn calm(&mut self, world: &World, assessment: &Assessment, old: Option<&str>) {
         let calm = &assessment.calm;
         let line = match old {
-            // Good news does not keep: of an old picture it says nothing about now.
+            // A stale snapshot without alarms says nothing about the present.
             Some(_) => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then(format!(
-                "   what is now. At {}: {calm}",
+                "   The data is not current. At {}: {calm}",
                 world.picture.as_of()
             )),
             None => Line::new(Role::Good, "ok   ").and(Role::Heading, calm.clone()),
@@ -340,8 +342,8 @@ impl Story {
         self.wrapped(&line, digits + 12, Some(&Item::Cause(group.why.clone())));
     }
 
-    /// What changed before an alarm that has no waiting payments to group. Of a wave only the minute is known, of a
-    /// provider's charge the second.
+    /// Adds the changes before an alarm that has no waiting payments. A spike's start is known to
+    /// the minute, and a charge's time to the second.
     fn before(&mut self, first: &Alarm, snapshot: &Snapshot) {
         let Some(since) = first.since else { return };
         let changes = cause::changed_before(
@@ -353,7 +355,7 @@ impl Story {
             if changes.is_empty() {
                 cause::NO_CAUSE
             } else {
-                "not proved; what is known:"
+                "no proven cause; these are the known facts:"
             },
         );
         let broken = snapshot
@@ -364,7 +366,7 @@ impl Story {
             .flat_map(RuleReport::breaches)
             .min_by_key(|breach| breach.at)
         {
-            self.aside("the oldest", &oldest.detail);
+            self.aside("oldest case", &oldest.detail);
         }
         self.changes(&changes, Some(since).filter(|_| !first.is_wave()));
     }
@@ -379,7 +381,10 @@ impl Story {
             self.aside(&when, &format!("{} {}", change.kind, change.what));
         }
         if changes.len() > CHANGES {
-            self.aside("", &format!("and {} more before", changes.len() - CHANGES));
+            self.aside(
+                "",
+                &format!("and {} earlier changes", changes.len() - CHANGES),
+            );
         }
     }
 
@@ -392,7 +397,7 @@ impl Story {
         );
     }
 
-    /// The next step for what waits: the provider knows what happened.
+    /// Adds the next step for waiting payments, which is to ask the provider.
     fn ask(&mut self, world: &World, snapshot: &Snapshot, first: &Alarm) {
         let waiting = world.waiting();
         if waiting.is_empty() || world.setup.context.terms.is_empty() {
@@ -418,13 +423,13 @@ impl Story {
             listed if usize::try_from(counted).is_ok_and(|all| all > listed) => {
                 format!("ask {whom} about the {listed} oldest")
             }
-            1 => format!("ask {whom} about it"),
+            1 => format!("ask {whom} about this payment"),
             all => format!("ask {whom} about all {all}"),
         };
         let line = Line::new(Role::Key, "L").then(format!("  {whom_about}"));
         self.labelled(
             "DO",
-            line.and(Role::Dim, " (reads only, charges nothing)"),
+            line.and(Role::Dim, " (read-only, charges nothing)"),
             None,
         );
         if let Some(off) = cause::no_recovery(snapshot) {
@@ -467,8 +472,8 @@ impl Story {
             .unwrap_or_default();
         let mut names = world.setup.context.terms.keys();
         let title = match (names.next(), names.next()) {
-            (Some(one), None) => format!("{} SAYS", one.as_str().to_uppercase()),
-            _ => "THE PROVIDERS SAY".to_owned(),
+            (Some(one), None) => format!("COMPARED WITH {}", one.as_str().to_uppercase()),
+            _ => "COMPARED WITH THE PROVIDERS".to_owned(),
         };
         self.heading(&title, &read);
         let mut agrees = true;
@@ -505,9 +510,9 @@ impl Story {
         if agrees {
             let acknowledged = match snapshot.live.iter().map(|one| one.acknowledged).sum() {
                 0_usize => String::new(),
-                count => format!(", but for {count} acknowledged"),
+                count => format!(", except for {count} acknowledged"),
             };
-            let line = format!("   its charges and our payments agree{acknowledged}");
+            let line = format!("   the charges match our payments{acknowledged}");
             self.push(Line::plain(line), None);
         }
     }
@@ -545,7 +550,7 @@ impl Story {
     }
 }
 
-/// A text from a database may be of any length, and must not push the next step off the screen.
+/// Truncates text from the database, so that it cannot push the next step off the screen.
 fn shortened(text: &str) -> String {
     text.chars()
         .take(LONGEST)
@@ -553,7 +558,7 @@ fn shortened(text: &str) -> String {
         .collect()
 }
 
-/// Whether it grows or falls, with a number and a window; nothing when that is not known.
+/// Describes whether the count is rising or falling, or returns `None` if that is not known.
 fn trend(world: &World, first: &Alarm, at: Instant) -> Option<String> {
     let signal = first
         .signal

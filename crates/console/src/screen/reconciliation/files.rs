@@ -1,4 +1,4 @@
-//! The open breaks as a sheet: for whoever settles them with the provider.
+//! Exports the open breaks as a sheet, for settling them with the provider.
 
 use crate::sheet::{Sheet, cell, money_cells};
 use payments::settlement::{Break, Reconciliation};

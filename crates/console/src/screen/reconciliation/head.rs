@@ -1,4 +1,4 @@
-//! What stands above the breaks: which reports, how much matched, breaks by kind and by age.
+//! The summary above the breaks: the reports, the matched share, and the breaks by kind and age.
 
 use ratatui::layout::Rect;
 
@@ -16,12 +16,12 @@ use payments::text::glyphs::Charset;
 use payments::text::wide::{Keep, cut};
 use payments::time::{Instant, Now, age, since, words};
 
-/// What to do while no report is loaded.
+/// Returns the instructions that are shown while no report is loaded.
 pub fn no_report() -> Vec<Line> {
     vec![
         Line::new(Role::Unknown, " ? NOT KNOWN")
-            .then("  No settlement report is loaded: nothing was compared."),
-        Line::plain("   Do next, in a shell: unstuck reconcile --provider stripe FILE"),
+            .then("  No settlement report is loaded, so nothing was compared."),
+        Line::plain("   To load one, run in a shell: unstuck reconcile --provider stripe FILE"),
         Line::new(
             Role::Dim,
             "   Other providers: unstuck reconcile --help. Loading a report changes no payment.",
@@ -29,7 +29,7 @@ pub fn no_report() -> Vec<Line> {
     ]
 }
 
-/// The sentence of the screen.
+/// Returns the summary lines of the screen.
 pub fn lines(
     world: &World,
     all: &Reconciliation,
@@ -49,12 +49,12 @@ pub fn lines(
     }
     lines.extend(rows::arrived(
         state.list.arrived(),
-        "new: press R to take them in.",
+        "new breaks. Press R to show them.",
     ));
     lines
 }
 
-/// Columns a file's name may take in the sentence.
+/// The maximum width of a file name in the summary.
 const NAME_WIDTH: usize = 34;
 
 fn reports_line(all: &Reconciliation, charset: Charset, at: Instant) -> Line {
@@ -73,7 +73,7 @@ fn reports_line(all: &Reconciliation, charset: Charset, at: Instant) -> Line {
     ))
 }
 
-/// Lines, and how many of them match, over every report.
+/// Returns the number of lines and of matched lines in all reports.
 fn sums(all: &Reconciliation) -> (u64, u64) {
     let sum = |of: fn(&Report) -> u64| all.reports.iter().map(of).fold(0_u64, u64::saturating_add);
     (sum(|r| r.lines), sum(|r| r.matched))
@@ -84,14 +84,14 @@ fn breaks_line(all: &Reconciliation, at: Instant) -> Line {
     let share = match matched(fit, lines) {
         Some(share) => format!("Matched {share}"),
         None if lines == 0 => "No lines to match.".to_owned(),
-        None => format!("Matched NOT KNOWN: {fit} of {lines} lines cannot be"),
+        None => format!("Matched NOT KNOWN: {fit} of {lines} lines is impossible"),
     };
     let Some(oldest) = all.breaks.iter().map(since_of).min() else {
         return if fit == lines {
             Line::new(Role::Good, "ok No breaks.").then(format!("  {share}"))
         } else {
             Line::new(Role::Unknown, " ? No break is open")
-                .then(format!(", and yet not every line matched. {share}"))
+                .then(format!(", but not every line matched. {share}"))
         };
     };
     let old = age(oldest, at) > OLD;
@@ -109,18 +109,18 @@ fn breaks_line(all: &Reconciliation, at: Instant) -> Line {
     ))
 }
 
-/// What stands in the place of an empty list. Good only when every line matched.
+/// Returns the line that replaces an empty list. It says "ok" only if every line matched.
 pub fn nothing_open(all: &Reconciliation) -> Line {
     let (lines, fit) = sums(all);
     if fit == lines {
         Line::plain("ok Every line of the reports was compared, and matches.")
     } else {
         Line::new(Role::Unknown, " ? ")
-            .then("The lines that did not match are settled since, or not listed here.")
+            .then("The unmatched lines have since been settled, or are not listed here.")
     }
 }
 
-/// The totals of a report, currency by currency, and what the report itself says of them.
+/// Describes a report's totals in each currency, and whether they equal the totals that it states.
 pub fn totals_words(report: &Report) -> String {
     let or_none = |totals: &Totals| {
         if totals.is_empty() {
@@ -130,9 +130,9 @@ pub fn totals_words(report: &Report) -> String {
         }
     };
     let stated = match &report.stated {
-        None => "not stated by the provider".to_owned(),
-        Some(stated) if *stated == report.theirs => "as it states itself".to_owned(),
-        Some(stated) => format!("but it states {}", or_none(stated)),
+        None => "the report states no total".to_owned(),
+        Some(stated) if *stated == report.theirs => "report total agrees".to_owned(),
+        Some(stated) => format!("but the report states {}", or_none(stated)),
     };
     format!(
         "Theirs {} · ours {} · {stated}",
@@ -155,7 +155,7 @@ fn order_line(world: &World, all: &Reconciliation, state: &State) -> Line {
         .and(
             Role::Dim,
             format!(
-                " (o)   {} of {}, rows keep their place",
+                " (o)   {} of {}, rows stay in place",
                 state.list.order().len(),
                 all.breaks.len()
             ),
@@ -170,7 +170,7 @@ const KINDS: &[Column] = &[
     Column::words("MEANING", 32, 2),
 ];
 
-/// The table of kinds: every kind, so that a zero is seen to be counted.
+/// Draws the table of kinds. Kinds without breaks are listed too, to show that they were counted.
 pub fn kinds(
     canvas: &mut Canvas<'_>,
     area: Rect,

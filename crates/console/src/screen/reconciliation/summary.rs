@@ -1,4 +1,4 @@
-//! The words of a break: its sign, what its kind means, and what to do about it.
+//! The texts of a break: its sign, the meaning of its kind, and the next step.
 
 use super::weigh::{difference, since_of};
 use crate::ui::{Line, Role};
@@ -13,47 +13,56 @@ pub fn sign_of(kind: BreakKind) -> (&'static str, Role) {
     }
 }
 
-/// What a kind means, short enough for a column.
+/// Explains a kind briefly enough for a column.
 pub fn meaning(kind: BreakKind) -> &'static str {
     match kind {
-        BreakKind::Orphan => "theirs, not ours: likely stuck",
-        BreakKind::Missing => "ours, not theirs: late or failed",
-        BreakKind::Amount => "a fee, or captured in part",
+        BreakKind::Orphan => "only in the report: likely stuck",
+        BreakKind::Missing => "not in report: late or failed",
+        BreakKind::Amount => "a fee, or a partial capture",
         BreakKind::Currency => "converted, or a wrong account",
-        BreakKind::Duplicate => "twice: a double charge?",
+        BreakKind::Duplicate => "listed twice: a double charge?",
     }
 }
 
-/// What a break says, and what to do about it.
+/// Returns the explanation of a break and the next step.
 fn advice(one: &Break) -> (&'static str, &'static str) {
     match (one.kind, one.record.is_some()) {
         (BreakKind::Orphan, true) => (
-            "The provider took money that our books do not have.",
-            "Enter opens the record; a l looks up what happened. Resume adopts the charge, if it is ours.",
+            "The provider has a charge that our database does not have.",
+            "Press Enter to open the record, then l to look it up. If the charge is ours, a \
+             resume marks the payment as paid.",
         ),
         (BreakKind::Orphan, false) => (
-            "The provider took money, and no record of ours is known for it.",
-            "y copies it, e writes all to a file; 7 finds the ref or the order. Then ask who owns the provider account.",
+            "The provider has a charge for which we know no record.",
+            "Search tab 7 for the provider id or the order, then ask who owns the provider \
+             account. Press y to copy this break, or e to export all.",
         ),
         (BreakKind::Missing, true) => (
-            "Our books have money that the report does not.",
-            "The next report may have it. Enter opens the record; a l asks the provider.",
+            "Our database has a payment that is not in the report.",
+            "It may be in the next report. Press Enter to open the record, then l to look it \
+             up.",
         ),
         (BreakKind::Missing, false) => (
-            "Our books have money that the report does not, and no record is known for it.",
-            "The next report may have it. y copies it; :find looks for the payment.",
+            "Our database has a payment that is not in the report, and we know no record for \
+             it.",
+            "It may be in the next report. Press y to copy the break, or search for the \
+             payment with :find.",
         ),
         (BreakKind::Amount, _) => (
-            "Both have this charge, with different amounts.",
-            "See whether the difference is a fee, a refund or a capture in part. Escalate (a h) if it is not.",
+            "The report and our database have different amounts for this charge.",
+            "Check whether the difference is a fee, a refund or a partial capture. If not, \
+             escalate (press a, then h).",
         ),
         (BreakKind::Currency, _) => (
-            "Both have this charge, in different currencies: the amounts cannot be compared.",
-            "See whether the provider converts. Escalate (a h) to whoever owns the provider account.",
+            "The report and our database have this charge in different currencies, so the \
+             amounts cannot be compared.",
+            "Check whether the provider converts currencies. Escalate to the owner of the \
+             provider account (press a, then h).",
         ),
         (BreakKind::Duplicate, _) => (
             "The report has this charge more than once.",
-            "v judges whether the customer was charged twice; or the line stands there twice. See before anybody refunds.",
+            "The customer may have been charged twice, or the report repeats a line. Press v \
+             to check before anyone refunds.",
         ),
     }
 }
@@ -63,11 +72,12 @@ pub fn side(money: Option<&payments::money::Money>) -> String {
     money.map_or_else(|| "-".to_owned(), ToString::to_string)
 }
 
-/// The facts of a break, one a line: on the screen beside the list.
+/// Returns the details of a break, which are shown beside the list.
 pub fn detail_lines(one: &Break, report: Option<&Report>, at: Instant) -> Vec<Line> {
     let (sign, role) = sign_of(one.kind);
     let (what, next) = advice(one);
-    let fact = |name: &str, value: String| Line::new(Role::Dim, format!(" {name:<9} ")).then(value);
+    let fact =
+        |name: &str, value: String| Line::new(Role::Dim, format!(" {name:<11} ")).then(value);
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let mut lines = vec![
         Line::new(role, format!("{sign} {} ", one.kind.word())).then(what),
@@ -76,7 +86,7 @@ pub fn detail_lines(one: &Break, report: Option<&Report>, at: Instant) -> Vec<Li
         fact("theirs", side(one.theirs.as_ref())),
         fact(
             "differ by",
-            difference(one).map_or_else(|| "not one amount".to_owned(), |money| money.to_string()),
+            difference(one).map_or_else(|| "not comparable".to_owned(), |money| money.to_string()),
         ),
         fact(
             "since",
@@ -88,7 +98,7 @@ pub fn detail_lines(one: &Break, report: Option<&Report>, at: Instant) -> Vec<Li
         ),
         fact("provider", one.provider.to_string()),
         fact(
-            "ref",
+            "provider id",
             or_dash(one.provider_ref.as_ref().map(ToString::to_string)),
         ),
         fact(
@@ -103,7 +113,7 @@ pub fn detail_lines(one: &Break, report: Option<&Report>, at: Instant) -> Vec<Li
             "record",
             one.record
                 .as_ref()
-                .map_or_else(|| "none that we know".to_owned(), ToString::to_string),
+                .map_or_else(|| "none known".to_owned(), ToString::to_string),
         ),
         fact(
             "owner",
@@ -136,11 +146,14 @@ pub fn short_line(one: &Break) -> Line {
     line
 }
 
-/// What a break is called by, as far as it is known.
+/// Returns the known identifiers of a break.
 fn named(one: &Break) -> Vec<(&'static str, String)> {
     let names = [
         ("order", one.order.as_ref().map(ToString::to_string)),
-        ("ref", one.provider_ref.as_ref().map(ToString::to_string)),
+        (
+            "provider id",
+            one.provider_ref.as_ref().map(ToString::to_string),
+        ),
         ("payment", one.payment.as_ref().map(ToString::to_string)),
         ("record", one.record.as_ref().map(ToString::to_string)),
     ];
@@ -150,7 +163,7 @@ fn named(one: &Break) -> Vec<(&'static str, String)> {
         .collect()
 }
 
-/// A break as `y` copies it: one line of facts for whoever asks the provider.
+/// Returns the line that `y` copies, for a query to the provider.
 pub fn copied(one: &Break, report: Option<&Report>) -> String {
     let mut parts = vec![
         format!("rb_{} {} at {}", one.number, one.kind.word(), one.provider),

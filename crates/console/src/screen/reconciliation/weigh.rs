@@ -1,4 +1,4 @@
-//! What a break weighs: its money, its age, and by what breaks are sorted. Nothing here adds two currencies.
+//! The amounts, ages and sort order of breaks. Different currencies are never added together.
 
 use std::cmp::Ordering;
 
@@ -6,10 +6,10 @@ use payments::money::{Money, Totals};
 use payments::settlement::{Break, BreakKind};
 use payments::time::{Instant, Seconds, age};
 
-/// A break older than this is no longer the delay between two systems.
+/// A break older than this cannot be explained by the normal delay between two systems.
 pub const OLD: Seconds = Seconds(24 * 3_600);
 
-/// The ages breaks are counted by: where each begins, and its words.
+/// The age buckets, each with its lower bound and label.
 pub const AGES: [(Seconds, &str); 4] = [
     (Seconds(0), "<1h"),
     (Seconds(3_600), "1-24h"),
@@ -17,13 +17,13 @@ pub const AGES: [(Seconds, &str); 4] = [
     (Seconds(48 * 3_600), ">48h"),
 ];
 
-/// Since when a break is one: when the money moved, as far as that is known. A moment after the break was first
-/// seen is a wrong clock, and must not make it look new for ever.
+/// Returns the start of a break: the time the money moved, if known. A time after the break was
+/// first seen comes from a wrong clock, and must not make the break look new for ever.
 pub fn since_of(one: &Break) -> Instant {
     one.at.map_or(one.first_seen, |at| at.min(one.first_seen))
 }
 
-/// How many breaks are of each of [`AGES`].
+/// Counts the breaks in each of [`AGES`].
 pub fn by_age(breaks: &[Break], at: Instant) -> [usize; AGES.len()] {
     let mut counts = [0; AGES.len()];
     for one in breaks {
@@ -36,7 +36,8 @@ pub fn by_age(breaks: &[Break], at: Instant) -> [usize; AGES.len()] {
     counts
 }
 
-/// By how much the two sides differ; the whole amount where one side has nothing; none between two currencies.
+/// Returns the difference between the two sides. It is the whole amount if one side is missing, and
+/// `None` if the currencies differ.
 pub fn difference(one: &Break) -> Option<Money> {
     match (&one.ours, &one.theirs) {
         (Some(ours), Some(theirs)) if ours.currency == theirs.currency => {
@@ -54,13 +55,13 @@ pub fn difference(one: &Break) -> Option<Money> {
     }
 }
 
-/// The money in question, by currency. Between two currencies both sides are: neither proves the other.
+/// Totals the differences by currency. If a break has two currencies, both sides count in full.
 pub fn in_question<'a>(breaks: impl Iterator<Item = &'a Break>) -> Totals {
     let mut totals = Totals::default();
     for one in breaks {
         match difference(one) {
             Some(money) => totals.add(&money),
-            // Without their signs: what came in on one side must not hide what went out on the other.
+            // Use absolute values, so that opposite amounts do not cancel out.
             None => one.ours.iter().chain(&one.theirs).for_each(|money| {
                 totals.add(&Money {
                     minor: money.minor.saturating_abs(),
@@ -72,7 +73,7 @@ pub fn in_question<'a>(breaks: impl Iterator<Item = &'a Break>) -> Totals {
     totals
 }
 
-/// By what breaks are sorted.
+/// The sort key for breaks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Sort {
     #[default]
@@ -92,7 +93,7 @@ impl Sort {
         }
     }
 
-    /// The one after it.
+    /// Returns the next sort key.
     #[must_use]
     pub fn next(self) -> Self {
         match self {
@@ -103,7 +104,7 @@ impl Sort {
     }
 }
 
-/// The order of two breaks, most pressing first.
+/// Compares two breaks so that the most urgent comes first.
 pub fn compare(sort: Sort, a: &Break, b: &Break) -> Ordering {
     let by_age = || {
         since_of(a)
@@ -118,7 +119,7 @@ pub fn compare(sort: Sort, a: &Break, b: &Break) -> Ordering {
                 .cmp(&y.currency)
                 .then(y.minor.cmp(&x.minor))
                 .then_with(by_age),
-            // What cannot be put in one amount comes first: nobody knows how much it is.
+            // Breaks without a single amount come first, because their size is unknown.
             (None, Some(_)) => Ordering::Less,
             (Some(_), None) => Ordering::Greater,
             (None, None) => by_age(),
@@ -127,7 +128,7 @@ pub fn compare(sort: Sort, a: &Break, b: &Break) -> Ordering {
     }
 }
 
-/// The kind shown after this one; `None` is all of them. A kind without breaks is passed over.
+/// Returns the next kind that has breaks, or `None` to show all kinds.
 pub fn next_kind(shown: Option<BreakKind>, breaks: &[Break]) -> Option<BreakKind> {
     let there = |kind: &BreakKind| breaks.iter().any(|one| one.kind == *kind);
     let from = shown.map_or(0, |kind| {
@@ -139,8 +140,9 @@ pub fn next_kind(shown: Option<BreakKind>, breaks: &[Break]) -> Option<BreakKind
     BreakKind::ALL.into_iter().skip(from).find(there)
 }
 
-/// How much matched, in thousandths of a percent, never rounded up: one line in a million that does not match must
-/// not read as all. `None` when there are no lines, or more that match than there are.
+/// Formats the matched share in thousandths of a percent. It rounds down, so that one unmatched
+/// line in a million does not read as 100 %. Returns `None` if there are no lines, or more matches
+/// than lines.
 pub fn matched(matched: u64, lines: u64) -> Option<String> {
     if matched > lines {
         return None;

@@ -16,7 +16,7 @@ use payments::time::clock;
 use triage::verdict::Next;
 use triage::verdict::Triage;
 
-/// Where it got stuck, and the ids people ask for.
+/// Returns the record's progress and its most used ids.
 pub fn short_lines(
     world: &World,
     id: &RecordId,
@@ -107,7 +107,7 @@ fn last_error(world: &World, id: &RecordId) -> String {
     )
 }
 
-/// When the service's recoverer runs next, as far as it tells.
+/// Returns the next run of the service's recoverer, if the service reports it.
 fn next_try(world: &World, now: Now) -> String {
     let Some(snapshot) = world.snapshot() else {
         return "not known".into();
@@ -125,10 +125,10 @@ fn next_try(world: &World, now: Now) -> String {
     }
 }
 
-/// From this width on, the ids stand beside the way.
+/// The minimum width at which the ids are shown beside the progress line.
 const WIDE: usize = 110;
 
-/// The way of a payment, with a mark where it stands: what is behind it, and what was not reached.
+/// Draws the steps of a payment, and marks the completed ones and the current one.
 fn progress(record: &Record) -> Option<[Line; 2]> {
     use RecoveryPoint as P;
     let here = match record.recovery_point.as_ref()? {
@@ -184,8 +184,8 @@ fn window(world: &World, id: &RecordId, now: Now) -> String {
         return "NOT KNOWN".into();
     };
     match key_left(world, record, now).as_str() {
-        "?" => "NOT KNOWN: the provider's retention or the first use is not known".into(),
-        "over" => "no longer: its key window is over".into(),
+        "?" => "NOT KNOWN: the provider's key retention or the key's first use is unknown".into(),
+        "expired" => "no longer (it has expired)".into(),
         left => format!("{left} more"),
     }
 }
@@ -214,7 +214,7 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
             or(record.provider.as_ref().map(ToString::to_string)),
         ),
         fact(
-            "charge ref",
+            "provider id",
             record
                 .provider_ref
                 .as_ref()
@@ -227,17 +227,17 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
         fact("lease", lease(record, at)),
         fact("attempt", or(record.attempt.map(|a| a.0.to_string()))),
         fact("version", record.version.short()),
-        fact("key window", window(world, id, now)),
+        fact("key kept for", window(world, id, now)),
     ];
     let Some(facts) = facts else { return lines };
     let detail = &facts.detail;
     lines.push(fact(
-        "sent key",
+        "provider key",
         or(detail.provider_key.as_ref().map(ToString::to_string)),
     ));
     lines.push(fact("fingerprint", or(detail.fingerprint.clone())));
     lines.push(fact(
-        "answer code",
+        "HTTP status",
         detail
             .response_code
             .map_or_else(|| "none stored".into(), |c| c.to_string()),
@@ -245,7 +245,7 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     if let Some(owner) = &detail.ref_owner {
         lines.push(Line::new(
             Role::Critical,
-            format!("!! payment {owner} carries the same charge ref"),
+            format!("!! payment {owner} has the same provider id"),
         ));
     }
     if detail.siblings.is_empty() {
@@ -265,7 +265,7 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     lines
 }
 
-/// Everything, as it was read.
+/// Returns the record's raw data as JSON lines.
 pub fn raw_lines(world: &World, id: &RecordId) -> Vec<Line> {
     let text = match (world.records.get(id), world.record(id)) {
         (Some(facts), _) => serde_json::to_string_pretty(facts),

@@ -1,4 +1,4 @@
-//! What happened, drawn: from whom to whom, in the order of time.
+//! A record's history as a sequence diagram.
 
 use crate::signals::cause;
 use crate::ui::widgets::lanes;

@@ -1,4 +1,4 @@
-//! The timeline in lanes, and what the provider says.
+//! A record's timeline table and its provider look-ups.
 
 use crate::place::TimeFormat;
 use crate::ui::widgets::rows::not_known;
@@ -11,7 +11,7 @@ use payments::text::safe_value;
 use payments::text::wide::{Align, Keep, fit};
 use payments::time::{Instant, Now, age, clock, words};
 
-/// What happened, oldest first, then what was not reached.
+/// Returns the events, oldest first, followed by the steps that were not reached.
 pub fn timeline_lines(world: &World, id: &RecordId) -> Vec<Line> {
     let Some(facts) = world.records.get(id) else {
         return vec![match world.trouble_of(id) {
@@ -49,7 +49,7 @@ pub fn timeline_lines(world: &World, id: &RecordId) -> Vec<Line> {
         if let Some(detail) = &entry.detail {
             line.push(Role::Normal, format!("  {}", safe_value(detail)));
         }
-        // What the page is about anyway is not said again on every line.
+        // The record's own ids are not repeated on every line.
         if let Some(reference) = entry
             .reference
             .as_ref()
@@ -90,7 +90,7 @@ fn is_about(record: &Record, id: &str) -> bool {
 fn stamp(world: &World, at: Instant, start: Option<Instant>) -> String {
     let after = start.map_or_else(String::new, |start| {
         let tenths = at.signed_duration_since(start).num_milliseconds() / 100;
-        // The first minute decides who was first: tenths count there.
+        // Show tenths of a second in the first minute, where the order of events matters most.
         if (0..600).contains(&tenths) {
             format!("+{}.{}s", tenths / 10, tenths % 10)
         } else {
@@ -106,11 +106,13 @@ fn stamp(world: &World, at: Instant, start: Option<Instant>) -> String {
 /// One charge that a look-up found, and whose it is.
 fn charge_line(hit: &Observed, detail: &RecordDetail) -> Line {
     let owner = match hit.owner(detail) {
-        ChargeOwner::ThisPayment => "ours: carries our key, payment or ref".to_owned(),
-        ChargeOwner::ThisOrder => "same order, another key: never adopted".to_owned(),
-        ChargeOwner::Another { theirs } => format!("not ours: of {theirs}"),
-        ChargeOwner::Contested { ours, theirs } => format!("our {ours}, but of {theirs}"),
-        ChargeOwner::Unnamed => "may be ours: names nobody".to_owned(),
+        ChargeOwner::ThisPayment => "ours: has our key, payment id or provider id".to_owned(),
+        ChargeOwner::ThisOrder => "same order, another key: never used to mark as paid".to_owned(),
+        ChargeOwner::Another { theirs } => format!("not ours: belongs to {theirs}"),
+        ChargeOwner::Contested { ours, theirs } => {
+            format!("has our {ours}, but belongs to {theirs}")
+        }
+        ChargeOwner::Unnamed => "may be ours: has no identifying reference".to_owned(),
     };
     let back = hit
         .money
@@ -126,7 +128,7 @@ fn charge_line(hit: &Observed, detail: &RecordDetail) -> Line {
     )
 }
 
-/// Look-ups, newest first, with what it may be used for.
+/// Returns the look-ups, newest first, with the charges that each one found.
 pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(facts) = world.records.get(id) else {
         return Vec::new();
@@ -135,12 +137,12 @@ pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     let mut all: Vec<&Evidence> = facts.evidence.iter().collect();
     all.sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
     if all.is_empty() {
-        return vec![
-            Line::new(Role::Heading, " THE PROVIDER")
-                .and(Role::Dim, "  has not been asked by us: no look-up yet."),
-        ];
+        return vec![Line::new(Role::Heading, " THE PROVIDER").and(
+            Role::Dim,
+            "  has not been asked yet. Press l to look up this record.",
+        )];
     }
-    let mut lines = vec![Line::new(Role::Heading, " WHAT THE PROVIDER SAYS")];
+    let mut lines = vec![Line::new(Role::Heading, " PROVIDER LOOK-UPS")];
     for evidence in all {
         let name = evidence
             .id
@@ -180,13 +182,13 @@ pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
             }
             LookupOutcome::NotFound { why, .. } => {
                 lines.push(Line::plain(format!(
-                    "     {}. Not found is not proof by itself.",
+                    "     {}. This alone does not prove that there was no charge.",
                     safe_value(why)
                 )));
             }
             LookupOutcome::Unreachable { why, .. } => {
                 lines.push(Line::plain(format!(
-                    "     {}. Nothing is concluded.",
+                    "     {}. No conclusion can be drawn.",
                     safe_value(why)
                 )));
             }

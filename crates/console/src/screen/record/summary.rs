@@ -1,4 +1,4 @@
-//! What a record means for the customer and what may be done next, in sentences.
+//! The sentences that explain a record's state and its next step.
 
 use crate::decision;
 use crate::handed;
@@ -15,21 +15,22 @@ use payments::terms::{HoldKind, PaymentRow};
 use payments::text::wide::{Keep, cut};
 use payments::time::{Instant, Now, age, clock, until, words};
 
-const REPLAYED: &str = "The stored answer is replayed to retries.";
+const REPLAYED: &str = "Retries receive the stored response.";
 const NOT_BY_HAND: &str = "Do not charge again by hand.";
 
 /// The state in one sentence, and what follows from it.
 pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<String>) {
-    // A name that fills the page would hide what to do next; the facts show it whole.
+    // Truncate long names, which would push the next step off the page. The facts show them in
+    // full.
     let named = |name: String| cut(&name, 40, Keep::Start, world.setup.look.charset());
     let provider = record
         .provider
         .as_ref()
         .map_or_else(|| "a provider".to_owned(), |p| named(p.to_string()));
-    let money = record.money.as_ref().map_or_else(
-        || "an amount that is not known".to_owned(),
-        ToString::to_string,
-    );
+    let money = record
+        .money
+        .as_ref()
+        .map_or_else(|| "an unknown amount".to_owned(), ToString::to_string);
     let at = world.db_now(now);
     let here = word_of(record);
     if record.status == RecordStatus::Done {
@@ -66,9 +67,9 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
             .until
             .map_or_else(|| "an unknown time".to_owned(), clock);
         return (
-            format!("You hold this record until {until}: sweepers and retries keep off."),
+            format!("You hold this record until {until}, which blocks sweepers and retries."),
             vec![format!(
-                "{NOT_BY_HAND} A hold ends by itself; a u releases it."
+                "{NOT_BY_HAND} The hold expires by itself. To release it, press a, then u."
             )],
         );
     }
@@ -99,19 +100,22 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
                 let money = one.money();
                 return (
                     format!(
-                        "{here} here, CAPTURED at {provider}. {money} was taken once; our books do not show it yet."
+                        "{here} here, CAPTURED at {provider}. {money} was charged once, but \
+                         our database does not show it yet."
                     ),
                     vec![format!(
-                        "{NOT_BY_HAND} Do not refund before the record is finished: the refund would have nothing to point to."
+                        "{NOT_BY_HAND} Do not refund before the record is finished, or the \
+                         refund would have no payment to refer to."
                     )],
                 );
             }
             Class::Failed => {
                 let money = record.money.clone().unwrap_or_else(|| one.money());
                 return (
-                    format!("{here} here, DECLINED at {provider}. {money} was not taken."),
+                    format!("{here} here, DECLINED at {provider}. {money} was not charged."),
                     vec![
-                        "Resume finishes the record as failed; the client gets the final no."
+                        "Resume marks the payment as failed, and the client gets the decline \
+                         as its final response."
                             .into(),
                     ],
                 );
@@ -128,13 +132,15 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
         ([one], _) => {
             return (
                 format!(
-                    "{here} here, over {money}. {provider} has {} {} over {}: that settles nothing.",
+                    "{here} here, for {money}. {provider} has {} {} for {}, which does not \
+                     decide this payment.",
                     one.provider_ref,
                     one.class.word(),
                     one.money()
                 ),
                 vec![format!(
-                    "It does not fit this payment as it stands. {NOT_BY_HAND}"
+                    "That charge does not match this payment in its current state. \
+                     {NOT_BY_HAND}"
                 )],
             );
         }
@@ -142,7 +148,7 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
         (several, _) => {
             return (
                 format!(
-                    "{here} here, over {money}. {provider} has {} charges that moved money.",
+                    "{here} here, for {money}. {provider} has {} charges that moved money.",
                     several.len()
                 ),
                 vec![format!(
@@ -154,14 +160,16 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
     match (&record.recovery_point, &record.payment_status) {
         (Some(RecoveryPoint::Charged), _) => (
             format!(
-                "{provider} has a charge of {money}; its ref is stored, our own books are not finished."
+                "{provider} has a charge of {money}. We stored its provider id, but did not \
+                 finish the payment."
             ),
             vec![format!("No new charge is needed. {NOT_BY_HAND}")],
         ),
         (Some(RecoveryPoint::Created), status) if *status != Some(PaymentStatus::Unknown) => (
-            format!("Stopped before {provider} was known to be asked for {money}."),
+            format!("Processing stopped before a request to {provider} for {money} was recorded."),
             vec![format!(
-                "It may have been asked all the same: the last thing a worker does before dying is not always stored. {NOT_BY_HAND}"
+                "The request may still have been sent, because a worker can crash before it \
+                 stores its last step. {NOT_BY_HAND}"
             )],
         ),
         (
@@ -174,7 +182,7 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
             | None,
             _,
         ) => (
-            format!("We asked {provider} to charge {money}. We have no final answer."),
+            format!("We asked {provider} to charge {money}. The outcome is unknown."),
             vec![format!(
                 "The customer may or may not have been charged. {NOT_BY_HAND}"
             )],
@@ -191,7 +199,8 @@ fn advisory_hold(world: &World, record: &Record) -> Option<(String, Vec<String>)
     } else {
         format!("{holder} holds this record until {until}")
     };
-    let release = format!("{NOT_BY_HAND} A hold ends by itself; a u releases it.");
+    let release =
+        format!("{NOT_BY_HAND} The hold expires by itself. To release it, press a, then u.");
     let kind = world
         .records
         .get(&record.id)
@@ -199,9 +208,12 @@ fn advisory_hold(world: &World, record: &Record) -> Option<(String, Vec<String>)
     match kind {
         Some(HoldKind::Lease) => None,
         Some(HoldKind::Advisory { .. }) => Some((
-            format!("{held}. The hold is advisory: your service's workers can still take it."),
+            format!(
+                "{held}. The hold is advisory: your service's workers can still claim the record."
+            ),
             vec![
-                "It keeps other operators away. Only a mapping with [finish.hold] stops workers too."
+                "It blocks other operators. Only a mapping with [finish.hold] blocks workers \
+                 too."
                     .to_owned(),
                 release,
             ],
@@ -210,13 +222,13 @@ fn advisory_hold(world: &World, record: &Record) -> Option<(String, Vec<String>)
     }
 }
 
-/// Why a done record is not simply done, and what to do about it.
+/// A problem with a finished record, and the advice for it.
 struct Doubt<'m> {
     said: String,
     more: &'m str,
 }
 
-/// A payment of its key without an end, or a broken rule that names it.
+/// Checks whether a finished record has an open payment or violates a rule.
 fn doubt<'m>(world: &'m World, record: &Record) -> Option<Doubt<'m>> {
     let open = |status: &PaymentStatus| {
         matches!(
@@ -226,8 +238,9 @@ fn doubt<'m>(world: &'m World, record: &Record) -> Option<Doubt<'m>> {
     };
     if record.payment_status.as_ref().is_some_and(open) {
         return Some(Doubt {
-            said: "That payment has no end in our books.".to_owned(),
-            more: "Its charge may stand: look it up (a l); v judges the customer's case.",
+            said: "That payment has no final status in our database.".to_owned(),
+            more: "The customer may have been charged. Press l to look it up, or v for the \
+             customer's case.",
         });
     }
     let named = |breach: &&Breach| {
@@ -239,7 +252,7 @@ fn doubt<'m>(world: &'m World, record: &Record) -> Option<Doubt<'m>> {
         .iter()
         .find(|report| report.breaches().iter().any(|breach| named(&breach)))?;
     Some(Doubt {
-        said: format!("It breaks {} (see 5).", broken.rule.id),
+        said: format!("It violates rule {} (see tab 5).", broken.rule.id),
         more: &broken.rule.next,
     })
 }
@@ -271,8 +284,9 @@ fn found<'m>(world: &'m World, id: &RecordId) -> Vec<&'m Observed> {
     }
 }
 
-/// Whether a charge is this payment's own and whole, so that its end is the payment's end. Another record's, another
-/// amount, one given back or of the other mode must not be said to be it.
+/// Whether a charge belongs to this payment and covers it in full, so that it decides the payment's
+/// outcome. This is false for another record's charge, another amount, a refunded charge, or a
+/// charge in the other mode (test or live).
 fn settles(world: &World, charge: &Observed, id: &RecordId) -> bool {
     let Some(detail) = world.records.get(id).map(|facts| &facts.detail) else {
         return false;
@@ -291,7 +305,7 @@ fn settles(world: &World, charge: &Observed, id: &RecordId) -> bool {
     own && (mode.is_none() || mode == charge.mode) && (whole || charge.class == Class::Failed)
 }
 
-/// The head of a record: sign, word, sentence, consequence, identity.
+/// Returns the heading of a record: its state, the explanation and the advice.
 pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
     let (sentence, more) = sentence_of(world, record, now);
     let (sign, role) = match (&record.status, doubt(world, record)) {
@@ -304,7 +318,7 @@ pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
     } else {
         word_of(record)
     };
-    // Some sentences begin with the word itself.
+    // Some sentences already begin with the state.
     let rest = sentence
         .strip_prefix(&word)
         .map_or_else(|| format!(" {sentence}"), ToOwned::to_owned);
@@ -320,7 +334,7 @@ pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
     lines
 }
 
-/// What there is to do while a recoverer may be at work.
+/// Returns the next step while a retry request or decision is open.
 fn while_handed_back(world: &World, id: &RecordId, now: Now) -> Option<&'static str> {
     let seen = world.hand_backs.get(id)?;
     let leased = world
@@ -328,15 +342,17 @@ fn while_handed_back(world: &World, id: &RecordId, now: Now) -> Option<&'static 
         .is_some_and(|record| record.lease.is_live(world.db_now(now)));
     match seen.request.state {
         ResumeState::Waiting if !seen.request.is_retry() => {
-            Some("wait for your service, or withdraw the decision (a w).")
+            Some("wait for your service, or withdraw the decision (press a, then w).")
         }
         ResumeState::Taken if !seen.request.is_retry() => Some("wait for your service."),
-        ResumeState::Waiting => Some("wait for the recoverer, or withdraw it (a w)."),
+        ResumeState::Waiting => {
+            Some("wait for the recoverer, or withdraw the request (press a, then w).")
+        }
         ResumeState::Unanswered => {
-            Some("make that call; then wait, withdraw it (a w), or escalate (a h).")
+            Some("make that call, then wait. Or press a, then w to withdraw or h to escalate.")
         }
         ResumeState::Taken if leased => Some("wait for the recoverer."),
-        // Its lease is over and it has not said how it ended: what the provider says counts.
+        // The recoverer's lease expired without a result, so the provider's data decides.
         ResumeState::Taken
         | ResumeState::Finished
         | ResumeState::Refused
@@ -345,13 +361,16 @@ fn while_handed_back(world: &World, id: &RecordId, now: Now) -> Option<&'static 
     }
 }
 
-/// What may be done next, and why not more.
+/// Returns the next step, or the reason why there is none.
 pub fn next_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(step) = world.step(id, now) else {
         let next = Line::new(Role::Heading, "   NEXT  ");
         return vec![match world.trouble_of(id) {
-            Some(_) => next.and(Role::Unknown, "NOT KNOWN: the record was not read whole."),
-            None => next.and(Role::Dim, "reading the record whole…"),
+            Some(_) => next.and(
+                Role::Unknown,
+                "NOT KNOWN: the record's details could not be read.",
+            ),
+            None => next.and(Role::Dim, "loading the record…"),
         }];
     };
     let lead = |text: String| Line::new(Role::Heading, "   NEXT  ").then(text);
@@ -363,7 +382,8 @@ pub fn next_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
                 .is_some_and(|record| doubt(world, record).is_some()) =>
         {
             vec![lead(
-                "nothing to resume. a l asks the provider; v judges the customer's case."
+                "nothing to resume. Press l to ask the provider, or v for the customer's \
+                 case."
                     .to_owned(),
             )]
         }
@@ -374,7 +394,7 @@ pub fn next_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     lines
 }
 
-/// One's own request for approval of this record, while something may still come of it.
+/// Returns the operator's own approval request for this record, while it is still relevant.
 fn second_line(world: &World, id: &RecordId, now: Now) -> Option<Line> {
     let request = newest_of(world.records.get(id)?, &world.setup.context)?;
     let at = world.db_now(now);
@@ -401,28 +421,49 @@ fn second_line(world: &World, id: &RecordId, now: Now) -> Option<Line> {
 fn step_lines(step: Step, at: Instant, lead: impl Fn(String) -> Line) -> Vec<Line> {
     match step {
         Step::LookUpFirst { why } => {
-            vec![lead("look up first (a l): asks the provider, charges nothing. ".to_owned() + &why)]
+            vec![lead(
+                "look up at the provider first (press a, then l). It charges nothing. ".to_owned()
+                    + &why,
+            )]
         }
-        Step::Wait { why, look_again } if look_again <= at => vec![lead(format!("look again now (a l). {why}"))],
+        Step::Wait { why, look_again } if look_again <= at => {
+            vec![lead(format!("look up again now (press a, then l). {why}"))]
+        }
         Step::Wait { why, look_again } => vec![
-            lead(format!("wait, and look again after {} (a l).", clock(look_again))),
+            lead(format!(
+                "wait, and look up again after {} (press a, then l).",
+                clock(look_again)
+            )),
             Line::plain(format!("         {why}")),
         ],
         Step::Adopt { charge } => {
-            vec![lead(format!("resume (a r): finish as SUCCEEDED with {}. No new charge.", charge.provider_ref))]
+            vec![lead(format!(
+                "resume (press a, then r) to mark as paid with {}. No new charge.",
+                charge.provider_ref
+            ))]
         }
         Step::FinishAsFailed { charge, reason } => {
-            vec![lead(format!("resume (a r): finish as FAILED; {} says {reason}.", charge.provider_ref))]
+            vec![lead(format!(
+                "resume (press a, then r) to mark as failed. {} reports: {reason}.",
+                charge.provider_ref
+            ))]
         }
         Step::FinishAsReversed { charge } => vec![lead(format!(
-            "{} was given back: resume (a r) asks a second person, then finishes as reversed.",
+            "{} was reversed. Resume (press a, then r) to mark it as reversed. This needs \
+             approval.",
             charge.provider_ref
         ))],
         Step::FinishAsNotCharged => {
-            vec![lead("nothing was charged: resume (a r) asks a second person, then finishes as not charged.".into())]
+            vec![lead(
+                "nothing was charged. Resume (press a, then r) to mark it as not charged. This \
+             needs approval."
+                    .into(),
+            )]
         }
         Step::HandBack => vec![lead(
-            "let the service retry, which may charge with the same key: resume (a r) asks a second person.".into(),
+            "resume (press a, then r) to let the service retry, which may charge with the \
+             same key. This needs approval."
+                .into(),
         )],
         Step::NothingToDo => vec![lead("nothing to do.".into())],
         Step::Refuse(refusal) => vec![
@@ -435,7 +476,7 @@ fn step_lines(step: Step, at: Instant, lead: impl Fn(String) -> Line) -> Vec<Lin
 /// A record in a narrow column beside a list.
 pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     let Some(record) = world.record(id) else {
-        return vec![Line::new(Role::Unknown, " ? NOT KNOWN").then("  not in the last picture")];
+        return vec![Line::new(Role::Unknown, " ? NOT KNOWN").then("  not in the latest poll")];
     };
     let at = world.db_now(now);
     let mut lines = vec![Line::new(Role::Heading, id.to_string())];
@@ -443,7 +484,7 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     lines.extend(handed::state_lines(world, id, now));
     lines.push(Line::empty());
     let mut fact = |name: &str, value: String| {
-        lines.push(Line::new(Role::Dim, format!("{name:<10} ")).then(value));
+        lines.push(Line::new(Role::Dim, format!("{name:<11} ")).then(value));
     };
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
     fact("order", or(record.order.as_ref().map(ToString::to_string)));
@@ -457,7 +498,7 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
         or(record.provider.as_ref().map(ToString::to_string)),
     );
     fact(
-        "ref",
+        "provider id",
         record
             .provider_ref
             .as_ref()
@@ -477,13 +518,13 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     } else {
         lines.push(Line::new(
             Role::Dim,
-            "Enter reads it whole: timeline, evidence, next step.",
+            "Press Enter for the timeline, evidence and next step.",
         ));
     }
     lines
 }
 
-/// The sign of a record: what may have moved money is critical.
+/// Returns the sign of a record. It is critical if money may have moved.
 pub fn sign_of(world: &World, record: &Record) -> (&'static str, Role) {
     if decision::waiting(world, &record.id).is_some() {
         return (" i", Role::Info);
@@ -496,7 +537,7 @@ pub fn sign_of(world: &World, record: &Record) -> (&'static str, Role) {
     }
 }
 
-/// How long the provider still remembers the key.
+/// Returns the time for which the provider still remembers the key.
 pub fn key_left(world: &World, record: &Record, now: Now) -> String {
     let (retention, at) = (
         world.setup.context.terms_of(record).key_retention,
@@ -506,7 +547,7 @@ pub fn key_left(world: &World, record: &Record, now: Now) -> String {
         .zip(record.first_key_use)
         .map(|(retention, first)| retention.after(first))
     {
-        Some(end) if end <= at => "over".into(),
+        Some(end) if end <= at => "expired".into(),
         Some(end) => words(until(end, at)),
         None => "?".into(),
     }
@@ -520,8 +561,8 @@ pub fn lease(record: &Record, at: payments::time::Instant) -> String {
         .as_ref()
         .map_or_else(|| "nobody".to_owned(), ToString::to_string);
     match record.lease.until {
-        None => format!("{holder}, end not known"),
+        None => format!("{holder}, expiry not known"),
         Some(until) if until > at => format!("{holder}, until {}", clock(until)),
-        Some(until) => format!("{holder}, over for {}", words(age(until, at))),
+        Some(until) => format!("{holder}, expired {} ago", words(age(until, at))),
     }
 }

@@ -1,4 +1,4 @@
-//! The columns of the lists of records: one row of one table says what stands in it and how wide it may be.
+//! The columns of the record lists, each with its width and its cell function.
 
 use super::marking;
 use crate::decision;
@@ -17,10 +17,10 @@ use payments::record::Record;
 use payments::time::stamp;
 use payments::time::{Now, age, since, words};
 
-/// What a column shows of a record.
+/// A function that returns a column's cell for a record.
 pub type Cell = fn(&World, &Record, Now) -> Span;
 
-/// The columns; a service retry says since when, and gets the room of the recovery point.
+/// Returns the columns. A retry request widens the NEXT column at the cost of the recovery point.
 pub fn for_list(world: &World, ids: &[RecordId], now: Now) -> (Vec<Column>, Vec<Cell>) {
     let handed = ids
         .iter()
@@ -116,7 +116,7 @@ fn plain(text: &impl ToString) -> Span {
     }
 }
 
-/// The records with every id, whatever the window has room for.
+/// Exports the records with all their ids, regardless of the window's width.
 pub fn sheet(name: &'static str, world: &World, ids: &[RecordId], now: Now) -> Sheet {
     let row = |record: &Record| {
         let (one, next) = (record.clone(), next_of(world, record, now).text);

@@ -1,4 +1,4 @@
-//! Which records a filter leaves: `word`, `field:value`, `amount>100`, `age<=1h`, `@name`. `!` turns a term round.
+//! Record filters: `word`, `field:value`, `amount>100`, `age<=1h` and `@name`. `!` negates a term.
 
 use std::cmp::Ordering;
 
@@ -62,7 +62,7 @@ const SIGNS: [(&str, Sign); 5] = [
     ("=", Ordering::is_eq),
 ];
 
-/// Whether a record fits every term. A number that is not known hides no record.
+/// Whether a record matches every term. A comparison with an unknown value never hides a record.
 pub fn matches(world: &World, record: &Record, filter: &str) -> bool {
     all(filter, |term| {
         match term
@@ -100,7 +100,7 @@ fn fits(world: &World, record: &Record, term: &str) -> Option<bool> {
     ))
 }
 
-/// A term whose limit is none, or that names no filter.
+/// Returns the first term with an invalid limit or an unknown filter name.
 pub fn not_understood<'f>(world: &World, filter: &'f str) -> Option<&'f str> {
     filter.split_whitespace().find(|term| {
         let term = term.trim_start_matches('!');
@@ -114,14 +114,15 @@ pub fn not_understood<'f>(world: &World, filter: &'f str) -> Option<&'f str> {
     })
 }
 
-/// The row of a table with whose name a text begins, and the rest of the text.
+/// Finds the table row whose name is a prefix of `text`, and returns it with the rest of the text.
 fn begins<'t, T: Copy>(table: &[(&str, T)], text: &'t str) -> Option<(T, &'t str)> {
     table
         .iter()
         .find_map(|(name, row)| Some((*row, text.strip_prefix(name)?)))
 }
 
-/// Whether the last term is only the beginning of a name: such letters say nothing about a customer.
+/// Whether the last term is a prefix of a field or filter name, and so reveals nothing about a
+/// customer.
 pub fn is_syntax(world: &World, filter: &str) -> bool {
     let term = filter.rsplit([' ', '!', '@']).next().unwrap_or_default();
     let names = FIELDS

@@ -1,4 +1,4 @@
-//! Marks on the lists: making and clearing them, their sign in a row, and the line that says how they stand.
+//! Marks in the record lists: setting and clearing them, their sign, and their summary line.
 
 use super::{State, matches};
 use crate::notice::Notice;
@@ -9,7 +9,7 @@ use crate::world::marks::{MOST, MarkState, Toggled};
 use payments::ids::RecordId;
 use payments::time::Now;
 
-/// Marks a record as it is on screen, takes its mark away, or all marks.
+/// Marks a record at the version on screen, unmarks it, or clears all marks.
 pub fn change(world: &mut World, change: MarkChange, now: Now) -> Option<Notice> {
     let id = match change {
         MarkChange::Toggle(id) => id,
@@ -19,32 +19,35 @@ pub fn change(world: &mut World, change: MarkChange, now: Now) -> Option<Notice>
         }
         MarkChange::Clear => {
             return Some(match world.marks.clear() {
-                0 => Notice::info("Nothing is marked. Space marks a record.", now),
+                0 => Notice::info("Nothing is marked. Press Space to mark a record.", now),
                 count => Notice::info(format!("{count} unmarked. Nothing is marked now."), now),
             });
         }
     };
     let Some(record) = world.picture.record(&id).cloned() else {
         return Some(Notice::caution(
-            "This row is not in the picture any more: it cannot be marked.",
+            "This record is no longer listed, so it cannot be marked.",
             now,
         ));
     };
     match world.marks.toggle(&record) {
         Toggled::Marked | Toggled::Unmarked => None,
         Toggled::UnmarkedChanged => Some(Notice::info(
-            "Unmarked: it had changed since. Space once more marks it as it is now.",
+            "Unmarked. The record changed after you marked it. Press Space to mark its \
+             current version.",
             now,
         )),
         Toggled::Full => {
-            let text =
-                format!("{MOST} are marked: no more at once. Act on these (a) or clear all (U).");
+            let text = format!(
+                "You can mark at most {MOST} records. Press a to act on them, or U to clear \
+                 the marks."
+            );
             Some(Notice::caution(text, now))
         }
     }
 }
 
-/// The sign behind a row's own: `*` marked, `~` marked and changed since. Empty: not marked.
+/// Returns `*` for a marked record, `~` if it changed since it was marked, and nothing otherwise.
 pub fn sign(world: &World, id: &RecordId) -> &'static str {
     match world
         .marks
@@ -57,7 +60,7 @@ pub fn sign(world: &World, id: &RecordId) -> &'static str {
     }
 }
 
-/// What is marked, and what of it is not on screen as it was marked. `None` while nothing is.
+/// Summarises the marks, including changed and hidden ones. Returns `None` if nothing is marked.
 pub fn line(world: &World, state: &State) -> Option<Line> {
     if world.marks.is_empty() {
         return None;

@@ -1,17 +1,17 @@
-//! In which order records stand.
+//! The sort order of records.
 
 use std::cmp::Ordering;
 
 use payments::record::Record;
 
-/// By what records are sorted.
+/// The sort key for records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Sort {
     #[default]
     Age,
     /// Largest amount first, currency by currency: amounts of two currencies are not compared.
     Money,
-    /// The provider's key window that ends first.
+    /// The key that expires first at the provider comes first.
     KeyLeft,
     /// By scope and key.
     Key,
@@ -37,12 +37,12 @@ impl Sort {
     }
 }
 
-/// Which way a list is sorted.
+/// The sort direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Order {
     #[default]
     Pressing,
-    /// The other way round.
+    /// The least urgent first.
     Reversed,
 }
 
@@ -57,7 +57,7 @@ impl Order {
     }
 }
 
-/// The order of two records, most pressing first.
+/// Compares two records so that the most urgent comes first.
 pub(super) fn compare(sort: Sort, a: &Record, b: &Record) -> Ordering {
     let by_age = || {
         a.created_at
@@ -76,7 +76,7 @@ pub(super) fn compare(sort: Sort, a: &Record, b: &Record) -> Ordering {
             (None, Some(_)) => Ordering::Greater,
             (None, None) => by_age(),
         },
-        // An unknown first use is the most pressing: nothing can be relied on.
+        // An unknown first use is the most urgent, because the key may already have expired.
         Sort::KeyLeft => a.first_key_use.cmp(&b.first_key_use).then_with(by_age),
         Sort::Key => a.id.cmp(&b.id),
     }

@@ -1,7 +1,6 @@
-//! Line 1 of every screen: where we are, what is possible, how old the picture is, the time.
+//! Line 1 of every screen: the environment, the write mode, the age of the data and the time.
 //!
-//! Owns the order in which the parts give way on a narrow terminal: the environment and the age
-//! of the data are the last to go. Must not know how age is judged.
+//! On a narrow terminal, the environment and the age of the data are the last parts to be dropped.
 
 use ratatui::layout::Rect;
 
@@ -12,7 +11,7 @@ pub struct Band {
     /// The environment's name, and its role.
     pub environment: (String, Role),
     pub database: String,
-    /// What is writable; empty while nothing is.
+    /// The write mode, or empty while nothing is writable.
     pub mode: (String, Role),
     /// Extra facts for wide terminals.
     pub extra: Vec<String>,
@@ -29,7 +28,7 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, band: &Band) {
     let charset = canvas.charset();
     let width = usize::from(area.width);
 
-    // Most telling first; the rest only where it fits.
+    // The most important parts come first, and the others only if they fit.
     let mut end = age;
     let room = |start: &Line, end: &Line, more: usize| {
         start.width(charset) + end.width(charset) + more + 2 <= width

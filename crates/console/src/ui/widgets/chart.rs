@@ -20,7 +20,7 @@ pub struct Chart<'a> {
 }
 
 impl Chart<'_> {
-    /// Draws so many rows, and the axis below them.
+    /// Draws `rows` rows and the axis below them.
     pub fn lines(&self, rows: usize) -> Vec<Line> {
         let heights: Vec<usize> = self
             .values
@@ -64,7 +64,7 @@ impl Chart<'_> {
         lines
     }
 
-    /// Dots up to a value; what is there has one at least.
+    /// Returns a value's height in dots. A value above zero has at least one.
     fn height(&self, value: u64, rows: usize) -> usize {
         let all = u64::try_from(rows.saturating_mul(4)).unwrap_or(0);
         usize::try_from(value.saturating_mul(all).div_ceil(self.top.max(1)).min(all)).unwrap_or(0)

@@ -11,7 +11,7 @@ pub struct Hint {
     pub does: &'static str,
 }
 
-/// Draws as many hints as fit, whole. The key that shows all others goes last.
+/// Draws as many whole hints as fit. The help key is never dropped.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect, hints: &[Hint]) {
     let add = |line: Line, hint: &&Hint| {
         line.and(Role::Key, hint.key.clone())

@@ -1,6 +1,7 @@
-//! What happened: as a sequence diagram where there is room, else as a table with a row for each entry.
+//! A timeline, drawn as a sequence diagram if there is room and otherwise as a table.
 //!
-//! A lane without an entry is shown, too: "not reached" and "we do not have this source" are two things.
+//! A lane without entries is shown too, because "not reached" differs from "this source is not
+//! available".
 
 use crate::ui::{Line, Role};
 use payments::text::glyphs::Charset;
@@ -10,12 +11,12 @@ use triage::lanes::{Entry, Gap, Lane, Lanes};
 use triage::page::{SHOWN, time};
 use triage::sequence::{Sequence, Tone};
 
-/// Below this many columns the table says more.
+/// Below this width, the table is more readable than the diagram.
 const NARROW: usize = 100;
-/// Columns of a time, and of how long after the first.
+/// The widths of the time and of the offset from the first entry.
 const TIME: usize = 13;
 const AFTER: usize = 9;
-/// Columns of a lane's name.
+/// The width of a lane's name.
 const NAME: usize = 11;
 
 /// The diagram with its heading; `None` where there is nothing to draw, or no room.
@@ -99,7 +100,7 @@ fn cell(text: &str, width: usize, charset: Charset) -> String {
     fit(text, width, Align::Left, Keep::Start, charset)
 }
 
-/// What the provider says is what a verdict rests on: it stands out.
+/// Highlights the provider's entries, because verdicts rely on them.
 fn role(lane: Lane) -> Role {
     match lane {
         Lane::Provider | Lane::Settlement => Role::Heading,

@@ -55,7 +55,8 @@ pub fn wrapped(lines: &[Line], width: usize, canvas: &Canvas<'_>) -> Vec<Line> {
         .collect()
 }
 
-/// Where the rows after the first begin: under the words, not under the sign, number or label.
+/// Returns the indent of continuation rows, so that they align with the text after a sign, number
+/// or label.
 fn hang(line: &Line, width: usize) -> usize {
     let label = match line.0.as_slice() {
         [first, _, ..] if first.text.ends_with(' ') && first.text.len() <= 24 => {
@@ -74,7 +75,7 @@ fn hang(line: &Line, width: usize) -> usize {
     label.max(lead).min(width / 3)
 }
 
-/// How much lies below, in words.
+/// Formats the number of lines below the visible area.
 pub fn more_lines(below: usize) -> String {
     if below == 1 {
         "1 more line".to_owned()
@@ -97,7 +98,7 @@ pub fn scrolled(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line], from: usize
     }
 }
 
-/// How far a page of these lines scrolls in a window of this size.
+/// Returns the maximum scroll position of these lines in a window of this size.
 pub fn last_row(lines: &[Line], (width, height): (u16, u16)) -> usize {
     let width = usize::from(width);
     let rows: usize = lines

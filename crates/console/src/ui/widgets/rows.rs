@@ -1,4 +1,4 @@
-//! What screens that are one list share: the rows, or the sentence that stands in their place.
+//! Helpers for list screens: the rows, and the messages that replace them.
 
 use ratatui::layout::Rect;
 
@@ -25,7 +25,7 @@ pub fn draw<Id>(
     });
 }
 
-/// Says in a list's place why it is not known.
+/// Draws the reason why a list is not known, in place of the list.
 pub fn instead(canvas: &mut Canvas<'_>, area: Rect, what: &str, why: Option<&str>) {
     let lines = wrapped(
         &[not_known(what, why.unwrap_or_default())],
@@ -35,12 +35,12 @@ pub fn instead(canvas: &mut Canvas<'_>, area: Rect, what: &str, why: Option<&str
     canvas.lines(area, &lines);
 }
 
-/// Announces rows that wait to be taken in.
+/// Returns a line that announces new rows that are not shown yet.
 pub fn arrived(count: usize, said: &str) -> Option<Line> {
     (count > 0).then(|| Line::new(Role::Info, format!(" i {count} {said}")))
 }
 
-/// Cards where rows do not fit.
+/// Chooses cards if the area is too narrow for rows.
 pub fn form(area: Rect) -> Form {
     if area.width < 72 {
         Form::Cards
@@ -49,10 +49,10 @@ pub fn form(area: Rect) -> Form {
     }
 }
 
-/// Draws the sentence of a screen, wrapped, and returns what is left below it after a gap.
+/// Draws a screen's summary, wrapped, and returns the area below it after a gap.
 pub fn sentence(canvas: &mut Canvas<'_>, area: Rect, lines: &[Line]) -> Rect {
     let rows = wrapped(lines, usize::from(area.width), canvas);
-    // The sentence may take half of a small window; the rows below are worth less without it.
+    // The summary may take half of a small window, because it explains the rows.
     let most = (area.height / 2).max(3);
     let (place, rest) = top(area, u16::try_from(rows.len()).unwrap_or(most).min(most));
     canvas.lines(place, &rows);

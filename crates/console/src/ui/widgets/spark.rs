@@ -2,8 +2,8 @@
 
 use payments::text::glyphs::Glyphs;
 
-/// Draws the last `width` values. Not known is `?`, never a low bar. A bar is full at the largest
-/// value, but never below `full`: a trickle must not look like a flood.
+/// Draws the last `width` values. An unknown value is `?`, never a low bar. The scale goes up to
+/// the largest value and at least to `full`, so that small values do not look alarming.
 pub fn bars(values: &[Option<u64>], width: usize, full: u64, glyphs: &Glyphs) -> String {
     let shown = values.iter().rev().take(width).rev();
     let top = values

@@ -1,7 +1,7 @@
-//! A table over plain data: only the rows on screen are asked for.
+//! A table that requests only its visible rows.
 //!
-//! Owns column widths (columns leave from the least needed one), scrolling by a first row, and
-//! the card form for narrow terminals. Must not know what a row is.
+//! It computes column widths, drops the least important columns first, scrolls, and draws cards on
+//! narrow terminals.
 
 use ratatui::layout::Rect;
 
@@ -13,15 +13,15 @@ use payments::text::wide::{Align, Keep, columns, cut, fit};
 #[derive(Debug, Clone, Copy)]
 pub struct Column {
     pub title: &'static str,
-    /// Fewest columns of the terminal it can live with.
+    /// The minimum width.
     pub width: u16,
-    /// Most it can use.
+    /// The maximum width.
     pub most: u16,
-    /// Numbers to the right.
+    /// The alignment. Numbers are right-aligned.
     pub align: Align,
-    /// Which end of a value matters when it is cut.
+    /// The end of a value that is kept when it is truncated.
     pub keep: Keep,
-    /// 0 stays always; the highest leaves first when room is short.
+    /// The order in which columns are dropped, highest first. A column with 0 is never dropped.
     pub leaves: u8,
 }
 
@@ -50,7 +50,7 @@ impl Column {
         }
     }
 
-    /// A column of keys or refs, whose ends differ.
+    /// A column of keys or ids. Truncation keeps their ends, where they differ.
     pub const fn ids(title: &'static str, width: u16, leaves: u8) -> Self {
         Self {
             title,
@@ -62,7 +62,7 @@ impl Column {
         }
     }
 
-    /// May use up to this many when there is room.
+    /// Sets the maximum width.
     #[must_use]
     pub const fn up_to(mut self, most: u16) -> Self {
         self.most = most;
@@ -73,16 +73,16 @@ impl Column {
 #[derive(Debug, Clone, Copy)]
 pub struct Table<'a> {
     pub columns: &'a [Column],
-    /// How many rows there are.
+    /// The number of rows.
     pub rows: usize,
     pub selected: Option<usize>,
 }
 
-/// Where a table starts so that the selected row is in view.
+/// Returns the first row to draw so that the selected row is visible.
 pub fn first_row(selected: Option<usize>, rows: usize, height: usize) -> usize {
     let last_start = rows.saturating_sub(height);
     let selected = selected.unwrap_or(0);
-    // The selected row stays off the edge, so that what comes next is seen.
+    // Keep the selected row away from the edge, so that the following rows are visible.
     selected
         .saturating_sub(height.saturating_sub(1) * 2 / 3)
         .min(last_start)
@@ -186,7 +186,7 @@ pub fn cards(
     table.rows.saturating_sub(first + fit_rows)
 }
 
-/// How the rows of a table are drawn.
+/// The form in which a table's rows are drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
     /// One row each, under a head.
@@ -195,7 +195,7 @@ pub enum Form {
     Cards,
 }
 
-/// A table that says when there is more of it than fits.
+/// Draws a table, with a hint if some rows do not fit.
 pub fn marked(
     canvas: &mut Canvas<'_>,
     area: Rect,
@@ -224,7 +224,7 @@ pub fn marked(
     canvas.line(mark, &Line::new(Role::Dim, said));
 }
 
-/// What stands before the selected row, so that its ground alone carries nothing.
+/// Returns the marker of the selected row, so that selection does not depend on colour alone.
 pub fn mark(is_selected: bool) -> Line {
     Line::new(Role::Key, if is_selected { "▌" } else { " " })
 }
@@ -255,7 +255,7 @@ fn card(titles: &[Column], spans: Vec<Span>, width: u16, charset: Charset) -> Ve
             ));
         }
     }
-    // What is needed most gets its room first; what fits stands in the order of the columns.
+    // The most important columns get room first. Those that fit are shown in column order.
     below.sort_by_key(|(_, column, _)| column.leaves);
     let mut room = usize::from(width).saturating_sub(4);
     below.retain(|(_, column, span)| {
@@ -278,7 +278,7 @@ fn card(titles: &[Column], spans: Vec<Span>, width: u16, charset: Charset) -> Ve
     vec![first, second]
 }
 
-/// A sign of two columns, and behind it, where a row is marked, the mark.
+/// Formats a sign of two columns, followed by the row's mark if it has one.
 fn sign_of(text: &str, charset: Charset) -> String {
     if columns(text, charset) <= 2 {
         return format!("{} ", fit(text, 2, Align::Right, Keep::Start, charset));
@@ -302,7 +302,8 @@ fn content(titles: &[Column], rows: &[Vec<Span>], charset: Charset) -> Vec<u16> 
         .collect()
 }
 
-/// The width of each column, 0 for one that had to leave. A column grows no further than its values need.
+/// Returns the width of each column, or 0 for a dropped one. A column grows no wider than its
+/// values.
 fn widths(columns: &[Column], content: &[u16], room: u16) -> Vec<u16> {
     let mut widths: Vec<u16> = columns.iter().map(|c| c.width).collect();
     let need = |widths: &[u16]| {
@@ -327,7 +328,7 @@ fn widths(columns: &[Column], content: &[u16], room: u16) -> Vec<u16> {
         }
     }
     let mut spare = room.saturating_sub(need(&widths));
-    // What is needed most grows first.
+    // The most important columns grow first.
     let mut growing: Vec<((&Column, &u16), &mut u16)> =
         columns.iter().zip(content).zip(&mut widths).collect();
     growing.sort_by_key(|((column, _), _)| column.leaves);

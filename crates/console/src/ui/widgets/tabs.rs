@@ -1,7 +1,7 @@
-//! Line 2: the screens with their counts, or where in them one is.
+//! Line 2: the tabs with their counts.
 //!
-//! Owns shortening: full titles where they fit, short ones at 80 columns; then screens with nothing to count
-//! keep their number only, one by one, and at last all but the one shown.
+//! Full titles are used if they fit, and otherwise short ones. If those do not fit either, tabs
+//! without a count lose their titles one by one, and finally all but the current tab do.
 
 use ratatui::layout::Rect;
 
@@ -14,7 +14,7 @@ pub struct Tab {
     pub titles: [&'static str; 2],
     /// A count, or `?` when not known; empty for none.
     pub count: String,
-    /// How the count should look.
+    /// The style of the count.
     pub role: Role,
     /// Whether this is the screen shown.
     pub here: Here,
@@ -27,10 +27,10 @@ pub enum Here {
     No,
 }
 
-/// What this schema has no table for: its screen is off, and says why.
+/// The count of a tab whose screen is off because its table is not mapped.
 const OFF: &str = "-";
 
-/// Draws the row of tabs; what is off stands behind the others, where it fits.
+/// Draws the tabs. Those that are off are listed at the right, if there is room.
 pub fn draw(canvas: &mut Canvas<'_>, area: Rect, all: &[Tab]) {
     let (off, tabs): (Vec<Tab>, Vec<Tab>) = all
         .iter()
@@ -62,7 +62,8 @@ pub fn draw(canvas: &mut Canvas<'_>, area: Rect, all: &[Tab]) {
     }
 }
 
-/// The places of the tabs that can do without their title: nothing is counted there, and nobody is there.
+/// Returns the indexes of the tabs that can lose their title: those that have no count and are not
+/// current.
 fn uncounted(tabs: &[Tab]) -> impl Iterator<Item = usize> + '_ {
     let can = |tab: &Tab| tab.here == Here::No && matches!(tab.count.as_str(), "" | "0");
     tabs.iter()
@@ -75,7 +76,7 @@ fn row(tabs: &[Tab], length: usize, gap: &str) -> Line {
     row_of(tabs, length, gap, 0)
 }
 
-/// A row in which the first so many tabs that can do without their title stand as a number.
+/// Builds the row with the first `bare` of those tabs shown as a digit only.
 fn row_of(tabs: &[Tab], length: usize, gap: &str, bare: usize) -> Line {
     let bare: Vec<usize> = uncounted(tabs).take(bare).collect();
     let mut line = Line::empty();
