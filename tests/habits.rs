@@ -194,9 +194,13 @@ fn mistakes_in_a_teams_sections_are_named_with_their_line() {
     is_refused(
         "[runbooks]\nstuk = \"RB-1\"",
         &[],
-        "name a rule such as I1, or one of unknown, stuck",
+        "such as I1, or one of: unknown, stuck",
     );
-    is_refused("[filters]\na = \"@a\"", &[], "write other filters out");
+    is_refused(
+        "[filters]\na = \"@a\"",
+        &[],
+        "cannot refer to another filter",
+    );
     is_refused("[changes]", &[], "`changes.command` is missing");
 }
 

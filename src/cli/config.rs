@@ -1,7 +1,8 @@
-//! `unstuck.toml`: where it is looked for, and what it says. All mistakes are reported at once.
+//! Reads `unstuck.toml` and reports all its mistakes at once.
 //!
-//! Owns the configuration's shape. Secrets never stand in it: it names environment variables.
+//! The file holds no secrets. It names the environment variables that hold them.
 
+mod aliases;
 mod environments;
 mod policy;
 mod providers;
@@ -22,7 +23,7 @@ use payments::evidence::Mode;
 use payments::policy::Policy;
 use payments::time::Seconds;
 use provider::Adapter;
-use provider::declared::{Mistake, Reading, Section};
+use provider::declared::{Alias, Mistake, Reading, Section};
 use store::address::PasswordCommand;
 use store::mapping::Mapping;
 use store::own_rules::RuleSettings;
@@ -33,33 +34,33 @@ use crate::shell::responses::ResponsesConfig;
 pub use environments::is_a_name as is_environment_name;
 pub use source::{ConfigInputs, find, load, text_of};
 
-/// What the configuration says.
+/// The parsed configuration.
 #[derive(Debug, Clone, Default)]
 pub struct Config {
-    /// The file it was read from; `None`: there is none, everything is at its default.
+    /// The file that was read. With `None` there is no file, and every setting has its default.
     pub file: Option<PathBuf>,
-    /// The environment when none is asked for.
+    /// The environment that is used without `--environment`.
     pub default_environment: Option<String>,
     /// The environments, by name.
     pub environments: Vec<EnvironmentConfig>,
     pub policy: Policy,
     /// The team's own rules, and those that are switched off.
     pub rules: RuleSettings,
-    /// What is normal, by signal.
+    /// The alarm threshold of each signal.
     pub normals: Normals,
-    /// The schemas that a team described, by name.
+    /// The mappings of the team's own schemas.
     pub schemas: Vec<Mapping>,
     /// The providers, under the names the payment service uses.
     pub providers: Vec<Adapter>,
-    /// Time between two polls.
+    /// The time between two polls.
     pub poll: Option<Seconds>,
     pub theme: Option<String>,
-    /// The files of the folder `themes` beside the configuration: name and text.
+    /// The name and text of each file in the folder `themes` beside the configuration.
     pub themes: Vec<(String, String)>,
     pub team: Team,
-    /// The command that prints what changed.
+    /// The command that prints recent deploys and other changes.
     pub changes: Option<String>,
-    /// Where the rates of 409 and 422 come from, unless an environment has its own source.
+    /// The source of the rates of 409 and 422, unless an environment has its own.
     pub responses: Option<ResponsesConfig>,
 }
 
@@ -68,44 +69,47 @@ pub struct Config {
 pub struct EnvironmentConfig {
     /// Its name and kind.
     pub environment: Environment,
-    /// The variable with the database's address; `None` = `UNSTUCK_DATABASE_URL`.
+    /// The variable that holds the database address. The default is `UNSTUCK_DATABASE_URL`.
     pub database_url_variable: Option<String>,
-    /// Prints the password; run before every connection.
+    /// A command that prints the password. It runs before every connection.
     pub password_command: Option<PasswordCommand>,
-    /// The described schema it has; `None` = the only one there is. One that nobody described: the reference tables.
+    /// The name of its mapping. Without it the only mapping is used, or else the demo's tables.
     pub schema: Option<String>,
-    /// What stands before the server, where it is not noticed.
+    /// The pooling mode, for a pooler that is not detected.
     pub pooling: Pooling,
-    /// The mode charges must be in here; `None` = what the policy says.
+    /// The mode that charges must have here. The default is the policy's.
     pub mode: Option<Mode>,
-    /// The providers of this environment; `None` = all.
+    /// The providers of this environment. The default is all of them.
     pub providers: Option<Vec<String>>,
     /// Replaces the top-level `[responses]` as a whole.
     pub responses: Option<ResponsesConfig>,
 }
 
-/// What stands between the console and the server.
+/// The connection pooling between the console and the server.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Pooling {
-    /// Nothing, or a pooler that is noticed.
+    /// There is no pooler, or it is detected automatically.
     #[default]
     Session,
     /// A pooler that hands out a connection per transaction.
     Transaction,
 }
 
-/// A mistake and the file it stands in.
+/// A mistake and the file that contains it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Located {
     pub file: PathBuf,
     pub mistake: Mistake,
 }
 
-/// Why there is no configuration. Every text says the way out.
+/// The configuration could not be loaded. Every message says what to do.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
-    /// A file that was asked for is not there.
-    #[error("{0}: there is no such file. Start from unstuck.example.toml")]
+    /// A file that was named explicitly does not exist.
+    #[error(
+        "{0}: there is no such file. Check the path, or create the file (unstuck.example.toml \
+     shows every section)"
+    )]
     Missing(PathBuf),
     /// The file exists and cannot be read.
     #[error("{file}: cannot be read ({why})", file = .0.display(), why = .1)]
@@ -113,9 +117,12 @@ pub enum ConfigError {
     #[error("{0}: line {1} is not UTF-8 text. Save the file as UTF-8")]
     NotText(PathBuf, usize),
     /// The file is larger than any configuration.
-    #[error("{0}: larger than 256 KiB, so it is hardly a configuration. Is it the right file?")]
+    #[error(
+        "{0}: the file is larger than 256 KiB, the limit for a configuration. Check that it is \
+     the right file"
+    )]
     TooLarge(PathBuf),
-    /// The file has entries that are not understood.
+    /// The file has invalid entries.
     #[error("{}", listed(.0))]
     Wrong(Vec<Located>),
 }
@@ -138,7 +145,7 @@ fn listed(mistakes: &[Located]) -> String {
     )
 }
 
-/// Reads the text of a configuration; `read_file` reads adapter files it names.
+/// Parses a configuration. `read_file` reads the adapter and rule files that it names.
 pub fn read(
     file: &Path,
     text: &str,
@@ -179,7 +186,8 @@ pub fn read(
     }
 }
 
-/// The TOML files of a folder beside the configuration: name without its ending, and text.
+/// Returns the name, without its extension, and the text of each TOML file in a folder beside the
+/// configuration.
 fn beside(file: &Path, folder: &str) -> Result<Vec<(String, String)>, ConfigError> {
     let found = std::fs::read_dir(file.with_file_name(folder))
         .into_iter()
@@ -225,7 +233,8 @@ fn whole(
             Ok(length)
         } else {
             Err(
-                "must be between \"1s\" and \"1h\": the console must not be the incident"
+                "must be between \"1s\" and \"1h\". Polling more often would put too much \
+                 load on the database"
                     .to_owned(),
             )
         }
@@ -259,12 +268,10 @@ fn whole(
     {
         top.wrong(
             &name.span(),
-            "`environment` names none of the [environments.NAME] sections",
+            "`environment` must be the name of one of the [environments.NAME] sections",
         );
     }
-    if let Some(folder) = top.text("queries") {
-        top.wrong(&folder.span(), NO_QUERIES);
-    }
+    top.refuse("queries", NO_QUERIES);
     top.close();
     Config {
         file: Some(file.to_owned()),
@@ -287,20 +294,23 @@ fn whole(
     }
 }
 
-/// `[normal]`: a number per signal.
+/// Reads `[normal]`, which has an alarm threshold for each signal.
 fn normals(mut section: Section<'_>) -> Normals {
+    const ALIASES: [Alias; 2] = [aliases::HANDED_OVER, aliases::ANSWERS];
     let mut normals = Normals::new();
-    let words = [
-        &Signal::ALL.map(Signal::word)[..],
-        &["409", "422", "503", "answers"],
-    ]
-    .concat();
+    let mut words = Signal::ALL.map(Signal::word).to_vec();
+    words.extend(["409", "422", "503", "answers"]);
+    for alias in ALIASES {
+        section.name_in_use(alias);
+        words.push(alias.alias);
+    }
     for (key, number) in section.rest_numbers() {
         if words.contains(&key.get_ref().as_str()) {
-            normals.insert(key.into_inner(), number);
+            let signal = aliases::original(key.get_ref(), &ALIASES);
+            normals.insert(signal.to_owned(), number);
         } else {
             let what = format!(
-                "`{}` in [normal] is not a signal; the signals are {}",
+                "`{}` in [normal] is not a signal. Use one of: {}",
                 key.get_ref(),
                 words.join(", ")
             );

@@ -123,7 +123,7 @@ base_url = "http://example.com"
 "#,
     );
     for part in [
-        "/c/unstuck.toml:1: `environment` names none",
+        "/c/unstuck.toml:1: `environment` must be the name",
         "/c/unstuck.toml:2: `poll`",
         "/c/unstuck.toml:3: `theme`",
         "/c/unstuck.toml:4: unknown key `colour` at the top of the file",
@@ -132,9 +132,9 @@ base_url = "http://example.com"
         "/c/unstuck.toml:8: there is no section [providers.stirpe]",
         "/c/unstuck.toml:9: an environment's name",
         "/c/unstuck.toml:12: `policy.hold_max`",
-        "no two look-ups could ever agree",
+        "`policy.not_found_gap` must not be longer",
         "/c/unstuck.toml:14: `policy.ticket_pattern`",
-        "/c/unstuck.toml:15: `policy.stuck_after` must be a text in quotes",
+        "/c/unstuck.toml:15: `policy.stuck_after` must be a string in quotes",
         "/c/unstuck.toml:17: unknown key `retention_s` in [policy.rules]",
         "/c/unstuck.toml:19: `stuk` in [normal] is not a signal",
         "/c/unstuck.toml:20: `normal.stuck` must be a whole number",
@@ -144,6 +144,45 @@ base_url = "http://example.com"
     ] {
         assert!(said.contains(part), "{part}\nin\n{said}");
     }
+}
+
+#[test]
+fn an_alias_sets_the_same_value_as_its_key() {
+    let config = parse(
+        "[policy]\nplan_expires_after = '7s'\nlookup_max_age = '8s'\nclock_skew = '9s'\n\
+         reason_min_length = 3\n[providers.stripe]\nvisibility_delay = '11s'\n\
+         [normal]\nescalated = 4\nresponses_per_minute = 600\n[runbooks]\nescalated = 'Call us.'\n",
+    )
+    .unwrap();
+    assert_eq!(config.policy.plan_life, Seconds(7));
+    assert_eq!(config.policy.evidence_freshness, Seconds(8));
+    assert_eq!(config.policy.skew, Seconds(9));
+    assert_eq!(config.policy.reason_min, 3);
+    assert_eq!(config.providers[0].terms.settle, Seconds(11));
+    assert_eq!(config.normals.get("handed_over"), Some(&4));
+    assert_eq!(config.normals.get("answers"), Some(&600));
+    assert_eq!(config.team.runbooks["handed_over"], "Call us.");
+}
+
+#[test]
+fn a_key_together_with_its_alias_is_one_mistake_that_names_both() {
+    for (table, key, alias, value) in [
+        ("policy", "skew", "clock_skew", "'1m'"),
+        ("providers.stripe", "settle", "visibility_delay", "'1m'"),
+        ("normal", "handed_over", "escalated", "1"),
+        ("runbooks", "handed_over", "escalated", "'x'"),
+    ] {
+        let said = mistakes(&format!("[{table}]\n{key} = {value}\n{alias} = {value}\n"));
+        let both = format!(":3: `{table}.{key}` and `{table}.{alias}`");
+        assert!(said.contains(&both) && said.contains("1 mistake"), "{said}");
+    }
+}
+
+#[test]
+fn a_mistake_in_an_alias_names_the_alias() {
+    let said = mistakes("[policy]\nlookup_max_age = '0s'\nclock_skwe = '1m'\n");
+    assert!(said.contains(":2: `policy.lookup_max_age`"), "{said}");
+    assert!(said.contains("did you mean `clock_skew`?"), "{said}");
 }
 
 #[test]

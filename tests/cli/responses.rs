@@ -88,7 +88,7 @@ fn a_mistake_names_its_line_and_what_to_write() {
         (
             "[responses]\nfile = 'a'\nfields.code = 'c'",
             3,
-            "known here: time",
+            "the valid keys are: time",
         ),
         (prometheus, 1, "needs `query`"),
         (

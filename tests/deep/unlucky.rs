@@ -238,7 +238,7 @@ async fn a_configuration_without_an_end_or_a_bottom_is_refused() {
         ("query", "too long or too deep: make a view of it"),
         ("lists", "lists:1"),
         ("huge", "larger than 256 KiB"),
-        ("pipe", "is it a pipe that nobody writes to?"),
+        ("pipe", "if it is a pipe, check that a process writes to it"),
     ] {
         let ran = place.run(&["check", "--config", file]);
         assert!(

@@ -1,9 +1,8 @@
-//! Declared files (TOML), read so that every mistake is found in one go, each with its line.
+//! Reads TOML files and collects every mistake in one pass, each with its line.
 //!
-//! Owns: finding a value, its type and its place; unknown keys. Adapters and the command line's
-//! configuration are read through it, so both speak of mistakes in the same words. Must not know
-//! what any key means, and never repeats a value in a message: a value may be a secret put in the
-//! wrong place.
+//! The configuration, mappings and adapters are all read through this crate, so their mistakes are
+//! worded alike. It does not know what any key means. It never repeats a value in a message,
+//! because the value may be a secret in the wrong place.
 
 mod section;
 
@@ -16,14 +15,14 @@ use toml::de::DeTable;
 
 use payments::time::Seconds;
 
-pub use section::Section;
+pub use section::{Alias, Section, VALID_KEYS};
 
-/// One thing that is wrong in a declared file.
+/// One mistake in a file.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Mistake {
-    /// The line it stands on, from 1.
+    /// The line number, counted from 1.
     pub line: usize,
-    /// What is wrong, and what would be right.
+    /// The message, which says what is wrong and how to fix it.
     pub what: String,
 }
 
@@ -33,10 +32,10 @@ impl fmt::Display for Mistake {
     }
 }
 
-/// A value and where it stands, for the checks that follow.
+/// A value with its position in the file, for later checks.
 pub type Placed<T> = Spanned<T>;
 
-/// One file being read: collects what is wrong with it.
+/// A file that is being read, and the mistakes found so far.
 #[derive(Debug)]
 pub struct Reading<'t> {
     text: &'t str,
@@ -51,7 +50,8 @@ impl<'t> Reading<'t> {
         }
     }
 
-    /// The file's top level. What cannot be parsed is a mistake; the rest is still read.
+    /// Returns the top-level table. Syntax errors are recorded as mistakes, and the rest of the
+    /// file is still read.
     pub fn top(&self) -> Section<'_> {
         let (table, errors) = DeTable::parse_recoverable(self.text);
         for error in errors {
@@ -61,7 +61,7 @@ impl<'t> Reading<'t> {
         Section::new(self, String::new(), table.span(), table.into_inner())
     }
 
-    /// Notes a mistake at a place.
+    /// Records a mistake at a position.
     pub fn wrong(&self, at: &Range<usize>, what: impl Into<String>) {
         self.wrong_on_line(self.line_of(at), what);
     }
@@ -73,7 +73,7 @@ impl<'t> Reading<'t> {
         });
     }
 
-    /// The line of a place, from 1.
+    /// Returns the line number of a position, counted from 1.
     fn line_of(&self, at: &Range<usize>) -> usize {
         let before = self.text.get(..at.start).unwrap_or(self.text);
         before
@@ -83,7 +83,7 @@ impl<'t> Reading<'t> {
             .saturating_add(1)
     }
 
-    /// Everything that was wrong, in the order of the file.
+    /// Returns all mistakes, sorted by line.
     pub fn mistakes(self) -> Vec<Mistake> {
         let mut mistakes = self.mistakes.into_inner();
         mistakes.sort();
@@ -92,7 +92,8 @@ impl<'t> Reading<'t> {
     }
 }
 
-/// One letter wrong, missing, added or swapped with its neighbour.
+/// Whether two keys differ by at most one letter that is wrong, missing, added or swapped with its
+/// neighbour.
 fn is_near(known: &str, typed: &str) -> bool {
     let (known, typed): (Vec<char>, Vec<char>) = (
         known.chars().collect(),
@@ -111,9 +112,9 @@ fn is_near(known: &str, typed: &str) -> bool {
     tail(0, 0) || tail(1, 1) || tail(1, 0) || tail(0, 1) || (swapped && tail(2, 2))
 }
 
-/// Reads "5m", "1h 30m", "24h" as whole seconds.
+/// Parses a duration such as "5m" or "1h 30m" into whole seconds.
 pub fn length(text: &str) -> Result<Seconds, String> {
-    let hint = "a length of time such as \"90s\", \"5m\" or \"24h\"";
+    let hint = "a duration such as \"90s\", \"5m\" or \"24h\"";
     let length = humantime::parse_duration(text).map_err(|_| format!("must be {hint}"))?;
     if length.subsec_nanos() == 0 {
         Ok(Seconds(length.as_secs()))

@@ -1,4 +1,4 @@
-//! One table of a declared file: typed values with their places, and the keys nobody knows.
+//! One table of a TOML file, with typed access to its values and a check for unknown keys.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -10,7 +10,17 @@ use payments::time::Seconds;
 
 use super::{Placed, Reading, is_near, length};
 
-/// One table of a file. Every key has to be asked for; [`Section::close`] reports those that were not.
+/// The words before the list of a table's keys in the message about an unknown key.
+pub const VALID_KEYS: &str = "the valid keys are: ";
+
+/// A second, clearer name for a key. A file may use either name, but not both.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Alias {
+    pub key: &'static str,
+    pub alias: &'static str,
+}
+
+/// One table of a file. [`Section::close`] reports every key that the caller did not read.
 #[derive(Debug)]
 pub struct Section<'r> {
     reading: &'r Reading<'r>,
@@ -47,12 +57,12 @@ impl<'r> Section<'r> {
         self.place.clone()
     }
 
-    /// Notes a mistake at a place of this file.
+    /// Records a mistake at a position in this file.
     pub fn wrong(&self, at: &Range<usize>, what: impl Into<String>) {
         self.reading.wrong(at, what);
     }
 
-    /// Notes a mistake on a line that was found earlier.
+    /// Records a mistake on a line that was determined earlier.
     pub fn wrong_on_line(&self, line: usize, what: impl Into<String>) {
         self.reading.wrong_on_line(line, what);
     }
@@ -66,16 +76,47 @@ impl<'r> Section<'r> {
     }
 
     fn take(&mut self, key: &'static str) -> Option<Spanned<DeValue<'r>>> {
-        self.asked.push(key);
+        self.note_valid(key);
         self.entries.remove(key).map(|(_, value)| value)
     }
 
-    /// The line of a place in this file.
+    fn note_valid(&mut self, key: &'static str) {
+        if !self.asked.contains(&key) {
+            self.asked.push(key);
+        }
+    }
+
+    /// Returns the name under which a key with an alias is to be read. Giving both is a mistake.
+    pub fn name_in_use(&mut self, Alias { key, alias }: Alias) -> &'static str {
+        self.note_valid(key);
+        self.note_valid(alias);
+        if !self.has(key) {
+            return if self.has(alias) { alias } else { key };
+        }
+        if let Some((at, _)) = self.entries.remove(alias) {
+            let what = format!(
+                "`{}` and `{}` are two names for the same setting. Remove one of them",
+                self.full(key),
+                self.full(alias)
+            );
+            self.wrong(&at, what);
+        }
+        key
+    }
+
+    /// Records the mistake `why` if the table has this key. The key is never suggested as a valid one.
+    pub fn refuse(&mut self, key: &str, why: impl Into<String>) {
+        if let Some((_, value)) = self.entries.remove(key) {
+            self.wrong(&value.span(), why);
+        }
+    }
+
+    /// Returns the line number of a position in this file.
     pub fn line_of(&self, at: &Range<usize>) -> usize {
         self.reading.line_of(at)
     }
 
-    /// A value that must be of a kind; `read` returns `None` when it is not.
+    /// Reads a value of the type that `kind` describes. `read` returns `None` for any other type.
     pub fn typed<T>(
         &mut self,
         key: &'static str,
@@ -96,7 +137,7 @@ impl<'r> Section<'r> {
     }
 
     pub fn text(&mut self, key: &'static str) -> Option<Placed<String>> {
-        self.typed(key, "a text in quotes", |value| {
+        self.typed(key, "a string in quotes", |value| {
             value.as_str().map(str::to_owned)
         })
     }
@@ -106,7 +147,7 @@ impl<'r> Section<'r> {
         self.entries.contains_key(key)
     }
 
-    /// Notes a mistake when a key is not there.
+    /// Records a mistake if the key is missing.
     pub fn require(&self, key: &str) {
         if !self.entries.contains_key(key) {
             let what = format!("`{}` is missing", self.full(key));
@@ -119,7 +160,7 @@ impl<'r> Section<'r> {
         self.text(key)
     }
 
-    /// A text that `parse` understands; its error says what would be right.
+    /// Reads a string and parses it. The error of `parse` says what a valid value looks like.
     pub fn parsed<T>(
         &mut self,
         key: &'static str,
@@ -136,17 +177,17 @@ impl<'r> Section<'r> {
         }
     }
 
-    /// A length of time in words, such as "5m": whole seconds.
+    /// Reads a duration such as "5m".
     pub fn length(&mut self, key: &'static str) -> Option<Placed<Seconds>> {
         self.parsed(key, length)
     }
 
     pub fn number(&mut self, key: &'static str) -> Option<Placed<u64>> {
-        self.typed(key, "a whole number, not negative", whole_number)
+        self.typed(key, "a whole number of 0 or more", whole_number)
     }
 
     pub fn texts(&mut self, key: &'static str) -> Option<Placed<Vec<String>>> {
-        self.typed(key, "a list of texts", |value| {
+        self.typed(key, "a list of strings", |value| {
             value
                 .as_array()?
                 .iter()
@@ -155,7 +196,7 @@ impl<'r> Section<'r> {
         })
     }
 
-    /// Several texts that `parse` understands; none when the key is not there.
+    /// Reads a list of strings and parses each. A missing key gives an empty list.
     pub fn parsed_texts<T>(
         &mut self,
         key: &'static str,
@@ -189,7 +230,7 @@ impl<'r> Section<'r> {
         }
     }
 
-    /// A list of tables: `[[key]]`.
+    /// Reads a list of tables, written as `[[key]]`.
     pub fn sections(&mut self, key: &'static str) -> Vec<Section<'r>> {
         let Some(value) = self.take(key) else {
             return Vec::new();
@@ -210,7 +251,7 @@ impl<'r> Section<'r> {
         }
     }
 
-    /// Every table below this one, by its own name: for sections whose keys are names people choose.
+    /// Returns every subtable with its name. Use it where users choose the names.
     pub fn named_sections(mut self) -> Vec<(Placed<String>, Section<'r>)> {
         let entries = std::mem::take(&mut self.entries);
         entries
@@ -222,7 +263,7 @@ impl<'r> Section<'r> {
             .collect()
     }
 
-    /// The same where each name has one table or a list of tables.
+    /// Like [`Section::named_sections`], but each name may have one table or a list of tables.
     pub fn named_lists(mut self) -> Vec<(Placed<String>, Vec<Section<'r>>)> {
         let entries = std::mem::take(&mut self.entries);
         let lists = entries.into_iter().map(|(key, (at, value))| {
@@ -247,12 +288,13 @@ impl<'r> Section<'r> {
         lists.collect()
     }
 
-    /// Every key of this section that is left, for sections whose keys are checked by the caller.
+    /// Returns all unread keys with their numbers. The caller checks the keys.
     pub fn rest_numbers(&mut self) -> Vec<(Placed<String>, u64)> {
-        self.rest("a whole number, not negative", whole_number)
+        self.rest("a whole number of 0 or more", whole_number)
     }
 
-    /// The same for values of any kind; `read` returns `None` for one of the wrong kind.
+    /// Returns all unread keys with their values. `read` returns `None` for a value of the wrong
+    /// type.
     pub fn rest<T>(
         &mut self,
         kind: &str,
@@ -273,7 +315,7 @@ impl<'r> Section<'r> {
         values
     }
 
-    /// Reports the keys nobody asked for.
+    /// Records a mistake for every key that was not read.
     pub fn close(self) {
         for (key, (at, _)) in &self.entries {
             let near = self
@@ -281,7 +323,7 @@ impl<'r> Section<'r> {
                 .iter()
                 .find(|asked| is_near(asked, key))
                 .map_or_else(
-                    || format!("known here: {}", self.asked.join(", ")),
+                    || format!("{VALID_KEYS}{}", self.asked.join(", ")),
                     |asked| format!("did you mean `{asked}`?"),
                 );
             let place = if self.path.is_empty() {

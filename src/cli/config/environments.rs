@@ -1,4 +1,4 @@
-//! `[environments.NAME]`: where the databases are, and how careful to be there.
+//! Reads `[environments.NAME]`: each database, its kind, its mapping and its providers.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use provider::declared::Section;
 use store::address::PasswordCommand;
 use store::mapping::built_in;
 
-/// Reads every environment; `providers` and `schemas` are the names that may be listed.
+/// Reads every environment. `providers` and `schemas` are the names that it may refer to.
 pub fn read(
     file: &Path,
     section: Section<'_>,
@@ -22,7 +22,8 @@ pub fn read(
             if !is_a_name(name.get_ref()) {
                 section.wrong(
                     &name.span(),
-                    "an environment's name is typed by people: small letters, digits and dashes",
+                    "an environment's name must have 1 to 32 lower-case letters, digits or \
+                     dashes, because operators type it to confirm an action",
                 );
             }
             one(file, name.into_inner(), section, providers, schemas)
@@ -30,7 +31,7 @@ pub fn read(
         .collect()
 }
 
-/// People type it in the phrase and read it in the band.
+/// Whether `name` is a valid name for an environment. Operators type it in the confirmation phrase.
 pub fn is_a_name(name: &str) -> bool {
     !name.is_empty()
         && name.len() <= 32
@@ -52,16 +53,15 @@ fn one(
         "staging" => Ok(EnvironmentKind::Staging),
         "development" => Ok(EnvironmentKind::Development),
         "demo" => Ok(EnvironmentKind::Demo),
-        _ => Err("must be production, staging, development or demo".to_owned()),
+        _ => Err("must be one of: production, staging, development, demo".to_owned()),
     });
     let database_url_variable = section.parsed("database_url_env", secrets::variable);
-    if let Some(written) = section.text("database_url") {
-        section.wrong(
-            &written.span(),
-            "an address may hold a password, so it does not stand in a file: put it into an environment variable \
-             and name that with `database_url_env`",
-        );
-    }
+    section.refuse(
+        "database_url",
+        "the database address may contain a password, so it must not be in this file. \
+             Put it into an environment variable, and name that variable in \
+             `database_url_env`",
+    );
     let password_command = section.parsed("password_command", PasswordCommand::new);
     let known = |name: &str| {
         let known = name == built_in::NAME || schemas.contains(&name);
@@ -69,18 +69,19 @@ fn one(
             Ok(name.to_owned())
         } else {
             Err(format!(
-                "there is no section [schemas.{name}]. See: unstuck init"
+                "there is no section [schemas.{name}]. Correct the name, or run unstuck init \
+                 to create the section"
             ))
         }
     };
-    // 0.1 called it a profile.
+    // `profile` is the former name of `schema`.
     let schema = section
         .parsed("schema", known)
         .or(section.parsed("profile", known));
     let pooling = section.parsed("pooling", |word| match word {
         "session" => Ok(Pooling::Session),
         "transaction" => Ok(Pooling::Transaction),
-        _ => Err("must be \"session\" or \"transaction\"".to_owned()),
+        _ => Err("must be one of: session, transaction".to_owned()),
     });
     let mode = section.parsed("mode", policy::mode);
     let listed = section.texts("providers");
@@ -89,7 +90,10 @@ fn one(
             if !providers.contains(&name.as_str()) {
                 section.wrong(
                     &listed.span(),
-                    format!("there is no section [providers.{name}]"),
+                    format!(
+                        "there is no section [providers.{name}]. Add the section, or correct the \
+                     name in `providers`"
+                    ),
                 );
             }
         }

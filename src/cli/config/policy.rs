@@ -1,4 +1,4 @@
-//! `[policy]`: the numbers a payments team sets. What is not set keeps its default.
+//! Reads `[policy]`, the time limits and thresholds that a payments team sets.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -11,9 +11,15 @@ use payments::time::Seconds;
 use provider::declared::Section;
 use toml::de::DeValue;
 
-/// Reads the section over the defaults.
+use super::aliases;
+
+/// Reads the section. A key that is not set keeps its default.
 pub fn read(mut section: Section<'_>) -> Policy {
     let default = Policy::default();
+    let plan_life_key = section.name_in_use(aliases::PLAN_LIFE);
+    let freshness_key = section.name_in_use(aliases::EVIDENCE_FRESHNESS);
+    let skew_key = section.name_in_use(aliases::SKEW);
+    let reason_min_key = section.name_in_use(aliases::REASON_MIN);
     let mut length = |key: &'static str, default: Seconds, allowed: Range<u64>, why: &str| {
         let Some(found) = section.length(key) else {
             return default;
@@ -27,22 +33,23 @@ pub fn read(mut section: Section<'_>) -> Policy {
     let some = 1..u64::MAX;
     let stuck_after = length("stuck_after", default.stuck_after, any.clone(), "");
     let plan_life = length(
-        "plan_life",
+        plan_life_key,
         default.plan_life,
         some.clone(),
         "must be longer than 0s",
     );
     let evidence_freshness = length(
-        "evidence_freshness",
+        freshness_key,
         default.evidence_freshness,
         some.clone(),
-        "must be longer than 0s, or no look-up would ever decide",
+        "must be longer than 0s, or every look-up would be too old to use",
     );
     let not_found_gap = length(
         "not_found_gap",
         default.not_found_gap,
         some.clone(),
-        "must be longer than 0s: two look-ups at once are one look-up",
+        "must be longer than 0s, because two look-ups at the same moment prove no more than \
+         one",
     );
     let not_found_gap_max = length(
         "not_found_gap_max",
@@ -51,12 +58,13 @@ pub fn read(mut section: Section<'_>) -> Policy {
         "",
     );
     let key_margin = length("key_margin", default.key_margin, any.clone(), "");
-    let skew = length("skew", default.skew, any, "");
+    let skew = length(skew_key, default.skew, any, "");
     let hold_max = length(
         "hold_max",
         default.hold_max,
         1..901,
-        "must be between \"1s\" and \"15m\": a hold keeps the service's own recovery away",
+        "must be between \"1s\" and \"15m\", because a hold blocks your service's own \
+         recovery",
     );
     let compare_back = length(
         "compare_back",
@@ -84,20 +92,21 @@ pub fn read(mut section: Section<'_>) -> Policy {
         .length("last_send_after")
         .map(toml::Spanned::into_inner);
     if not_found_gap > not_found_gap_max {
-        let what = "`policy.not_found_gap` is longer than `policy.not_found_gap_max`: no two look-ups could ever agree";
+        let what = "`policy.not_found_gap` must not be longer than `policy.not_found_gap_max`, or two \
+         look-ups could never prove that a charge does not exist";
         section.wrong(&section.place(), what);
     }
     let mode = section.parsed("mode", mode).map(toml::Spanned::into_inner);
     let unique_orders = section.typed("unique_orders", "true or false", DeValue::as_bool);
     let ticket_pattern = section.parsed("ticket_pattern", |text| {
-        TicketPattern::parse(text).map_err(|_| "is not a regular expression".to_owned())
+        TicketPattern::parse(text).map_err(|_| "is not a valid regular expression".to_owned())
     });
-    let reason_min = section.number("reason_min").and_then(|found| {
+    let reason_min = section.number(reason_min_key).and_then(|found| {
         let number = usize::try_from(*found.get_ref()).ok().filter(|n| *n <= 500);
         if number.is_none() {
             section.wrong(
                 &found.span(),
-                "`policy.reason_min` must be at most 500 letters",
+                format!("`policy.{reason_min_key}` must be at most 500"),
             );
         }
         number
@@ -127,31 +136,33 @@ pub fn read(mut section: Section<'_>) -> Policy {
     }
 }
 
-/// Reads `compare_only` or `compare_except`: one text or a list of texts for each field of a charge.
+/// Reads `compare_only` or `compare_except`, which have a string or a list of strings for each
+/// field of a charge.
 fn patterns(mut section: Section<'_>) -> BTreeMap<String, Vec<String>> {
     let text = |value: &DeValue<'_>| value.as_str().map(str::to_owned);
     let texts = |value: &DeValue<'_>| match value.as_array() {
         Some(list) if !list.is_empty() => list.iter().map(|one| text(one.get_ref())).collect(),
         Some(_) | None => text(value).map(|one| vec![one]),
     };
-    let kind =
-        "a text or a list of texts. Put a field's name in quotes: \"metadata.app\" = \"shop\"";
+    let kind = "a string or a list of strings. Put the field's name in quotes, as in \
+         \"metadata.app\" = \"shop\"";
     let found = section.rest(kind, texts).into_iter();
     found
         .map(|(field, texts)| (field.into_inner(), texts))
         .collect()
 }
 
-/// `live` or `test`.
+/// Parses `live` or `test`.
 pub fn mode(word: &str) -> Result<Mode, String> {
     match word {
         "live" => Ok(Mode::Live),
         "test" => Ok(Mode::Test),
-        _ => Err("must be \"live\" or \"test\"".to_owned()),
+        _ => Err("must be one of: live, test".to_owned()),
     }
 }
 
-/// `[policy.approval]`: from which amount on, in minor units, a second person approves; by currency.
+/// Reads `[policy.approval]`: for each currency, the amount in minor units from which an approver
+/// is needed.
 fn approval(mut section: Section<'_>) -> ApprovalLimits {
     let mut limits = ApprovalLimits::default();
     for (key, number) in section.rest_numbers() {
@@ -161,18 +172,21 @@ fn approval(mut section: Section<'_>) -> ApprovalLimits {
             Ok(minor) if is_code => limits.set(Money::new(minor, code)),
             Ok(_) => section.wrong(
                 &key.span(),
-                format!("`{code}` in [policy.approval] is not a currency like EUR"),
+                format!(
+                    "`{code}` in [policy.approval] is not a currency code. Write three capital \
+                 letters, such as EUR"
+                ),
             ),
             Err(_) => section.wrong(
                 &key.span(),
-                format!("`policy.approval.{code}` is no amount of money"),
+                format!("`policy.approval.{code}` is too large for an amount in minor units"),
             ),
         }
     }
     limits
 }
 
-/// `[policy.rules]`: what the invariants need to know. What is absent makes its rules NOT KNOWN.
+/// Reads `[policy.rules]`, the facts about the service that the rules depend on.
 fn rules(mut section: Section<'_>) -> RulePolicy {
     let mut length = |key: &'static str| section.length(key).map(|found| found.get_ref().0);
     let rules = RulePolicy {

@@ -1,20 +1,21 @@
-//! `[providers.NAME]`: which adapter speaks for a provider, and what differs here.
+//! Reads `[providers.NAME]`: the adapter of each provider, and the settings that override it.
 
 use std::path::Path;
 
-use super::{ConfigError, Located, secrets};
+use super::{ConfigError, Located, aliases, secrets};
 use payments::ids::ProviderName;
 use provider::declared::{Placed, Section};
 use provider::{Adapter, Filter, Guarantee};
 
-/// A provider's section; without an adapter when it has mistakes.
+/// A provider's section. It has no adapter if it has mistakes.
 pub struct Named {
-    /// The provider as the payment service writes it.
+    /// The provider's name as the payment service stores it.
     pub name: String,
     pub adapter: Option<Adapter>,
 }
 
-/// Reads every provider. Mistakes of adapter files go to `others`, with their own file and line.
+/// Reads every provider. Mistakes in adapter files are added to `others`, with their own file and
+/// line.
 pub fn read(
     config: &Path,
     section: Section<'_>,
@@ -45,7 +46,8 @@ fn one(
     });
     let variable = section.parsed("secret_env", secrets::variable);
     let key_retention = section.length("key_retention");
-    let settle = section.length("settle");
+    let settle_key = section.name_in_use(aliases::SETTLE);
+    let settle = section.length(settle_key);
     let mut adapter = match (built_in, file) {
         (Some(_), Some(file)) => {
             section.wrong(&file.span(), "give either `adapter` or `file`, not both");
@@ -56,7 +58,7 @@ fn one(
         (None, None) => named(name, &section),
     };
     declare_look_ups(&mut section, adapter.as_mut());
-    // Without an adapter, any other one serves to find the mistakes of these keys.
+    // Without an adapter, the generic one is used so that mistakes in these keys are still found.
     if let Some(adapter) = adapter.as_mut().or(provider::built_in("generic").as_mut()) {
         adapter.configure(&mut section);
     }
@@ -102,7 +104,8 @@ fn named(word: &Placed<String>, section: &Section<'_>) -> Option<Adapter> {
         section.wrong(
             &word.span(),
             format!(
-                "there is no built-in adapter of that name; built in are {}. Your own goes into `file`",
+                "there is no built-in adapter with this name. To use your own adapter, name \
+                 its file in `file`. Otherwise set `adapter` to one of: {}",
                 known.join(", ")
             ),
         );
@@ -110,7 +113,7 @@ fn named(word: &Placed<String>, section: &Section<'_>) -> Option<Adapter> {
     adapter
 }
 
-/// An adapter file is named from where the configuration stands.
+/// Reads an adapter file. A relative path starts in the configuration's folder.
 fn from_file(
     config: &Path,
     file: &Placed<String>,

@@ -1,4 +1,4 @@
-//! `[responses]`: the access log or Prometheus query that the rates of 409 and 422 come from.
+//! Reads `[responses]`, the access log or Prometheus query that the rates of 409 and 422 come from.
 
 use std::path::Path;
 
@@ -36,7 +36,7 @@ fn read_source(config: &Path, section: &mut Section<'_>) -> Option<Source> {
     match given.as_slice() {
         [] => section.wrong(
             &section.place(),
-            "[responses] names no source; write file = \"/var/log/nginx/access.log\", or \
+            "[responses] names no source. Add file = \"/var/log/nginx/access.log\", or \
              command = [\"kubectl\", \"logs\", ...], or a section [responses.prometheus]",
         ),
         [_] => {}
@@ -110,7 +110,7 @@ fn refuse_log_options(section: &mut Section<'_>) {
 fn read_log_options(section: &mut Section<'_>) -> LogOptions {
     let format = section.parsed("format", |word| {
         word.parse::<Format>()
-            .map_err(|_| "must be \"auto\", \"combined\", \"logfmt\" or \"json\"".to_owned())
+            .map_err(|_| "must be one of: auto, combined, logfmt, json".to_owned())
     });
     let zone = section.parsed("time_zone", |word| {
         word.parse()
@@ -146,8 +146,8 @@ fn parse_path(path: &str) -> Result<String, String> {
         Ok(path.to_owned())
     } else {
         Err(
-            "must list paths such as \"/payments\" or \"/orders/*/pay\", where * is one whole \
-             segment; the paths below each one count too"
+            "must list paths such as \"/payments\" or \"/orders/*/pay\", where * stands for \
+             one whole segment. Each path includes the paths below it"
                 .to_owned(),
         )
     }
@@ -189,14 +189,15 @@ fn read_prometheus(mut section: Section<'_>) -> Option<Source> {
         "" => Err("must select a counter, such as 'http_requests_total'".to_owned()),
         text if has_values || prometheus::is_selector(text) => Ok(text.to_owned()),
         _ => Err(
-            "does more than select a counter, so say what it returns: add values = \
-                  \"per_second\" for rate(...), or values = \"per_minute\" for increase(...[1m])"
+            "the query does more than select a counter, so `values` must say what it \
+             returns. Add values = \"per_second\" for rate(...), or values = \"per_minute\" \
+             for increase(...[1m])"
                 .to_owned(),
         ),
     });
     let values = section.parsed("values", |word| {
         word.parse::<Values>()
-            .map_err(|_| "must be \"counter\", \"per_second\" or \"per_minute\"".to_owned())
+            .map_err(|_| "must be one of: counter, per_second, per_minute".to_owned())
     });
     // In a sum of counters, the restart of one process would look like a flood of responses.
     if let (Some(values), Some(expression)) = (&values, &expression)
@@ -206,7 +207,7 @@ fn read_prometheus(mut section: Section<'_>) -> Option<Source> {
         section.wrong(
             &expression.span(),
             "with values = \"counter\", `query` may only select series, such as \
-             'http_requests_total{job=\"payments\"}'; they are added up for you",
+             'http_requests_total{job=\"payments\"}'. unstuck adds the series up itself",
         );
     }
     let status_label = section.text("status_label");

@@ -1,4 +1,4 @@
-//! `[rules]`: the folder with a team's own rules, and the rules that are switched off.
+//! Reads `[rules]`: the folder with a team's own rules, and the rules that are switched off.
 
 use std::io;
 use std::path::{Path, PathBuf};

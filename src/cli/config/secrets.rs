@@ -1,21 +1,25 @@
-//! Secrets come from environment variables. One that stands in the file is a mistake, and is never repeated.
+//! Finds secrets that were written into the configuration. Messages never repeat them.
 
 use provider::declared::Reading;
 
-/// The name of an environment variable. An address or a key in its place is refused unseen.
+/// Parses the name of an environment variable. An address or a key in its place is refused without
+/// being repeated.
 pub fn variable(text: &str) -> Result<String, String> {
     let starts = text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
     let rest = text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     if starts && rest && !is_key(text) {
         Ok(text.to_owned())
     } else {
-        Err("must be the name of an environment variable, such as \"UNSTUCK_PROD_URL\"; the secret itself \
-             never stands in a file"
-            .to_owned())
+        Err(
+            "must be the name of an environment variable, such as \"UNSTUCK_PROD_URL\". Never \
+         write the secret itself into this file"
+                .to_owned(),
+        )
     }
 }
 
-/// Looks through the whole text, comments too: a commented-out password is still in the file.
+/// Searches the whole text, including comments, because a commented-out password is still in the
+/// file.
 pub fn look_for(text: &str, reading: &Reading<'_>) {
     let mut start: usize = 0;
     for line in text.split_inclusive('\n') {
@@ -23,21 +27,23 @@ pub fn look_for(text: &str, reading: &Reading<'_>) {
         if has_password(line) {
             reading.wrong(
                 &place,
-                "an address with a password stands here; move it into an environment variable, and change the password",
+                "this line contains an address with a password. Move the address into an \
+                 environment variable, and change the password",
             );
         }
         let mut words = line.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         if words.any(is_key) {
             reading.wrong(
                 &place,
-                "a provider's secret key stands here; move it into an environment variable, and replace the key",
+                "this line contains a provider's secret key. Move the key into an \
+                 environment variable, and rotate it at the provider",
             );
         }
         start = start.saturating_add(line.len());
     }
 }
 
-/// `scheme://user:password@host`, anywhere in the line.
+/// Whether the line contains `scheme://user:password@host`.
 fn has_password(line: &str) -> bool {
     line.split("://").skip(1).any(|after| {
         let authority = after
@@ -51,7 +57,7 @@ fn has_password(line: &str) -> bool {
     })
 }
 
-/// The beginnings of known secret keys, with something behind them: a bare beginning is a rule of an adapter.
+/// Whether a word looks like a secret key. A bare prefix does not, because adapters list prefixes.
 fn is_key(word: &str) -> bool {
     ["sk_live_", "sk_test_", "rk_live_", "rk_test_"]
         .iter()

@@ -1,4 +1,4 @@
-//! Where the configuration is looked for, and how a file becomes text.
+//! Finds the configuration file and reads its text.
 
 use std::fs::File;
 use std::io::{ErrorKind, Read as _};
@@ -10,21 +10,21 @@ use store::address::Variable;
 
 const LONGEST: u64 = 256 * 1024;
 
-/// How long a pipe may take.
+/// The timeout for reading a file, which matters when it is a pipe.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// What the configuration is looked for with: given, so that a test can give its own.
+/// The variables and folders in which the configuration is searched for. Tests supply their own.
 pub struct ConfigInputs<'a> {
     /// Reads an environment variable.
     pub variable: Variable<'a>,
     /// The folder of `./unstuck.toml`.
     pub here: &'a Path,
-    /// The folder of `unstuck/unstuck.toml` for everybody: `/etc`.
+    /// The system-wide folder that contains `unstuck/unstuck.toml`, normally `/etc`.
     pub system: &'a Path,
 }
 
 impl<'a> ConfigInputs<'a> {
-    /// The folders of a real start.
+    /// Returns the folders that the program uses outside tests.
     pub fn usual(variable: Variable<'a>) -> Self {
         Self {
             variable,
@@ -34,7 +34,7 @@ impl<'a> ConfigInputs<'a> {
     }
 }
 
-/// The file that counts: the one asked for, else the first that exists. `None`: there is none.
+/// Returns the file that was asked for, or else the first default location that exists.
 pub fn find(asked: Option<&Path>, around: &ConfigInputs<'_>) -> Option<PathBuf> {
     if let Some(asked) = asked {
         return Some(asked.to_owned());
@@ -49,14 +49,14 @@ pub fn find(asked: Option<&Path>, around: &ConfigInputs<'_>) -> Option<PathBuf> 
         personal.map(|folder| folder.join("unstuck/unstuck.toml")),
         Some(around.system.join("unstuck/unstuck.toml")),
     ];
-    // A file that exists and cannot be read is an error later, never silently another file.
+    // A file that exists but cannot be read causes an error later. It is never skipped silently.
     candidates
         .into_iter()
         .flatten()
         .find(|path| path.try_exists().unwrap_or(true))
 }
 
-/// Finds and reads the configuration. No file at all is a configuration of defaults.
+/// Finds and reads the configuration. Without a file, every setting has its default.
 pub fn load(asked: Option<&Path>, around: &ConfigInputs<'_>) -> Result<Config, ConfigError> {
     match find(asked, around) {
         None => Ok(Config::default()),
@@ -64,16 +64,16 @@ pub fn load(asked: Option<&Path>, around: &ConfigInputs<'_>) -> Result<Config, C
     }
 }
 
-/// The text of a file. Pipes work too; nothing is read without end.
+/// Reads a file or a pipe, within limits on size and time.
 pub fn text_of(path: &Path) -> Result<String, ConfigError> {
     let failed = |error: std::io::Error| {
         let kind = error.kind();
         let why = if kind == ErrorKind::NotFound {
             return ConfigError::Missing(path.to_owned());
         } else if kind == ErrorKind::IsADirectory {
-            "it is a folder; name the file in it".to_owned()
+            "it is a folder; give the path of the file itself".to_owned()
         } else if kind == ErrorKind::PermissionDenied {
-            "permission denied; who may read it?".to_owned()
+            "permission denied; check the file's owner and mode".to_owned()
         } else {
             error.to_string()
         };
@@ -88,7 +88,7 @@ pub fn text_of(path: &Path) -> Result<String, ConfigError> {
         done.send(whole.map(|_| bytes)).ok();
     });
     let late = format!(
-        "it did not end within {} s; is it a pipe that nobody writes to?",
+        "reading timed out after {} s; if it is a pipe, check that a process writes to it",
         PATIENCE.as_secs()
     );
     let bytes = read

@@ -1,43 +1,51 @@
-//! What a team adds to the console: `[runbooks]`, `[links]`, `[filters]` and `[keys]`.
+//! Reads a team's additions to the console: `[runbooks]`, `[links]`, `[filters]` and `[keys]`.
 
 use std::collections::BTreeMap;
 
 use console::keys::own::OwnKey;
 use console::world::team::{Link, Team};
 use guard::snapshot::Signal;
-use provider::declared::Section;
+use provider::declared::{Alias, Section};
+
+use super::aliases;
 
 pub fn read(top: &mut Section<'_>) -> Team {
     let mut keys = Vec::new();
-    table(top, "keys", |name, key| {
+    table(top, "keys", &[], |name, key| {
         OwnKey::parse(name, key, &keys).map(|key| keys.push(key))
     });
     Team {
-        runbooks: table(top, "runbooks", runbook),
-        links: table(top, "links", |_, address| Link::parse(address)),
-        filters: table(top, "filters", |name, filter| {
+        runbooks: table(top, "runbooks", &[aliases::HANDED_OVER], runbook),
+        links: table(top, "links", &[], |_, address| Link::parse(address)),
+        filters: table(top, "filters", &[], |name, filter| {
             let is_plain = !name.contains(char::is_whitespace)
                 && !filter.split([' ', '!']).any(|term| term.starts_with('@'));
-            is_plain
-                .then(|| filter.to_owned())
-                .ok_or_else(|| "give it a name of one word, and write other filters out".into())
+            is_plain.then(|| filter.to_owned()).ok_or_else(|| {
+                "a filter's name must be one word, and its text cannot refer to another \
+                 filter with @"
+                    .into()
+            })
         }),
         keys,
         ..Team::default()
     }
 }
 
-/// Reads a section of texts under names that people choose.
+/// Reads a section of strings whose keys the user chooses.
 fn table<T>(
     top: &mut Section<'_>,
     title: &'static str,
+    aliases: &[Alias],
     mut parse: impl FnMut(&str, &str) -> Result<T, String>,
 ) -> BTreeMap<String, T> {
     let Some(mut section) = top.section(title) else {
         return BTreeMap::new();
     };
+    for alias in aliases {
+        section.name_in_use(*alias);
+    }
     let texts = section
-        .rest("a text in quotes", |value| {
+        .rest("a string in quotes", |value| {
             value.as_str().map(str::to_owned)
         })
         .into_iter();
@@ -45,7 +53,7 @@ fn table<T>(
         let wrong =
             |why| section.wrong(&name.span(), format!("`{title}.{}`: {why}", name.get_ref()));
         Some((
-            name.get_ref().clone(),
+            aliases::original(name.get_ref(), aliases).to_owned(),
             parse(name.get_ref(), &text).map_err(wrong).ok()?,
         ))
     });
@@ -55,7 +63,7 @@ fn table<T>(
 fn runbook(name: &str, text: &str) -> Result<String, String> {
     let alarms = [
         &Signal::ALL.map(Signal::word)[..],
-        &["409", "422", "recoverer"],
+        &["409", "422", "recoverer", aliases::HANDED_OVER.alias],
     ]
     .concat();
     let is_rule = name
@@ -65,7 +73,7 @@ fn runbook(name: &str, text: &str) -> Result<String, String> {
         Ok(text.to_owned())
     } else {
         Err(format!(
-            "name a rule such as I1, or one of {}",
+            "the key must be a rule's id, such as I1, or one of: {}",
             alarms.join(", ")
         ))
     }

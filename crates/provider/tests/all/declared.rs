@@ -19,12 +19,12 @@ fn every_mistake_is_found_with_its_line() {
     assert_eq!(
         said,
         [
-            "line 1: `name` must be a text in quotes, not integer",
+            "line 1: `name` must be a string in quotes, not integer",
             "line 1: `other` is missing",
-            "line 2: `time`: must be a length of time such as \"90s\", \"5m\" or \"24h\"",
+            "line 2: `time`: must be a duration such as \"90s\", \"5m\" or \"24h\"",
             "line 3: unknown key `nmae` at the top of the file; did you mean `name`?",
-            "line 6: unknown key `odd` in [below]; known here: many",
-            "line 7: `below.many` must be a list of texts, not array",
+            "line 6: unknown key `odd` in [below]; the valid keys are: many",
+            "line 7: `below.many` must be a list of strings, not array",
         ]
     );
 }
