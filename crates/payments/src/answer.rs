@@ -1,28 +1,30 @@
-//! What a question came back with: known, not known and why, or off. Not known is never zero and never good;
-//! off is a question that this schema has no table or column for, so that nobody waits for its answer.
+//! The result of a database query: known, not known (with the reason), or off.
+//!
+//! "Not known" is never treated as zero or as healthy. "Off" means that the schema lacks a table or
+//! column that the query needs, so no result is expected.
 
 use serde::{Deserialize, Serialize};
 
 use super::time::Instant;
 
-/// What a question to the database came back with.
+/// The result of one database query.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "answer")]
 pub enum Answer<T> {
-    /// Known, as of a moment of the database's clock.
+    /// The query succeeded. `at` is by the database's clock.
     Known { value: T, at: Instant },
-    /// Asked and not answered: the reason is shown in its place.
+    /// The query failed or has not run yet. The reason is shown in place of the value.
     NotKnown { why: String },
-    /// Not asked: the schema has nothing to answer it with.
+    /// The query is not run, because the schema lacks what it needs.
     Off {
-        /// What the profile says about it.
+        /// The reason, such as a column that is not mapped.
         why: String,
     },
 }
 
 impl<T> Default for Answer<T> {
     fn default() -> Self {
-        Self::not_known("not asked yet")
+        Self::not_known("not queried yet")
     }
 }
 
@@ -46,7 +48,7 @@ impl<T> Answer<T> {
         }
     }
 
-    /// Why there is no value, when there is none.
+    /// Returns the reason why there is no value, or `None` if there is one.
     pub fn why_not(&self) -> Option<&str> {
         match self {
             Self::Known { .. } => None,
@@ -54,7 +56,7 @@ impl<T> Answer<T> {
         }
     }
 
-    /// Returns why the answer is not known, if the question was asked.
+    /// Returns the reason why the value is not known. A query that is off returns `None`.
     pub fn unanswered(&self) -> Option<&str> {
         match self {
             Self::Known { .. } | Self::Off { .. } => None,

@@ -47,7 +47,8 @@ pub struct StepFacts {
 /// The application's step for one operation, with its ids filled in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Instruction {
-    /// What a person does, in complete sentences. Empty where only a command is declared.
+    /// The instructions for the operator, in complete sentences. Empty if only a command is
+    /// declared.
     pub sentences: Vec<String>,
     /// The event to send again.
     pub event: Option<ChargeEvent>,
@@ -141,7 +142,7 @@ impl Instruction {
     /// The heading of its sentences. Beside a command they are an alternative, so that nobody takes the step twice.
     pub fn heading(&self) -> &'static str {
         if self.command.is_some() {
-            "OR BY HAND"
+            "OR MANUALLY"
         } else {
             "YOUR STEP"
         }
@@ -151,7 +152,7 @@ impl Instruction {
     pub fn text(&self) -> String {
         let command = self.command.iter();
         let command = command
-            .map(|command| format!("A resume takes this step for you by running: {command}"));
+            .map(|command| format!("Resuming the payment does this for you by running: {command}"));
         let all: Vec<String> = self.sentences.iter().cloned().chain(command).collect();
         all.join(" ")
     }
@@ -195,7 +196,7 @@ impl Instruction {
 
 impl Agreement {
     pub fn of(detail: &RecordDetail) -> Self {
-        // Without a payment row, the record's stored response tells.
+        // Without a payment row, the record's stored response decides.
         let is_record_paid = detail.record.status == RecordStatus::Done
             && detail
                 .response_code

@@ -1,6 +1,7 @@
-//! Calibration: whether a provider's key, account and questions can find payments that we know were paid.
+//! Calibration checks that the configured API key, account and look-ups can find payments that we
+//! know were paid.
 //!
-//! An empty response proves nothing before that has been shown.
+//! Until that check passes, an empty response from the provider proves nothing.
 
 pub mod probe;
 
@@ -13,7 +14,7 @@ use super::links::Links;
 pub use super::links::learn_link;
 use super::time::{Instant, Seconds};
 
-/// What an empty response of the provider is worth.
+/// The result of calibration, which decides whether an empty response can be trusted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "state")]
 pub enum Calibration {
@@ -21,7 +22,7 @@ pub enum Calibration {
     Confirmed,
     /// The key's mode fits, but there is no paid payment to ask about. Confidence is at most MEDIUM.
     NoPaidRows,
-    /// Nothing is proven by an empty response.
+    /// An empty response proves nothing.
     Failed {
         /// The reason and the setting that fixes it, in sentences.
         why: String,
@@ -41,7 +42,8 @@ pub struct CalibrationReport {
     pub found: usize,
     /// The links that the sampled charges carry, declared or learned.
     pub links: Links,
-    /// The adapter's own link fields that hold something else than our ids in this account. They are ignored.
+    /// The adapter's default link fields that hold something other than our ids in this account.
+    /// They are ignored.
     pub misleading_fields: BTreeSet<String>,
     /// The kinds of provider objects that this shop stores or links through, such as `checkout session`.
     pub objects: BTreeSet<String>,
@@ -65,7 +67,9 @@ impl Calibration {
     pub fn describe(&self) -> &str {
         match self {
             Self::Confirmed => "the provider finds known paid payments",
-            Self::NoPaidRows => "there is no paid payment to check the key and account with",
+            Self::NoPaidRows => {
+                "there is no paid payment with which to test the API key and account"
+            }
             Self::Failed { why } => why,
         }
     }
@@ -85,7 +89,10 @@ impl Evidence {
                 LookupOutcome::Found { others, .. } => *others = Absence::MayHaveMissed,
                 LookupOutcome::NotFound { absence, why } => {
                     *absence = Absence::MayHaveMissed;
-                    *why = format!("{why}. That is no proof. {}", reason.trim_end_matches('.'));
+                    *why = format!(
+                        "{why}. This does not prove that there is no charge. {}",
+                        reason.trim_end_matches('.')
+                    );
                 }
                 LookupOutcome::Unreachable { .. } => {}
             }

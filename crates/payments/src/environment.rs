@@ -1,10 +1,10 @@
-//! Where the console is: the name a person types, and how careful that place has to be.
+//! The environment that the console is connected to: its name and its kind.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// What kind of place an environment is. It decides the band's colour and how strict the guard is.
+/// The kind of an environment. It sets the colour of the banner and the strictness of the guard.
 #[derive(
     Debug,
     Clone,
@@ -20,17 +20,17 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
 pub enum EnvironmentKind {
-    /// Real customers, real money.
+    /// Real customers and real money.
     Production,
-    /// A rehearsal of production.
+    /// A test copy of production.
     Staging,
     Development,
-    /// The lab's throw-away world.
+    /// The demo's temporary database.
     Demo,
 }
 
 impl EnvironmentKind {
-    /// The word in the configuration and in the database.
+    /// Returns the name that the configuration and the database use.
     pub fn word(self) -> &'static str {
         self.into()
     }
@@ -45,12 +45,13 @@ impl EnvironmentKind {
     }
 }
 
-/// An environment as configuration and database both name it. When they differ the console only reads.
+/// An environment, as named in both the configuration and the database. If the two differ, the
+/// console is read-only.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Environment {
-    /// The name people use, and type in the phrase: `prod`, `demo`.
+    /// The name that operators type in the confirmation phrase, such as `prod`.
     pub name: String,
-    /// How careful to be there.
+    /// The kind, which decides how strict the guard is.
     pub kind: EnvironmentKind,
 }
 
@@ -61,7 +62,7 @@ impl fmt::Display for Environment {
 }
 
 impl Environment {
-    /// Its kind, and its name where that says more: `PROD`, `PROD eu`.
+    /// Returns the kind, followed by the name if that adds anything: `PROD`, `PROD eu`.
     pub fn badge(&self) -> String {
         let kind = self.kind.band();
         if self.name.eq_ignore_ascii_case(kind) {

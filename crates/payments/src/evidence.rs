@@ -1,4 +1,4 @@
-//! Evidence: what a provider said about a charge, and what that may be used for.
+//! Evidence: the charges that a provider reported in a look-up, and how complete that report is.
 
 use std::fmt;
 
@@ -20,28 +20,28 @@ pub use attribution::Named;
 pub use details::{ChargeDetails, DisputeState, FoundBy, Refund, RefundState, StoredBy};
 pub use owner::ChargeOwner;
 
-/// What a charge's state means for money, in the provider-neutral words of the recovery table.
+/// The provider-neutral state of a charge, as the recovery table uses it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::VariantArray)]
 #[serde(rename_all = "snake_case")]
 pub enum Class {
-    /// A final yes: the money was taken.
+    /// The customer was charged. This state is final.
     Succeeded,
-    /// A hold that was not captured.
+    /// An authorisation hold that was not captured.
     Authorised,
     /// The provider is still working on it.
     Pending,
     /// Waiting for the customer.
     Open,
     Failed,
-    /// Taken and given back, or cancelled after capture.
+    /// Charged and then refunded, or cancelled after capture.
     Reversed,
-    /// Taken, and a refund is on its way: another one would pay the customer twice.
+    /// Charged, with a refund in progress. Another refund would pay the customer twice.
     Refunding,
-    /// Taken, and the customer disputes it with the bank: nobody knows yet who keeps the money.
+    /// Charged, and disputed by the customer. The outcome of the dispute is not known yet.
     Disputed,
-    /// Taken, and the bank gave it back to the customer.
+    /// Charged, and then charged back by the bank.
     ChargedBack,
-    /// A word the adapter does not list: never treated as final.
+    /// A status that the adapter does not list. It is never treated as final.
     Unrecognised,
 }
 
@@ -76,13 +76,13 @@ impl Class {
     }
 }
 
-/// Test or live: a hit in the wrong mode proves nothing.
+/// The provider's test or live mode. A charge in the wrong mode proves nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::Display)]
 #[serde(from = "bool", into = "bool")]
 #[strum(serialize_all = "lowercase")]
 pub enum Mode {
     Live,
-    /// The provider's test world.
+    /// The provider's test mode.
     Test,
 }
 
@@ -99,7 +99,7 @@ impl From<Mode> for bool {
     }
 }
 
-/// One charge as a provider reports it. What it does not say is absent.
+/// One charge as a provider reports it. Fields that the provider omits are `None`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Observed {
     /// The provider's id for the charge.
@@ -130,9 +130,9 @@ pub struct Observed {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedMoney {
     pub amount: i64,
-    /// What was captured; absent when the provider does not say.
+    /// The captured amount, if the provider reports it.
     pub captured: Option<i64>,
-    /// What was given back; absent when the provider does not say.
+    /// The refunded amount, if the provider reports it.
     pub refunded: Option<i64>,
     pub currency: String,
 }
@@ -142,38 +142,38 @@ impl Observed {
         Money::new(self.money.amount, &self.money.currency)
     }
 
-    /// Whether this id names the charge, as its ref or as an alias.
+    /// Whether this is the charge's main id or one of its aliases.
     pub fn is(&self, name: &ProviderRef) -> bool {
         self.provider_ref == *name || self.aliases.contains(name)
     }
 
-    /// Whether both are one charge, maybe told at different times.
+    /// Whether both describe the same charge, possibly at different times.
     pub fn is_same_charge(&self, other: &Self) -> bool {
         self.is(&other.provider_ref) || other.aliases.iter().any(|alias| self.is(alias))
     }
 }
 
-/// What one look-up concluded.
+/// The result of one look-up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "outcome")]
 pub enum LookupOutcome {
     Found {
         observed: Vec<Observed>,
-        /// Which questions had no answer, and why: there may be other charges. Absent when all are known.
+        /// The requests that failed, and why. If this is set, there may be other charges.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         unanswered: Option<String>,
         /// Whether this look-up could have missed another charge.
         #[serde(default)]
         others: Absence,
     },
-    /// The provider says there is none. Not proof unless `absence` says so.
+    /// The provider reports no charge. This counts towards proof only if `absence` is consistent.
     NotFound {
         /// Whether this look-up could have missed a charge.
         absence: Absence,
-        /// Which look-ups said so.
+        /// The requests that found nothing.
         why: String,
     },
-    /// No answer that means anything: time-out, 401, 403, 429, 5xx, HTML, cut-off paging.
+    /// There was no usable response: a timeout, 401, 403, 429, 5xx, HTML, or incomplete paging.
     Unreachable {
         why: String,
         /// Seconds the provider asked us to wait.
@@ -182,7 +182,7 @@ pub enum LookupOutcome {
 }
 
 impl LookupOutcome {
-    /// The word on the screen and in the log.
+    /// Returns the label that is shown on screen and stored in the audit log.
     pub fn word(&self) -> &'static str {
         match self {
             Self::Found { .. } => match self.deciding_charges().as_slice() {
@@ -200,36 +200,39 @@ impl LookupOutcome {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Absence {
-    /// Strongly consistent, paged to its end, the adapter's own "no such object".
+    /// The look-up was strongly consistent: a list read to its end, or the adapter's declared "no
+    /// such object" response.
     Consistent,
     /// A search index, a cut-off list, or a 404 the adapter does not know.
     #[default]
     MayHaveMissed,
 }
 
-/// How a step begins that read a report or an event instead of asking the provider. The database knows them too.
+/// The prefixes of a step that read a report or an event instead of asking the provider. The
+/// installed SQL functions compare them too.
 pub const IN_REPORTS: &str = "settlement report";
 pub const IN_EVENTS: &str = "verified event";
 
-/// One look-up: who asked whom, when, what was said.
+/// One look-up: who made it, at which provider, when, and with what result.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Evidence {
-    /// Its row, when it is stored; `None` marks evidence kept for this session only.
+    /// The id of its row. `None` if the look-up is not stored.
     pub id: Option<EvidenceId>,
     pub operator: Operator,
     pub provider: ProviderName,
-    /// When the look-up began: its age counts from here.
+    /// The start of the look-up, from which its age is counted.
     pub started_at: Instant,
     pub outcome: LookupOutcome,
     /// The requests made, each with its status and the SHA-256 of the body.
     pub steps: Vec<LookupStep>,
-    /// Why a second person does not believe it, and who. It is kept, and proves nothing any more.
+    /// The operator who disputed the look-up, and the reason. A disputed look-up is kept but is no
+    /// longer proof.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disputed: Option<String>,
 }
 
 impl Evidence {
-    /// Who does not believe it and why, as a sentence.
+    /// Returns a sentence that says who disputed the look-up and why.
     pub fn dispute(&self) -> Option<String> {
         let why = self.disputed.as_ref()?.trim_end_matches('.');
         Some(format!(
@@ -256,9 +259,9 @@ impl Evidence {
 /// One request of a look-up. Never holds a secret or a body.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LookupStep {
-    /// What was asked: method and path without secrets.
+    /// The method and path of the request, without secrets.
     pub asked: String,
-    /// What came back: a status, or why none did.
+    /// The response status, or the reason why there was no response.
     pub answered: String,
     /// SHA-256 of the body, in hex, when there was one.
     pub body_sha256: Option<String>,
@@ -268,7 +271,7 @@ pub struct LookupStep {
     /// The id under which the provider's support finds this request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_id: Option<String>,
-    /// Set on the one step that is no request and records the calibration.
+    /// Set only on the step that records the calibration, which is not a request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calibration: Option<Calibration>,
 }

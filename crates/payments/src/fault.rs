@@ -1,13 +1,13 @@
-//! Where a test may stop the console: before an await of an action, while it is under way, and after it.
+//! Fault injection: lets a test pause an action before, during or after each await.
 //!
-//! Every await between an armed plan and its answer goes through [`step`]. A debug build can be given a hook
-//! ([`watch`]), which is told of each moment and decides when it goes on; `src/shell/fault.rs` gives it one that
-//! asks a test. Without a hook nothing happens. A release has no hook: [`step`] hands back what it was given.
+//! Every await between an armed plan and its result goes through [`step`]. A debug build can
+//! install a hook with [`watch`], which is called at each of these points and decides when to
+//! continue. Release builds have no hook, and [`step`] returns its future unchanged.
 
 #[cfg(debug_assertions)]
 pub use watched::{Hook, Moment, step, watch};
 
-/// The await itself: a release has no faults.
+/// Returns `work` unchanged, because release builds have no fault injection.
 #[cfg(not(debug_assertions))]
 #[inline]
 pub fn step<F: Future>(_what: &'static str, _about: &str, work: F) -> F {
@@ -21,14 +21,14 @@ mod watched {
     use std::sync::OnceLock;
     use std::task::Poll;
 
-    /// When, as seen from one await.
+    /// A point in time relative to one await.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
     pub enum Moment {
-        /// Nothing of it was begun.
+        /// The step has not started.
         Before,
-        /// The step has begun: a statement was sent, and its answer not read.
+        /// A statement was sent, and its response has not been read.
         UnderWay,
-        /// Its answer was read; nothing was made of it yet.
+        /// The response was read but has not been processed.
         After,
     }
 
@@ -42,12 +42,13 @@ mod watched {
         }
     }
 
-    /// Told of every moment; the console goes on when its future ends. `None`: nobody wants to know of this one.
+    /// A function that is called at every pause point. The action continues when the returned
+    /// future completes, or at once for `None`.
     pub type Hook = fn(Moment, &str, &str) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>>;
 
     static HOOK: OnceLock<Hook> = OnceLock::new();
 
-    /// Gives this process a hook. The first one stays.
+    /// Installs the hook for this process. Later calls are ignored.
     pub fn watch(hook: Hook) {
         HOOK.get_or_init(|| hook);
     }
@@ -58,7 +59,8 @@ mod watched {
         }
     }
 
-    /// Awaits `work`, and lets a test stop it on the way. `what` it is, and `about` which file or call.
+    /// Awaits `work`, and lets a test pause it. `what` is the kind of step, and `about` names the
+    /// file or call.
     pub async fn step<F: Future>(what: &'static str, about: &str, work: F) -> F::Output {
         if HOOK.get().is_none() {
             return work.await;

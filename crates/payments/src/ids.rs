@@ -1,7 +1,7 @@
-//! Identities. Each is a newtype, so that a key can never be passed where a scope is meant.
+//! Identifier types. Each is a newtype, so that a key cannot be passed where a scope is expected.
 //!
-//! The text inside is whatever the database or provider said: it is made safe where it is shown
-//! (`ui/text`), never here, so that what is compared is what was stored.
+//! The text is kept exactly as the database or provider returned it. It is escaped only for
+//! display, so that comparisons use the stored value.
 
 use std::fmt;
 
@@ -20,7 +20,7 @@ macro_rules! text_id {
                 Self(text.into().into())
             }
 
-            /// The whole text, unabridged.
+            /// Returns the full text.
             pub fn as_str(&self) -> &str {
                 &self.0
             }
@@ -51,17 +51,17 @@ text_id! {
     ProviderAccount;
     /// The name of a provider as the service writes it.
     ProviderName;
-    /// Who holds a lease: a pod, the recoverer, or a person (`operator:NAME`).
+    /// The holder of a lease: a pod, the recoverer, or an operator (`operator:NAME`).
     Holder;
     /// The person at the console.
     Operator;
-    /// SHA-256 over the record and payment rows: what a plan was made for.
+    /// The SHA-256 of the record and payment rows. A plan is valid for one version only.
     Version;
-    /// SHA-256 over everything a plan rests on.
+    /// The SHA-256 of everything that a plan depends on.
     PlanHash;
 }
 
-/// Enough of a hash to compare by eye.
+/// Returns a prefix of a hash that is short enough to compare by eye.
 fn short(hash: &str) -> String {
     hash.chars().take(6).collect()
 }
@@ -99,7 +99,7 @@ impl Key {
 }
 
 impl Holder {
-    /// How a person's hold is written in the lease, so that services and consoles can tell it from a pod.
+    /// Returns the lease holder for an operator's hold. The prefix distinguishes it from a pod.
     pub fn of_operator(operator: &Operator) -> Self {
         Self::new(format!("operator:{operator}"))
     }
@@ -110,7 +110,7 @@ impl Holder {
     }
 }
 
-/// What identifies a record: always both halves, because a key is unique only within its scope.
+/// The identity of a record. It includes the scope, because a key is unique only within its scope.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RecordId {
     pub scope: Scope,
@@ -118,7 +118,7 @@ pub struct RecordId {
 }
 
 impl RecordId {
-    /// Both halves of the identity.
+    /// Creates an id from a scope and a key.
     pub fn new(scope: impl Into<String>, key: impl Into<String>) -> Self {
         Self {
             scope: Scope::new(scope),
@@ -133,7 +133,7 @@ impl fmt::Display for RecordId {
     }
 }
 
-/// A record at one version: what cursors, plans and actions point at.
+/// A record at a specific version, as referenced by cursors, plans and actions.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Target {
     pub id: RecordId,
@@ -156,13 +156,14 @@ macro_rules! number_id {
 }
 
 number_id! {
-    /// How many times the lease has been taken: the fencing token of the final write.
+    /// The number of times that the lease has been taken. It is the fencing token of the final
+    /// write.
     Attempt: "";
-    /// One row of the action log.
+    /// One row of the audit log.
     LogId: "au_";
     /// One request for approval.
     ApprovalId: "ap_";
-    /// One hand back to the service's recoverer.
+    /// One decision or retry request for the service's recoverer.
     ResumeId: "hb_";
     /// One stored piece of evidence.
     EvidenceId: "ev_";

@@ -1,7 +1,7 @@
-//! Facts and rules of a payment: ids, money, time, records, evidence, policy, the recovery table.
+//! The payment domain: ids, money, time, records, evidence, policy and the recovery table.
 //!
-//! This crate knows no screen, no database, no provider and no clock: everything is given as a value, time included.
-//! [`text`] makes foreign text safe to show.
+//! This crate does no I/O and reads no clock; the current time is passed in as a value. [`text`]
+//! escapes untrusted text for display.
 
 pub mod answer;
 pub mod application;

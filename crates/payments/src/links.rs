@@ -35,7 +35,7 @@ pub enum LinkColumn {
     Key,
 }
 
-/// What a link ties a charge to. There is at most one link for each.
+/// The kind of id that a link ties a charge to. There is at most one link for each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
 pub enum LinkTarget {
     Order,
@@ -85,7 +85,7 @@ impl Links {
     }
 }
 
-/// Writes the links as they stand in the configuration.
+/// Formats the links as they are written in the configuration.
 impl fmt::Display for Links {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let pairs: Vec<String> = self
@@ -103,7 +103,7 @@ pub type LinkFields = BTreeMap<String, String>;
 const LONG_TEXT: usize = 4;
 const LONG_NUMBER: usize = 6;
 
-/// How many different values have to match where they could be equal by chance.
+/// The number of different values that have to match when they could be equal by chance.
 const ENOUGH_SHORT_VALUES: usize = 3;
 
 /// Returns the field that repeats a column on every sampled charge.

@@ -1,17 +1,19 @@
-//! What must never stand in a recording: e-mail addresses, card numbers, customer ids that say so, credentials.
+//! Masks e-mail addresses, card numbers, recognisable customer ids and credentials in recordings
+//! and exports.
 //!
-//! Pure text work. The same text gets the same mask within one recording, so that two records stay two records;
-//! which text it was cannot be told from the mask.
+//! Within one recording, the same text always gets the same mask, so different values stay
+//! distinguishable. The original text cannot be recovered from a mask.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use regex_lite::{Captures, Regex};
 
-/// Masks kept apart by number; what comes later shares one without a number, so that nothing grows for ever.
+/// The maximum number of numbered masks. Later values share an unnumbered mask, which bounds memory
+/// use.
 const NUMBERED: usize = 10_000;
 
-/// What a piece of text is masked as.
+/// The kind of a masked value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Mail,
@@ -38,14 +40,15 @@ pub struct Masks {
     given: Given,
 }
 
-/// Which masks were given, and the highest number that stood in the texts before: it is not given again.
+/// The masks assigned so far, and the highest mask number that the input already contained. That
+/// number is not reused.
 #[derive(Debug, Default)]
 struct Given {
     numbers: BTreeMap<(Kind, String), usize>,
     kept: usize,
 }
 
-/// Each pattern masks its group `x`; what stands around it stays.
+/// Each pattern masks its group `x` and keeps the surrounding text.
 const PATTERNS: &[(Kind, &str)] = &[
     // Credentials first: an address with a password in it also looks like an e-mail address.
     (Kind::Secret, r"://(?<x>[^\s/@]+)@"),
@@ -82,7 +85,7 @@ impl Default for Masks {
 }
 
 impl Masks {
-    /// The text without what must not be kept.
+    /// Returns the text with all sensitive values masked.
     pub fn hide<'t>(&mut self, text: &'t str) -> Cow<'t, str> {
         self.hide_kinds(
             text,
@@ -90,12 +93,13 @@ impl Masks {
         )
     }
 
-    /// An id without what names a person. Numbers stay: an order may have as many digits as a card.
+    /// Masks personal data in an id. Numbers are kept, because an order number can be as long as a
+    /// card number.
     pub fn hide_in_id<'t>(&mut self, id: &'t str) -> Cow<'t, str> {
         self.hide_kinds(id, &[Kind::Mail, Kind::Customer])
     }
 
-    /// The mask of a customer, whatever it looks like. A mask stays as it is.
+    /// Masks a customer id of any form. An existing mask is returned unchanged.
     pub fn customer(&mut self, id: &str) -> String {
         if id.starts_with("<customer ") {
             id.to_owned()
@@ -104,7 +108,8 @@ impl Masks {
         }
     }
 
-    /// Takes the numbers of masks that stand in a text out of use: two customers must not become one.
+    /// Reserves the numbers of the masks that a text already contains, so that two customers never
+    /// share one.
     pub fn keep(&mut self, text: &str) {
         let numbers = text.split('<').skip(1).filter_map(|rest| {
             let (word, number) = rest.split_once('>')?.0.rsplit_once(' ')?;
@@ -146,13 +151,13 @@ fn mask(given: &mut Given, kind: Kind, text: &str) -> String {
     if !given.numbers.contains_key(&named) && known >= NUMBERED {
         return format!("<{}>", kind.word());
     }
-    // Numbered over all kinds: a number alone then names one thing of the recording.
+    // All kinds share one sequence, so a number identifies one value in the recording.
     let next = given.kept.saturating_add(known).saturating_add(1);
     let number = given.numbers.entry(named).or_insert(next);
     format!("<{} {number}>", kind.word())
 }
 
-/// Whether any pattern can match: most text of a picture is ids and times, and need not be searched.
+/// Whether any pattern could match. Most text in a snapshot is ids and times, which need no search.
 fn suspicious(text: &str) -> bool {
     const WORDS: [&str; 8] = [
         "bearer", "passw", "secret", "token", "key", "_", "cust", "://",

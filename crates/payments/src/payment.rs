@@ -1,31 +1,31 @@
-//! The state of a payment, and which steps between states exist.
+//! The status of a payment.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Where a payment stands. `UNKNOWN` is the third outcome of a call, neither success nor failure.
+/// The status of a payment. `UNKNOWN` means that the provider call had no known outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, strum::EnumString)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "snake_case")]
 pub enum PaymentStatus {
-    /// Written down; the provider has not been called.
+    /// The row exists, and the provider has not been called.
     Created,
-    /// The provider is being asked.
+    /// The call to the provider is in progress.
     Pending,
-    /// The provider took the money. Final.
+    /// The customer was charged. This status is final.
     Succeeded,
-    /// The provider said no for good. Final.
+    /// The provider declined the payment. This status is final.
     Failed,
-    /// The provider was asked and gave no final answer.
+    /// The provider was called and gave no final response.
     Unknown,
-    /// A word this console does not know: shown as it is, and nothing is done about it.
+    /// A status that unstuck does not recognise. It is shown unchanged and never acted on.
     #[strum(default)]
     Unrecognised(String),
 }
 
 impl PaymentStatus {
-    /// Whether no edge leaves this state.
+    /// Whether the status can no longer change.
     pub fn is_final(&self) -> bool {
         matches!(self, Self::Succeeded | Self::Failed)
     }

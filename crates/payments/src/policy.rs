@@ -1,6 +1,5 @@
-//! The numbers a payments team sets: how old evidence may be, how long a hold lasts, what a provider promises.
-//!
-//! Every default comes from the design's policy table; the lab uses seconds where production uses minutes.
+//! The limits that a payments team configures, such as the maximum age of a look-up and the
+//! duration of a hold.
 
 use std::collections::BTreeMap;
 
@@ -15,45 +14,47 @@ use super::money::{Currency, Money};
 use super::record::Record;
 use super::time::Seconds;
 
-/// What the team decided. Every field can be set in `[policy]`.
+/// The team's settings. Every field can be set in `[policy]`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Policy {
     /// A record counts as stuck this long after its lease ended.
     pub stuck_after: Seconds,
     /// A plan older than this is refused.
     pub plan_life: Seconds,
-    /// Evidence older than this, counted from the start of the look-up, decides nothing.
+    /// The maximum age of a look-up that a decision may use, counted from its start.
     pub evidence_freshness: Seconds,
-    /// Two look-ups that found nothing must be at least this far apart to agree.
+    /// The minimum time between two empty look-ups that together prove that there is no charge.
     pub not_found_gap: Seconds,
-    /// … and at most this far.
+    /// The maximum time between those two look-ups.
     pub not_found_gap_max: Seconds,
     /// A provider key is not relied on closer than this to the end of its retention.
     pub key_margin: Seconds,
-    /// How far two clocks may differ.
+    /// The maximum difference between two clocks.
     pub skew: Seconds,
-    /// The longest time after a payment was made in which the service, its queue or a client's retry may still send it
-    /// to the provider. Asked only where the schema keeps neither lease nor attempt; without it nothing proves absence.
+    /// The longest time after a payment's creation in which the service, its queue or a client's
+    /// retry may still send it to the provider. It is used only if the schema has neither lease nor
+    /// attempt, and such a schema needs it to prove that there is no charge.
     pub last_send_after: Option<Seconds>,
     /// The longest hold a person may put on a record.
     pub hold_max: Seconds,
-    /// The mode a charge must be in; `None` where both are accepted (the lab).
+    /// The mode that a charge must be in. `None` accepts both, as the demo does.
     pub mode: Option<Mode>,
     /// Whether no other database that shares a provider has an order with the id of one of ours.
     pub unique_orders: Option<bool>,
-    /// What a ticket or incident id looks like.
+    /// The pattern that a ticket or incident id must match.
     pub ticket_pattern: TicketPattern,
     /// The shortest reason that is accepted, in letters.
     pub reason_min: usize,
-    /// From which amount on a second person approves, in production. A currency without one: always.
+    /// The amounts from which a change in production needs approval. A currency without a limit
+    /// always needs it.
     pub approval_limits: ApprovalLimits,
-    /// How far back live reconciliation compares charges and payments.
+    /// The period over which live reconciliation compares charges and payments.
     pub compare_back: Seconds,
     /// The time between two listings of the provider's charges.
     pub compare_every: Seconds,
-    /// Which charges of the provider's account are ours.
+    /// The filter that selects our charges in the provider's account.
     pub compare_filter: ChargeFilter,
-    /// What the invariants need to know; an absent value makes its rules NOT KNOWN.
+    /// The parameters of the rules. A rule whose parameter is missing is NOT KNOWN.
     pub rules: RulePolicy,
 }
 
@@ -82,33 +83,36 @@ impl Default for Policy {
     }
 }
 
-/// What the rules are told, in seconds. Serialised as the `$policy` parameter of every rule.
+/// The parameters of the rules, in seconds. They are serialised as the `$policy` parameter of every
+/// rule.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RulePolicy {
-    /// How long the service keeps a key.
+    /// The time for which the service keeps a key.
     pub retention_s: Option<u64>,
-    /// Within this time several keys for one order are one client retrying.
+    /// Within this time, several keys for one order count as one client retrying.
     pub retry_window_s: Option<u64>,
-    /// The provider time-out in force: a lease must be longer.
+    /// The timeout of provider calls. A lease must be longer.
     pub provider_timeout_s: Option<u64>,
-    /// An event unpublished for longer is a breach.
+    /// An event that stays unpublished for longer is a violation.
     pub outbox_limit_s: Option<u64>,
-    /// A saga past its pivot that does not move for longer is a breach.
+    /// A saga past its pivot that makes no progress for longer is a violation.
     pub saga_limit_s: Option<u64>,
-    /// Rows younger than this are not judged yet.
+    /// Rows younger than this are not checked yet.
     pub grace_s: Option<u64>,
 }
 
-/// What a provider promises about its idempotency keys and its answers.
+/// A provider's guarantees about its idempotency keys and look-ups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ProviderTerms {
-    /// How long the provider remembers a key; `None` when it has no keys or publishes no retention.
+    /// The time for which the provider remembers a key. `None` if it has no keys or publishes no
+    /// retention.
     pub key_retention: Option<Seconds>,
-    /// How long after a call a charge may still appear in look-ups.
+    /// The longest delay between a call and its charge appearing in look-ups.
     pub settle: Seconds,
 }
 
-/// From which amount on a second person approves, by currency. A currency that is not listed: always.
+/// The amounts from which approval is needed, by currency. A currency that is not listed always
+/// needs it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApprovalLimits(BTreeMap<Currency, i64>);
 
@@ -144,15 +148,15 @@ impl FromIterator<Money> for ApprovalLimits {
     }
 }
 
-/// Who is at the console, where, and under which policy: what a plan rests on besides the record.
+/// The operator, environment and policy under which a plan is made.
 #[derive(Debug, Clone)]
 pub struct Context {
-    /// Where, as the configuration names it.
+    /// The environment, as the configuration names it.
     pub environment: Environment,
     pub operator: Operator,
     pub role: String,
     pub policy: Policy,
-    /// What each provider promises; a provider that is not listed promises nothing.
+    /// The guarantees of each provider. A provider that is not listed has none.
     pub terms: BTreeMap<ProviderName, ProviderTerms>,
 }
 
@@ -172,7 +176,7 @@ impl Context {
     }
 }
 
-/// What a ticket id must look like.
+/// The pattern that a ticket id must match.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct TicketPattern {

@@ -1,4 +1,4 @@
-//! What a payment provider is asked.
+//! The parameters of a look-up at a payment provider.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +10,7 @@ use super::policy::Policy;
 use super::record::RecordDetail;
 use super::time::{Instant, Seconds};
 
-/// What to ask a provider about.
+/// The ids, amount and time range to look up at a provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Query {
     /// The record, for the access log and errors.
@@ -22,7 +22,7 @@ pub struct Query {
     pub order: Option<OrderId>,
     /// The amount, for matching.
     pub money: Option<Money>,
-    /// When a charge for it may have been asked for; absent when nobody knows.
+    /// The time range in which the charge may have been requested, if known.
     pub window: Option<Window>,
     /// The account to ask, where it differs between payments.
     #[serde(default)]
@@ -30,7 +30,8 @@ pub struct Query {
     pub operator: Operator,
 }
 
-/// How long after its last change a payment may still have been sent, where the schema keeps neither lease nor calls.
+/// The time after its last change in which a payment may still have been sent, if the schema
+/// records neither leases nor calls.
 pub(crate) const UNTOLD: Seconds = Seconds(3_600);
 
 impl Query {
@@ -70,8 +71,8 @@ impl Query {
     }
 }
 
-/// From the first possible use of a key to the last possible attempt, by our clocks. Whoever asks a provider adds
-/// room for the difference of the clocks and for the time a charge takes to appear.
+/// The time from the first possible use of a key to the last possible attempt, by our clocks. The
+/// caller adds margins for clock skew and for the time that a charge takes to appear.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Window {
     /// The earliest moment at which a charge may have been asked for.

@@ -1,4 +1,5 @@
-//! Requests per minute: the hour the console keeps, fed by the tail since the last poll.
+//! Request counts per minute for the last hour. Each poll adds the rows that are new since the
+//! previous one.
 
 use std::collections::BTreeMap;
 
@@ -9,13 +10,13 @@ use super::time::{Instant, Seconds, age};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Minute {
     pub requests: u64,
-    /// 2xx that were worked, not replayed.
+    /// 2xx responses that were not replays.
     pub ok: u64,
     /// 409: the key is in use.
     pub conflict: u64,
-    /// 422: the key was used with another content.
+    /// 422: the key was reused with a different request body.
     pub mismatch: u64,
-    /// Stored answers given again.
+    /// Replays of a stored response.
     pub replayed: u64,
     /// 503: the outcome is unknown.
     pub unavailable: u64,
@@ -64,7 +65,8 @@ impl Minute {
         }
     }
 
-    /// `part` of all requests in tenths of a percent; `None` when nothing was asked.
+    /// Returns `part` as a share of all requests, in tenths of a percent. `None` if there were no
+    /// requests.
     pub fn share(self, part: u64) -> Option<u64> {
         part.saturating_mul(1000).checked_div(self.requests)
     }
@@ -79,7 +81,7 @@ pub struct Origin {
     pub lines: Option<LineCounts>,
 }
 
-/// How the lines of the last hour of a log were classified.
+/// The lines of a log's last hour, counted by kind.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LineCounts {
     /// Responses that are part of the rates.
@@ -103,7 +105,7 @@ pub struct Recent {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rates {
     minutes: BTreeMap<Instant, Minute>,
-    /// From when on the tail was read: minutes before are not known.
+    /// The time from which requests were read. Earlier minutes are not known.
     pub known_since: Option<Instant>,
     /// Set while a table has more new rows than one poll reads: the time up to which it was read.
     #[serde(default)]
@@ -170,7 +172,7 @@ impl Rates {
             .fold(Minute::default(), |sum, (_, counts)| sum.plus(*counts))
     }
 
-    /// Adds what a tail brought to its minute and forgets what is older than an hour before `now`.
+    /// Adds new counts to their minute, and drops minutes that are more than an hour before `now`.
     pub fn add(&mut self, minute: Instant, counts: Minute, now: Instant) {
         let sum = self.minutes.entry(minute).or_default();
         *sum = sum.plus(counts);

@@ -1,4 +1,4 @@
-//! The idempotency record and its payment, as one poll or one re-read saw them.
+//! An idempotency record and its payment, as read from the database.
 
 use serde::{Deserialize, Serialize};
 
@@ -19,16 +19,16 @@ use super::time::Instant;
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "snake_case")]
 pub enum RecordStatus {
-    /// Someone is, or was, on it.
+    /// A worker has started the operation, and no outcome is stored.
     Processing,
     /// The final outcome is stored: success or definite failure.
     Done,
-    /// A word this console does not know.
+    /// A status that unstuck does not recognise.
     #[strum(default)]
     Unrecognised(String),
 }
 
-/// How far the operation is known to have got: recovery starts here, never at the start.
+/// The last step that the operation is known to have reached. Recovery continues from there.
 #[derive(
     Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, strum::EnumString, strum::Display,
 )]
@@ -37,18 +37,18 @@ pub enum RecordStatus {
 pub enum RecoveryPoint {
     /// The provider may not have been called.
     Created,
-    /// The provider was called; the answer is not stored.
+    /// The provider was called, and its response is not stored.
     ProviderCalled,
-    /// The provider's reference is stored; the rest is ours to finish.
+    /// The provider id is stored, and only our own writes remain.
     Charged,
     /// Nothing left to do.
     Done,
-    /// A word this console does not know.
+    /// A value that unstuck does not recognise.
     #[strum(default)]
     Unrecognised(String),
 }
 
-/// Until when one worker owns the record, and who that is.
+/// The worker that owns a record, and the time at which its ownership expires.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lease {
     /// The end of the lease; absent when the schema keeps none.
@@ -63,7 +63,8 @@ impl Lease {
     }
 }
 
-/// One record with its payment: a line of the Stuck and Unknown lists. What the profile cannot tell is absent.
+/// One record with its payment, as listed on the Stuck and Unknown tabs. Fields that are not mapped
+/// are `None`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     pub id: RecordId,
@@ -72,28 +73,29 @@ pub struct Record {
     /// Whether the outcome is stored.
     pub status: RecordStatus,
     pub payment_status: Option<PaymentStatus>,
-    /// How far it is known to have got.
+    /// The last step that the operation is known to have reached.
     pub recovery_point: Option<RecoveryPoint>,
     pub lease: Lease,
-    /// How many times the lease was taken.
+    /// The number of times that the lease was taken.
     pub attempt: Option<Attempt>,
     pub provider: Option<ProviderName>,
     /// The charge, when its id is stored.
     pub provider_ref: Option<ProviderRef>,
     pub money: Option<Money>,
-    /// The earliest moment this key may have reached the provider (a re-created record lies about its own age).
+    /// The earliest time at which this key may have reached the provider. A re-created record is
+    /// younger than this.
     pub first_key_use: Option<Instant>,
     pub created_at: Instant,
-    /// When record or payment changed last.
+    /// The time of the last change to the record or the payment.
     pub changed_at: Instant,
-    /// The person it was handed over to.
+    /// The person it was escalated to.
     pub owner: Option<Operator>,
-    /// What a plan is bound to.
+    /// The version that a plan is bound to.
     pub version: Version,
 }
 
 impl Record {
-    /// The record at this version: what cursors, plans and actions point at.
+    /// Returns a reference to this version of the record.
     pub fn target(&self) -> Target {
         Target {
             id: self.id.clone(),
@@ -102,7 +104,8 @@ impl Record {
     }
 }
 
-/// So many other payments of an order are read. An order with as many may have more that nobody looked at.
+/// The maximum number of other payments that are read for an order. An order with this many may
+/// have more.
 pub const MOST_SIBLINGS: usize = 20;
 
 /// Another payment of the same order.
@@ -124,16 +127,16 @@ impl Sibling {
     }
 }
 
-/// One record whole: what the recovery table decides on.
+/// A record with all the details that the recovery table needs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordDetail {
     pub record: Record,
     /// SHA-256 over method, path, account and normalised body.
     pub fingerprint: Option<String>,
-    /// The stored answer's code.
+    /// The status code of the stored response.
     pub response_code: Option<i32>,
     pub provider_key: Option<ProviderKey>,
-    /// When the provider was last called for it, as far as is known.
+    /// The last known time at which the provider was called for it.
     pub last_attempt_at: Option<Instant>,
     /// The other payments of the order, at most [`MOST_SIBLINGS`].
     pub siblings: Vec<Sibling>,
@@ -144,10 +147,11 @@ pub struct RecordDetail {
 }
 
 impl RecordDetail {
-    /// The last moment at which a call to charge may have been sent; `None` while nobody can say.
+    /// Returns the last time at which a charge request may have been sent, or `None` if that is not
+    /// known.
     ///
-    /// A lease ends with the last call its owner may make. An operation without a lease needs the team's word
-    /// ([`Policy::last_send_after`]), and the key that makes a late call harmless.
+    /// A worker makes no calls after its lease expires. An operation without a lease needs
+    /// [`Policy::last_send_after`], and a provider key that makes a late call harmless.
     pub fn last_possible_attempt(&self, policy: &Policy) -> Option<Instant> {
         let record = &self.record;
         let known = self.last_attempt_at.unwrap_or(record.created_at);
@@ -171,7 +175,8 @@ impl RecordDetail {
         }
     }
 
-    /// Whether a person's hold has replaced the last worker's lease. That lease was over when the record last changed.
+    /// Whether an operator's hold has replaced the last worker's lease. That lease had expired when
+    /// the record last changed.
     pub fn is_lease_held_by_person(&self) -> bool {
         self.terms.hold == HoldKind::Lease
             && self
@@ -182,7 +187,8 @@ impl RecordDetail {
                 .is_some_and(Holder::is_person)
     }
 
-    /// Until when a worker that outlives its lease may overwrite a resume; `None` when its last write is guarded.
+    /// Returns the time until which a worker that outlives its lease may overwrite a resume. `None`
+    /// if its last write is guarded.
     pub fn workers_gone_at(&self) -> Option<Instant> {
         let lease = self
             .worker_lease()

@@ -1,8 +1,8 @@
-//! The recovery table: what may be done next with a record, as one pure function. First match wins.
+//! The recovery table: a pure function that decides the next step for a record. The first matching
+//! row wins.
 //!
-//! The console, the lab's recoverer and the tests all call [`next_step`]. The numbers in the comments
-//! are the rows of the design's decision table; [`Decision::row`] carries the row so that tests and
-//! screens can name it.
+//! The console, the demo's recoverer and the tests all call [`next_step`]. [`Decision::row`] holds
+//! the number of the row, so that tests and screens can name it.
 
 use serde::{Deserialize, Serialize};
 
@@ -24,37 +24,40 @@ pub use not_found::{NotFound, not_found};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {
-    /// Nothing may be done, and why; with a way out.
+    /// No step is allowed. The value gives the reason and what to do instead.
     Refuse(Refused),
-    /// The outcome is stored, and the provider says nothing against it.
+    /// The outcome is stored, and the provider does not contradict it.
     NothingToDo,
     /// Ask the provider before anything else.
     LookUpFirst {
-        /// Why the evidence at hand does not serve.
+        /// The reason why the existing look-ups are not enough.
         why: String,
     },
-    /// Nothing is concluded; look again.
+    /// Nothing can be concluded yet. The payment has to be looked up again later.
     Wait {
         why: String,
-        /// From when a look-up can tell more.
+        /// The earliest time at which another look-up is useful.
         look_again: Instant,
     },
-    /// Finish as SUCCEEDED with this charge; nothing is charged.
+    /// Mark the payment as paid with this existing charge. No new charge is made.
     Adopt {
-        /// The one charge that decides.
+        /// The charge that paid it.
         charge: Observed,
     },
-    /// Finish as FAILED with the provider's final no.
+    /// Mark the payment as failed, because the provider declined it.
     FinishAsFailed { charge: Observed, reason: String },
-    /// The other payment paid the order and this charge was given back: FAILED, with its ref kept.
+    /// Mark the payment as failed and keep its provider id: this charge was refunded, and another
+    /// payment paid the order.
     FinishAsReversed { charge: Observed },
-    /// The provider was never charged and still remembers the key: the service's own recoverer may charge with it.
+    /// Let the service retry with the same key: there is no charge, and the provider still
+    /// remembers the key.
     HandBack,
-    /// The provider was never charged and the key window is over: FAILED, with the proof kept.
+    /// Mark the payment as not charged and keep the proof: there is no charge, and the provider key
+    /// has expired.
     FinishAsNotCharged,
 }
 
-/// Why nothing is done: what is in the way, and what to do instead. Nothing was sent.
+/// A refusal, with its reason and what to do instead. Nothing was sent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 #[error("{why} {way_out}")]
 pub struct Refused {
@@ -98,9 +101,10 @@ impl Decision {
     }
 }
 
-const TRIAGE: &str = "Escalate it (a h): a person has to compare our books with the provider's.";
-const HAND_OVER: &str = "Escalate it (a h) with what you saw.";
-/// A provider that gave no answer is asked again after this, unless it says otherwise.
+const TRIAGE: &str =
+    "Escalate it: someone has to compare our database with the provider's records.";
+const HAND_OVER: &str = "Escalate it and describe what you found.";
+/// The seconds to wait before asking an unreachable provider again, unless it sets its own delay.
 const PAUSE: u64 = 30;
 
 /// Decides the next step for a record, for `caller`, at `now` by the database's clock.
@@ -135,7 +139,7 @@ pub fn next_step(
                 });
         }
         RecordStatus::Unrecognised(word) => {
-            let why = format!("The record's status is a word this console does not know: {word}.");
+            let why = format!("The record has a status that unstuck does not recognise: {word}.");
             return Decision::refuse(1, why, HAND_OVER);
         }
         RecordStatus::Processing => {}
@@ -148,7 +152,8 @@ pub fn next_step(
         LookupOutcome::Unreachable { why, retry_after_s } => {
             let pause = Seconds(retry_after_s.unwrap_or(PAUSE).max(1));
             let why = format!(
-                "The provider gave no answer that means anything ({why}). Nothing is concluded."
+                "The provider gave no usable response ({why}), so the outcome is still not \
+                 known."
             );
             Decision::wait(6, why, pause.after(latest.started_at))
         }
@@ -191,19 +196,22 @@ pub fn proof_of_absence<'a>(
     }
 }
 
-/// Refuses a step that rests on silence if the look-up's calibration failed. Waiting would change nothing.
+/// Refuses a step that relies on an empty response if the look-up's calibration failed. Waiting
+/// would not help.
 fn uncalibrated(row: u8, latest: &Evidence, seen: &str) -> Option<Decision> {
     let Calibration::Failed { why } = latest.calibration()? else {
         return None;
     };
     Some(Decision::refuse(
         row,
-        format!("{seen}, but that proves nothing here."),
+        format!(
+            "{seen}, but that proves nothing because the check of the provider's settings failed."
+        ),
         why,
     ))
 }
 
-/// Everything one decision looks at.
+/// The inputs of one decision.
 struct Case<'a> {
     detail: &'a RecordDetail,
     evidence: &'a [Evidence],
@@ -226,8 +234,8 @@ impl<'a> Case<'a> {
             .as_ref()
             .map_or("another worker", Holder::as_str);
         Some(Refused::new(
-            format!("{holder} holds the lease until {until} and may be working on it."),
-            format!("Wait until {until}, then look again."),
+            format!("{holder} holds the lease until {until} and may be working on this payment."),
+            format!("Wait until {until}, then check again."),
         ))
     }
 
@@ -243,7 +251,7 @@ impl<'a> Case<'a> {
         match self.detail.workers_gone_at() {
             Some(gone) if ends && self.now <= gone => {
                 let why = format!(
-                    "A worker may still be running until {}, and its last write would not notice a resume.",
+                    "A worker may still be running until {} and could overwrite a resume.",
                     time::clock(gone)
                 );
                 Decision::wait(1, why, gone)
@@ -252,7 +260,8 @@ impl<'a> Case<'a> {
         }
     }
 
-    /// Every charge of every look-up with the moment it was seen, the newest first; of disputed ones only if asked for.
+    /// Returns every charge of every look-up with the time it was seen, newest first. Disputed
+    /// look-ups are included only if `disputed` is set.
     fn seen(&self, disputed: bool) -> Vec<(&'a Observed, Instant)> {
         let mut look_ups: Vec<&'a Evidence> = self
             .evidence
@@ -269,14 +278,15 @@ impl<'a> Case<'a> {
         look_ups.into_iter().flat_map(told).collect()
     }
 
-    /// A charge of an earlier look-up that is missing from the latest: one of the two missed something. A declined one is
-    /// missed only where nothing else is left. What a disputed look-up saw does not keep a charge from being adopted.
+    /// Describes a charge that an earlier look-up found and the latest one lacks, which means that
+    /// one of them is wrong. A declined charge counts only if the latest look-up is empty. A
+    /// disputed look-up does not prevent marking the payment as paid.
     fn vanished(&self, latest: &[Observed], adopts: bool) -> Option<String> {
         let concerns_us = |hit: &Observed| match hit.owner(self.detail) {
             ChargeOwner::ThisPayment | ChargeOwner::ThisOrder | ChargeOwner::Contested { .. } => {
                 true
             }
-            // Beside a charge with our ids one without any is not told again.
+            // A charge without ids is not listed once a charge with our ids is found.
             ChargeOwner::Unnamed => latest.is_empty(),
             ChargeOwner::Another { .. } => false,
         };
@@ -292,11 +302,12 @@ impl<'a> Case<'a> {
             time::clock(at),
         );
         Some(format!(
-            "The look-up at {at} saw {name} ({class}, {money}), and the latest does not show it."
+            "The look-up at {at} found {name} ({class}, {money}), but the latest look-up \
+             does not show it."
         ))
     }
 
-    /// The latest evidence, if it may decide; else why not.
+    /// Returns the latest look-up, or the reason why it cannot be used.
     fn fresh_evidence(&self) -> Result<&Evidence, String> {
         let latest = self
             .evidence
@@ -309,13 +320,13 @@ impl<'a> Case<'a> {
         let age = time::age(latest.started_at, self.now);
         if age > self.policy.evidence_freshness {
             return Err(format!(
-                "The last look-up is {} old; at most {} is accepted.",
+                "The last look-up is {} old, and the limit is {}.",
                 time::words(age),
                 time::words(self.policy.evidence_freshness)
             ));
         }
         if time::until(latest.started_at, self.now) > self.policy.skew {
-            return Err("The last look-up claims to be from the future.".to_owned());
+            return Err("The time of the last look-up is in the future.".to_owned());
         }
         if self
             .detail

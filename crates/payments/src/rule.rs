@@ -1,4 +1,4 @@
-//! Invariants: queries whose result must be empty, and what is known about them.
+//! Rules: queries that must return no rows, and their results.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,7 +6,8 @@ use super::ids::{Key, OrderId, PaymentId, Scope};
 use super::money::{Money, Totals};
 use super::time::{Instant, Seconds};
 
-/// As many rows of one rule are read and kept; its query's own limit. There may be more.
+/// The maximum number of violations that are read for one rule, as limited by its query. There may
+/// be more.
 pub const MOST_BREACHES: usize = 200;
 
 #[derive(
@@ -25,27 +26,27 @@ pub const MOST_BREACHES: usize = 200;
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
 pub enum Severity {
-    /// Soon; you have time.
+    /// Needs attention soon, but is not urgent.
     Caution,
-    /// Rows that cannot be judged: what they hide is not known.
+    /// The rows cannot be checked, so they may hide a violation.
     Unclear,
     Critical,
 }
 
-/// What a rule's file says about itself.
+/// The metadata that a rule's file declares.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {
-    /// `I1`, as in the domain's list.
+    /// The rule's id, such as `I1`.
     pub id: String,
     pub sentence: String,
     pub severity: Severity,
-    /// How often its window is read.
+    /// The interval between checks of recent rows.
     pub cadence: Seconds,
     pub next: String,
     pub file: String,
 }
 
-/// One thing that should not be.
+/// One violation of a rule.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Breach {
     pub scope: Option<Scope>,
@@ -58,40 +59,40 @@ pub struct Breach {
     pub detail: String,
 }
 
-/// How far back the rows were read for which a rule holds.
+/// The range of rows in which a rule has no violations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reach {
-    /// Rows touched since then; older ones are not known.
+    /// The rows changed since this time. Older rows have not been checked.
     Since(Instant),
     /// All rows, when the last pass over them ended.
     All(Instant),
-    /// None was read: this unique index refuses every breach.
+    /// No rows were read, because this unique index prevents every violation.
     Index(String),
 }
 
-/// What is known about a rule: it holds, it is violated, or it is not known. The three are never mixed.
+/// The state of a rule: no violations, violated, not known, or off.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "state")]
 pub enum RuleState {
     Holds {
-        /// When the window was read last.
+        /// The time of the last check of recent rows.
         checked_at: Instant,
         reach: Reach,
     },
-    /// These rows break it.
+    /// The rule is violated.
     Violated {
         checked_at: Instant,
         /// The rows, at most as many as the query's limit.
         breaches: Vec<Breach>,
-        /// Since when it is known to be violated.
+        /// The time at which the violation was first seen.
         since: Instant,
     },
-    /// Not checked, which is not the same as true.
+    /// The rule was not checked, so it may be violated.
     NotKnown { why: String },
-    /// Never asked, because the schema lacks the table.
+    /// The rule is never checked, because the schema lacks a table that it needs.
     Off {
-        /// What the profile says about it.
+        /// The reason, according to the mapping.
         why: String,
     },
 }
@@ -110,7 +111,7 @@ impl RuleReport {
         }
     }
 
-    /// Back to when it was read, while older rows are not known.
+    /// Returns the time back to which the rule was checked, if older rows are still unchecked.
     pub fn since(&self) -> Option<Instant> {
         if let RuleState::Holds {
             reach: Reach::Since(since),
@@ -123,7 +124,7 @@ impl RuleReport {
         }
     }
 
-    /// How many rows break it, as far as they were read: `3`, `200+`.
+    /// Returns the number of violations that were read, such as `3` or `200+`.
     pub fn count(&self) -> String {
         match self.breaches().len() {
             MOST_BREACHES.. => format!("{MOST_BREACHES}+"),
@@ -131,7 +132,7 @@ impl RuleReport {
         }
     }
 
-    /// The money its breaches are about, by currency; of those that were read.
+    /// Returns the total amount of the violations that were read, by currency.
     pub fn money(&self) -> Totals {
         self.breaches()
             .iter()

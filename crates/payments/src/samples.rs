@@ -1,4 +1,4 @@
-//! Records, charges and evidence for tests of this room: one ordinary stuck record, varied by the test.
+//! Sample records, charges and look-ups for tests, based on one ordinary stuck record.
 
 use chrono::DateTime;
 
@@ -143,7 +143,7 @@ pub fn terms() -> ProviderTerms {
     }
 }
 
-/// dana at the console of `prod`.
+/// The context of the operator `dana` in the environment `prod`.
 pub fn context() -> Context {
     Context {
         environment: Environment {

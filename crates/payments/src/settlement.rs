@@ -1,7 +1,7 @@
-//! Where the providers' settlement reports and our books disagree.
+//! Settlement reports, and the breaks between them and our database.
 //!
-//! Owns what a report and a break are. Must not know how a report is read, nor how the two sides were compared.
-//! A break is a question, not an error: nothing here changes the books.
+//! This module only defines the types. Reports are parsed and compared elsewhere, and a break never
+//! changes a payment.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +9,7 @@ use super::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId};
 use super::money::{Money, Totals};
 use super::time::Instant;
 
-/// How the two sides disagree.
+/// The way in which a report and our database differ.
 #[derive(
     Debug,
     Clone,
@@ -32,7 +32,7 @@ pub enum BreakKind {
     Amount,
     /// Both have it, in different currencies.
     Currency,
-    /// Theirs more than once.
+    /// The report lists the charge more than once.
     Duplicate,
 }
 
@@ -51,12 +51,12 @@ impl BreakKind {
     }
 }
 
-/// One disagreement that is open.
+/// One open difference between a report and our database.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Break {
     /// Its number, the same from poll to poll.
     pub number: i64,
-    /// How the two sides disagree.
+    /// The way in which the two sides differ.
     pub kind: BreakKind,
     pub provider: ProviderName,
     /// The provider's id for the charge.
@@ -68,7 +68,7 @@ pub struct Break {
     pub payment: Option<PaymentId>,
     pub ours: Option<Money>,
     pub theirs: Option<Money>,
-    /// When the money moved, as far as that is known.
+    /// The time at which the money moved, if known.
     pub at: Option<Instant>,
     pub first_seen: Instant,
     pub owner: Option<String>,
@@ -78,7 +78,7 @@ pub struct Break {
     pub line: Option<u64>,
 }
 
-/// One settlement report that is loaded whole.
+/// One fully loaded settlement report.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
     /// The SHA-256 of the file, in hex: the same file is the same report.
@@ -86,16 +86,16 @@ pub struct Report {
     pub name: String,
     pub provider: ProviderName,
     pub lines: u64,
-    /// How many of them agree with our books.
+    /// The number of lines that match our database.
     pub matched: u64,
     pub loaded_at: Instant,
     /// Its first moment, when it has one.
     pub from: Option<Instant>,
     /// Its last moment, when it has one.
     pub to: Option<Instant>,
-    /// What our books have for it, by currency.
+    /// The totals in our database, by currency.
     pub ours: Totals,
-    /// What its lines add up to, by currency.
+    /// The totals of the report's lines, by currency.
     pub theirs: Totals,
     /// The total that the report states; `None` when the provider states none.
     pub stated: Option<Totals>,

@@ -1,6 +1,6 @@
 //! Whether two texts name the same order: a shop, its payment service and the provider often spell one differently.
 
-/// How the names of two orders compare.
+/// The result of comparing two order names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Spelling {
     Same,

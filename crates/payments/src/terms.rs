@@ -1,6 +1,8 @@
-//! What a team's mapping means for one operation: who finishes it, what a hold does, and how its order is paid.
+//! The effects of a team's mapping on one operation: who finishes it, what a hold does, and how its
+//! order is paid.
 //!
-//! The defaults describe a service with a record, an attempt counter and a payment row that is written first.
+//! The defaults describe a service with a record, an attempt counter and a payment row that is
+//! written first.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,14 +13,15 @@ use super::time::{Instant, Seconds};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OperationTerms {
     pub adopt: Finisher,
-    /// Who finishes it as failed, as reversed or as not charged.
+    /// The party that marks it as failed, as reversed or as not charged.
     pub fail: Finisher,
     #[serde(default)]
     pub direct_writes: DirectWrites,
     pub hold: HoldKind,
     pub orders: Orders,
     pub payment_row: PaymentRow,
-    /// How long after its lease a worker may still overwrite a resume; `None` when its last write is guarded.
+    /// The time after its lease in which a worker may still overwrite a resume. `None` if its last
+    /// write is guarded.
     pub worker_life: Option<Seconds>,
     /// Other operations whose provider key was seen on a charge that seemed to be this one's.
     pub key_owners: Vec<KeyOwner>,
@@ -45,7 +48,7 @@ impl DirectWrites {
     pub fn advice(&self) -> Option<String> {
         match self {
             Self::Possible { schema } => Some(format!(
-                "To let unstuck write the rows itself, declare adopt and fail under \
+                "To let unstuck write the rows itself, set `adopt` and `fail` under \
                  [schemas.{schema}.finish] and run unstuck install --apply."
             )),
             Self::Impossible => None,
@@ -53,7 +56,7 @@ impl DirectWrites {
     }
 }
 
-/// Who carries a decision out.
+/// The party that carries out a decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Finisher {
@@ -112,7 +115,7 @@ pub enum Orders {
     PaidSeveralTimes,
 }
 
-/// When the service writes its payment row.
+/// The point at which the service writes its payment row.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PaymentRow {

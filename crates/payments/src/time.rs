@@ -1,4 +1,4 @@
-//! Time as it is given: instants, ages and the difference between two clocks. Nothing here reads a clock.
+//! Instants, durations and their formatting. Nothing here reads a clock.
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 /// An instant in UTC.
 pub type Instant = DateTime<Utc>;
 
-/// The moment `update` and `view` are told it is, by the console's own clock.
+/// The current time by the console's own clock, as passed to `update` and `view`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Now(pub Instant);
 
-/// A length of time in whole seconds, never negative.
+/// A duration in whole seconds, never negative.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize,
 )]
@@ -26,14 +26,14 @@ impl Seconds {
             .unwrap_or(TimeDelta::MAX)
     }
 
-    /// `instant` and this much later; stays at the end of time when it would pass it.
+    /// Adds this duration to `instant`, saturating at the maximum time.
     pub fn after(self, instant: Instant) -> Instant {
         instant
             .checked_add_signed(self.delta())
             .unwrap_or(DateTime::<Utc>::MAX_UTC)
     }
 
-    /// `instant` and this much earlier; stays at the start of time when it would pass it.
+    /// Subtracts this duration from `instant`, saturating at the minimum time.
     pub fn before(self, instant: Instant) -> Instant {
         instant
             .checked_sub_signed(self.delta())
@@ -41,12 +41,13 @@ impl Seconds {
     }
 }
 
-/// How long ago `then` was at `now`; zero when it lies ahead (clocks differ).
+/// Returns the time from `then` to `now`, or zero if `then` is later, as it can be when clocks
+/// differ.
 pub fn age(then: Instant, now: Instant) -> Seconds {
     Seconds(u64::try_from(now.signed_duration_since(then).num_seconds()).unwrap_or(0))
 }
 
-/// How long until `then`; zero when it has passed.
+/// Returns the time until `then`, or zero if it has passed.
 pub fn until(then: Instant, now: Instant) -> Seconds {
     age(now, then)
 }
@@ -56,7 +57,7 @@ pub fn stamp(at: Instant) -> String {
     at.format("%Y-%m-%d %H:%M:%SZ").to_string()
 }
 
-/// A length of time as people say it, two units at most: `8s`, `22m10s`, `23h38m`, `3d04h`.
+/// Formats a duration compactly, with at most two units: `8s`, `22m10s`, `23h38m`, `3d04h`.
 pub fn words(length: Seconds) -> String {
     let seconds = length.0;
     let (days, hours, minutes) = (seconds / 86_400, seconds / 3_600 % 24, seconds / 60 % 60);
@@ -64,13 +65,14 @@ pub fn words(length: Seconds) -> String {
         0..60 => format!("{seconds}s"),
         60..3_600 => format!("{minutes}m{:02}s", seconds % 60),
         3_600..86_400 => format!("{hours}h{minutes:02}m"),
-        // Longer than any system lived: a wrong clock or the end of time, and no column is as wide.
+        // Such a duration comes from a wrong clock or an infinite timestamp, and would not fit a
+        // column.
         864_000_000.. => ">9999d".to_owned(),
         _ => format!("{days}d{hours:02}h"),
     }
 }
 
-/// A length of time in a sentence, where nobody counts seconds of hours: `37 s`, `22 min`, `3 h 10 min`, `4 days`.
+/// Formats a rounded duration for a sentence: `37 s`, `22 min`, `3 h 10 min`, `4 days`.
 pub fn spoken(length: Seconds) -> String {
     let (hours, minutes) = (length.0 / 3_600, length.0 / 60);
     match length.0 {
@@ -104,7 +106,7 @@ pub fn since(instant: Instant, now: Instant) -> String {
     }
 }
 
-/// A database's infinity in words: a date would pretend to mean something.
+/// Returns a label for PostgreSQL's infinite timestamps, for which a date would be misleading.
 fn end_of_time(instant: Instant) -> Option<&'static str> {
     if instant == Instant::MAX_UTC {
         Some("for ever")

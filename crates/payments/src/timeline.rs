@@ -1,4 +1,4 @@
-//! What happened around a payment, as one line a happening.
+//! The timeline of a payment, with one entry for each event.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,17 +8,17 @@ use super::time::Instant;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TimelineEntry {
     pub at: Instant,
-    /// Whose lane: client, api, record, provider, webhook, settlement, operator.
+    /// The lane: client, api, record, provider, webhook, settlement or operator.
     pub lane: String,
     pub what: String,
     pub detail: Option<String>,
     pub reference: Option<String>,
-    /// How much it is about, where it is about money.
+    /// The amount, if the entry involves money.
     pub money: Option<Money>,
 }
 
 impl TimelineEntry {
-    /// Whether its words tell that something went wrong.
+    /// Whether the entry's text reports a failure.
     pub fn is_error(&self) -> bool {
         let what = self.what.to_lowercase();
         [

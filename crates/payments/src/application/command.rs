@@ -25,15 +25,16 @@ pub struct CommandLine {
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotRunnable {
-    #[error("{{{0}}} is not known for this payment")]
+    #[error("the value of {{{0}}} is not known for this payment")]
     MissingValue(Placeholder),
     #[error(
-        "the value of {{{0}}} begins with a hyphen, so the program could take it for an option"
+        "the value of {{{0}}} begins with a hyphen, so the program could mistake it for an \
+         option"
     )]
     LooksLikeOption(Placeholder),
 }
 
-/// How a run of the command ended.
+/// The result of running the command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CommandEnd {
     Succeeded,
@@ -87,7 +88,7 @@ fn quote(word: &str) -> String {
 }
 
 impl CommandEnd {
-    /// The `result` of the log's row.
+    /// Returns the `result` that is stored in the audit log.
     pub fn as_str(&self) -> &'static str {
         match self {
             Self::Succeeded => "done",

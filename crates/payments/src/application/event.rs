@@ -9,7 +9,7 @@ pub struct ChargeEvent {
     /// The provider's type of the event, such as `charge.succeeded`.
     pub kind: String,
     pub id: EventId,
-    /// The adapter's sentence on how an event is sent again.
+    /// The adapter's instructions for sending an event again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub how: Option<String>,
 }
@@ -20,7 +20,7 @@ pub enum EventId {
     Found(String),
     /// The events that were read do not include it.
     NotListed,
-    /// The key has no right to read events.
+    /// The API key is not permitted to read events.
     Forbidden,
     /// The events were not read for another reason.
     NotKnown,
@@ -49,7 +49,9 @@ impl ChargeEvent {
         let text = match &self.id {
             EventId::Found(id) => format!("event {id} ({kind}) again."),
             EventId::NotListed => unnamed(" Its id was not found; the event may be too old."),
-            EventId::Forbidden => unnamed(" To see its id here, let the key read events."),
+            EventId::Forbidden => {
+                unnamed(" To see its id here, give the API key permission to read events.")
+            }
             EventId::NotKnown => unnamed(""),
         };
         match &self.how {

@@ -51,7 +51,7 @@ const NAMED: &[(&str, Placeholder)] = &[
 const COLUMN_PREFIX: &str = "payment.";
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("there is no placeholder {{{0}}} here. There are {names} and payment.COLUMN", names = names())]
+#[error("{{{0}}} is not a valid placeholder here. Use one of {names} or payment.COLUMN", names = names())]
 pub struct UnknownPlaceholder(String);
 
 fn names() -> String {

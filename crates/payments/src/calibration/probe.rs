@@ -1,4 +1,4 @@
-//! Judges what a provider answered about a few paid rows.
+//! Evaluates the provider's responses to look-ups of a few payments that are known to be paid.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,10 +15,10 @@ use crate::query::{Query, UNTOLD, Window};
 use crate::spelling::{Spelling, same_order};
 use crate::time::{Instant, Seconds};
 
-/// How many paid rows a provider is asked about.
+/// The number of paid rows to look up.
 const SAMPLES: usize = 5;
 
-/// How far a charge may be outside the time of its row and still be in a list by time.
+/// The margin by which a charge may fall outside its row's time range and still be listed by time.
 const CLOCK_ROOM: Seconds = Seconds(300);
 
 /// A payment that our database shows as paid.
@@ -48,7 +48,7 @@ pub struct Inspected {
     pub object: Option<String>,
 }
 
-/// What a provider answered about one paid row.
+/// The result of looking up one paid row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
     Found(Box<Inspected>),
@@ -66,7 +66,7 @@ pub struct Probe<'r> {
     pub answer: Answer,
 }
 
-/// What is being calibrated.
+/// The provider and database that are being calibrated.
 #[derive(Debug, Clone)]
 pub struct Subject {
     pub provider: ProviderName,
@@ -114,7 +114,7 @@ impl PaidRow {
         }
     }
 
-    /// The question that would be asked if this payment were stuck and had stored no id.
+    /// Returns the look-up that would be made if this payment were stuck and had no provider id.
     pub fn query_without_id(&self, links: &Links) -> Query {
         let sent = |linked, usual| self.value(if links.has(linked) { linked } else { usual });
         Query {
@@ -164,7 +164,7 @@ impl<'r> Probe<'r> {
 
 type Pair<'p> = (&'p PaidRow, &'p Inspected);
 
-/// Learns the links from the answers, and decides whether an empty response can be believed.
+/// Learns the links from the responses, and decides whether an empty response can be trusted.
 pub fn judge(subject: &Subject, probes: &[Probe<'_>], now: Instant) -> CalibrationReport {
     let pairs: Vec<Pair<'_>> = probes.iter().filter_map(Probe::inspected).collect();
     let links = links(subject, &pairs);
@@ -258,14 +258,18 @@ fn used_objects(links: &Links, pairs: &[Pair<'_>]) -> BTreeSet<String> {
 
 fn key_setting(subject: &Subject) -> String {
     let variable = subject.secret_variable.as_ref();
-    variable.map_or_else(|| "the key".to_owned(), |name| format!("the key in {name}"))
+    variable.map_or_else(
+        || "the API key".to_owned(),
+        |name| format!("the API key in {name}"),
+    )
 }
 
 fn wrong_mode(subject: &Subject, seen: Option<Mode>, wanted: Option<Mode>) -> Option<String> {
     let (seen, wanted) = seen.zip(wanted).filter(|(seen, wanted)| seen != wanted)?;
     Some(format!(
-        "Provider {} is asked in {seen} mode, but this environment takes {wanted} payments. Replace {} with a {wanted} key, \
-         or set mode = \"{seen}\" in the environment's section.",
+        "Provider {} is being queried in {seen} mode, but this environment takes {wanted} \
+         payments. Replace {} with a {wanted} key, or set mode = \"{seen}\" in the \
+         environment's section.",
         subject.provider,
         key_setting(subject)
     ))
@@ -278,7 +282,8 @@ fn not_found(subject: &Subject, probes: &[Probe<'_>]) -> Option<String> {
         match &probe.answer {
             Answer::Unanswered(why) => {
                 return Some(format!(
-                    "Provider {provider} did not answer about a known paid payment ({why}). Run unstuck doctor."
+                    "Provider {provider} did not answer about a known paid payment ({why}). \
+                     Run unstuck doctor to check the connection."
                 ));
             }
             Answer::FoundOnlyByStoredId(_) => {
@@ -294,8 +299,9 @@ fn not_found(subject: &Subject, probes: &[Probe<'_>]) -> Option<String> {
     }
     let first = missing.first()?;
     Some(format!(
-        "Provider {provider} does not know {} of {} recent paid payments, such as {first}. Check that {} is for the right account \
-         and mode. Map `provider_account` if charges are made on connected accounts, and `provider` if the table also holds other \
+        "Provider {provider} cannot find {} of {} recent paid payments, such as {first}. \
+         Check that {} is for the right account and mode. Map `provider_account` if charges \
+         are made on connected accounts, and `provider` if the table also holds other \
          payment methods.",
         missing.len(),
         probes.len(),
@@ -313,8 +319,9 @@ fn wrong_link(subject: &Subject, pairs: &[Pair<'_>]) -> Option<String> {
         fields => fields.join(", "),
     };
     Some(format!(
-        "Recent paid charges do not hold our {column} in {field}; {} has {present}. Correct `links` in [providers.{}], or remove \
-         it to have the links learned.",
+        "Recent paid charges do not have our {column} in the field {field}; {} has \
+         {present}. Correct `links` in [providers.{}], or remove it so that unstuck detects \
+         the links itself.",
         example.charge.provider_ref, subject.provider
     ))
 }
@@ -332,8 +339,9 @@ fn wrong_list_filter(subject: &Subject, links: &Links, pairs: &[Pair<'_>]) -> Op
     };
     if !pairs.iter().any(is_in_time) {
         return Some(
-            "Recent paid charges were not made at the times of their rows, so a list by time would miss them. \
-             Check `created_at`, `updated_at` and `time_zone` in the mapping."
+            "The times of recent paid charges do not match their payment rows, so a search \
+             by time would miss them. Check `created_at`, `updated_at` and `time_zone` in \
+             the mapping."
                 .to_owned(),
         );
     }
@@ -342,8 +350,8 @@ fn wrong_list_filter(subject: &Subject, links: &Links, pairs: &[Pair<'_>]) -> Op
         ours.is_some_and(|ours| *ours != found.charge.money())
     };
     (links.is_empty() && pairs.iter().all(differs)).then(|| {
-        "Recent paid charges have other amounts than their rows, and carry none of our ids. \
-         Check `amount`, `amount_unit` and `currency` in the mapping."
+        "The amounts of recent paid charges do not match their payment rows, and the charges \
+         carry none of our ids. Check `amount`, `amount_unit` and `currency` in the mapping."
             .to_owned()
     })
 }

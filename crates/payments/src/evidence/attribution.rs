@@ -1,4 +1,5 @@
-//! Applies what our database knows about the charges of a look-up: whose they are, and which of them are none of our business.
+//! Uses our database to attribute the charges of a look-up, and drops those that belong to other
+//! payments.
 
 use super::{Absence, Class, Evidence, FoundBy, LookupOutcome, Observed};
 use crate::ids::{OrderId, PaymentId};
@@ -28,8 +29,8 @@ impl Observed {
 }
 
 impl Evidence {
-    /// The charges that a step rests on. Once a charge that is tied to us has taken or holds the money, an unattributed one
-    /// is only a possibility to mention.
+    /// Returns the charges that a decision is based on. If a charge with one of our ids has moved
+    /// or reserved money, unattributed charges are left out.
     pub fn deciding_charges(&self) -> Vec<&Observed> {
         self.outcome.deciding_charges()
     }
@@ -60,13 +61,15 @@ impl Evidence {
             },
             None => LookupOutcome::NotFound {
                 absence: *others,
-                why: "the charges of this amount and time are declined or belong to other payments"
+                why: "the charges with this amount and time were declined or belong to other \
+                 payments"
                     .to_owned(),
             },
         };
     }
 
-    /// A provider that does not know a stored id may be the wrong account, so its silence proves nothing.
+    /// Marks the look-up as incomplete if the provider does not know a stored id, because the
+    /// account may be the wrong one.
     pub fn doubt_if_stored_id_is_unknown(&mut self, query: &Query) {
         let Some(stored) = &query.provider_ref else {
             return;

@@ -1,4 +1,4 @@
-//! What a provider and our database say about a charge besides its state and its amounts.
+//! Details of a charge other than its state and amounts, from the provider and from our database.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,13 +17,13 @@ pub struct ChargeDetails {
     /// The provider's fingerprint of the card. It is not a card number.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub card: Option<String>,
-    /// When the money moved, where that can be later than the creation of the charge.
+    /// The time of payment, where that can be later than the creation of the charge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub paid_at: Option<Instant>,
     /// The last moment at which an authorisation can be captured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hold_expires_at: Option<Instant>,
-    /// Why the last attempt was declined. A charge that is still open can have one.
+    /// The reason why the last attempt was declined. A charge that is still open can have one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub declined_because: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -78,7 +78,7 @@ pub struct StoredBy {
     pub order: Option<OrderId>,
 }
 
-/// Why a look-up returned a charge.
+/// The reason why a look-up returned a charge.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FoundBy {

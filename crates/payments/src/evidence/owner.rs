@@ -1,4 +1,5 @@
-//! Whose charge it is. One id that agrees is not enough: a charge that also names somebody else's payment is not ours.
+//! Decides which payment a charge belongs to. One matching id is not enough: a charge that also
+//! names another payment is not ours.
 
 use super::super::ids::{OrderId, PaymentId};
 use super::super::record::{RecordDetail, Sibling};
@@ -6,11 +7,11 @@ use super::super::spelling::{Spelling, same_order};
 use super::super::terms::KeyOwner;
 use super::Observed;
 
-/// Whose charge it is, as far as the ids on it tell.
+/// The owner of a charge, according to the ids on it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum ChargeOwner {
-    /// The charge carries this payment's provider key, id or stored ref, and no other id. Only such a charge can be
-    /// adopted or end the payment.
+    /// The charge carries this payment's provider key, payment id or provider id, and no other id.
+    /// Only such a charge can mark the payment as paid or failed.
     ThisPayment,
     /// The order agrees, the key or payment differs. Such a charge counts towards "charged twice".
     ThisOrder,
@@ -21,9 +22,9 @@ pub enum ChargeOwner {
     },
     /// The charge names this payment and another one.
     Contested {
-        /// What of ours is on it: `key pay:shop:k1`.
+        /// Our id on the charge, such as `key pay:shop:k1`.
         ours: String,
-        /// What of theirs: `payment pay_9`.
+        /// The other owner, such as `payment pay_9`.
         theirs: String,
     },
     /// The charge carries no id at all, and may be ours.
@@ -31,8 +32,9 @@ pub enum ChargeOwner {
 }
 
 impl Observed {
-    /// Whose charge this is. A key or ref that merely differs says nothing, because services and providers make new
-    /// ones. A key that is another record's does.
+    /// Returns the owner of this charge. A key or provider id that merely differs from ours is
+    /// ignored, because services and providers generate new ones. A key that belongs to another
+    /// record is not ignored.
     pub fn owner(&self, detail: &RecordDetail) -> ChargeOwner {
         let by_order = self.named_order(detail);
         let ours = self.ours(detail);
@@ -99,7 +101,7 @@ impl Observed {
         })
     }
 
-    /// What of this payment is on the charge.
+    /// Returns the id of this payment that the charge carries, if any.
     fn ours(&self, detail: &RecordDetail) -> Option<String> {
         let key = detail
             .provider_key
@@ -116,7 +118,7 @@ impl Observed {
             .filter(|stored| self.is(stored));
         key.map(|key| format!("key {key}"))
             .or_else(|| payment.map(|payment| format!("payment {payment}")))
-            .or_else(|| stored.map(|stored| format!("stored ref {stored}")))
+            .or_else(|| stored.map(|stored| format!("stored provider id {stored}")))
     }
 
     /// Another payment that the charge names, and whether it is a known one of the same order.
@@ -176,7 +178,7 @@ impl Observed {
             .map(|reference| (Known::Not, named(reference)))
     }
 
-    /// How the order on the charge compares with ours, and its name.
+    /// Compares the order on the charge with ours, and returns its name too.
     fn named_order(&self, detail: &RecordDetail) -> Option<(Spelling, String)> {
         let ours = detail.record.order.as_ref()?.as_str();
         let stored = self

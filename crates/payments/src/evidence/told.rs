@@ -1,4 +1,4 @@
-//! What a provider tells of a charge without being asked: its events and the lines of its settlement reports.
+//! Updates charges from the provider's events and settlement reports.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -8,17 +8,17 @@ use crate::ids::ProviderRef;
 use crate::time::Instant;
 use crate::timeline::TimelineEntry;
 
-/// What an event says became of a charge.
+/// The change to a charge that an event reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Says {
     Taken,
     RefundStarted,
     Refunded,
-    /// A refund failed or was cancelled: the money stays.
+    /// A refund failed or was cancelled, so the merchant keeps the money.
     RefundFailed,
     /// The customer disputes it with the bank.
     Disputed,
-    /// The bank gave the money back to the customer.
+    /// The bank charged the payment back.
     ChargedBack,
     /// The dispute ended in our favour.
     DisputeWon,
@@ -88,7 +88,7 @@ const WORDS: &[(&[&str], Option<Says>)] = &[
     ),
 ];
 
-/// Returns what an event's name says of the money of its charge.
+/// Returns the change that an event with this name reports.
 pub fn says(kind: &str) -> Option<Says> {
     let kind = kind.to_ascii_lowercase().replace([' ', '-'], "_");
     if kind == "capture" {
@@ -100,7 +100,7 @@ pub fn says(kind: &str) -> Option<Says> {
         .and_then(|(_, says)| *says)
 }
 
-/// Returns what a line of a settlement report says of the money of its charge: `charge`, `refund` or `chargeback`.
+/// Returns the change that a settlement report line of this kind reports.
 pub fn line_says(kind: &str) -> Option<Says> {
     match kind.to_ascii_lowercase().as_str() {
         "charge" => Some(Says::Taken),
@@ -110,7 +110,7 @@ pub fn line_says(kind: &str) -> Option<Says> {
     }
 }
 
-/// One thing the provider told of a charge.
+/// One reported change to a charge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Told {
     /// The charge, by any of its ids.
@@ -119,7 +119,7 @@ pub struct Told {
     pub at: Instant,
 }
 
-/// A line of a settlement report, as far as it says what became of a charge.
+/// The fields of a settlement report line that affect the state of a charge.
 #[derive(Debug, Clone)]
 pub struct ReportLine<'a> {
     pub provider_ref: ProviderRef,
@@ -188,8 +188,8 @@ impl Told {
     }
 }
 
-/// Corrects what look-ups said of charges by what the provider told since, and by what a look-up cannot see: many
-/// providers tell of disputes and refunds in events only.
+/// Updates the charges of look-ups with events and report lines. These can be newer than the
+/// look-up, and many providers report disputes and refunds only in events.
 pub fn corrected<'a>(evidence: &'a [Evidence], told: &[Told]) -> Cow<'a, [Evidence]> {
     if told.is_empty() {
         return Cow::Borrowed(evidence);
@@ -222,14 +222,14 @@ fn is_explained(hit: &Observed, says: Says) -> bool {
     }
 }
 
-/// What a charge is, after everything that was told of it, in time order.
+/// Returns the state of a charge after applying all reported changes in time order.
 fn class(hit: &Observed, asked_at: Instant, told: &[&Told]) -> Class {
     let counts_refunds = hit.money.refunded.is_some_and(|back| back != 0);
     told.iter()
         .filter(|one| hit.is(&one.provider_ref))
         .filter(|one| one.at > asked_at || !is_explained(hit, one.says))
         .fold(hit.class, |class, one| match (one.says, class) {
-            // Taken after the look-up, or denied by it: the next look-up tells.
+            // The capture was reported after the look-up. The next look-up has to confirm it.
             (Says::Taken, Class::Authorised | Class::Open | Class::Failed) if one.at > asked_at => {
                 Class::Pending
             }
@@ -240,7 +240,7 @@ fn class(hit: &Observed, asked_at: Instant, told: &[&Told]) -> Class {
             (Says::ChargedBack, Class::Succeeded | Class::Refunding | Class::Disputed) => {
                 Class::ChargedBack
             }
-            // What the look-up itself said is not taken back by an event.
+            // An older event does not override the state that the look-up returned.
             (Says::RefundFailed, Class::Refunding)
             | (Says::DisputeWon, Class::Disputed | Class::ChargedBack)
                 if hit.class == Class::Succeeded || one.at > asked_at =>

@@ -13,7 +13,9 @@ impl Case<'_> {
         if let Some(stored) = &self.detail.record.provider_ref {
             return Decision::refuse(
                 14,
-                format!("We stored charge {stored}, but the provider does not know it."),
+                format!(
+                    "Our database stores charge {stored}, but the provider does not know that id."
+                ),
                 HAND_OVER,
             );
         }
@@ -28,7 +30,11 @@ impl Case<'_> {
             return Decision::refuse(14, gone, TRIAGE);
         }
         if let Some(why) = self.evidence.iter().find_map(Evidence::dispute) {
-            return Decision::refuse(14, format!("{why} Nothing is proven any more."), HAND_OVER);
+            return Decision::refuse(
+                14,
+                format!("{why} The look-ups no longer prove that there is no charge."),
+                HAND_OVER,
+            );
         }
         if let Some(refusal) = uncalibrated(15, latest, "The provider shows no charge") {
             return refusal;
@@ -36,8 +42,9 @@ impl Case<'_> {
         let Some(last_attempt) = self.detail.last_possible_attempt(self.policy) else {
             return Decision::refuse(
                 16,
-                "NOT FOUND, but our books do not tell until when the payment may have been sent.",
-                "Escalate it (a h), or set last_send_after in [policy] and look up again.",
+                "NOT FOUND, but our database does not show how late the payment may have \
+                 been sent.",
+                "Escalate it, or set last_send_after in [policy] and look up again.",
             );
         };
         if let NotFound::NotYet { why, look_again } = not_found(
@@ -52,8 +59,8 @@ impl Case<'_> {
         let (Some(retention), Some(first_use)) =
             (self.terms.key_retention, self.detail.record.first_key_use)
         else {
-            let why =
-                "There is no charge, but how long the provider remembers the key is not known.";
+            let why = "There is no charge, but it is not known how long the provider remembers the \
+                 key.";
             return Decision::refuse(17, why, HAND_OVER);
         };
         let window_end = retention.after(first_use);
@@ -69,13 +76,15 @@ impl Case<'_> {
             return Decision::new(18, Step::FinishAsNotCharged);
         }
         let why = format!(
-            "There is no charge, but {in_the_way}. After {} it can be finished as not charged.",
+            "There is no charge, but a retry is not safe: {in_the_way}. After {} the payment \
+             can be marked as not charged.",
             time::since(over, self.now)
         );
         Decision::wait(18, why, over)
     }
 
-    /// Another payment that paid the order or still may, in words: a charge beside it could be the second one.
+    /// Describes another payment that has paid the order or still may. A retry could then be a
+    /// double charge.
     fn may_pay_the_order(&self) -> Option<String> {
         if self.detail.terms.orders == Orders::PaidSeveralTimes {
             return None;
@@ -87,7 +96,8 @@ impl Case<'_> {
         {
             return Some(format!("payment {} already paid this order", paid.payment));
         }
-        // Its own look-ups are not on this table: not known counts as open. The same key cannot charge twice.
+        // The other payment's look-ups are not available here, so any status that is not final
+        // counts as open. The same key cannot charge twice.
         let open = siblings.iter().find(|sibling| {
             !sibling.status.is_final() && !sibling.is_same_intent(&self.detail.record.id)
         });
@@ -97,7 +107,7 @@ impl Case<'_> {
                 open.payment, open.status
             ));
         }
-        // Marked failed without a charge that the provider declined: a time-out may have been taken for a failure.
+        // A payment that is marked failed without a declined charge may only have timed out.
         let marked = siblings.iter().find(|sibling| {
             sibling.status == PaymentStatus::Failed
                 && sibling.provider_ref.is_none()
@@ -105,11 +115,12 @@ impl Case<'_> {
         });
         if let Some(marked) = marked {
             return Some(format!(
-                "payment {} of this order was marked failed without the provider's no",
+                "payment {} of this order was marked failed without a decline from the \
+                 provider",
                 marked.payment
             ));
         }
         (siblings.len() >= MOST_SIBLINGS)
-            .then(|| "this order has more payments than were read".to_owned())
+            .then(|| "this order has more payments than unstuck reads".to_owned())
     }
 }

@@ -1,4 +1,4 @@
-//! Row 2: a record is done, and the provider tells another story about the money.
+//! Row 2: the record is done, but the provider contradicts it.
 
 use super::super::evidence::{ChargeOwner, Class, LookupOutcome, Observed};
 use super::super::payment::PaymentStatus;
@@ -7,7 +7,7 @@ use super::Case;
 use super::not_found::{NotFound, not_found};
 
 impl Case<'_> {
-    /// What the provider says about the money that our books deny, in words. Of each charge its newest word counts.
+    /// Describes how the provider contradicts our database, using the newest state of each charge.
     pub(super) fn contradicts_our_books(&self) -> Option<String> {
         let mut told: Vec<&Observed> = Vec::new();
         for (hit, at) in self.seen(false) {
@@ -49,15 +49,17 @@ impl Case<'_> {
             Class::Succeeded if booked => return None,
             Class::Succeeded => {
                 return Some(format!(
-                    "The record is done, but the provider took {money} with {name} and our books deny it."
+                    "The record is done, but the provider charged {money} ({name}) and our \
+                     database does not record that charge."
                 ));
             }
-            Class::Reversed if booked => "given back",
+            Class::Reversed if booked => "refunded",
             Class::Refunding => "being refunded",
             Class::Disputed => "disputed by the customer",
             Class::ChargedBack => "charged back by the bank",
-            // What was not final when it was seen may have ended as our books say.
-            Class::Failed | Class::Authorised if booked && at > record.changed_at => "not taken",
+            // A charge that was not final when it was seen may since have ended as our database
+            // says.
+            Class::Failed | Class::Authorised if booked && at > record.changed_at => "not captured",
             Class::Reversed
             | Class::Failed
             | Class::Authorised
@@ -71,11 +73,13 @@ impl Case<'_> {
             .map_or_else(|| "not known".to_owned(), ToString::to_string);
         let at = time::clock(at);
         Some(format!(
-            "Our books say {status}, but at {at} the provider said that {name} ({money}) is {said}."
+            "Our database says {status}, but at {at} the provider reported that {name} \
+             ({money}) is {said}."
         ))
     }
 
-    /// A payment that succeeded by our books, and a provider that proves to know nothing of it.
+    /// Describes a payment that our database shows as succeeded and for which the provider has no
+    /// charge.
     fn booked_and_absent(&self) -> Option<String> {
         let record = &self.detail.record;
         if record.payment_status != Some(PaymentStatus::Succeeded) {
@@ -106,7 +110,8 @@ impl Case<'_> {
             NotFound::Proven { latest, .. } => {
                 let at = time::clock(latest.started_at);
                 Some(format!(
-                    "Our books say SUCCEEDED, but two look-ups, the last at {at}, found no charge."
+                    "Our database says SUCCEEDED, but two look-ups, the last at {at}, found \
+                     no charge."
                 ))
             }
             NotFound::NotYet { .. } => None,

@@ -1,12 +1,13 @@
-//! What makes a charge unfit to end a payment: whose it is, its mode, its amount, and what of the money went on to.
+//! Checks that a charge can decide a payment: its owner, mode and amount, and any refund or
+//! dispute.
 
 use super::super::evidence::{ChargeOwner, Class, Observed};
 use super::super::money::Money;
 use super::{Case, HAND_OVER, Refused, TRIAGE};
 
 impl Case<'_> {
-    /// Row 7: why this charge can neither be adopted nor end the payment. Charges that are only the order's, or
-    /// somebody else's, are not judged here.
+    /// Row 7: returns the reason why this charge cannot mark the payment as paid or failed. Charges
+    /// that match only the order, or belong to another payment, are not checked here.
     pub(super) fn unfit(&self, hit: &Observed) -> Option<Refused> {
         let name = &hit.provider_ref;
         match hit.owner(self.detail) {
@@ -17,7 +18,8 @@ impl Case<'_> {
             )),
             ChargeOwner::Unnamed => Some(Refused::new(
                 format!(
-                    "{name} ({}, {}) carries no id of ours or of anybody else: it may be this payment's.",
+                    "{name} ({}, {}) has no id that links it to any payment, so it may \
+                     belong to this one.",
                     hit.class,
                     hit.money()
                 ),
@@ -27,14 +29,16 @@ impl Case<'_> {
         }
     }
 
-    /// Why the charge may be of the provider's other world.
+    /// Returns a refusal if the charge may be in the wrong mode (test or live).
     pub(super) fn wrong_mode(&self, hit: &Observed) -> Option<Refused> {
         let name = &hit.provider_ref;
         let why = match (self.policy.mode, hit.mode) {
             (Some(wanted), Some(seen)) if wanted != seen => {
-                format!("{name} is in the provider's other mode (test or live).")
+                format!("{name} is in the wrong mode (test or live) for this environment.")
             }
-            (Some(_), None) => format!("{name} does not say whether it is test or live."),
+            (Some(_), None) => {
+                format!("The provider does not say whether {name} is a test or a live charge.")
+            }
             (Some(_) | None, _) => return None,
         };
         Some(Refused::new(why, HAND_OVER))
@@ -44,14 +48,14 @@ impl Case<'_> {
         let name = &hit.provider_ref;
         let refuse = |why: String| Some(Refused::new(why, HAND_OVER));
         match hit.class {
-            // A refund on its way is waited for, once nothing else stands against the charge.
+            // A refund in progress leads to a wait, once the charge has passed the other checks.
             Class::Failed | Class::Refunding => return None,
             Class::Disputed => {
                 return refuse(format!("The customer disputes {name} with the bank."));
             }
             Class::ChargedBack => {
                 return refuse(format!(
-                    "The bank gave the money of {name} back to the customer."
+                    "{name} was charged back: the bank returned the money to the customer."
                 ));
             }
             Class::Reversed => return refuse(format!("{name} was reversed or refunded.")),
@@ -72,7 +76,8 @@ impl Case<'_> {
             .or_else(|| has_own_key.then(|| hit.money()))
         else {
             return refuse(format!(
-                "Our own amount is not known, so {name} cannot be compared."
+                "The amount of our payment is not known, so it cannot be compared with \
+                 {name}."
             ));
         };
         if &hit.money() != ours {
@@ -97,7 +102,7 @@ impl Case<'_> {
     }
 }
 
-/// Whether all the money of a charge went back.
+/// Whether a charge was refunded in full.
 pub(super) fn given_back_whole(hit: &Observed) -> bool {
     hit.class == Class::Reversed
         && hit

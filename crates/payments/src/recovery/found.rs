@@ -8,14 +8,14 @@ use super::super::time::{self, Instant, Seconds};
 use super::charge_match::given_back_whole;
 use super::{Case, Decision, HAND_OVER, PAUSE, Refused, Step, TRIAGE, uncalibrated};
 
-/// A hold that expires within this time needs a person now.
+/// An authorisation hold that expires within this time is escalated at once.
 const HOLD_WARNING: Seconds = Seconds(86_400);
 
 /// A look-up that found charges.
 pub(super) struct Found<'a> {
     pub case: &'a Case<'a>,
     pub hits: &'a [Observed],
-    /// Which questions had no answer.
+    /// The requests that failed, if any.
     pub unanswered: Option<&'a str>,
     /// Whether another charge could have been missed.
     pub others: Absence,
@@ -36,7 +36,7 @@ impl Found<'_> {
             .find(|hit| hit.class == Class::Refunding)
         {
             let why = format!(
-                "A refund of {} ({}) is on its way: do not refund it again.",
+                "A refund of {} ({}) is in progress. Do not refund it again.",
                 hit.provider_ref,
                 hit.money()
             );
@@ -72,7 +72,7 @@ impl Found<'_> {
         let hold = find(&[Class::Authorised]);
         let not_final = |row, hit: &Observed| {
             let why = format!(
-                "{} is {} ({}): not final.",
+                "{} is {} ({}), which is not final.",
                 hit.provider_ref, hit.class, hit.raw
             );
             Decision::wait(row, why, self.soon())
@@ -80,7 +80,7 @@ impl Found<'_> {
         match (yes, moving.or(open), hold) {
             (Some(yes), Some(other), _) => {
                 let why = format!(
-                    "{} took the money while {} is still {}.",
+                    "{} succeeded, but {} is still {}.",
                     yes.provider_ref, other.provider_ref, other.raw
                 );
                 Decision::wait(9, why, self.soon())
@@ -91,11 +91,12 @@ impl Found<'_> {
                 Decision::refuse(
                     11,
                     format!(
-                        "Only the customer can finish {name} ({}), and may still pay it.",
+                        "{name} ({}) is waiting for the customer, who may still pay it.",
                         open.raw
                     ),
                     format!(
-                        "Have the payment service cancel {name} at the provider, then look up again (a l)."
+                        "Have the payment service cancel {name} at the provider, then look \
+                         up again."
                     ),
                 )
             }
@@ -128,11 +129,12 @@ impl Found<'_> {
         if stands_in { hits } else { Vec::new() }
     }
 
-    /// Row 11a: a hold that is about to expire, or its wait with the time of its expiry.
+    /// Row 11a: refuses if an authorisation hold is about to expire, and otherwise waits and names
+    /// its expiry.
     fn expiring(&self, hold: &Observed) -> Option<Decision> {
         let expires_at = hold.details.hold_expires_at?;
         let why = format!(
-            "{} holds {} and is not captured. The hold expires on {}.",
+            "{} is an authorisation hold of {} that is not captured. The hold expires on {}.",
             hold.provider_ref,
             hold.money(),
             expires_at.format("%Y-%m-%d at %H:%M UTC")
@@ -141,7 +143,7 @@ impl Found<'_> {
             Decision::refuse(
                 11,
                 why,
-                "Have it captured or cancelled before then. Escalate it (a h).",
+                "Escalate it, so that it is captured or cancelled before then.",
             )
         } else {
             Decision::wait(12, why, self.soon())
@@ -176,12 +178,13 @@ impl Found<'_> {
             .after(self.latest.started_at)
     }
 
-    /// From when on a look-up shows what the last possible attempt came to; `None` while nobody can say.
+    /// Returns the time from which a look-up shows the result of the last possible attempt, if that
+    /// is known.
     fn settles_at(&self) -> Option<Instant> {
         let (detail, record) = (self.case.detail, &self.case.detail.record);
         let mut last_attempt = detail.last_possible_attempt(self.case.policy)?;
         if detail.is_lease_held_by_person() {
-            // A person sends nothing, and the lease before theirs was over when they took the record.
+            // An operator sends no charges, and the previous lease had expired when the hold began.
             last_attempt = last_attempt.min(detail.workers_gone_at().unwrap_or(record.changed_at));
         }
         Some(
@@ -192,8 +195,8 @@ impl Found<'_> {
         )
     }
 
-    /// Row 4: another payment paid the order, and this one's charge took money as well. A charge of the other mode, or
-    /// anything else of this payment that is not over, is for the later rows.
+    /// Row 4: another payment paid the order, and this payment was charged as well. Charges in the
+    /// wrong mode, and charges that are not final, are left to later rows.
     fn order_already_paid(&self) -> Option<Decision> {
         let case = self.case;
         if case.detail.terms.orders == Orders::PaidSeveralTimes {
@@ -237,7 +240,7 @@ impl Found<'_> {
         {
             let (payment, name) = (&paid.payment, &on_its_way.provider_ref);
             let why = format!(
-                "Payment {payment} paid this order, and the refund of {name} is on its way."
+                "Payment {payment} paid this order, and the refund of {name} is in progress."
             );
             return Some(Decision::wait(
                 4,
@@ -261,9 +264,10 @@ impl Found<'_> {
         let theirs = paid
             .provider_ref
             .as_ref()
-            .map_or("no ref", |stored| stored.as_str());
+            .map_or("no provider id", |stored| stored.as_str());
         let why = format!(
-            "Payment {} ({theirs}) already paid this order, and {} took {} as well: probably a double charge.",
+            "Payment {} ({theirs}) already paid this order, and {} charged {} as well. This \
+             is probably a double charge.",
             paid.payment,
             first.provider_ref,
             first.money()
@@ -271,7 +275,8 @@ impl Found<'_> {
         Some(Decision::refuse(4, why, TRIAGE))
     }
 
-    /// Row 8: several charges of the payment and its order took money or still may; or one that is only the order's.
+    /// Row 8: several charges of the payment and its order moved money or still may, or the only
+    /// charge matches just the order.
     fn charged_twice(&self, own: &[&Observed]) -> Option<Refused> {
         let mut orders = self.owned_by(|owner| *owner == ChargeOwner::ThisOrder);
         orders.retain(|hit| hit.class != Class::Failed);
@@ -296,7 +301,7 @@ impl Found<'_> {
         match (moved.as_slice(), orders.first()) {
             ([first, second, ..], _) => Some(Refused::new(
                 format!(
-                    "Two charges for one order: {} and {}. Probably a double charge.",
+                    "This order has two charges: {} and {}. This is probably a double charge.",
                     said(first),
                     said(second)
                 ),
@@ -313,12 +318,14 @@ impl Found<'_> {
         }
     }
 
-    /// What keeps a conclusion from being drawn: a question without an answer, or a charge that is not there any more.
+    /// Returns a wait or a refusal if no conclusion is safe, because a request failed or an earlier
+    /// charge is missing.
     fn conclude(&self, hit: &Observed) -> Option<Decision> {
         let (name, class) = (&hit.provider_ref, hit.class);
         if let Some(why) = self.unanswered {
             let why = format!(
-                "{name} is {class}, but there may be other charges: a question had no answer ({why})."
+                "{name} is {class}, but there may be other charges, because part of the \
+                 look-up failed ({why})."
             );
             return Some(Decision::wait(
                 6,
@@ -335,12 +342,13 @@ impl Found<'_> {
         }
         Some(Decision::refuse(
             14,
-            format!("We stored charge {stored}, but the provider shows only {name}."),
+            format!("Our database stores charge {stored}, but the provider shows only {name}."),
             HAND_OVER,
         ))
     }
 
-    /// Row 10: the one final yes, unless another row of the same key carries it already.
+    /// Row 10: marks the payment as paid with its one successful charge, unless another row already
+    /// stores that charge.
     fn adopt(&self, yes: &Observed) -> Decision {
         let holds = |stored: &Option<_>| stored.as_ref().is_some_and(|stored| yes.is(stored));
         match self
@@ -379,7 +387,8 @@ impl Found<'_> {
             return Some(Decision::refuse(
                 9,
                 why,
-                "If the service has one, map `record` on the payments. Otherwise escalate it (a h).",
+                "If your service writes a payment row, map `record` on the payments. \
+                 Otherwise escalate it.",
             ));
         }
         (needs_order && detail.record.order.is_none()).then(|| {
@@ -387,12 +396,13 @@ impl Found<'_> {
             Decision::refuse(
                 9,
                 format!("{name} is this record's charge, but neither the record nor the charge names the order."),
-                format!("Name it: unstuck resume {} {} --order ORDER. Or let the client retry.", id.scope, id.key),
+                format!("Specify the order with unstuck resume {} {} --order ORDER, or let the \
+                 client retry.", id.scope, id.key),
             )
         })
     }
 
-    /// Row 13: every charge of this payment is a final no.
+    /// Row 13: every charge of this payment was declined.
     fn all_declined(&self, own: &[&Observed]) -> Decision {
         let Some(declined) = own.first() else {
             let names: Vec<&str> = self
@@ -401,7 +411,8 @@ impl Found<'_> {
                 .map(|hit| hit.provider_ref.as_str())
                 .collect();
             let why = format!(
-                "The provider shows charges of others only ({}), none of this payment.",
+                "The provider shows only charges of other payments ({}), and none for this \
+                 one.",
                 names.join(", ")
             );
             return Decision::refuse(8, why, HAND_OVER);
@@ -412,7 +423,8 @@ impl Found<'_> {
         let name = &declined.provider_ref;
         let Some(settled) = self.settles_at() else {
             let why = format!(
-                "{name} was declined, but our books do not tell until when it may have been sent again."
+                "{name} was declined, but our database does not show how late the payment \
+                 may have been sent again."
             );
             return Decision::refuse(13, why, HAND_OVER);
         };
@@ -427,7 +439,8 @@ impl Found<'_> {
             return refusal;
         }
         if self.others == Absence::MayHaveMissed {
-            let why = format!("{name} was declined, but this look-up can miss another charge.");
+            let why =
+                format!("{name} was declined, but this look-up may have missed another charge.");
             return Decision::wait(
                 13,
                 why,
@@ -455,12 +468,12 @@ impl Found<'_> {
     }
 }
 
-/// Another payment carries the charge already.
+/// Refuses because another payment already stores the charge.
 fn recorded_on(hit: &Observed, payment: &str, row: u8) -> Decision {
     Decision::refuse(
         row,
         format!(
-            "Charge {} is stored on payment {payment} already.",
+            "Charge {} is already stored on payment {payment}.",
             hit.provider_ref
         ),
         TRIAGE,

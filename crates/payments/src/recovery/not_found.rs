@@ -1,35 +1,38 @@
-//! When "not found" is proof that nothing was charged. One rule for records, lost records and payments marked failed.
+//! Decides when "not found" proves that nothing was charged. The same rule covers records, deleted
+//! records and payments marked failed.
 
 use super::super::evidence::{Absence, Evidence, LookupOutcome};
 use super::super::policy::{Policy, ProviderTerms};
 use super::super::time::{self, Instant};
 
-/// What the look-ups of one payment say about its absence at the provider.
+/// Whether the look-ups of a payment prove that it has no charge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NotFound<'e> {
     /// Nothing was charged. These two look-ups prove it together.
     Proven {
         first: &'e Evidence,
-        /// The one that agrees.
+        /// The later look-up, which confirms the first.
         latest: &'e Evidence,
     },
     NotYet {
-        /// What is missing, as a sentence.
+        /// A sentence that says what is missing.
         why: String,
-        /// From when another look-up can tell more.
+        /// The earliest time at which another look-up is useful.
         look_again: Instant,
     },
 }
 
-/// Whether the provider never charged a payment, by all look-ups that were made for it, in any order.
+/// Decides whether the look-ups of a payment, given in any order, prove that it was never charged.
 ///
-/// `last_attempt` is the last moment at which a call to charge may have been sent: the latest known attempt or the end of
-/// the last lease, whichever is later. For a payment whose record is gone, take the latest of its row and of all requests.
+/// `last_attempt` is the last time at which a charge request may have been sent: the later of the
+/// last known attempt and the end of the last lease. For a payment whose record is gone, pass the
+/// latest time of its row and of all its requests.
 ///
-/// Proof takes two look-ups that could not miss a charge, both begun after `last_attempt` plus settle time and skew,
-/// `policy.not_found_gap` apart and not more than `policy.not_found_gap_max`, and no look-up that ever found a charge, also
-/// a declined one. One look-up that a second person disputes, and nothing is proven any more. Look-ups without an answer prove nothing and take nothing away. How fresh the proof has to be is
-/// for the caller to say: an old one still holds as long as nobody sent anything since.
+/// Proof needs two empty look-ups that could not have missed a charge. Both must start after
+/// `last_attempt` plus settle time and skew, and be between `policy.not_found_gap` and
+/// `policy.not_found_gap_max` apart. There is no proof if any look-up is disputed or ever found a
+/// charge, even a declined one. Failed look-ups are ignored. The caller decides how recent the
+/// proof must be: an old proof stays valid while nothing new is sent.
 pub fn not_found<'e>(
     look_ups: &'e [Evidence],
     last_attempt: Instant,
@@ -48,7 +51,10 @@ pub fn not_found<'e>(
         .filter(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. }));
     let known = answered.filter(|one| one.started_at <= policy.skew.after(now));
     let Some(latest) = known.clone().max_by_key(|one| (one.started_at, one.id)) else {
-        return not_yet("No look-up had an answer.".to_owned(), now);
+        return not_yet(
+            "The provider did not respond to any look-up.".to_owned(),
+            now,
+        );
     };
     let next = gap.after(latest.started_at);
     if let Some((seen, charge)) = known
@@ -67,12 +73,14 @@ pub fn not_found<'e>(
     }
     if !could_not_miss(latest) {
         return not_yet(
-            "NOT FOUND by a look-up that can miss a charge: not proof of absence.".to_owned(),
+            "NOT FOUND, but this look-up can miss a charge, so it does not prove that there \
+             is none."
+                .to_owned(),
             next,
         );
     }
     if latest.started_at <= settled {
-        let why = "NOT FOUND, but the last attempt is too recent for it to be proof.";
+        let why = "NOT FOUND, but the last attempt is so recent that a charge may still appear.";
         return not_yet(why.to_owned(), settled.max(next));
     }
     let agrees = |earlier: &&Evidence| {
@@ -87,7 +95,8 @@ pub fn not_found<'e>(
     else {
         return not_yet(
             format!(
-                "NOT FOUND once. A second look-up {} later has to agree.",
+                "NOT FOUND once. A second look-up {} later has to confirm that there is no \
+                 charge.",
                 time::words(gap)
             ),
             next,

@@ -1,4 +1,4 @@
-//! Records and evidence at random, for tests that no input may break.
+//! Random records and look-ups for property tests.
 
 use proptest::prelude::*;
 use strum::VariantArray as _;

@@ -1,10 +1,9 @@
-//! The marks the console draws with: boxes, bars, signs; once in Unicode, once in ASCII.
+//! The box, bar and marker characters that the console draws with, in Unicode and in ASCII.
 //!
-//! Owns the two sets and the one-to-one map between them, so that a picture keeps its columns
-//! in both. Must not know colours or screens. No emoji, no variation selectors: terminals
-//! disagree about their width.
+//! The two sets map one to one, so a screen keeps its columns in both. There are no emoji or
+//! variation selectors, because terminals disagree about their width.
 
-/// Which characters the terminal is trusted with.
+/// The characters that the terminal can display.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Charset {
     /// Everything of width one or two.
@@ -23,7 +22,7 @@ pub struct Glyphs {
     pub corners: (&'static str, &'static str, &'static str, &'static str),
     /// Bar heights from nothing to full.
     pub levels: &'static [&'static str],
-    /// What stands for text that was cut.
+    /// The marker for truncated text.
     pub cut: &'static str,
     /// Marks of a timeline: happened, failed, not reached.
     pub steps: (&'static str, &'static str, &'static str),

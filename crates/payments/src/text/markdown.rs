@@ -1,8 +1,9 @@
-//! Markdown: text of others inside pages of ours. It cannot end its cell, and it cannot become a link or a picture.
+//! Escapes untrusted text for Markdown, so that it cannot end a table cell or become a link or an
+//! image.
 
 use crate::text::safe_value;
 
-/// Text as text: hidden characters shown, everything that Markdown would read escaped.
+/// Makes hidden characters visible and escapes all Markdown syntax.
 pub fn plain(raw: &str) -> String {
     let safe = safe_value(raw);
     let mut text = String::with_capacity(safe.len());

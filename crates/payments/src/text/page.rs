@@ -1,6 +1,7 @@
-//! A page that leaves the console: a record, an answer, a debrief. It is written as plain text or as Markdown.
+//! An exported page, such as a record, a triage result or a debrief, written as plain text or
+//! Markdown.
 //!
-//! Everything in it may be hostile. Both writers make it safe for where it goes, so callers add text as it is.
+//! All content is untrusted. Both writers escape it, so callers add text unescaped.
 
 use std::fmt::Write as _;
 
@@ -12,7 +13,7 @@ use super::safe_value;
 /// Columns of the names of facts, in plain text.
 const NAMES: usize = 13;
 
-/// What a page says, from top to bottom.
+/// The content of a page, from top to bottom.
 #[derive(Debug, Clone, Default)]
 pub struct Page(Vec<Part>);
 
@@ -28,7 +29,7 @@ enum Part {
     Drawing(Vec<String>),
 }
 
-/// What a line of a page is.
+/// The kind of a line on a page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     Title,
@@ -61,7 +62,7 @@ impl Page {
         self.0.push(Part::Text(text.into()));
     }
 
-    /// Adds words to be sent to somebody.
+    /// Adds a quotation, such as a reply to a customer.
     pub fn quote(&mut self, text: impl Into<String>) {
         self.0.push(Part::Quote(text.into()));
     }

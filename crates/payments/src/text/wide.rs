@@ -1,7 +1,6 @@
-//! Widths: cut, pad and wrap by terminal columns, never by bytes or characters.
+//! Truncates, pads and wraps text by terminal columns, not by bytes or characters.
 //!
-//! Owns measuring. Everything here makes its text safe first, so that what was measured is what
-//! is drawn. Must not know styles.
+//! Text is escaped first, so that the measured text is the text that is drawn.
 
 use unicode_segmentation::UnicodeSegmentation as _;
 use unicode_width::UnicodeWidthStr as _;
@@ -9,15 +8,15 @@ use unicode_width::UnicodeWidthStr as _;
 use super::glyphs::{Charset, Glyphs};
 use crate::text::{LONGEST_VALUE, safe_text_in};
 
-/// Which end of a value matters.
+/// The end of a value that is kept when it is truncated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Keep {
     Start,
-    /// Keys and refs: the end, where they differ.
+    /// The end, which is where keys and provider ids differ.
     End,
 }
 
-/// Where a value stands in its column.
+/// The alignment of a value in its column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Align {
     Left,
@@ -29,7 +28,7 @@ pub fn columns(text: &str, charset: Charset) -> usize {
     safe_text_in(text, charset).width()
 }
 
-/// Cuts to at most `width` columns; a mark stands where something was cut.
+/// Truncates to at most `width` columns, with a marker where text was removed.
 pub fn cut(text: &str, width: usize, keep: Keep, charset: Charset) -> String {
     let safe = safe_text_in(near(text, keep), charset);
     if safe.width() <= width {
@@ -48,7 +47,8 @@ pub fn cut(text: &str, width: usize, keep: Keep, charset: Charset) -> String {
     }
 }
 
-/// The end that is kept of a text far longer than any screen: the rest need not be looked at for every frame.
+/// Shortens a very long text to the end that is kept, so that the rest is not scanned on every
+/// frame.
 fn near(text: &str, keep: Keep) -> &str {
     if text.len() <= 4 * LONGEST_VALUE {
         return text;

@@ -102,7 +102,7 @@ fn every_id_on_a_charge_has_a_say() {
         ),
         (
             ["pay_2", "A-1", "-", "ch_1"],
-            "stored ref ch_1 against payment pay_2",
+            "stored provider id ch_1 against payment pay_2",
         ),
         (["-", "-", "k-1", "ch_2"], "key k-1 against payment pay_2"),
         // Nobody is.
@@ -135,7 +135,7 @@ fn an_alias_is_the_charge() {
     detail.ref_owner = Some(PaymentId::new("pay_50"));
     assert_eq!(
         word(&charge("-", "-", "-", "ch_9").owner(&detail)),
-        "stored ref ch_9_alias against payment pay_50"
+        "stored provider id ch_9_alias against payment pay_50"
     );
     assert_eq!(
         word(&charge("-", "-", "k-1", "ch_8").owner(&detail)),

@@ -310,7 +310,7 @@ fn row_7_a_charge_that_names_somebody_else_is_never_adopted() {
         provider_key: None,
         ..hit("ch_1", Class::Succeeded)
     };
-    assert!(refused(&stuck(), &hits(vec![unnamed])).contains("may be this payment's"));
+    assert!(refused(&stuck(), &hits(vec![unnamed])).contains("may belong to this one"));
 }
 
 #[test]
