@@ -1,7 +1,9 @@
-//! The guarded calls: intent first, in a transaction of its own, then one call, then its answer.
+//! Runs guarded calls: logs the intent in its own transaction, makes one call, and reads the
+//! result.
 //!
-//! A call that was sent and not answered is Unknown: it is read back by its intent, never repeated and
-//! never cancelled. An error the server reports means the call's transaction is gone, and nothing changed.
+//! A call that was sent and got no response has the outcome `Unknown`. It is verified later through
+//! its intent, and is never repeated or cancelled. If the server reports an error, the call's
+//! transaction was rolled back and nothing changed.
 
 pub(super) mod call;
 pub(super) mod cut_off;
@@ -30,7 +32,7 @@ impl PgStore {
         // A look-up changes nothing of the database's; what is withdrawn is a consent.
         if matches!(armed.change(), Change::LookUp | Change::Withdraw { .. }) {
             return Outcome::Refused {
-                why: "This is not a change of the database. Nothing was sent.".to_owned(),
+                why: "This action does not change the database. Nothing was sent.".to_owned(),
             };
         }
         self.carry_out(&format!("do_{}", armed.change().word()), armed.order())
@@ -95,7 +97,9 @@ impl PgStore {
                 Outcome::Refused { why }
                 | Outcome::Conflict { why }
                 | Outcome::Unknown { why, .. } => why,
-                Outcome::Done { .. } => "The intent was not written.".to_owned(),
+                Outcome::Done { .. } => {
+                    "The intent could not be written to the audit log.".to_owned()
+                }
             },
         })
     }
@@ -107,7 +111,7 @@ impl PgStore {
             Err(why) => {
                 self.note_cut_off(armed.order());
                 return Outcome::Refused {
-                    why: format!("{why}. The answer is kept for this session only."),
+                    why: format!("{why}. The provider's response is kept for this session only."),
                 };
             }
         };
@@ -126,7 +130,7 @@ impl PgStore {
             return Ok(Some(entry));
         }
         let mut line = ready(self).await?;
-        let order = json!({ "intent": intent, "reason": "read back: the change did not arrive" });
+        let order = json!({ "intent": intent, "reason": "checked afterwards: the change did not reach the database" });
         let closed = call(self, &mut line, "do_close", order).await;
         line.close().await;
         closed?;
@@ -226,7 +230,8 @@ async fn begin(store: &PgStore, line: &mut Session, order: &Command) -> Result<L
         Err(Failed::Lost(why)) => {
             store.note_cut_off(order);
             Err(refused(format!(
-                "{why} It was lost before the change was sent: nothing was changed."
+                "{why} The connection was lost before the change was sent, so nothing was \
+                 changed."
             )))
         }
     }
@@ -273,7 +278,7 @@ async fn finish(
         // The line is of no more use, and what it carried must not be cancelled.
         Err(Failed::Lost(why)) => {
             store.note_cut_off(order.order);
-            let why = format!("{why} It may or may not have been done.");
+            let why = format!("{why} The change may or may not have been made.");
             return Outcome::Unknown {
                 why,
                 intent: Some(order.intent),

@@ -1,7 +1,7 @@
-//! Where a database is and how to get in: whatever `psql` takes, read by libpq's rules.
+//! Connection settings: everything that `psql` accepts, parsed by libpq's rules.
 //!
-//! `postgres://…` and `key=value` strings, the service file, the password file and the PG… variables become one
-//! [`Address`]. sqlx is handed one server at a time.
+//! `postgres://…` and `key=value` strings, the service file, the password file and the PG…
+//! variables become one [`Address`]. sqlx is given one server at a time.
 
 mod certificate;
 mod command;
@@ -59,10 +59,10 @@ impl Wanted {
     /// What a server is that was passed over.
     fn missed(self) -> &'static str {
         match self {
-            Self::ReadWrite => "read only, not writable",
-            Self::ReadOnly => "writable, not read only",
-            Self::Primary => "a standby, not the primary",
-            Self::Any | Self::Standby | Self::PreferStandby => "the primary, not a standby",
+            Self::ReadWrite => "read-only",
+            Self::ReadOnly => "writable",
+            Self::Primary => "a standby",
+            Self::Any | Self::Standby | Self::PreferStandby => "the primary",
         }
     }
 }
@@ -106,7 +106,7 @@ impl Address {
             .map(|text| text.trim().parse::<i64>());
         let seconds = seconds
             .transpose()
-            .map_err(|_| AddressError::new("connect_timeout must be whole seconds"))?;
+            .map_err(|_| AddressError::new("connect_timeout must be a whole number of seconds"))?;
         Ok(Self {
             places: Place::all(&parameters)?,
             user: parameters.text("user").map(str::to_owned),
@@ -154,7 +154,8 @@ fn settings(text: &str) -> Result<Vec<(String, String)>, AddressError> {
             other => other,
         };
         let (name, value) = setting.and_then(|setting| setting.split_once('=')).ok_or_else(|| {
-            AddressError::new("options may hold settings only: -c name=value, with a \\ before a space in a value")
+            AddressError::new("options may only contain settings of the form -c name=value. Write \\ before a \
+             space in a value")
         })?;
         settings.push((name.replace('-', "_"), value.to_owned()));
     }

@@ -1,7 +1,8 @@
-//! Work beside the polls, one piece at a time: the hour of requests before the start, and the past of the rules.
+//! Background work, one task at a time: loading the hour of requests before startup, and checking
+//! older rows against the rules.
 //!
-//! On a connection of its own, so that no poll on the screen waits for it. All consoles of a database together read
-//! the past for one hundredth of the time; each rule says how far back it has passed.
+//! It has its own connection, so polls never wait for it. All consoles of a database together spend
+//! one hundredth of the time on older rows. Each rule reports how far back it has been checked.
 
 use std::time::Duration;
 
@@ -62,7 +63,7 @@ impl PgStore {
             spare.close().await;
         }
         if let Err(why) = self.close_cut_off(&bound.facts.role).await {
-            tracing::warn!(%why, "an intent stays open for now");
+            tracing::warn!(%why, "an intent could not be closed yet");
         }
         let age = clock().duration_since(looked);
         let due = match bound.standing {
@@ -111,7 +112,12 @@ impl PgStore {
             back_fill(&mut Asking { bound, reading }, &self.books).await
         };
         match self
-            .read_beside(kept, self.options.read_within, "the last hour", work)
+            .read_beside(
+                kept,
+                self.options.read_within,
+                "reading the last hour of requests",
+                work,
+            )
             .await
         {
             Ok(()) => Ok(Background::Worked { rest: SHORT_REST }),
@@ -151,7 +157,10 @@ impl PgStore {
                     rules::ask(file, slice.stretch(), &self.options.policy.rules, reading).await;
                 reading.lost()?;
                 let found = found.map_err(|why| {
-                    format!("the past of {} could not be read: {why}", file.rule.id)
+                    format!(
+                        "older rows could not be checked against rule {}: {why}",
+                        file.rule.id
+                    )
                 });
                 let mut took = clock().duration_since(asked);
                 if found.is_ok() && bound.schema.is_distributed() {
@@ -167,7 +176,9 @@ impl PgStore {
                 clock().duration_since(began),
             ))
         };
-        let (consoles, took) = self.read_beside(kept, time, "the past", work).await?;
+        let (consoles, took) = self
+            .read_beside(kept, time, "checking older rows", work)
+            .await?;
         locked(&self.books).rules.spent += took;
         let shares = consoles.clamp(1, MOST_CONSOLES).saturating_mul(BUDGET);
         Ok(Background::Worked {

@@ -27,7 +27,7 @@ impl PgStore {
             };
             read(&mut asking, self.options.policy.stuck_after).await
         };
-        self.at_desk(self.options.audit_within, "the lists", work)
+        self.at_desk(self.options.audit_within, "reading the lists", work)
             .await
     }
 

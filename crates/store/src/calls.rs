@@ -1,4 +1,4 @@
-//! The guarded functions: the closed list of what can change anything in a database.
+//! The guarded functions: the complete list of calls that can change a database.
 
 use super::statement::Checked;
 
@@ -30,7 +30,7 @@ pub const CALLS: &[&str] = &[
 /// The statement that calls a function.
 pub(super) fn call(name: &str) -> Result<Checked, String> {
     if !CALLS.contains(&name) {
-        return Err(format!("{name} is no guarded function."));
+        return Err(format!("{name} is not a guarded function."));
     }
     let answer = "SELECT d.outcome, d.why, d.log_id, d.version, d.read_back";
     Ok(Checked::written(

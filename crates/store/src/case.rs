@@ -1,4 +1,4 @@
-//! The case of a support question: everything our books and the stored evidence know about one order.
+//! Loads a support case: everything that the database and the stored evidence hold about one order.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +48,7 @@ impl PgStore {
             Ok(case)
         };
         let mut case = self
-            .at_desk(self.options.read_within, "the case", work)
+            .at_desk(self.options.read_within, "reading the case", work)
             .await?;
         // What the service really does goes before what it promises.
         case.retention_s = case.retention_s.or(self.options.policy.rules.retention_s);
@@ -74,7 +74,7 @@ impl PgStore {
             .await)
         };
         let doubts = self
-            .at_desk(self.options.read_within, "the server", work)
+            .at_desk(self.options.read_within, "checking the server", work)
             .await?;
         if doubts.is_empty() {
             Ok(())
@@ -118,7 +118,7 @@ async fn read(asking: &mut Asking<'_>, id: &RecordId, known: &Known) -> Result<C
     case.not_asked.clone_from(&keys);
     if keys.len() > KEYS {
         case.cut.push(format!(
-            "the evidence of {} of {} keys was read",
+            "evidence was read for only {} of {} keys",
             KEYS,
             keys.len()
         ));
@@ -175,7 +175,7 @@ fn whole<T: DeserializeOwned>(
 ) -> Option<Vec<T>> {
     let (source, rows) = source?;
     if rows.len() >= usize::try_from(ROWS).unwrap_or(usize::MAX) {
-        cut.push(format!("of {source} only the latest {ROWS} rows were read"));
+        cut.push(format!("only the latest {ROWS} rows of {source} were read"));
     }
     let mut read = Vec::with_capacity(rows.len());
     for mut row in rows {

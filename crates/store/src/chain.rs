@@ -1,5 +1,5 @@
-//! The action log page by page, each page in a read-only transaction of its own. The log only grows,
-//! so pages of different moments fit together.
+//! Reads the audit log page by page, each in its own read-only transaction. The log is append-only,
+//! so pages read at different times are consistent.
 
 use super::postgres::PgStore;
 use super::question::Question;

@@ -1,13 +1,14 @@
-//! What the errors of Citus mean. Queries that it refuses to plan are turned off.
+//! Interprets the errors of Citus. Queries that it refuses to plan are turned off.
 
 use super::profile::{Installed, Profile};
 use super::question::Question;
 use guard::store_error::StoreError;
 
-pub(super) const CANNOT_RUN: &str = "Citus cannot run it";
+pub(super) const CANNOT_RUN: &str = "Citus cannot run this query";
 
-pub(super) const LOGIN_REFUSED: &str = "a Citus worker does not let this role log in. An administrator allows it in the worker's \
-    pg_hba.conf, or gives it a password and enters that in pg_dist_authinfo (docs/databases.md)";
+pub(super) const LOGIN_REFUSED: &str = "a Citus worker refused this role's login. Ask an administrator to allow it in the worker's \
+ pg_hba.conf, or to give the role a password and add that to pg_dist_authinfo (see \
+ docs/databases.md)";
 
 /// How the refusals begin that Citus reports as internal errors. None of them repeats a value.
 const REFUSALS: &[&str] = &[

@@ -1,7 +1,8 @@
-//! What is learned on connecting: which tables there are, what can be asked here, what our role may do.
+//! Inspects a database on connecting: its tables, the queries that can run, and the role's
+//! privileges.
 //!
-//! A glance is enough for the first poll; the closer look follows beside it. The result is a [`Bound`], which polls and
-//! actions share until the next connect.
+//! A quick inspection is enough for the first poll, and the full one follows in the background. The
+//! result is a [`Bound`], which polls and actions share until the next connection.
 
 mod rights;
 
@@ -137,7 +138,7 @@ pub(super) async fn glance(
     let mut profile = Profile::of(&schema, installed);
     profile.turn_off_unconfigured(&options.policy.rules);
     crate::own_rules::apply(&options.rules, &mut profile, reading).await;
-    let not_yet = "The tables were not looked at yet.";
+    let not_yet = "The tables have not been inspected yet.";
     let facts = ServerFacts {
         profile: profile.name.clone(),
         server: format!(
@@ -183,7 +184,8 @@ pub(super) async fn look_around(
     bound.facts.excess_rights = rights::read(&mut asking).await;
     bound.facts.environment = environment.clone().ok().flatten();
     let no_right = format!(
-        "Login {} is no operator. Ask for the role unstuck_operator.",
+        "Database user {} is not an operator. Ask an administrator for the role \
+         unstuck_operator.",
         bound.server.role
     );
     let why_not = |name: &str| {
@@ -233,12 +235,12 @@ impl Bound {
         let remote = self.schema.remote_tables();
         if !remote.is_empty() {
             let why = format!(
-                "rows of {} are on other servers: run unstuck doctor on each",
+                "rows of {} are stored on other servers. Run unstuck doctor on each of them",
                 remote.join(", ")
             );
             self.facts
                 .off
-                .push(off("the look at indexes and row security", &why));
+                .push(off("the check of indexes and row security", &why));
         }
         self.facts.off.extend(
             self.schema
@@ -341,16 +343,16 @@ impl Bound {
             return Err(why);
         }
         if self.server.standby {
-            return Err("This server is a standby: it only reads.".to_owned());
+            return Err("This server is a read-only standby.".to_owned());
         }
         let theirs = environment.map_err(|why| why.to_string())?;
         let theirs = theirs
-            .ok_or("This database does not say which environment it is. See: unstuck install")?;
+            .ok_or("No environment is recorded in this database. Set one with unstuck install")?;
         if let Some(ours) = options.environment.as_ref().filter(|ours| **ours != theirs) {
             let [theirs, ours] =
                 [&theirs, ours].map(|place| format!("{} ({})", place.name, place.kind.band()));
             return Err(format!(
-                "The database says it is {theirs}, the configuration says {ours}."
+                "The database's environment is {theirs}, but the configuration says {ours}."
             ));
         }
         let made: Vec<String> = reading
@@ -359,7 +361,11 @@ impl Bound {
             .map_err(|why| why.to_string())?;
         let generated = Generated::new(&self.schema);
         if !made.iter().any(|text| text.contains(generated.mark())) {
-            return Err("Schema unstuck was installed for another description of these tables. Run unstuck install --apply".to_owned());
+            return Err(
+                "Schema unstuck was installed for a different mapping of these tables. Run \
+             unstuck install --apply"
+                    .to_owned(),
+            );
         }
         for name in calls::CALLS {
             if let Ok(checked) = self.call(name) {

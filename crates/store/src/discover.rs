@@ -1,6 +1,7 @@
-//! Reads a team's catalogue and proposes a mapping: where its payments, idempotency keys and outbox are.
+//! Reads a team's catalogue and proposes a mapping of its payments, idempotency keys and outbox.
 //!
-//! `propose` is pure. What it proposes is sure only where names, types and constraints agree. Nothing is written.
+//! `propose` is pure. A proposal is certain only where names, types and constraints agree. Nothing
+//! is written.
 
 mod assemble;
 mod catalogue;
@@ -207,7 +208,7 @@ impl PgStore {
 /// What could not be seen stays not known: the catalogue alone is worth a proposal.
 fn not_seen<T>(looked: Result<T, StoreError>) -> Option<T> {
     looked
-        .inspect_err(|error| tracing::info!(%error, "the rows were not looked at"))
+        .inspect_err(|error| tracing::info!(%error, "the rows could not be sampled"))
         .ok()
 }
 

@@ -1,7 +1,7 @@
-//! What a failure of the database means for the person at the screen.
+//! Turns database errors into messages for the user.
 //!
-//! The server's own words reach the screen only where they name objects: others may carry data, and go to the log.
-//! How connecting fails is told in `address/failure.rs`.
+//! The server's own message is shown only if it names objects. Other messages may contain customer
+//! data, and go to the log file. Connection failures are handled in `address/failure.rs`.
 
 use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
@@ -9,16 +9,16 @@ use sqlx::postgres::{PgDatabaseError, PgSeverity};
 use super::citus;
 use guard::store_error::StoreError;
 
-/// Turns a failure into its meaning. `what` says what was being done: `get_stuck`, `connecting`.
+/// Converts an sqlx error. `what` names the operation, such as `get_stuck` or `connecting`.
 pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
-    tracing::warn!(what, error = %error, "the database answered with an error");
+    tracing::warn!(what, error = %error, "the database returned an error");
     if let Some(said) = error.as_database_error() {
         if is_about_another_server(error) {
             let meaning = if citus::is_login_refused(said.message()) {
                 format!("{what}: {}: {}", citus::LOGIN_REFUSED, said.message())
             } else {
                 format!(
-                    "{what}: a server that holds a part of the tables is away: {}",
+                    "{what}: a server that holds part of the tables is unreachable: {}",
                     said.message()
                 )
             };
@@ -39,7 +39,7 @@ pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
     }
 }
 
-/// What the server said.
+/// Converts an error that the server reported.
 fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
     let code = said.code().unwrap_or_default();
     let timed_out = |why: &str| StoreError::TimedOut {
@@ -49,14 +49,14 @@ fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
         why: why.to_owned(),
     };
     match code.as_ref() {
-        "57014" => timed_out("the server stopped it at the time limit"),
-        "55P03" => timed_out("somebody holds a lock on the table"),
+        "57014" => timed_out("the server cancelled the query at the timeout"),
+        "55P03" => timed_out("another session holds a lock on the table"),
         "25P03" => timed_out("the transaction was idle for too long"),
         "42501" => StoreError::Denied {
             what: format!("{what}: {}", said.message()),
         },
         "53300" => unreachable("the server has no free connection slot"),
-        "57P01" => unreachable("the server closed our connection"),
+        "57P01" => unreachable("the server closed the connection"),
         "57P02" => unreachable("the server crashed or was stopped"),
         "57P03" => unreachable("the server is starting up"),
         other if other.starts_with("08") => unreachable("the connection was lost"),
@@ -68,7 +68,8 @@ fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
             StoreError::Database {
                 sqlstate: code.to_string(),
                 meaning: format!(
-                    "{what}: Citus would copy more than 16 MB to one server for it. See docs/databases.md"
+                    "{what}: Citus would have to copy more than 16 MB to one server for this \
+                     query. See docs/databases.md"
                 ),
             }
         }
@@ -77,7 +78,8 @@ fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
             meaning: format!("{what}: {}: {}", citus::CANNOT_RUN, said.message()),
         },
         other => {
-            // These classes name objects and settings; the words of others may repeat a customer's data.
+            // Messages of these classes name objects and settings. Others may quote a customer's
+            // data.
             let words = ["0A", "25", "42", "53", "54"]
                 .iter()
                 .any(|class| other.starts_with(class))
@@ -91,7 +93,7 @@ fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
     }
 }
 
-/// Adds the statement that gives `role` the right it lacks.
+/// Appends the statement that grants `role` the missing privilege.
 pub(super) fn with_grant(error: StoreError, role: &str) -> StoreError {
     let StoreError::Denied { what } = error else {
         return error;
@@ -109,7 +111,7 @@ pub(super) fn with_grant(error: StoreError, role: &str) -> StoreError {
     };
     StoreError::Denied {
         what: format!(
-            "{what}. An administrator runs: GRANT {right} TO {}",
+            "{what}. Ask an administrator to run: GRANT {right} TO {}",
             quoted(role)
         ),
     }
@@ -128,17 +130,17 @@ fn quoted(name: &str) -> String {
 
 fn class(code: &str) -> &'static str {
     match code.get(..2).unwrap_or("") {
-        "0A" => "this server cannot run it",
+        "0A" => "this server does not support the statement",
         "22" => "a value could not be converted",
-        "23" => "a constraint does not allow it",
-        "25" => "the transaction does not allow it",
-        "40" => "somebody else was faster",
-        "42" => "the statement does not fit this database",
+        "23" => "a constraint was violated",
+        "25" => "the statement is not allowed in this transaction",
+        "40" => "the transaction conflicted with another one",
+        "42" => "the statement is not valid for this database",
         "53" if code == "53100" => "the server's disk is full",
         "53" => "the server is out of resources",
-        "54" => "a limit of the server is too low",
-        "58" | "XX" => "the server has an internal error",
-        _ => "an error of the server",
+        "54" => "a server limit was exceeded",
+        "58" | "XX" => "the server had an internal error",
+        _ => "the server reported an error",
     }
 }
 
@@ -148,7 +150,8 @@ pub(super) fn is_lost(error: &sqlx::Error) -> bool {
         .is_none_or(|code| code.starts_with("57P") || code.starts_with("08") || code == "25P03")
 }
 
-/// Whether the server lost a connection of its own, to a shard. What ends ours is FATAL, or a pooler's 08P01.
+/// Whether the server lost its own connection to a shard. An error that ends our connection is
+/// FATAL, or a pooler's 08P01.
 pub(super) fn is_about_another_server(error: &sqlx::Error) -> bool {
     let said = error
         .as_database_error()
@@ -157,8 +160,8 @@ pub(super) fn is_about_another_server(error: &sqlx::Error) -> bool {
         && said.is_some_and(|said| said.severity() == PgSeverity::Error && said.code() != "08P01")
 }
 
-/// Whether tables, columns or types are not what they were when the statement was prepared: somebody changed
-/// the schema under us. A missing right is not that, nor a name that another client's statement has.
+/// Whether tables, columns or types changed after the statement was prepared. A missing privilege
+/// does not count, nor does a statement name that another client already uses.
 pub(super) fn does_not_fit(error: &sqlx::Error) -> bool {
     match sqlstate(error).as_deref() {
         Some("42501" | "42P05") | None => false,

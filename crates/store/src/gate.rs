@@ -1,8 +1,10 @@
-//! The gate: what a mapping or a team's own rule may say in SQL. No other text of theirs becomes part of a statement.
+//! The SQL gate: validates the SQL in a mapping or a team's own rule. No other user text becomes
+//! part of a statement.
 //!
-//! A text is one SELECT, one condition, or the name of a table, cut into words and understood by a parser. What is sent is
-//! put together from these words, so comments hide nothing. Functions are listed here and looked up in the server's
-//! catalogue: one that may change something is volatile there. Knows text only: no connection, no mapping.
+//! A text is one SELECT, one condition or a table name. It is tokenised and parsed, and the
+//! statement is rebuilt from the tokens, so comments cannot hide anything. The functions that it
+//! calls are collected here and later looked up in the server's catalogue, where any that may write
+//! are volatile. This module works on text only, without a connection or a mapping.
 
 use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::parser::{Parser, ParserError};
@@ -137,7 +139,8 @@ fn small_enough(tokens: &[TokenWithSpan]) -> Result<(), Refused> {
         if depth > DEEPEST || nth > MOST_WORDS {
             return Err(refused(
                 token.span.start,
-                "this is too long or too deep: make a view of it, and name the view",
+                "this SQL is too long or too deeply nested. Put it in a view, and use the \
+                 view's name",
             ));
         }
     }
@@ -172,7 +175,9 @@ fn joined(form: Form, tokens: &[TokenWithSpan]) -> Result<String, Refused> {
             &word
         });
         if unquoted.ends_with("--") || unquoted.ends_with("/*") {
-            return wrong("this would begin a comment: put a space between".to_owned());
+            return wrong(
+                "these characters would start an SQL comment. Put a space between them".to_owned(),
+            );
         }
     }
     Ok(text)
@@ -181,23 +186,26 @@ fn joined(form: Form, tokens: &[TokenWithSpan]) -> Result<String, Refused> {
 /// Why a word may mean more than it shows, or does not belong here; `before` is what stands before it.
 fn doubt(form: Form, token: &Token, before: &str) -> Option<String> {
     if form == Form::Rule && *token == Token::SemiColon {
-        return Some("a rule is one SELECT. Put a second query into a file of its own".to_owned());
+        return Some(
+            "a rule must be a single SELECT. Put the second query in its own file".to_owned(),
+        );
     }
     if form == Form::Rule && matches!(token, Token::Placeholder(_)) {
         return Some(format!("a rule has no parameter {token}. Use $1, $2 or $3"));
     }
     if let Token::SingleQuotedString(text) = token {
-        let why = "a backslash in a text means different things: write [0-9] instead of \\d";
+        let why = "backslashes in strings are not allowed, because their meaning depends on server \
+         settings. For example, write [0-9] instead of \\d";
         return text.contains(['\\', '\0']).then(|| why.to_owned());
     }
     let Token::Word(word) = token else {
         return (!is_plain(token))
-            .then(|| format!("{token} is not understood here; a view can hold what this cannot"));
+            .then(|| format!("{token} is not supported here. Put this SQL in a view instead"));
     };
     if word.quote_style.is_some() {
         return before
             .ends_with('&')
-            .then(|| "write the name itself, without U&".to_owned());
+            .then(|| "Unicode escapes are not supported. Write the name without U&".to_owned());
     }
     let word = word.value.to_uppercase();
     let what = if form == Form::Rule {
@@ -207,7 +215,8 @@ fn doubt(form: Form, token: &Token, before: &str) -> Option<String> {
     };
     VERBS.split(' ').any(|verb| verb == word).then(|| {
         format!(
-            "{word} does not belong here: a {what} only reads. Put a column of that name in quotes"
+            "{word} is not allowed, because a {what} may only read. If it is a column name, \
+             put it in double quotes"
         )
     })
 }
@@ -276,11 +285,11 @@ fn parse(form: Form, tokens: Vec<TokenWithSpan>) -> Result<(), Refused> {
         Ok(()) if at.token == Token::EOF => Ok(()),
         Ok(()) => Err(refused(
             at.span.start,
-            format!("{} is too much: write {wanted}", at.token),
+            format!("unexpected {}. Write only {wanted}", at.token),
         )),
         Err(ParserError::RecursionLimitExceeded) => Err(refused(
             at.span.start,
-            "this is too deep: make a view of it, and name the view",
+            "this SQL is too deeply nested. Put it in a view, and use the view's name",
         )),
         Err(error) => {
             let said = error.to_string();

@@ -1,4 +1,5 @@
-//! The indexes that the questions need and the database lacks. Those on other servers cannot be seen.
+//! Finds the indexes that the queries need and the database lacks. Indexes on other servers are not
+//! visible.
 
 use super::mapping;
 use super::postgres::PgStore;
@@ -17,7 +18,7 @@ impl PgStore {
         let bound = self.bound().await?;
         let work =
             async |reading: &mut Reading| mapping::missing_indexes(&bound.schema, reading).await;
-        self.at_desk(self.options.read_within, "the indexes", work)
+        self.at_desk(self.options.read_within, "checking the indexes", work)
             .await
     }
 }

@@ -1,6 +1,7 @@
-//! Applying an install script: once, by the owner of the database, on a connection that does nothing else.
+//! Builds and applies the install script. The database's owner applies it, on a dedicated
+//! connection.
 //!
-//! The console never comes here; `unstuck install --apply` and the lab do.
+//! Only `unstuck install --apply` and the demo use this module, never the console.
 
 use sqlx::{Decode, Executor, Postgres, Type};
 

@@ -1,7 +1,9 @@
-//! Whether schema `unstuck` is what this version installs: every function, trigger, table, right and limit, by a hash.
+//! Checks by hash that every function, trigger, table, privilege and limit of schema `unstuck` is
+//! what this version installs.
 //!
-//! The log vouches for its rows, and the functions for the log. Whoever can change them can also write a whole new
-//! chain; this finds the change while it lasts, on the server's own catalogue.
+//! The hash chain protects the audit log's rows, and the functions protect the log. Anybody who can
+//! change the functions can also write a whole new chain. This check finds such a change in the
+//! server's catalogue for as long as it is in place.
 
 use std::collections::BTreeMap;
 
@@ -55,7 +57,7 @@ impl PgStore {
             reading.own::<(String, String)>(FOUND, &given).await
         };
         Ok(self
-            .at_desk(self.options.audit_within, "schema unstuck", work)
+            .at_desk(self.options.audit_within, "checking schema unstuck", work)
             .await?
             .into_iter()
             .collect())
@@ -84,7 +86,7 @@ fn compare(listed: &BTreeMap<String, String>, found: &BTreeMap<String, String>) 
             if what.starts_with("limit ") {
                 what.clone()
             } else {
-                format!("{what}: not of this version")
+                format!("{what}: not part of this version")
             }
         });
     gone.chain(more).collect()

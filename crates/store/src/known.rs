@@ -1,4 +1,5 @@
-//! What look-ups and people said about operations that the rows do not say. It is kept in memory and makes later reads richer.
+//! Facts about operations that come from look-ups and operators, not from the rows. They are kept
+//! in memory and added to later reads.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,8 @@
-//! PostgreSQL behind the query contract: profiles, the SQL gate, rows, polls, guarded functions.
+//! PostgreSQL access: mappings, the SQL gate, rows, polls and guarded functions.
 //!
-//! A text from a file reaches a server only as a [`statement::Checked`], and only through `vouched`
-//! and `scripted` below: the one place that tells sqlx to trust it. Everything else we send is a literal.
+//! Text from a file reaches a server only as a [`statement::Checked`], and only through `vouched`
+//! and `scripted` below, which are the only places that tell sqlx to trust it. Every other
+//! statement is a literal.
 
 use std::sync::Arc;
 

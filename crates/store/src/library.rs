@@ -1,4 +1,4 @@
-//! The SQL that is built in. Tests read every file of it: at run time nothing is looked at again.
+//! The built-in SQL files. Tests validate each of them, so they are not checked again at run time.
 
 // `const FILES: &[(&str, &str)]`, written by build.rs: every file below queries/, by its path there.
 include!(concat!(env!("OUT_DIR"), "/queries.rs"));

@@ -90,7 +90,7 @@ impl PgStore {
     /// Returns all paid payments of a time.
     pub async fn paid_rows(&self, window: Window) -> Result<Vec<PaymentRow>, StoreError> {
         let rows = self.newest_paid_rows(window, MOST_ROWS).await?;
-        complete(rows, "have the same time of creation")
+        complete(rows, "have the same creation time")
     }
 
     /// Returns the newest unfinished payments that store a provider's id.

@@ -249,7 +249,10 @@ impl Mapping {
     /// Says what `init` proposed and nobody confirmed.
     pub(crate) fn guesses(&self) -> Option<String> {
         let roles = Some(self.not_confirmed.join(", ")).filter(|roles| !roles.is_empty())?;
-        Some(format!("Not confirmed in {}: {roles}", self.file))
+        Some(format!(
+            "These roles in {} are not confirmed yet: {roles}",
+            self.file
+        ))
     }
 
     /// Rows with a status that nobody named may be stuck, and no signal counts them.
@@ -261,12 +264,12 @@ impl Mapping {
                 .filter(|role| !role.source.words().is_empty())?;
             Some(Doubt {
                 what: format!(
-                    "What status {} of {} means is NOT KNOWN.",
+                    "The meaning of status {} in {} is NOT KNOWN.",
                     source.words().join(", "),
                     table.from
                 ),
                 next: format!(
-                    "{}:{line}: move each word from not_named to its state.",
+                    "{}:{line}: move each status from not_named to the state that it means.",
                     self.file
                 ),
             })

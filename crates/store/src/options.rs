@@ -1,4 +1,4 @@
-//! What a store is made with: where, how patient, and whose numbers.
+//! The settings of a store: its address, timeouts and policy values.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -72,7 +72,7 @@ impl OwnRule {
                 let known = policy_keys().join(", ");
                 return Err(vec![RuleMistake {
                     line: line_of(text, &key),
-                    message: format!("$3 has no key '{key}'. Write one of {known}"),
+                    message: format!("$3 has no key '{key}'. Use one of {known}"),
                 }]);
             }
             if !header.needs.contains(&key) {
@@ -145,8 +145,10 @@ fn parse_query(text: &str) -> Result<Passed, RuleMistake> {
     if query_lines(text).next().is_none() {
         return Err(RuleMistake {
             line: text.lines().count().max(1),
-            message: "there is no query. Below the header, write one SELECT that returns the rows that break the rule"
-                .to_owned(),
+            message:
+                "the file has no query. Below the header, write one SELECT that returns the rows \
+             that violate the rule"
+                    .to_owned(),
         });
     }
     gate::read(Form::Rule, text).map_err(|refused| RuleMistake {

@@ -1,8 +1,8 @@
-//! One poll: every question of the first screens in one transaction, one picture of one moment.
+//! One poll: runs the queries of the main screens and returns a snapshot.
 //!
-//! A question that fails leaves only its own panel not known. Signals and lists are asked every time,
-//! the rest every few seconds, rules when their window is due. Nothing here waits for a full audit or
-//! for the hour of requests before the start: those are read beside (`background`).
+//! A failed query makes only its own panel NOT KNOWN. Signal counts and lists are read every time,
+//! the rest every few seconds, and rules when they are due. A poll never waits for a full audit or
+//! for the hour of requests before startup, which `background` reads.
 
 pub(super) mod doubt;
 pub(super) mod rates;

@@ -1,7 +1,7 @@
-//! PostgreSQL behind the query contract: who holds which connection, and what is shared between them.
+//! The PostgreSQL store: its connections and the state that they share.
 //!
-//! Polls have a connection of their own, so has a person's reading (`desk`), so has the work beside the
-//! polls; a guarded call gets a fresh one each time. None waits for another while the server has connections.
+//! Polls, interactive reads (`desk`) and background work each have their own connection, and every
+//! guarded call opens a new one. None waits for another while the server has free connections.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -104,7 +104,13 @@ impl PgStore {
             bound
         };
         let bound = self
-            .read(&mut line, Plans::AsNeeded, time, "looking around", look)
+            .read(
+                &mut line,
+                Plans::AsNeeded,
+                time,
+                "inspecting the database",
+                look,
+            )
             .await;
         if let Some(line) = line {
             line.close().await;
@@ -148,7 +154,7 @@ impl PgStore {
             line.read(
                 &self.options,
                 self.options.connect_within,
-                "looking around",
+                "inspecting the database",
                 look,
             )
             .await?,
@@ -224,7 +230,7 @@ impl PgStore {
             .await)
         };
         let polled = line
-            .read(&self.options, self.options.poll_within, "the poll", work)
+            .read(&self.options, self.options.poll_within, "polling", work)
             .await;
         *polling = self.kept(line).map(|line| (line, state));
         polled

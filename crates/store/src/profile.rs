@@ -1,4 +1,4 @@
-//! The queries and rules as one database is asked them.
+//! The queries and rules, filled in for one database.
 
 pub(crate) mod header;
 
@@ -20,7 +20,7 @@ use triage::case::OrderPaid;
 
 /// What is said of everything that only schema `unstuck` can answer.
 pub(super) const NOT_INSTALLED: &str =
-    "This database has no schema unstuck. See: unstuck install --print";
+    "Schema unstuck is not installed in this database. See: unstuck install --print";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RuleFile {
@@ -199,7 +199,7 @@ impl Profile {
     /// The query that answers, or the reason why there is none.
     pub fn question(&self, question: Question) -> Result<&Checked, StoreError> {
         let none = || StoreError::CannotAnswer {
-            why: "nothing can be looked for without a cause".to_owned(),
+            why: "similar cases cannot be searched for until a cause is known".to_owned(),
         };
         self.questions
             .get(&question)

@@ -1,4 +1,4 @@
-//! The fixed set of questions that the console asks a database.
+//! The fixed set of queries that the console sends to a database.
 
 use strum::IntoEnumIterator as _;
 

@@ -1,8 +1,9 @@
-//! One read-only transaction with one deadline: how everything is read.
+//! A read-only transaction with one deadline. All reads go through it.
 //!
-//! `BEGIN … READ ONLY` is in the text, not in start-up options, so that it holds behind a pooler too.
-//! Our own statement runs first: after it the transaction can no longer be made writing. A question that fails ends
-//! its transaction: the next one is asked in a new transaction, and only the failed question is not known.
+//! `BEGIN … READ ONLY` is sent as a statement, not as a startup option, so that it also works
+//! behind a pooler. Our own statement runs first, after which the transaction can no longer be made
+//! writable. A failed query ends the transaction, and the next query starts a new one, so only the
+//! failed result is NOT KNOWN.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -208,7 +209,7 @@ impl Reading {
         Err(self
             .lost
             .insert(StoreError::TimedOut {
-                what: format!("{what}: the server does not answer"),
+                what: format!("{what}: the server did not respond"),
             })
             .clone())
     }
@@ -237,7 +238,7 @@ impl Reading {
         tracing::warn!(
             pid,
             ?cancelled,
-            "the server did not stop our statement by itself"
+            "the server did not cancel the statement at its timeout"
         );
     }
 
@@ -391,7 +392,7 @@ impl Reading {
         let left = left(self.deadline);
         if left.is_zero() {
             return Err(StoreError::TimedOut {
-                what: format!("{what}: the time was used up before it was asked"),
+                what: format!("{what}: the timeout was reached before the query could be sent"),
             });
         }
         if self.limit > left.saturating_add(SLACK) {
@@ -432,7 +433,7 @@ impl Reading {
         };
         match again.await {
             Ok(Some(who)) => StoreError::TimedOut {
-                what: format!("{what}: somebody holds a lock on the table {who}"),
+                what: format!("{what}: another session holds a lock on the table {who}"),
             },
             Ok(None) => with_grant(meaning(error, what), &self.session.role),
             Err(error) => self.lose(&error, what),
@@ -448,7 +449,7 @@ impl Reading {
 /// The row of a question that always has one.
 pub(super) fn only<T>(rows: Vec<T>) -> Result<T, StoreError> {
     let why = || StoreError::Unreachable {
-        why: "it gave no row where there always is one".to_owned(),
+        why: "a query that always returns one row returned none".to_owned(),
     };
     rows.into_iter().next().ok_or_else(why)
 }

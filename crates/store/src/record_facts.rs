@@ -1,4 +1,4 @@
-//! One operation, read again in full.
+//! Reads all current facts about one operation.
 
 use super::connect::Asking;
 use super::known::Known;
@@ -137,7 +137,7 @@ impl PgStore {
             )
             .await
         };
-        self.at_desk(self.options.read_within, "the record", work)
+        self.at_desk(self.options.read_within, "reading the record", work)
             .await
     }
 

@@ -1,8 +1,8 @@
-//! Rows of answers → domain values.
+//! Converts result rows to domain values.
 //!
-//! What a database holds is hostile until it is read here: every column has its type, sign and range
-//! checked, and what does not fit is an error that names file and column, never a panic. Status words
-//! the console does not know are kept as `Unrecognised`, so that a new word is seen and not guessed at.
+//! Database contents are untrusted. The type, sign and range of every column are checked, and a bad
+//! value gives an error that names the file and column, never a panic. An unknown status is kept as
+//! `Unrecognised`, so that it is shown and not guessed at.
 
 mod column;
 mod detail;

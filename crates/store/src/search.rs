@@ -1,4 +1,4 @@
-//! The searches: what a customer gave, and who else has it for the same cause.
+//! Searches for a payment by a customer's details, and for other orders with the same cause.
 
 use super::postgres::PgStore;
 use super::question::Question;
@@ -46,7 +46,9 @@ impl PgStore {
     pub async fn others(&self, cause: Cause, since: Instant) -> Result<Vec<Other>, StoreError> {
         let kept = self.options.policy.rules.retention_s;
         if kept.is_none() && matches!(cause, Cause::KeyExpired | Cause::RecordDeleted) {
-            let why = "how long keys are kept is not set: retention in [policy.rules]".to_owned();
+            let why =
+                "the retention period of keys is not configured. Set retention in [policy.rules]"
+                    .to_owned();
             return Err(StoreError::CannotAnswer { why });
         }
         self.sees_all_rows().await?;

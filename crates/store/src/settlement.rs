@@ -1,7 +1,9 @@
-//! Loading a settlement report into the console's own tables: staged row by row, visible only once it is whole.
+//! Loads a settlement report into schema `unstuck`. Rows are staged, and become visible only when
+//! the load is complete.
 //!
-//! One guarded function does all of it (`do_settle`): it begins a load, takes rows, and finishes, which compares the
-//! report with the books in one transaction. A load that never ends leaves rows that nothing reads.
+//! One guarded function, `do_settle`, begins the load, accepts rows and finishes it. Finishing
+//! compares the report with the payments in one transaction. An unfinished load leaves rows that
+//! nothing reads.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -89,7 +91,8 @@ impl<'s> Settling<'s> {
             place
                 .map(|place| place.name.clone())
                 .ok_or_else(|| StoreError::CannotAnswer {
-                    why: "the database has no schema unstuck, or no name: unstuck install"
+                    why: "schema unstuck is not installed, or no environment is recorded in it. \
+                     Run unstuck install"
                         .to_owned(),
                 })?;
         Ok(Self {
@@ -149,9 +152,11 @@ impl<'s> Settling<'s> {
                 read_back,
                 ..
             }) => Ok(read_back.unwrap_or(Value::Null)),
-            Ok(Answered { why, .. }) => Err(NotSettled::Refused(
-                why.unwrap_or_else(|| "it was refused".to_owned()),
-            )),
+            Ok(Answered { why, .. }) => {
+                Err(NotSettled::Refused(why.unwrap_or_else(|| {
+                    "the database refused the report".to_owned()
+                })))
+            }
             Err(Failed::Nothing(why) | Failed::Conflict(why)) => Err(NotSettled::Refused(why)),
             // What was staged stays unseen; the file can be loaded again.
             Err(Failed::Lost(why)) => Err(StoreError::Unreachable { why }.into()),
@@ -160,6 +165,7 @@ impl<'s> Settling<'s> {
 }
 
 fn settled(said: Value) -> Result<Settled, NotSettled> {
-    serde_json::from_value(said)
-        .map_err(|why| NotSettled::Refused(format!("the database's answer cannot be read: {why}")))
+    serde_json::from_value(said).map_err(|why| {
+        NotSettled::Refused(format!("the database's response cannot be read: {why}"))
+    })
 }

@@ -1,4 +1,5 @@
-//! A statement as it is sent. There is no other way to a server for a text that is not a literal in this crate.
+//! A validated statement. Any SQL that is not a literal in this crate can reach a server only in
+//! this form.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Which version of schema `unstuck` a database has.
+//! Reads the version of schema `unstuck` in a database.
 
 use super::profile::Installed;
 use super::reading::{Reading, only};
@@ -8,7 +8,7 @@ use guard::store_error::StoreError;
 /// The version that this program installs. Each one before it has a migration in `queries/install/migrations`.
 pub const CURRENT: i32 = 3;
 
-/// What every message about an older schema ends with.
+/// The ending of every message about an older schema.
 pub(crate) const UPGRADE: &str =
     "Schema unstuck is from an older release. To upgrade it, run unstuck install --apply";
 
@@ -68,7 +68,7 @@ pub(crate) async fn read(reading: &mut Reading) -> Result<(SchemaVersion, Instal
 }
 
 impl SchemaVersion {
-    /// Why this release changes nothing in such a schema, and what to do.
+    /// Returns why this release refuses changes with this schema version, and what to do.
     pub fn mismatch(self) -> Option<String> {
         match self {
             Self::Missing | Self::Current => None,

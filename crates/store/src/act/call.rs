@@ -1,4 +1,4 @@
-//! One guarded call on the wire: when it counts as sent, and what its failure means.
+//! Sends one guarded call, and decides from its failure whether it may have reached the database.
 
 use serde_json::Value;
 use sqlx::postgres::PgRow;
@@ -65,14 +65,18 @@ pub(crate) async fn call(
         .map_or_else(|| bound.call(function), Err);
     let checked = checked.map_err(Failed::Nothing)?;
     let sending = send(&mut line.connection, &checked, order, line.pooling);
-    let late = |_| Failed::Lost(format!("The database did not answer {function} in time."));
+    let late = |_| {
+        Failed::Lost(format!(
+            "The database did not respond to {function} in time."
+        ))
+    };
     let rows = tokio::time::timeout(store.options.act_within, sending)
         .await
         .map_err(late)??;
     // An answer that cannot be read was still an answer of a call that ran.
     let row = rows
         .first()
-        .ok_or_else(|| Failed::Lost(format!("{function} gave no row.")))?;
+        .ok_or_else(|| Failed::Lost(format!("The function {function} returned no row.")))?;
     answered(checked.file(), row).map_err(|why| Failed::Lost(format!("{why}.")))
 }
 
@@ -117,10 +121,12 @@ async fn send(
 
 fn failure(error: &sqlx::Error, function: &str) -> Failed {
     match sqlstate(error).as_deref() {
-        Some("40001" | "40P01") => {
-            Failed::Conflict("Somebody else changed the same record at the same moment.".to_owned())
+        Some("40001" | "40P01") => Failed::Conflict(
+            "Another transaction changed the same record at the same time.".to_owned(),
+        ),
+        Some("55P03") => {
+            Failed::Conflict("Another transaction holds a lock on the record.".to_owned())
         }
-        Some("55P03") => Failed::Conflict("Somebody else holds a lock on the record.".to_owned()),
         Some(_) if !is_lost(error) => Failed::Nothing(said(error, function)),
         Some(_) | None => Failed::Lost(said(error, function)),
     }

@@ -1,4 +1,5 @@
-//! Calls that lost their connection. Once the database is back, each gets its outcome in the log. None is repeated.
+//! Tracks calls that lost their connection. Once the database is reachable again, the outcome of
+//! each is written to the audit log. No call is repeated.
 
 use tokio::time::Instant;
 
@@ -12,10 +13,11 @@ use guard::store_error::StoreError;
 use payments::ids::PlanHash;
 use payments::time::Seconds;
 
-/// So many of the newest rows of the log are searched. What is older is left to `unstuck audit read-back`.
+/// The number of recent audit log rows to search. Older ones are left to `unstuck audit read-back`.
 const NEWEST: i64 = 1_000;
 
-/// Known by its plan: the answer that names its intent may be what was lost.
+/// A call that lost its connection. It is identified by its plan, because the response with the id
+/// of its intent may have been lost.
 #[derive(Clone)]
 pub(crate) struct CutOff {
     plan: PlanHash,
@@ -31,7 +33,7 @@ impl PgStore {
         });
     }
 
-    /// Reads the oldest one back, when it has had its time to arrive.
+    /// Verifies the oldest interrupted call, once it has had time to reach the database.
     pub(crate) async fn close_cut_off(&self, login: &str) -> Result<(), StoreError> {
         let Some(cut) = locked(&self.cut_off)
             .front()
@@ -41,7 +43,7 @@ impl PgStore {
             return Ok(());
         };
         let (log, now): (Vec<LogEntry>, _) = self.ask(Question::Log, &[Given::Int(NEWEST)]).await?;
-        // A younger intent of the same plan is another try, which may be running.
+        // A newer intent of the same plan is another attempt, which may still be running.
         let old = Seconds(self.options.act_within.as_secs() * 2).before(now);
         for row in log
             .iter()

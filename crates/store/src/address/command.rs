@@ -27,8 +27,10 @@ impl PasswordCommand {
     /// # Errors
     /// It is empty, or a quote is never closed.
     pub fn new(line: &str) -> Result<Self, String> {
-        let words = shlex::split(line).ok_or("a quote is never closed")?;
-        let (program, arguments) = words.split_first().ok_or("names no program")?;
+        let words = shlex::split(line).ok_or("the command has a quote that is not closed")?;
+        let (program, arguments) = words
+            .split_first()
+            .ok_or("the command is empty. Name the program that prints the password")?;
         if line.contains(SHELL) || program.contains('=') {
             return Ok(Self {
                 program: "sh".to_owned(),
@@ -52,13 +54,13 @@ impl PasswordCommand {
             Ok(Ok(ran)) => ran,
             Ok(Err(why)) => {
                 return Err(format!(
-                    "password_command: {} cannot be run: {why}",
+                    "password_command: cannot run {}: {why}",
                     self.program
                 ));
             }
             Err(_) => {
                 return Err(format!(
-                    "password_command: it was stopped, because it took more than {} s",
+                    "password_command was stopped because it took more than {} s",
                     PATIENCE.as_secs()
                 ));
             }
@@ -93,7 +95,7 @@ fn complaint(text: &str, printed: &str) -> String {
         .take(300)
         .collect();
     if line.is_empty() {
-        "it says nothing on stderr".to_owned()
+        "it printed nothing to stderr".to_owned()
     } else {
         line
     }

@@ -1,4 +1,4 @@
-//! What an address says about SSL, and the rustls configuration that follows from it.
+//! The SSL settings of an address, and the rustls configuration built from them.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -75,7 +75,8 @@ impl Encryption {
         let mode = parameters.word("sslmode")?.unwrap_or(default);
         if system && mode != SslMode::VerifyFull {
             return Err(AddressError::new(
-                "sslrootcert=system needs sslmode=verify-full: anybody can get a certificate",
+                "sslrootcert=system needs sslmode=verify-full, because anybody can get a \
+                 certificate from a public authority",
             ));
         }
         let authorities = if system {
@@ -119,7 +120,7 @@ impl Encryption {
             Check::Authority | Check::AuthorityAndName => self.authorities()?,
         };
         let source = match &self.authorities {
-            Authorities::System => "the system's authorities".to_owned(),
+            Authorities::System => "the system's certificate authorities".to_owned(),
             Authorities::File(file) => file.display().to_string(),
         };
         let verifier = Verifier::new(self.check, authorities, source, host, &provider);
@@ -134,7 +135,8 @@ impl Encryption {
                 let chain = certificates(certificate)?;
                 let secret = PrivateKeyDer::from_pem_file(key).map_err(|why| {
                     format!(
-                        "sslkey {} cannot be used ({why}); a key with a passphrase cannot be",
+                        "sslkey {} cannot be used ({why}). Keys with a passphrase are not \
+                         supported",
                         key.display()
                     )
                 })?;
@@ -142,7 +144,7 @@ impl Encryption {
                     .with_client_auth_cert(chain, secret)
                     .map_err(|why| {
                         format!(
-                            "sslcert {} and its key do not fit ({why})",
+                            "sslcert {} does not match its key ({why})",
                             certificate.display()
                         )
                     })?
@@ -159,8 +161,9 @@ impl Encryption {
             Authorities::System => Ok(rustls_native_certs::load_native_certs().certs),
             Authorities::File(file) if file.exists() => certificates(file),
             Authorities::File(file) => Err(format!(
-                "sslmode asks for a check of the server's certificate, and there is no {}: put the certificate of its \
-                 authority there, or name it with sslrootcert=FILE; for a public authority sslrootcert=system",
+                "sslmode requires the server's certificate to be verified, but {} does not \
+                 exist. Put the CA certificate there, or set sslrootcert=FILE. For a public \
+                 CA, set sslrootcert=system",
                 file.display()
             )),
         }
@@ -171,9 +174,9 @@ fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let read = CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<Result<Vec<_>, _>>);
     match read {
         Ok(all) if !all.is_empty() => Ok(all),
-        Ok(_) => Err(format!("{} holds no certificate", file.display())),
+        Ok(_) => Err(format!("{} contains no certificate", file.display())),
         Err(why) => Err(format!(
-            "{} cannot be read as certificates ({why})",
+            "cannot read certificates from {} ({why})",
             file.display()
         )),
     }

@@ -1,4 +1,5 @@
-//! Each way to fail as a sentence: what happened, the server's own words, and the way out.
+//! Turns connection failures into messages: what happened, the server's own message, and what to
+//! do.
 
 use std::io::{self, ErrorKind};
 use std::time::Duration;
@@ -90,22 +91,22 @@ impl Failure {
 
     pub(super) fn for_people(&self, target: &Target) -> StoreError {
         let Target { place, within, .. } = target;
-        tracing::warn!(place, failure = ?self, "no session");
+        tracing::warn!(place, failure = ?self, "could not connect");
         let why = match self {
             Self::Unreachable(why) => unreachable(why, place),
             Self::TimedOut => format!(
-                "{place} did not answer within {} s: look at the address, the firewall and the VPN, or for a pooler that \
-                 is paused or has no free connection",
+                "{place} did not respond within {} s. Check the address, the firewall and \
+                 the VPN, and whether a pooler is paused or has no free connection",
                 within.as_secs_f32().ceil()
             ),
             Self::NotEncrypted => format!(
-                "{place} has no SSL, and sslmode asks for it: switch ssl on there, or set sslmode=disable on a network \
-                 that you trust"
+                "{place} does not support SSL, but sslmode requires it. Turn on ssl on the \
+                 server, or set sslmode=disable if you trust the network"
             ),
             Self::Handshake(why) => format!("{place}: {}", handshake(why)),
             Self::Settings(why) => why.clone(),
             Self::NotWanted(wanted) => format!(
-                "{place} is {}, as target_session_attrs asks",
+                "{place} is {}, which target_session_attrs does not allow",
                 wanted.missed()
             ),
             Self::Login(error) => return login(error, target),
@@ -119,23 +120,25 @@ fn unreachable(why: &io::Error, place: &str) -> String {
     let words = text.split(" (os error").next().unwrap_or_default();
     if let Some(words) = words.strip_prefix("failed to lookup address information: ") {
         return format!(
-            "there is no host for {place} ({words}): look at the spelling, the DNS and the VPN"
+            "cannot resolve the host name of {place} ({words}). Check the spelling, DNS and \
+             the VPN"
         );
     }
     let kind = why.kind();
     if kind == ErrorKind::ConnectionRefused {
         format!(
-            "nothing listens at {place} ({words}): look whether the server runs, and at its port"
+            "nothing is listening at {place} ({words}). Check that the server is running and \
+             that the port is correct"
         )
     } else if kind == ErrorKind::NotFound {
         format!(
-            "there is no socket {place}: no server of that port runs on this machine. Name the host of another one in \
-             the address or in PGHOST"
+            "the socket {place} does not exist, so no local server is running on that port. \
+             For a remote server, set the host in the address or in PGHOST"
         )
     } else if kind == ErrorKind::PermissionDenied {
-        format!("this account may not use {place} ({words})")
+        format!("this operating system user may not connect to {place} ({words})")
     } else if kind == ErrorKind::UnexpectedEof {
-        format!("{place} closed the connection: look whether PostgreSQL listens there")
+        format!("{place} closed the connection. Check that PostgreSQL is listening there")
     } else {
         format!("{place} cannot be reached ({words})")
     }
@@ -149,8 +152,8 @@ fn handshake(why: &io::Error) -> String {
         .and_then(|inner| inner.downcast_ref::<Error>())
     {
         Some(Error::General(sentence)) => sentence.clone(),
-        Some(error) => format!("no encrypted connection ({error})"),
-        None => format!("no encrypted connection ({why})"),
+        Some(error) => format!("the SSL handshake failed ({error})"),
+        None => format!("the SSL handshake failed ({why})"),
     }
 }
 
@@ -159,7 +162,8 @@ fn login(error: &sqlx::Error, target: &Target) -> StoreError {
     let Some(said) = error.as_database_error() else {
         return StoreError::Unreachable {
             why: format!(
-                "{place} answers, but not as expected ({error}): look whether PostgreSQL listens there"
+                "{place} sent an unexpected response ({error}). Check that PostgreSQL is \
+                 listening there"
             ),
         };
     };
@@ -189,34 +193,38 @@ fn way_out(code: &str, words: &str, target: &Target) -> String {
     let says = |part: &str| words.contains(part);
     if says("pg_hba.conf") {
         format!(
-            ". An administrator lets it in with a line in pg_hba.conf: host {database} {user} {}/32 scram-sha-256",
+            ". Ask an administrator to add this line to pg_hba.conf: host {database} {user} \
+             {}/32 scram-sha-256",
             words.split('"').nth(1).unwrap_or("ADDRESS")
         )
     } else if says("Peer authentication") || says("Ident authentication") {
         format!(
-            ". The socket lets in only the system's account {user}: name host=localhost and a password, or your own \
-             role in PGUSER"
+            ". The socket accepts this role only from the operating system user {user}. Use \
+             host=localhost with a password, or set PGUSER to your own role"
         )
     } else if says("client certificate") {
-        ". Name yours with sslcert=FILE and sslkey=FILE".to_owned()
+        ". Set sslcert=FILE and sslkey=FILE to your client certificate and its key".to_owned()
     } else if code == "28P01" || says("password authentication failed") {
         let source = &password.source;
         match password.text {
             Some(_) => format!(
-                ". The password is from {source}: correct it there, and look at the role's name"
+                ". The password comes from {source}. Correct it there, and check the user \
+                 name"
             ),
-            None => format!(". No password was given: put it into {source}"),
+            None => format!(". No password was given. Put it in {source}"),
         }
     } else if code == "28000" || says("no such user") {
-        ". Name the role in the address or in PGUSER".to_owned()
+        ". Set the user name in the address or in PGUSER".to_owned()
     } else if code == "3D000" || says("no such database") {
-        ". Name the database in the address or in PGDATABASE".to_owned()
+        ". Set the database name in the address or in PGDATABASE".to_owned()
     } else if code == "42501" {
-        format!(". An administrator runs: GRANT CONNECT ON DATABASE {database} TO {user}")
+        format!(". Ask an administrator to run: GRANT CONNECT ON DATABASE {database} TO {user}")
     } else if code == "53300" || says("no more connections") {
-        ". No connection is free: end sessions that nobody needs, or raise the limit".to_owned()
+        ". No connection is free. Close unused sessions, or raise the connection limit".to_owned()
     } else if says("unsupported startup parameter") {
-        ". Take the options out of the address, or let the pooler ignore them (ignore_startup_parameters)".to_owned()
+        ". Remove the options from the address, or make the pooler ignore them \
+         (ignore_startup_parameters)"
+            .to_owned()
     } else {
         String::new()
     }

@@ -1,4 +1,5 @@
-//! Goes in: host after host, with and without encryption, until a session is as wanted.
+//! Connects to each host in turn, with and without encryption, until a session matches the
+//! settings.
 
 use std::time::Duration;
 

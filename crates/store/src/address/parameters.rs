@@ -1,4 +1,5 @@
-//! libpq's parameters: from the address, else the service file, else the environment.
+//! libpq's parameters. The address takes precedence over the service file, and that over the
+//! environment.
 
 use std::collections::BTreeMap;
 
@@ -136,7 +137,7 @@ impl Parameters {
                 && !values.contains(&value.as_str())
             {
                 return Err(AddressError(format!(
-                    "{source} sets {key}, and this console cannot do what it asks for: take it out"
+                    "{source} sets {key} to a value that unstuck does not support. Remove it"
                 )));
             }
         }
@@ -173,14 +174,15 @@ impl Parameters {
 fn unknown(key: &str, source: Source) -> AddressError {
     match (source, key) {
         (Source::Address, "schema") => AddressError::new(
-            "psql knows no parameter schema in an address: take it out, or write options=-csearch_path%3DNAME",
+            "`schema` is not a PostgreSQL connection parameter. Remove it from the address, \
+             or write options=-csearch_path%3DNAME",
         ),
         (Source::Address, _) => AddressError::new(
-            "the address has a parameter that psql does not know: take it out; a ? or & in a password is written %3F \
-             or %26",
+            "the address has an unknown connection parameter. Remove it. If the password \
+             contains ? or &, write them as %3F and %26",
         ),
         (Source::Service | Source::Variable(_), key) => AddressError(format!(
-            "{source} has a parameter that psql does not know: {key}"
+            "{source} has an unknown connection parameter: {key}"
         )),
     }
 }

@@ -1,4 +1,4 @@
-//! Where the password comes from: a command, the address, `PGPASSWORD`, or the password file.
+//! Finds the password: from a command, the address, `PGPASSWORD`, or the password file.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -61,7 +61,8 @@ pub(super) fn from_file(
     };
     if metadata.permissions().mode() & 0o077 != 0 {
         return nothing(format!(
-            "{name}, which is ignored because others can read it: chmod 600 {name}"
+            "{name}. That file is ignored because other users can read it. Run: chmod 600 \
+             {name}"
         ));
     }
     let text = std::fs::read_to_string(file).unwrap_or_default();

@@ -61,7 +61,7 @@ impl Place {
         }
         if ports.len() != 1 && ports.len() != count {
             return Err(AddressError::new(
-                "there must be one port, or one for each host",
+                "the address must have one port, or one port for each host",
             ));
         }
         let nth = |list: &Option<Vec<&str>>, nth: usize| {
@@ -126,7 +126,8 @@ fn port(text: &str) -> Result<u16, AddressError> {
     let port = text.parse().ok().filter(|port| *port > 0);
     port.ok_or_else(|| {
         AddressError::new(
-            "a port of the address is no number from 1 to 65535; a : or / in a password is written %3A or %2F",
+            "a port in the address is not a number from 1 to 65535. If the password contains \
+             : or /, write them as %3A and %2F",
         )
     })
 }

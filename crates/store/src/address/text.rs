@@ -1,6 +1,6 @@
-//! The two ways to write an address: `postgres://…` and `key=value …`, read by libpq's rules.
+//! Parses both forms of an address, `postgres://…` and `key=value …`, by libpq's rules.
 //!
-//! No error repeats a piece of the text: a password that is not quoted ends up anywhere in it.
+//! Errors never quote the text, because an unquoted password can end up in any part of it.
 
 use percent_encoding::percent_decode_str;
 
@@ -56,7 +56,8 @@ fn url(text: &str) -> Result<Pairs, AddressError> {
     for parameter in query.split('&').filter(|parameter| !parameter.is_empty()) {
         let (key, value) = parameter.split_once('=').ok_or_else(|| {
             AddressError::new(
-                "a parameter after the ? of the address has no =; a ? in a password is written %3F",
+                "a parameter after the ? in the address has no =. If the password contains \
+                 ?, write it as %3F",
             )
         })?;
         pairs.push(match (key, value) {
@@ -75,12 +76,12 @@ fn place(text: &str) -> Result<(&str, &str), AddressError> {
     };
     let (host, rest) = bracketed
         .split_once(']')
-        .ok_or_else(|| AddressError::new("an IPv6 address has a [ and no ]"))?;
+        .ok_or_else(|| AddressError::new("an IPv6 address has a [ without a closing ]"))?;
     match rest.strip_prefix(':') {
         Some(port) => Ok((host, port)),
         None if rest.is_empty() => Ok((host, "")),
         None => Err(AddressError::new(
-            "only a port may stand after the ] of an IPv6 address",
+            "only a port may follow the ] of an IPv6 address",
         )),
     }
 }
@@ -88,7 +89,7 @@ fn place(text: &str) -> Result<(&str, &str), AddressError> {
 fn decoded(text: &str) -> Result<String, AddressError> {
     let wrong = || {
         AddressError::new(
-            "a % of the address begins no character; a % in a password is written %25",
+            "the address has an invalid % escape. If the password contains %, write it as %25",
         )
     };
     let mut codes = text.split('%').skip(1);
@@ -123,7 +124,8 @@ fn key_value(text: &str) -> Result<Pairs, AddressError> {
 
 fn no_equals() -> AddressError {
     AddressError::new(
-        "a word of the address has no =; a value with spaces is written in quotes: password='two words'",
+        "part of the address is not of the form key=value. Put a value with spaces in \
+         quotes: password='two words'",
     )
 }
 
@@ -147,7 +149,7 @@ fn value(text: &str) -> Result<(String, &str), AddressError> {
     let (value, rest) = until(inside, |c| c == '\'');
     let rest = rest
         .strip_prefix('\'')
-        .ok_or_else(|| AddressError::new("a ' of the address is never closed"))?;
+        .ok_or_else(|| AddressError::new("the address has a ' quote that is not closed"))?;
     Ok((value, rest))
 }
 

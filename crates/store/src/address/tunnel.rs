@@ -1,6 +1,7 @@
-//! An encrypted connection for sqlx, which cannot be told to take the certificates that libpq takes.
+//! An SSL tunnel for sqlx, which cannot be configured to accept the same certificates as libpq.
 //!
-//! SSL is spoken here. sqlx gets a socket that only this process can enter, and what it says there is carried over.
+//! This module handles SSL. sqlx connects to a socket that only this process can use, and its
+//! traffic is forwarded to the server.
 
 use std::io;
 use std::os::unix::fs::DirBuilderExt as _;

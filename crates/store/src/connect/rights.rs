@@ -1,14 +1,15 @@
-//! What our role may do beyond SELECT and EXECUTE, and where that is too much to act with.
+//! Finds the role's privileges beyond SELECT and EXECUTE, and refuses changes in production if
+//! there are any.
 
 use super::Asking;
 use crate::question::Question;
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};
 
-/// How many rights a sentence names.
+/// The number of privileges that a message lists.
 const NAMED: usize = 3;
 
-/// The rights the catalogue lists; NOT KNOWN when it does not answer.
+/// Returns the extra privileges from the catalogue, or NOT KNOWN if the query fails.
 pub(super) async fn read(asking: &mut Asking<'_>) -> Answer<Vec<String>> {
     let rights = asking.ask::<(String, String)>(Question::Rights, &[]).await;
     asking.answer(rights.map(|rights| {
@@ -19,8 +20,9 @@ pub(super) async fn read(asking: &mut Asking<'_>) -> Answer<Vec<String>> {
     }))
 }
 
-/// Why nothing may be changed with these rights; `None` = they are few enough for this place. With more rights
-/// than it needs, what the console cannot do is a matter of trust; in production that is not enough.
+/// Returns the reason why changes are refused with these privileges, or `None` if they are allowed.
+/// With extra privileges only the console's own code limits what it can do, which is not enough in
+/// production.
 pub(super) fn too_many(place: &Environment, excess: &Answer<Vec<String>>) -> Option<String> {
     match place.kind {
         EnvironmentKind::Production => {}
@@ -42,12 +44,14 @@ pub(super) fn too_many(place: &Environment, excess: &Answer<Vec<String>>) -> Opt
                 more => format!(" and {more} more"),
             };
             Some(format!(
-                "This role may do more than SELECT and EXECUTE: {named}{more}. In production nothing is changed with it; \
-                 connect as a member of unstuck_operator alone."
+                "This role has more privileges than SELECT and EXECUTE: {named}{more}. It \
+                 cannot make changes in production. Connect as a user that is only a member \
+                 of unstuck_operator."
             ))
         }
         Answer::NotKnown { why } | Answer::Off { why } => Some(format!(
-            "What this role may do is not known ({}). In production nothing is changed without knowing it.",
+            "This role's privileges are not known ({}). Changes in production are refused \
+             until they can be checked.",
             why.trim_end_matches('.')
         )),
     }

@@ -1,4 +1,4 @@
-//! What the catalogue says about a table, as `tables.sql` writes it.
+//! A table's description in the catalogue, as `tables.sql` returns it.
 
 use serde::Deserialize;
 

@@ -1,7 +1,7 @@
-//! Weighs what speaks for a column: its name, its type, its constraints, its words.
+//! Scores a column for a role by its name, type, constraints and values.
 //!
-//! Every role is a [`Role`]: three short tables of evidence and its weight. A guess is sure when it is good and far
-//! from the next one.
+//! Every [`Role`] has three short tables of evidence with weights. A guess is certain when its
+//! score is high and well ahead of the next one.
 
 use super::catalogue::{Column, Kind, Table};
 use super::lexicon::Sense;

@@ -1,6 +1,7 @@
-//! What the words of names mean, in the languages that payment tables are written in.
+//! The meanings of words in table and column names, in several languages.
 //!
-//! A new word is one word in `lexicon.txt`. A word that ends in `*` stands for all that begin like it.
+//! To add a word, put it in `lexicon.txt`. A word that ends in `*` matches every word with that
+//! prefix.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;

@@ -1,4 +1,4 @@
-//! From a name to what its words mean: `providerTransactionId` → provider, movement, id.
+//! Splits a name into the meanings of its words: `providerTransactionId` → provider, movement, id.
 
 use super::lexicon::{Sense, meaning};
 

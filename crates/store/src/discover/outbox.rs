@@ -1,4 +1,4 @@
-//! Which table holds the events that wait to be sent.
+//! Finds the table of events that are waiting to be sent.
 
 use super::catalogue::{Column, Kind, Table};
 use super::evidence::Certainty::{Sure, Unsure};

@@ -1,4 +1,4 @@
-//! What is proposed: relations, their columns and states, each with how far it can be trusted.
+//! A proposed mapping: relations, their columns and their states, each with a confidence.
 
 use super::catalogue::Table;
 use super::evidence::{Certainty, Role, choose};

@@ -1,4 +1,4 @@
-//! Which table holds the idempotency keys: one of its own, or that of the payments.
+//! Finds the table of idempotency keys, which may be the payments table itself.
 
 use super::catalogue::{Column, Table};
 use super::evidence::Certainty::{self, Sure, Unsure};

@@ -1,4 +1,5 @@
-//! The evidence for every column of a mapping. What a new schema teaches is a new line or a new weight here.
+//! The evidence and weights for every role of a mapping. To recognise a new kind of schema, add a
+//! line or change a weight here.
 
 use super::catalogue::Kind;
 use super::evidence::{Fact, Role};

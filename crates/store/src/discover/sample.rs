@@ -1,6 +1,6 @@
-//! What stands in the rows: the words of a status, how old they are, and whether orders are paid several times.
+//! Samples rows: their status values, their age, and whether orders are paid several times.
 //!
-//! Every statement is put together from names the server quoted, passes the gate and has a time limit.
+//! Every statement is built from names that the server quoted, passes the gate and has a timeout.
 
 use chrono::TimeDelta;
 
@@ -78,7 +78,7 @@ pub(super) async fn look(
         ],
     );
     let words: Vec<Word> = reading
-        .ask(&Checked::written("the words of a status", text, ""), &[])
+        .ask(&Checked::written("status values", text, ""), &[])
         .await?;
     let newest = words.iter().filter_map(|word| word.newest).max();
     let ahead = newest.map_or(TimeDelta::zero(), |newest| {

@@ -1,4 +1,4 @@
-//! What the words of a status mean for the money.
+//! Maps status values to payment states.
 
 use super::catalogue::{Column, Kind, Responses};
 use super::evidence::Certainty::{self, Sure, Unsure};

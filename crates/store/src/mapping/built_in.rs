@@ -117,14 +117,13 @@ fn lacks(catalog: &Catalog) -> Option<String> {
         return None;
     }
     if missing.len().saturating_mul(2) > columns().count() {
-        return Some(
-            "nobody has described the tables of this database yet. Run: unstuck init".to_owned(),
-        );
+        return Some("this database has no mapping yet. Run: unstuck init".to_owned());
     }
     let named = missing.get(..3).unwrap_or(&missing).join(", ");
     let more = if missing.len() > 3 { " …" } else { "" };
     Some(format!(
-        "these are nearly the reference tables, which also have {named}{more}. Add them, or describe your own: unstuck init"
+        "these tables nearly match the reference schema, but lack {named}{more}. Add those \
+         columns, or create your own mapping with unstuck init"
     ))
 }
 

@@ -1,4 +1,4 @@
-//! What the server's catalogue says about the tables that a mapping names.
+//! Reads the catalogue entries of the tables that a mapping names.
 
 use std::collections::BTreeMap;
 

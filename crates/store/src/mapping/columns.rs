@@ -15,9 +15,13 @@ impl PgStore {
     ) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
         let names: Vec<String> = tables.iter().map(|table| quoted(table)).collect();
         let found = self
-            .at_desk(self.options.read_within, "the catalogue", async |reading| {
-                catalog::read(names.clone(), WriteSupport::OneServer, reading).await
-            })
+            .at_desk(
+                self.options.read_within,
+                "reading the catalogue",
+                async |reading| {
+                    catalog::read(names.clone(), WriteSupport::OneServer, reading).await
+                },
+            )
             .await?;
         let with_columns = found.into_values().map(|table| {
             let columns = table.columns.into_iter().map(|column| column.name);

@@ -39,7 +39,7 @@ fn one(file: &str, name: String, mut section: Section<'_>) -> Mapping {
             Some(relation) => drop(tables.insert(relation, table::read(relation, section))),
             None => section.wrong(
                 &name.span(),
-                format!("known tables are {}", Relation::words().join(", ")),
+                format!("unknown table. Use one of {}", Relation::words().join(", ")),
             ),
         }
     }

@@ -1,6 +1,7 @@
 //! `[finish]`: the columns that the installed function sets and the rows that it inserts.
 //!
-//! A team names columns and values. The WHERE clauses, the locks and the fencing are ours.
+//! A team specifies only columns and values. The WHERE clauses, the locks and the fencing are
+//! generated.
 
 mod check;
 mod function;

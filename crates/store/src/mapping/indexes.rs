@@ -1,4 +1,5 @@
-//! Which indexes a team's tables lack. The planner is asked, so an index counts however it is written.
+//! Finds the indexes that a team's tables lack. It asks the planner, so an index counts however it
+//! is defined.
 
 use super::link::Link;
 use super::schema::source_sql;
@@ -19,15 +20,20 @@ const NEEDS: &[(Relation, &str, &[&str], &str)] = &[
         "each poll",
     ),
     (Relation::Outbox, "created_at", &["unsent"], "each poll"),
-    (Relation::Payments, "created_at", &[], "each rule"),
-    (Relation::Payments, "updated_at", &[], "each rule"),
+    (Relation::Payments, "created_at", &[], "each rule check"),
+    (Relation::Payments, "updated_at", &[], "each rule check"),
     (Relation::IdempotencyKeys, "created_at", &[], "rule I16"),
-    (Relation::Payments, "order_id", &[], "each look at an order"),
+    (
+        Relation::Payments,
+        "order_id",
+        &[],
+        "each search for an order",
+    ),
     (
         Relation::Payments,
         "provider_ref",
         &[],
-        "each look for a charge",
+        "each search for a charge",
     ),
     (
         Relation::IdempotencyKeys,
@@ -39,7 +45,7 @@ const NEEDS: &[(Relation, &str, &[&str], &str)] = &[
         Relation::IdempotencyKeys,
         "order_id",
         &[],
-        "each look at an order",
+        "each search for an order",
     ),
     (
         Relation::IdempotencyKeys,
@@ -54,15 +60,10 @@ const NEEDS: &[(Relation, &str, &[&str], &str)] = &[
         Relation::Transitions,
         "payment_id",
         &[],
-        "each look at a payment",
+        "opening a payment",
     ),
     (Relation::Transitions, "at", &[], "rule I6"),
-    (
-        Relation::Refunds,
-        "payment_id",
-        &[],
-        "each look at a payment",
-    ),
+    (Relation::Refunds, "payment_id", &[], "opening a payment"),
     (Relation::ApiRequests, "at", &[], "each poll"),
     (Relation::ProviderCalls, "at", &[], "each poll"),
     (Relation::WebhookEvents, "applied_at", &[], "each poll"),
@@ -71,7 +72,7 @@ const NEEDS: &[(Relation, &str, &[&str], &str)] = &[
         Relation::WebhookEvents,
         "provider_ref",
         &[],
-        "each look at a payment",
+        "opening a payment",
     ),
 ];
 
@@ -219,7 +220,7 @@ async fn missing_by_plan(
         );
         Index {
             definition,
-            why: format!("without it {} reads all of {on}", need.who),
+            why: format!("without it, {} scans all of {on}", need.who),
         }
     });
     Ok(missing.collect())

@@ -196,7 +196,7 @@ impl<'s> Generated<'s> {
                     continue;
                 };
                 let place = format!(
-                    "{}:{}: the value of {name} does not fit its type {}",
+                    "{}:{}: the value of {name} is not valid for its type {}",
                     self.schema.mapping.file, statement.row.line, column.declared_type
                 );
                 writeln!(

@@ -1,4 +1,4 @@
-//! A mapping together with what one database says about its tables. Queries and functions are written from this.
+//! A mapping combined with one database's catalogue. Queries and functions are generated from it.
 
 use std::collections::BTreeMap;
 
@@ -146,11 +146,15 @@ impl Schema {
         let is_remote = |relation| self.found(relation).is_some_and(|table| table.is_remote);
         if self.is_distributed() {
             Some(
-                "On Citus direct writes are off, because a change on a worker and its row in the log would not be one commit. Decisions are stored for your service.",
+                "Direct writes are off on Citus, because a change on a worker and its audit \
+                 log entry would not commit together. Decisions are stored for your service \
+                 to carry out.",
             )
         } else if is_remote(Relation::Payments) || is_remote(Relation::IdempotencyKeys) {
             Some(
-                "The tables are on other servers, where a change and its row in the log are not one commit. Decisions are stored for your service.",
+                "Direct writes are off, because the tables are on other servers, where a \
+                 change and its audit log entry would not commit together. Decisions are \
+                 stored for your service to carry out.",
             )
         } else {
             None
@@ -168,10 +172,12 @@ impl Schema {
             let section = format!("[schemas.{}.finish.{}]", self.mapping.name, step.word());
             let why = match self.writes_off() {
                 Some(why) => why.to_owned(),
-                None if step == Step::Hold => format!(
-                    "a hold keeps only operators and recoverers away until you add {section}"
+                None if step == Step::Hold => {
+                    format!("a hold blocks only operators and recoverers until you add {section}")
+                }
+                None => format!(
+                    "decisions are stored for your service to carry out until you add {section}"
                 ),
-                None => format!("a decision waits for your service until you add {section}"),
             };
             (format!("finish.{}", step.word()), why)
         });
@@ -200,14 +206,17 @@ impl Schema {
         reading: &mut Reading,
     ) -> Result<(), StoreError> {
         let wrong = |schema: &Self, line, what: String| {
-            schema.wrong(line, &format!("{what}. Put it right, or run: unstuck init"))
+            schema.wrong(
+                line,
+                &format!("{what}. Correct the mapping, or run: unstuck init"),
+            )
         };
         let from = &table.from;
         if !table.is_select() && self.found(relation).is_none() {
             return Err(wrong(
                 self,
                 table.line,
-                format!("there is no table {from}, or this login may not see it"),
+                format!("table {from} does not exist, or this database user may not see it"),
             ));
         }
         let section = self.mapping.section(relation);
@@ -228,7 +237,8 @@ impl Schema {
                     if !matches!(placed.source, Source::Where(_) | Source::Sql(_)) =>
                 {
                     let what = format!(
-                        "{role} in {section} does not fit {from}: {sql}; it has {}",
+                        "{role} in {section} is not valid for {from}: {sql}. Its columns are \
+                         {}",
                         found.column_names()
                     );
                     return Err(wrong(self, placed.line, what));
@@ -251,16 +261,17 @@ impl Schema {
                         return Err(wrong(
                             self,
                             table.line,
-                            format!("the server does not take the SELECT of {section}: {why}"),
+                            format!("the server rejected the SELECT in {section}: {why}"),
                         ));
                     }
                     for (role, line, sql) in &unknown {
                         if let Err(refused) = self.describe(table, *line, &[sql], reading).await {
-                            let has = self
-                                .found(relation)
-                                .map(|found| format!("; it has {}", found.column_names()));
+                            let has = self.found(relation).map(|found| {
+                                format!(". The table's columns are {}", found.column_names())
+                            });
                             let what = format!(
-                                "{role} in {section} does not fit {from}: {sql}; {refused}{}",
+                                "{role} in {section} is not valid for {from}: {sql}; \
+                                 {refused}{}",
                                 has.unwrap_or_default()
                             );
                             return Err(wrong(self, *line, what));
@@ -323,12 +334,12 @@ impl Schema {
             }
             let name = table.column(role).unwrap_or("the expression");
             let what = format!(
-                "{role} needs {needed}, and {name} of {} is {found}",
+                "{role} must be {needed}, but {name} of {} has type {found}",
                 table.from
             );
             Some((
                 placed.line,
-                format!("{what}. Name another column, or write {{ sql = \"{conversion}\" }}"),
+                format!("{what}. Use another column, or write {{ sql = \"{conversion}\" }}"),
             ))
         })
     }

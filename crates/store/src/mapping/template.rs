@@ -81,7 +81,7 @@ impl<'s> Templates<'s> {
         }
         if let Some(unwanted) = wanted.strip_prefix("not ") {
             return self.has(unwanted).map_or(Ok(()), |()| {
-                Err(format!("it is not for tables with {unwanted}"))
+                Err(format!("it does not apply to tables with {unwanted}"))
             });
         }
         let level = match wanted {
@@ -217,12 +217,13 @@ impl Schema {
         let Some(table) = self.table(relation) else {
             if relation == Relation::IdempotencyKeys && has_own_key {
                 return Err(
-                    "there is no table of records, so a payment that is stuck is listed as unknown"
+                    "no table of idempotency records is mapped, so a stuck payment is listed \
+                     under Unknown"
                         .to_owned(),
                 );
             }
             return Err(format!(
-                "no table of {} is mapped: add {section}",
+                "no table of {} is mapped. Add {section}",
                 name.replace('_', " ")
             ));
         };

@@ -1,5 +1,5 @@
-//! A mapping's own texts before they become part of a question: each passes the gate, and no function in them may change
-//! anything.
+//! Validates a mapping's SQL before it becomes part of a query. Each text must pass the gate and
+//! may call no volatile function.
 
 use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::keywords::Keyword;
@@ -89,7 +89,8 @@ async fn no_volatile(calls: &[(Call, String)], reading: &mut Reading) -> Result<
         return Ok(());
     };
     let why = format!(
-        "{} may change something: PostgreSQL calls it volatile. Write one that is not, such as now()",
+        "{} is volatile, so it may change data. Use a stable or immutable function, such as \
+         now()",
         call.name
     );
     Err(wrong(place, call.at, &why))
@@ -98,7 +99,7 @@ async fn no_volatile(calls: &[(Call, String)], reading: &mut Reading) -> Result<
 fn wrong(place: &str, at: Place, why: &str) -> StoreError {
     StoreError::CannotAnswer {
         why: format!(
-            "{place}, line {}, column {} of it: {why}",
+            "{place}, at line {}, column {} of its SQL: {why}",
             at.line, at.column
         ),
     }

@@ -133,7 +133,8 @@ impl Advice {
 fn parse_id(id: &str) -> Result<String, Advice> {
     match id.as_bytes() {
         [b'I' | b'P', b'0'..=b'9', ..] => Err(Advice::new(
-            "is reserved: ids with I and P belong to the built-in rules. Use another letter, such as T1",
+            "is reserved, because ids that start with I or P belong to the built-in rules. \
+             Use another letter, such as T1",
         )),
         [b'A'..=b'Z', b'0'..=b'9'] | [b'A'..=b'Z', b'0'..=b'9', b'0'..=b'9'] => Ok(id.to_owned()),
         _ => Err(Advice::new(
@@ -156,7 +157,9 @@ fn parse_cadence(text: &str) -> Result<Seconds, Advice> {
         .into_iter()
         .find_map(in_unit)
         .filter(|cadence| (Seconds(1)..=LONGEST_CADENCE).contains(cadence))
-        .ok_or_else(|| Advice::new("is not a duration from 1s to 1h. Write one such as 60s or 5m"))
+        .ok_or_else(|| {
+            Advice::new("is not a duration from 1s to 1h. Write a value such as 60s or 5m")
+        })
 }
 
 /// Accepts a key as `[policy.rules]` spells it, `retention`, and as `$3` does, `retention_s`.

@@ -34,7 +34,8 @@ const INTEGERS: &[&str] = &["int2", "int4", "int8"];
 pub(super) async fn prepare(own: &OwnRule, reading: &mut Reading) -> Result<Checked, StoreError> {
     if let Some(call) = first_volatile(&own.query.calls, reading).await? {
         let message = format!(
-            "{}() is volatile, so it may change something. Use a stable or immutable function, such as now()",
+            "{}() is volatile, so it may change data. Use a stable or immutable function, \
+             such as now()",
             call.name
         );
         let line = usize::try_from(call.at.line).unwrap_or(1);

@@ -1,6 +1,7 @@
-//! What makes a whole picture doubtful: a standby that is behind or was promoted, a clock that jumped, hidden rows.
+//! Data warnings that affect a whole snapshot: a lagging or promoted standby, a clock jump, or
+//! hidden rows.
 //!
-//! Asked with every poll, because all of it can change under an open connection.
+//! They are checked in every poll, because each can change while a connection is open.
 
 use std::sync::Mutex;
 
@@ -14,14 +15,16 @@ use guard::snapshot::Doubt;
 use guard::store_error::StoreError;
 use payments::time::{Instant, Seconds, age, clock, words};
 
-/// Data older than this is not now.
+/// The replication lag above which the data gets a warning.
 const LATE: Seconds = Seconds(10);
 
-/// A clock that moves by more than this beside ours has jumped; that is told for so long.
+/// The database's clock has jumped if it moves by more than `JUMP` relative to ours. The warning is
+/// shown for `JUMP_TOLD`.
 const JUMP: Seconds = Seconds(30);
 const JUMP_TOLD: Seconds = Seconds(600);
 
-/// Payments are counted from so long before a promotion: the service's clock may be behind the database's.
+/// Payments are counted from this long before a promotion, because the service's clock may be
+/// behind the database's.
 const COUNTED_BACK: Seconds = Seconds(60);
 
 /// `replayed_at` stands still while nothing is written, so it tells of a delay only when more was received than
@@ -34,7 +37,7 @@ const SERVER: &str = "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recove
         JOIN pg_catalog.pg_class c ON c.oid = pg_catalog.to_regclass(n.name) \
         WHERE c.relkind IN ('r', 'p') AND pg_catalog.row_security_active(c.oid)) AS hidden";
 
-/// What polls remember of the server.
+/// The server's state as of the last poll.
 #[derive(Default, Clone)]
 pub(super) struct Server {
     role: Role,
@@ -63,7 +66,7 @@ enum Role {
     },
 }
 
-/// How old the data is, and why it may not be all.
+/// The replication lag and the data warnings.
 #[derive(Default)]
 pub(super) struct Doubts {
     pub(super) behind: Seconds,
@@ -90,7 +93,7 @@ struct Look {
 
 rows! { Look { now, standby, up_to_date, replayed_at, hidden } }
 
-/// Asks the server about itself. No answer is a doubt, too.
+/// Queries the server's state. A failure of that query is a data warning too.
 pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubts {
     notice_jump(&mut locked(books), asking.reading.now);
     let role = locked(books).server.role;
@@ -103,13 +106,14 @@ pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubt
         locked(books).server.role = role.with_payments(made);
     }
     if matches!(role, Role::Primary) && asking.bound.was_standby() {
-        // Another look around lets actions in.
+        // Inspect the database again, so that actions become available.
         asking.reading.fit = Fit::InDoubt;
     }
     ask(books, asking, |seen| locked(books).server.judge(seen)).await
 }
 
-/// The same between two polls, in sentences: why rows that are read now may not be all. It leaves no trace.
+/// Returns the warnings that apply to rows read between two polls, without changing the stored
+/// state.
 pub(crate) async fn about_rows(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Vec<String> {
     let judge = |seen: &Look| {
         Server {
@@ -150,7 +154,7 @@ async fn ask(
     match seen {
         Ok(seen) => judge(&seen),
         Err(why) => {
-            let what = format!("How old and how complete this data is, is NOT KNOWN: {why}.");
+            let what = format!("Whether this data is current and complete is NOT KNOWN: {why}.");
             let mut doubts = Doubts::default();
             doubts.add(what, "Run: unstuck doctor");
             doubts
@@ -205,7 +209,8 @@ impl Server {
             Role::Standby => self.delay(look, &mut found),
             Role::Promoted { at, .. } => found.add(
                 format!("Whether the service writes here is NOT KNOWN: this standby was promoted at {}.", clock(at)),
-                "This ends when new payments arrive here. If none do, find out where the service writes.",
+                "This warning ends when new payments arrive in this database. If none do, \
+                 find out where the service writes.",
             ),
             Role::NotSeen | Role::Primary => {}
         }
@@ -216,12 +221,12 @@ impl Server {
             let way = if to < from {
                 "back"
             } else {
-                "ahead, or this machine slept"
+                "ahead, or this machine was suspended"
             };
             let by = words(age(from, to).max(age(to, from)));
             found.add(
                 format!("Ages and leases are NOT KNOWN: the database's clock jumped {by} {way}."),
-                "Compare the clocks before anybody acts: unstuck doctor",
+                "Compare the clocks with unstuck doctor before anybody makes a change.",
             );
         }
         if let Some(tables) = &look.hidden {
@@ -229,14 +234,16 @@ impl Server {
                 format!(
                     "All counts are NOT KNOWN: row security hides rows of {tables} from this role."
                 ),
-                "Connect as a role that sees every row (BYPASSRLS, or a policy for it).",
+                "Connect as a role that can see every row, through BYPASSRLS or a row \
+                 security policy.",
             );
         }
         found
     }
 
     fn delay(&mut self, look: &Look, found: &mut Doubts) {
-        // A change that was replayed after the last poll, and was made long before it, was long under way.
+        // A change that was replayed after the last poll but made long before it shows replication
+        // lag.
         let before = self.last.replace((look.now, look.replayed_at));
         let slow = before
             .zip(look.replayed_at)
@@ -247,16 +254,18 @@ impl Server {
             self.up_to_date = Some(look.now);
             return;
         }
-        let next = "Ask the primary, or find out why its changes do not arrive.";
+        let next = "Connect to the primary, or find out why replication is behind.";
         // What was replayed last may be old because nothing was written since. What a poll saw then counts.
         let Some(known) = look.replayed_at.max(self.up_to_date.filter(|_| !slow)) else {
-            let what = "How old this data is, is NOT KNOWN: this standby has replayed nothing yet.";
+            let what = "The age of this data is NOT KNOWN: this standby has not replayed any changes \
+             yet.";
             return found.add(what.to_owned(), next);
         };
         found.behind = age(known, look.now);
         if found.behind > LATE {
             let what = format!(
-                "The last {} are NOT KNOWN: this standby shows its primary as it was at {}.",
+                "Changes in the last {} are NOT KNOWN: this standby shows the primary's data \
+                 as of {}.",
                 words(found.behind),
                 clock(known)
             );

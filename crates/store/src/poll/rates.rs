@@ -1,7 +1,9 @@
-//! The hour of requests: a tail read in every poll, and the time before it read beside.
+//! Counts the last hour of requests. Each poll reads the newest rows (the tail), and a background
+//! back-fill reads the rest.
 //!
-//! The tail owns every minute from the first full one after the start, the back-fill every minute
-//! before it, so that nothing is counted twice. Both go by the watermark; the table is never walked.
+//! The tail covers every minute from the first full one after startup, and the back-fill every
+//! earlier minute, so nothing is counted twice. Both use the watermark, so the table is never
+//! scanned in full.
 
 use chrono::DateTime;
 use std::sync::Mutex;

@@ -1,7 +1,9 @@
-//! The invariants: windows read the last seconds in polls, slices read the past beside them.
+//! Checks the rules. Polls check the last few seconds (windows), and background work checks older
+//! rows (slices).
 //!
-//! Both ask the same statement about rows touched in a stretch of time. What a stretch broke stays broken until the
-//! stretch is asked again and no longer shows it. A failure or a missing policy value is NOT KNOWN.
+//! Both run the same statement on the rows changed in a time range. A violation stays until its
+//! range is checked again and no longer shows it. A failed query or a missing policy value makes
+//! the rule NOT KNOWN.
 
 mod entry;
 

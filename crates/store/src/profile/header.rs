@@ -1,4 +1,4 @@
-//! The header of a rule: what it says about itself, in comment lines `-- word: value`.
+//! Parses the header of a built-in rule: its comment lines of the form `-- key: value`.
 
 use super::Proof;
 use payments::rule::Rule;

@@ -1,4 +1,4 @@
-//! What a column can be read as.
+//! The Rust types that a column can be read as.
 
 use std::collections::BTreeMap;
 
@@ -115,18 +115,18 @@ macro_rules! checked {
 
 checked! {
     u64: i64, "a count" = |number: &i64| Self::try_from(*number).ok();
-    usize: i64, "a place" = |number: &i64| Self::try_from(*number).ok();
+    usize: i64, "a position" = |number: &i64| Self::try_from(*number).ok();
     EnvironmentKind: String, "production, staging, development or demo" = |word: &String| word.parse().ok();
-    Matched: String, "what matched" = |why: &String| Some(match why.as_str() {
+    Matched: String, "a kind of match" = |why: &String| Some(match why.as_str() {
         "amount and day" => Self::Amount,
         "e-mail" | "last four digits" => Self::Hint,
         _ => Self::Id,
     });
-    ApprovalState: String, "a state of an approval" = |word: &String| word.parse().ok();
+    ApprovalState: String, "an approval state" = |word: &String| word.parse().ok();
     DecisionKind: String, "a kind of decision" = |word: &String| word.parse().ok();
-    ResumeState: String, "a state of a hand back" = |word: &String| word.parse().ok();
-    RowState: String, "a state of a payment" = |word: &String| word.parse().ok();
-    Tie: String, "a tie" = |word: &String| word.parse().ok();
+    ResumeState: String, "a state of a retry request" = |word: &String| word.parse().ok();
+    RowState: String, "a payment state" = |word: &String| word.parse().ok();
+    Tie: String, "a kind of link between a row and a charge" = |word: &String| word.parse().ok();
     BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.word() == word);
 }
 

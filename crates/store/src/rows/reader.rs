@@ -84,7 +84,11 @@ impl<'r> Reader<'r> {
         serde_json::from_value(self.get::<Option<_>>(column)?.unwrap_or_default()).map_err(
             |error| {
                 tracing::warn!(column, error = %error, "a document could not be read");
-                self.wrong(column, "a document of the contract's form", "another form")
+                self.wrong(
+                    column,
+                    "a JSON document of the expected structure",
+                    "a different structure",
+                )
             },
         )
     }

@@ -11,8 +11,8 @@ const DEFAULT_TIMEOUT: Seconds = Seconds(30);
 /// A decision lasts at most this long, so a command must not run longer.
 const LONGEST_TIMEOUT: Seconds = Seconds(900);
 
-const COMMAND_FORM: &str = "`command` is a list that begins with the program, such as [\"./mark-paid\", \"{order}\", \"{ref}\"]. \
-    The program cannot have a placeholder";
+const COMMAND_FORM: &str = "`command` must be a list that begins with the program, such as [\"./mark-paid\", \
+ \"{order}\", \"{ref}\"]. The program's name cannot contain a placeholder";
 
 /// Returns `None` if the section has none of these keys.
 pub(super) fn read(section: &mut Section<'_>) -> Option<Application> {
@@ -25,7 +25,8 @@ pub(super) fn read(section: &mut Section<'_>) -> Option<Application> {
     if step_without_ref.is_some() && event.is_none() && step.is_none() {
         section.wrong(
             &section.place(),
-            "`step_without_ref` is an exception to `event` or `step`. Add one of them",
+            "`step_without_ref` can only be used together with `event` or `step`. Add one of \
+             them",
         );
     }
     let application = Application {

@@ -20,8 +20,10 @@ const UPDATED: &[Relation] = &[
 /// The key of an inserted row that limits it to some states of the payment.
 const ONLY_FROM: &str = "@from";
 
-const LATE_WORKER: &str = "say what a worker does that outlives its lease: late_worker = \"guarded\" if its last write checks the status, \
-    hits a unique index or is SERIALIZABLE; otherwise worker_life = \"15m\", the time after its lease by which it is certainly gone";
+const LATE_WORKER: &str = "describe a worker that is still running after its lease expired. Set late_worker = \
+ \"guarded\" if its last write checks the status, hits a unique index or is SERIALIZABLE. \
+ Otherwise set worker_life, such as \"15m\", to the time after the lease by which the worker \
+ has certainly stopped";
 
 const TWO_FINISHERS: &str = "a payment is finished either by your application (`event`, `step`, `command`) or by the writes of \
     `adopt`. Remove one of them";
@@ -31,7 +33,7 @@ pub(super) fn read(mapping: &Mapping, mut section: Section<'_>) -> Finish {
         if word == "guarded" {
             Ok(())
         } else {
-            Err(LATE_WORKER.to_owned())
+            Err(format!("must {LATE_WORKER}"))
         }
     });
     let life = section.length("worker_life").map(toml::Spanned::into_inner);
@@ -49,7 +51,7 @@ pub(super) fn read(mapping: &Mapping, mut section: Section<'_>) -> Finish {
         section.wrong(
             &section.place(),
             format!(
-                "[schemas.{}.finish] needs one of two keys; {LATE_WORKER}",
+                "[schemas.{}.finish] needs `late_worker` or `worker_life` to {LATE_WORKER}",
                 mapping.name
             ),
         );
@@ -126,7 +128,8 @@ fn writes(mapping: &Mapping, mut section: Section<'_>) -> Writes {
             section.wrong(
                 &name.span(),
                 format!(
-                    "a step updates {}. To add a row to another table, write insert.{name_text}",
+                    "a step can only update {}. To add a row to another table, write \
+                     insert.{name_text}",
                     known.join(", ")
                 ),
             );
@@ -178,7 +181,7 @@ fn value(written: &DeValue<'_>) -> Result<Value, String> {
                 .ok_or_else(not_a_number)
         }
         DeValue::Boolean(flag) => Ok(Value::Scalar(flag.to_string())),
-        DeValue::Datetime(_) => Err("write a time as a text, or as \"{now}\"".to_owned()),
+        DeValue::Datetime(_) => Err("write a time as a quoted string, or as \"{now}\"".to_owned()),
         DeValue::Array(items) => items
             .iter()
             .map(|item| value(item.get_ref()))

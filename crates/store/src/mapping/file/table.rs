@@ -144,7 +144,7 @@ fn fits(role: &str, kind: Kind, source: &Source) -> Result<(), String> {
         | (Kind::Id | Kind::Text | Kind::ProviderKey | Kind::Scope, Source::Value(_)) => Ok(()),
         (Kind::Filter, _) => Err(format!("`{role}` must be {{ where = \"a condition\" }}")),
         (Kind::State, _) => Err(format!(
-            "`{role}` must be a list of words, or {{ where = \"a condition\" }}"
+            "`{role}` must be a list of status values, or {{ where = \"a condition\" }}"
         )),
         (_, Source::Many(_)) => Err(format!("`{role}` must be one column")),
         (Kind::Zone | Kind::Words, Source::Sql(_))
@@ -162,12 +162,17 @@ fn template_fits(template: &str) -> Result<(), String> {
         .find(|name| !TEMPLATE_PARTS.contains(&name.as_str()))
     {
         return Err(format!(
-            "there is no placeholder {{{unknown}}}. There are {}; use {{ sql = \"…\" }} for anything else",
+            "unknown placeholder {{{unknown}}}. Use one of {}, or {{ sql = \"…\" }} for \
+             anything else",
             TEMPLATE_PARTS.join(", ")
         ));
     }
     if names.iter().all(|name| name == "scope") {
-        return Err("every payment would have the same key. Name {key}, {payment} or {order} in the template".to_owned());
+        return Err(
+            "this template gives every payment the same key. Include {key}, {payment} or {order} \
+         in it"
+                .to_owned(),
+        );
     }
     Ok(())
 }
@@ -213,12 +218,26 @@ fn link_mistake(mapping: &Mapping) -> Option<(usize, String)> {
         return None;
     };
     let section = mapping.section(Relation::IdempotencyKeys);
-    let what = match mapping.tables.get(&Relation::IdempotencyKeys).filter(|keys| keys.from != SAME_ROW) {
-        None => format!("`record` links a payment to a table of records: add {section} with that table, or remove `record`"),
-        Some(keys) if keys.has("scope") && parts.contains_key("key") && !parts.contains_key("scope") => {
-            "records have a scope, and a key is unique only within it: write record = { scope = \"column\", key = \"column\" }".to_owned()
+    let what = match mapping
+        .tables
+        .get(&Relation::IdempotencyKeys)
+        .filter(|keys| keys.from != SAME_ROW)
+    {
+        None => format!(
+            "`record` links a payment to a table of idempotency records, but none is mapped. Add \
+         {section}, or remove `record`"
+        ),
+        Some(keys)
+            if keys.has("scope") && parts.contains_key("key") && !parts.contains_key("scope") =>
+        {
+            "these records have a scope, and a key is unique only within its scope. Write \
+             record = { scope = \"column\", key = \"column\" }"
+                .to_owned()
         }
-        Some(keys) => format!("`record` names `{}`, which {section} does not map", parts.keys().find(|role| !keys.has(role))?),
+        Some(keys) => format!(
+            "`record` names `{}`, which {section} does not map",
+            parts.keys().find(|role| !keys.has(role))?
+        ),
     };
     Some((placed.line, what))
 }

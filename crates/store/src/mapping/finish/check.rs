@@ -46,8 +46,9 @@ fn check_columns(schema: &Schema, statement: &Statement) -> Result<(), Wrong> {
     let name = &statement.table;
     let Some(table) = statement.found(schema).filter(|table| table.is_table) else {
         return wrong(format!(
-            "{name} is not a table that this login sees. Only tables are written, not a view or a SELECT: map the table itself, \
-             with {{ sql = \"…\" }} for computed values and only = {{ where = \"…\" }} for a filter"
+            "{name} is not a table that this database user can see. A view or a SELECT \
+             cannot be written to. Map the table itself, with {{ sql = \"…\" }} for computed \
+             values and only = {{ where = \"…\" }} for a filter"
         ));
     };
     if let Some(column) = statement
@@ -57,7 +58,7 @@ fn check_columns(schema: &Schema, statement: &Statement) -> Result<(), Wrong> {
         .find(|column| table.column(column).is_none())
     {
         return wrong(format!(
-            "{name} has no column {column}; it has {}",
+            "{name} has no column {column}. Its columns are {}",
             table.column_names()
         ));
     }
@@ -87,7 +88,7 @@ fn check_columns(schema: &Schema, statement: &Statement) -> Result<(), Wrong> {
         };
         if found.column(column).is_none() {
             return wrong(format!(
-                "a placeholder names the column {column}; {} has {}",
+                "a placeholder names the unknown column {column}. The columns of {} are {}",
                 found.name,
                 found.column_names()
             ));
@@ -122,7 +123,7 @@ fn check_status(schema: &Schema, step: Step, statement: &Statement) -> Result<()
         return Err((
             statement.row.line,
             format!(
-                "map `{}` in {} first, so that the result can be read back",
+                "map `{}` in {} first, so that the result can be verified after the change",
                 states.join("` or `"),
                 schema.mapping.section(relation)
             ),
@@ -168,7 +169,7 @@ fn check_complete(schema: &Schema, step: Step, all: &[Statement]) -> Result<(), 
         });
         return match (is_written, all.is_empty()) {
             (true, false) => Ok(()),
-            (true, true) => Err("a release needs [finish.hold]. Add that section".to_owned()),
+            (true, true) => Err("releasing a hold needs [finish.hold]. Add that section".to_owned()),
             (false, _) => Err("a hold writes the lease, so lease_until or locked_at must be a column. Map it, or remove this section".to_owned()),
         };
     }
@@ -178,7 +179,8 @@ fn check_complete(schema: &Schema, step: Step, all: &[Statement]) -> Result<(), 
         })
     {
         return Err(format!(
-            "how long a lock on {} lasts is not known. Add lease = \"60s\", with your service's value, beside locked_at",
+            "the duration of a lock on {} is not known. Next to locked_at, add your \
+             service's value, such as lease = \"60s\"",
             table.from
         ));
     }
@@ -190,7 +192,8 @@ fn check_complete(schema: &Schema, step: Step, all: &[Statement]) -> Result<(), 
         && has(Target::Update(Relation::IdempotencyKeys))
     {
         return Err(format!(
-            "records and payments are finished together, and nothing links them. Add record = {{ scope = \"…\", key = \"…\" }} to {}",
+            "a record and its payment are finished together, but the mapping does not link \
+             them. Add record = {{ scope = \"…\", key = \"…\" }} to {}",
             schema.mapping.section(Relation::Payments)
         ));
     }
@@ -207,7 +210,7 @@ fn check_complete(schema: &Schema, step: Step, all: &[Statement]) -> Result<(), 
     }
     if has(Target::InsertPayment) && !has_records {
         return Err(format!(
-            "no payment can be unfinished here. Map `open` in {}",
+            "the mapping has no state for unfinished payments. Map `open` in {}",
             schema.mapping.section(Relation::Payments)
         ));
     }

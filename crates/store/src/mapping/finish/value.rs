@@ -74,10 +74,7 @@ pub fn pieces(text: &str) -> Result<Vec<Piece<String>>, String> {
                     std::iter::from_fn(|| letters.next_if(|next| !['{', '}'].contains(next)))
                         .collect();
                 if letters.next() != Some('}') {
-                    return Err(
-                        "a { is not closed. Write {{ for a brace that belongs to the text"
-                            .to_owned(),
-                    );
+                    return Err("a { is not closed. Write {{ for a literal brace".to_owned());
                 }
                 pieces.extend(
                     (!plain.is_empty()).then(|| Piece::Literal(std::mem::take(&mut plain))),
@@ -85,9 +82,7 @@ pub fn pieces(text: &str) -> Result<Vec<Piece<String>>, String> {
                 pieces.push(Piece::Placeholder(name));
             }
             '}' => {
-                return Err(
-                    "a } closes nothing. Write }} for a brace that belongs to the text".to_owned(),
-                );
+                return Err("a } has no opening brace. Write }} for a literal brace".to_owned());
             }
             _ => plain.push(letter),
         }
@@ -107,7 +102,10 @@ impl FromStr for Placeholder {
             return Ok(Self::Payment(column.to_owned()));
         }
         let known = NAMES.iter().find(|known| **known == name).ok_or_else(|| {
-            format!("there is no placeholder {{{name}}}. There are {}, record.COLUMN and payment.COLUMN", NAMES.join(", "))
+            format!(
+                "unknown placeholder {{{name}}}. Use one of {}, record.COLUMN or payment.COLUMN",
+                NAMES.join(", ")
+            )
         })?;
         Ok(Self::Named(known))
     }

@@ -1,4 +1,4 @@
-//! What is known about one rule: which rows were read, and what broke it.
+//! The state of one rule: the rows that were checked, and the violations found.
 
 use std::time::Duration;
 
