@@ -1,8 +1,8 @@
--- Approvals, and the steps that end a payment or let the service retry it.
+-- Approvals, and the steps that finish a payment or let the service retry it.
 --
--- Who writes the payment is not decided here: see `finish` and `give_back`.
+-- The functions `finish` and `give_back` decide who writes the payment row.
 
--- What the administrator's functions may set.
+-- The limits that an administrator can set.
 GRANT UPDATE (name, kind, set_at, set_by) ON unstuck.environment TO unstuck_definer;
 GRANT UPDATE (amount, set_at, set_by) ON unstuck.approval_limit TO unstuck_definer;
 GRANT UPDATE (approval_wait_s, act_window_s, break_glass_after_s, resume_life_s, resume_answer_s, key_margin_s, max_key_retention_s, absence_gap_s,
@@ -21,7 +21,7 @@ CREATE TABLE IF NOT EXISTS unstuck.approval_request (
   version      text        NOT NULL,
   attempt      bigint      NOT NULL,
   plan_hash    text        NOT NULL,
-  plan         jsonb       NOT NULL,                   -- the asker's plan, whole
+  plan         jsonb       NOT NULL,                   -- the requester's complete plan
   evidence_id  bigint      NOT NULL,
   operator     text        NOT NULL,
   session_role text        NOT NULL,
@@ -30,7 +30,7 @@ CREATE TABLE IF NOT EXISTS unstuck.approval_request (
   expires_at   timestamptz NOT NULL,
   intent_id    bigint      NOT NULL
 );
-COMMENT ON TABLE unstuck.approval_request IS 'Plans that wait, or waited, for a second person. Only grows.';
+COMMENT ON TABLE unstuck.approval_request IS 'Plans that were submitted for approval. Append-only.';
 CREATE INDEX IF NOT EXISTS ix_approval_request_record ON unstuck.approval_request (scope, key, id);
 
 CREATE TABLE IF NOT EXISTS unstuck.approval_decision (
@@ -44,7 +44,7 @@ CREATE TABLE IF NOT EXISTS unstuck.approval_decision (
   intent_id    bigint      NOT NULL,
   CHECK (verdict <> 'approved' OR evidence_id IS NOT NULL)
 );
-COMMENT ON TABLE unstuck.approval_decision IS 'One answer per request, for ever. Only grows.';
+COMMENT ON TABLE unstuck.approval_decision IS 'The approver''s decision on each request, which is final. Append-only.';
 
 CREATE TABLE IF NOT EXISTS unstuck.approval_use (
   request     bigint      PRIMARY KEY REFERENCES unstuck.approval_request (id),
@@ -52,7 +52,7 @@ CREATE TABLE IF NOT EXISTS unstuck.approval_use (
   break_glass boolean     NOT NULL,
   intent_id   bigint      NOT NULL
 );
-COMMENT ON TABLE unstuck.approval_use IS 'An approval is acted on once. Only grows.';
+COMMENT ON TABLE unstuck.approval_use IS 'Approvals that have been used. Each can be used once. Append-only.';
 
 REVOKE ALL ON unstuck.approval_request, unstuck.approval_decision, unstuck.approval_use FROM PUBLIC;
 GRANT SELECT ON unstuck.approval_request, unstuck.approval_decision, unstuck.approval_use TO unstuck_reader;
@@ -67,35 +67,36 @@ CREATE OR REPLACE TRIGGER only_grows BEFORE UPDATE OR DELETE OR TRUNCATE ON unst
   FOR EACH STATEMENT EXECUTE FUNCTION unstuck.refuse_change();
 ALTER TABLE unstuck.approval_use ENABLE ALWAYS TRIGGER only_grows;
 
--- Checks. Each gives the first objection as (outcome, why), or NULL and NULL.
+-- Checks. Each returns its first objection as (outcome, why), or two NULLs if there is none.
 
--- The record under lock: unchanged since the plan, still processing, and nobody at work on it but this operator.
+-- Checks the locked record: it is unchanged since the plan, still processing, and not leased by
+-- anybody but this operator.
 CREATE OR REPLACE FUNCTION unstuck.check_record(o jsonb, t unstuck.target, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 BEGIN
   IF t.scope IS NULL THEN
     outcome := 'refused';
-    why := 'There is no record for this scope and key any more. Do not retry the payment: escalate it.';
+    why := 'The record with this scope and key no longer exists. Do not retry the payment. Escalate it.';
   ELSIF t.version IS DISTINCT FROM o ->> 'version' THEN
     outcome := 'conflict';
-    why := 'The record or its payment changed since the plan was made. Read it again and make a new plan.';
+    why := 'The record or its payment changed after the plan was made. Reload the record and make a new plan.';
   ELSIF t.attempt IS DISTINCT FROM coalesce(unstuck.number(o ->> 'attempt'), -1) THEN
     outcome := 'conflict';
-    why := pg_catalog.format('The lease was taken since the plan was made (attempt is %s). Read the record again and make a new plan.', t.attempt);
+    why := pg_catalog.format('Somebody took the lease after the plan was made (the attempt is now %s). Reload the record and make a new plan.', t.attempt);
   ELSIF t.status <> 'processing' THEN
     outcome := 'refused';
-    why := 'The record is done. There is nothing to resume.';
+    why := 'The record is already done, so there is nothing to resume.';
   ELSIF t.locked_until > pg_catalog.clock_timestamp() AND NOT unstuck.own_hold(o, t) THEN
     outcome := 'refused';
-    why := pg_catalog.format('%s holds the lease until %s and may be at work on it. Wait until then, then look again.',
+    why := pg_catalog.format('%s holds the lease until %s and may be working on this payment. Wait until then, and look it up again.',
       coalesce(t.locked_by, 'Somebody'), pg_catalog.to_char(t.locked_until AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
   END IF;
 END
 $body$;
 
--- An operation with what its own rows do not say: the order that the plan names, and the amount of the charge that was made with its
--- own provider key.
+-- Completes an operation with facts that its rows lack: the order that the plan names, and the
+-- amount of the charge that was made with its provider key.
 CREATE OR REPLACE FUNCTION unstuck.completed(o jsonb, t unstuck.target) RETURNS unstuck.target
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -116,37 +117,39 @@ BEGIN
 END
 $body$;
 
--- The payment a plan names: open, of this key and order, over the amount the plan says.
+-- Checks the payment that a plan names: it is open, belongs to this key and order, and has the
+-- plan's amount.
 CREATE OR REPLACE FUNCTION unstuck.check_payment(o jsonb, t unstuck.target, p_wanted text, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 BEGIN
   outcome := 'refused';
   IF t.payment_id IS DISTINCT FROM o -> 'expect' ->> 'payment_id' THEN
-    why := 'The payment the plan names does not carry this key. Escalate it.';
+    why := 'The payment in the plan does not have this idempotency key. Escalate it.';
   ELSIF t.payment_id IS NULL AND NOT t.payment_last THEN
-    why := 'The service writes its payment row first, and this record has none. Escalate it.';
+    why := 'This record has no payment row, although the service writes that row first. Escalate it.';
   ELSIF t.payment_id IS NULL AND t.has_orders AND t.order_id IS NULL AND p_wanted IN ('succeeded', 'adopt') THEN
-    why := 'Neither the record nor the plan names the order, so a second payment of it cannot be ruled out. Name the order.';
+    why := 'Neither the record nor the plan names the order, so a second payment for the order cannot be ruled out. Enter the order.';
   ELSIF o -> 'expect' ->> 'order_id' <> t.order_id THEN
-    why := pg_catalog.format('The plan is for order %s, the record belongs to order %s. Make a new plan.', o -> 'expect' ->> 'order_id', t.order_id);
+    why := pg_catalog.format('The plan is for order %s, but the record belongs to order %s. Make a new plan.', o -> 'expect' ->> 'order_id', t.order_id);
   ELSIF t.amount IS NULL AND p_wanted IN ('succeeded', 'adopt') THEN
-    why := 'Our amount is not stored, and the charge was not made with this record''s provider key. Escalate it.';
+    why := 'Our database stores no amount, and the charge was not made with this record''s provider key. Escalate it.';
   ELSIF t.payment_status NOT IN ('created', 'pending', 'unknown') THEN
-    why := pg_catalog.format('Payment %s is already %s, and no edge leaves that state. Open triage.', t.payment_id, t.payment_status);
+    why := pg_catalog.format('Payment %s is already %s, which is a final state. Open triage.', t.payment_id, t.payment_status);
   ELSIF (p_wanted <> 'failed' OR o -> 'expect' ->> 'amount' IS NOT NULL) AND (unstuck.number(o -> 'expect' ->> 'amount') IS DISTINCT FROM t.amount
       OR o -> 'expect' ->> 'currency' IS DISTINCT FROM t.currency) THEN
-    why := pg_catalog.format('The plan is for another amount than the payment''s %s %s (minor units). Make a new plan.', t.amount, t.currency);
+    why := pg_catalog.format('The plan''s amount differs from the payment''s, which is %s %s (minor units). Make a new plan.', t.amount, t.currency);
   ELSIF t.record_order IS NOT NULL AND t.record_order <> t.order_id THEN
-    why := pg_catalog.format('The record belongs to order %s, its payment to order %s. Escalate it.', t.record_order, t.order_id);
+    why := pg_catalog.format('The record belongs to order %s, but its payment belongs to order %s. Escalate it.', t.record_order, t.order_id);
   ELSE
     outcome := NULL;
   END IF;
 END
 $body$;
 
--- Proof that nothing was charged: two look-ups that could not have missed a charge, far enough apart by our own clock, both after
--- the last possible attempt has settled, and no look-up ever found anything.
+-- Checks the proof that nothing was charged. It takes two look-ups that could not have missed a
+-- charge, far enough apart by the database's clock, and both made after the last possible attempt
+-- has settled. No look-up may ever have found a charge.
 CREATE OR REPLACE FUNCTION unstuck.check_absence(t unstuck.target, o jsonb, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -166,45 +169,48 @@ BEGIN
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
   SELECT v.* INTO f FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'proof_id');
   SELECT n.id INTO other FROM unstuck.evidence n WHERE n.scope = e.scope AND n.key = e.key AND n.outcome = 'found' ORDER BY n.id DESC LIMIT 1;
-  -- Without lease and attempt only the team can say how late a call may leave, and only the key makes it harmless.
+  -- Without a lease or an attempt, only the team can say how late a charge may be sent, and only
+  -- the provider key makes a late charge harmless.
   sent := coalesce(t.last_attempt, CASE WHEN t.provider_key <> '' THEN t.first_use + interval '1 second' * l.last_send_after_s END);
   settled := sent + interval '1 second' * greatest(l.settle_s, coalesce(unstuck.number(o ->> 'settle_s'), 0));
   outcome := 'refused';
   IF sent IS NULL THEN
-    why := 'Until when the payment may have been sent is not known (limit last_send_after_s). Escalate it.';
+    why := 'It is not known how late the service may still send this charge, because the limit last_send_after_s is not set. Escalate it.';
   ELSIF t.stored_ref IS NOT NULL THEN
-    why := pg_catalog.format('The record stores charge %s: that the provider does not find it proves nothing. Escalate it.', t.stored_ref);
+    why := pg_catalog.format('The record stores charge %s, so a look-up that finds nothing does not prove that nothing was charged. Escalate it.', t.stored_ref);
   ELSIF e.outcome <> 'not_found' OR NOT e.definitive THEN
-    why := pg_catalog.format('Look-up %s (%s) is no proof that nothing was charged. Look again.', e.id, e.outcome);
+    why := pg_catalog.format('Look-up %s (%s) does not prove that nothing was charged. Look the payment up again.', e.id, e.outcome);
   ELSIF f.id IS NULL OR f.id = e.id THEN
-    why := 'One look-up that finds nothing proves nothing. A second one has to agree: look again.';
+    why := 'One look-up that finds nothing is not proof. A second look-up must confirm it, so look the payment up again.';
   ELSIF NOT unstuck.agrees(e, f) THEN
-    why := pg_catalog.format('Look-ups %s and %s do not agree. Look again.', f.id, e.id);
+    why := pg_catalog.format('Look-ups %s and %s do not agree. Look the payment up again.', f.id, e.id);
   ELSIF other IS NOT NULL THEN
     why := pg_catalog.format('Look-up %s found a charge for this record. Escalate it.', other);
   ELSIF unstuck.any_disputed(t.scope, t.key) IS NOT NULL THEN
-    why := pg_catalog.format('Look-up %s is disputed, so nothing is proven here. Escalate it.', unstuck.any_disputed(t.scope, t.key));
+    why := pg_catalog.format('Look-up %s is disputed, so it cannot be proven that nothing was charged. Escalate it.', unstuck.any_disputed(t.scope, t.key));
   ELSIF least(e.started_at, e.at) <= settled OR least(f.started_at, f.at) <= settled THEN
-    why := pg_catalog.format('A charge may have been sent until %s and can show up until %s. Look again after that.',
+    why := pg_catalog.format('A charge may have been sent as late as %s, and can still appear until %s. Look the payment up again after that.',
       pg_catalog.to_char(sent AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'), pg_catalog.to_char(settled AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
   ELSIF e.at - f.at < interval '1 second' * l.absence_gap_s THEN
-    why := pg_catalog.format('Look-ups %s and %s are less than %s s apart. Look again later.', f.id, e.id, l.absence_gap_s);
+    why := pg_catalog.format('Look-ups %s and %s are less than %s s apart. Look the payment up again later.', f.id, e.id, l.absence_gap_s);
   ELSIF e.at - f.at > interval '1 second' * l.absence_gap_max_s THEN
-    why := pg_catalog.format('Look-ups %s and %s are more than %s s apart. Look again twice.', f.id, e.id, l.absence_gap_max_s);
+    why := pg_catalog.format('Look-ups %s and %s are more than %s s apart. Make two new look-ups.', f.id, e.id, l.absence_gap_max_s);
   ELSE
     outcome := NULL;
   END IF;
 END
 $body$;
 
--- When the provider may forget the key. An order can only bring the end nearer for a charge, and push it out for a final no.
+-- Returns when the provider may forget the key. The caller can only make this earlier for a retry,
+-- and later for marking a payment as not charged.
 CREATE OR REPLACE FUNCTION unstuck.key_end(t unstuck.target, p_retention bigint) RETURNS timestamptz
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
   SELECT t.first_use + interval '1 second' * p_retention
 $body$;
 
--- The other end of a charge: given back whole, after another payment paid the order. ref: the charge's.
+-- Checks a charge that was refunded in full after another payment paid the order. `ref` is the
+-- charge's id.
 CREATE OR REPLACE FUNCTION unstuck.check_reversed(
   t unstuck.target, p_observed jsonb, o jsonb, OUT ref text, OUT outcome text, OUT why text
 )
@@ -236,29 +242,30 @@ BEGIN
   ref := nullif(mine ->> 'ref', '');
   other := unstuck.service_paid_by(t);
   IF mine IS NULL OR ref IS NULL THEN
-    why := 'The look-up lists no charge of this record that was given back. Escalate it.';
+    why := 'The look-up shows no refunded charge for this record. Escalate it.';
   ELSIF unstuck.service_owner(t, mine) IS NOT NULL THEN
-    why := pg_catalog.format('Charge %s names %s, this is payment %s of order %s. Escalate it.', ref, unstuck.service_owner(t, mine), t.payment_id, t.order_id);
+    why := pg_catalog.format('Charge %s refers to %s, but this is payment %s of order %s. Escalate it.', ref, unstuck.service_owner(t, mine), t.payment_id, t.order_id);
   ELSIF moved > 1 OR unsure > 0 THEN
-    why := pg_catalog.format('Beside the charge that was given back, the provider reports %s more of this record. Escalate it.', moved + unsure - 1);
+    why := pg_catalog.format('Besides the refunded charge, the provider reports %s more for this record. Escalate it.', moved + unsure - 1);
   ELSIF (mine ->> 'live')::boolean = (place <> 'production') THEN
-    why := pg_catalog.format('The provider answered in the wrong mode (test or live) for a %s environment. Check the provider''s configuration.', place);
+    why := pg_catalog.format('The provider responded in the wrong mode (test or live) for a %s environment. Check the provider''s configuration.', place);
   ELSIF stored <> ALL (unstuck.refs(mine)) THEN
-    why := pg_catalog.format('The record stores provider ref %s, the look-up says %s. Escalate it.', stored, ref);
+    why := pg_catalog.format('The record stores provider id %s, but the look-up found %s. Escalate it.', stored, ref);
   ELSIF o -> 'expect' ->> 'provider_ref' IS DISTINCT FROM ref THEN
-    why := pg_catalog.format('The plan names charge %s, the look-up %s. Make a new plan.', coalesce(o -> 'expect' ->> 'provider_ref', '(none)'), ref);
+    why := pg_catalog.format('The plan names charge %s, but the look-up found %s. Make a new plan.', coalesce(o -> 'expect' ->> 'provider_ref', '(none)'), ref);
   ELSIF pg_catalog.upper(mine ->> 'currency') IS DISTINCT FROM pg_catalog.upper(t.currency)
       OR coalesce((mine ->> 'refunded')::bigint, (mine ->> 'amount')::bigint) < coalesce((mine ->> 'captured')::bigint, (mine ->> 'amount')::bigint) THEN
-    why := pg_catalog.format('Not all of charge %s was given back. Escalate it.', ref);
+    why := pg_catalog.format('Charge %s was not refunded in full. Escalate it.', ref);
   ELSIF other IS NULL THEN
-    why := pg_catalog.format('No other payment paid order %s. A charge that was given back does not end it: escalate it.', t.order_id);
+    why := pg_catalog.format('No other payment paid order %s, so this payment cannot be marked as reversed. Escalate it.', t.order_id);
   ELSE
     outcome := NULL;
   END IF;
 END
 $body$;
 
--- What the observed charges allow: `succeeded`, `failed`, or nothing. ref: the deciding charge's.
+-- Checks whether the observed charges justify `succeeded` or `failed`. `ref` is the id of the
+-- deciding charge.
 CREATE OR REPLACE FUNCTION unstuck.check_charges(
   t unstuck.target, p_observed jsonb, p_wanted text, o jsonb, OUT ref text, OUT outcome text, OUT why text
 )
@@ -287,26 +294,27 @@ BEGIN
     FROM (
       SELECT DISTINCT d.one, unstuck.moved(d.one) AS moves
       FROM pg_catalog.jsonb_array_elements(p_observed) AS d(one)
-      -- An unattributed charge stands in the way of a failure, but not of adopting a charge that is tied to us.
+      -- An unattributed charge prevents marking the payment as failed. It does not prevent marking
+      -- it as paid with a charge that is linked to it.
       WHERE p_wanted <> 'succeeded' OR d.one ->> 'found_by' IS DISTINCT FROM 'amount_and_time'
     ) h;
   IF seen = 0 THEN
-    why := 'The look-up lists no charge. Look the payment up again.';
+    why := 'The look-up shows no charge. Look the payment up again.';
     RETURN;
   ELSIF odd > 0 THEN
-    why := pg_catalog.format('The provider answered in the wrong mode (test or live) for a %s environment. Check the provider''s configuration.', place);
+    why := pg_catalog.format('The provider responded in the wrong mode (test or live) for a %s environment. Check the provider''s configuration.', place);
     RETURN;
   ELSIF moved > 1 THEN
     why := pg_catalog.format('The provider reports %s charges that moved money. That is probably a double charge: open triage.', moved);
     RETURN;
   ELSIF p_wanted = 'succeeded' AND moved = 0 THEN
-    why := 'No charge of the look-up moved money. There is nothing to adopt.';
+    why := 'No charge in the look-up moved money, so the payment cannot be marked as paid.';
     RETURN;
   ELSIF p_wanted = 'succeeded' AND unsure > 0 THEN
-    why := 'Beside the charge, the provider reports one that is not final. Wait and look again.';
+    why := 'The provider also reports another charge that is not final. Wait, then look the payment up again.';
     RETURN;
   ELSIF p_wanted = 'failed' AND not_no > 0 THEN
-    why := 'Not every charge of the look-up is a final no. Wait and look again; if money moved, make a new plan.';
+    why := 'Not every charge in the look-up has definitely failed. Wait, then look the payment up again. If money moved, make a new plan.';
     RETURN;
   END IF;
   SELECT d.one INTO mine FROM pg_catalog.jsonb_array_elements(p_observed) AS d(one)
@@ -315,30 +323,31 @@ BEGIN
     ORDER BY (d.one ->> 'ref' = asked ->> 'provider_ref') DESC NULLS LAST, d.one ->> 'created_at' DESC NULLS LAST, d.one ->> 'ref'
     LIMIT 1;
   IF mine IS NULL AND p_wanted = 'succeeded' AND stored IS NULL THEN
-    -- The order's only charge, which names no payment and no key. check_approval asks for a second person.
+    -- This is the order's only charge, and it names no payment and no key. check_approval requires
+    -- an approver for it.
     SELECT d.one INTO mine FROM pg_catalog.jsonb_array_elements(p_observed) AS d(one)
       WHERE d.one ->> 'class' = 'succeeded' AND d.one ->> 'order' = t.order_id
         AND d.one ->> 'reference' IS NULL AND d.one ->> 'provider_key' IS NULL AND d.one -> 'stored_by' IS NULL
       LIMIT 1;
   END IF;
   IF mine IS NULL THEN
-    why := pg_catalog.format('No charge of the look-up that %s carries this record''s provider key, payment id or stored provider ref. It may be another payment''s: escalate it.', p_wanted);
+    why := pg_catalog.format('The look-up has no charge that %s and has this record''s provider key, payment id or stored provider id. The charge may belong to another payment. Escalate it.', p_wanted);
     RETURN;
   END IF;
   ref := nullif(mine ->> 'ref', '');
   IF unstuck.service_owner(t, mine) IS NOT NULL THEN
-    why := pg_catalog.format('Charge %s names %s, this is payment %s of order %s. Escalate it.', coalesce(ref, '(no id)'), unstuck.service_owner(t, mine), t.payment_id, t.order_id);
+    why := pg_catalog.format('Charge %s refers to %s, but this is payment %s of order %s. Escalate it.', coalesce(ref, '(no id)'), unstuck.service_owner(t, mine), t.payment_id, t.order_id);
   ELSIF NOT t.has_payment AND t.record_order IS NULL AND nullif(mine ->> 'order', '') <> t.order_id THEN
-    why := pg_catalog.format('Charge %s is for order %s, the plan for order %s. Make a new plan.', coalesce(ref, '(no id)'), mine ->> 'order', t.order_id);
+    why := pg_catalog.format('Charge %s is for order %s, but the plan is for order %s. Make a new plan.', coalesce(ref, '(no id)'), mine ->> 'order', t.order_id);
   ELSIF p_wanted = 'succeeded' AND ref IS NULL THEN
-    why := 'The provider gave no id for the charge. Escalate it.';
+    why := 'The provider returned no id for the charge. Escalate it.';
   ELSIF stored IS NOT NULL AND stored <> ALL (coalesce(unstuck.refs(mine), '{}')) THEN
-    why := pg_catalog.format('The record stores provider ref %s, the look-up says %s. Escalate it.', stored, coalesce(ref, '(none)'));
+    why := pg_catalog.format('The record stores provider id %s, but the look-up found %s. Escalate it.', stored, coalesce(ref, '(none)'));
   ELSIF asked ->> 'provider_ref' IS DISTINCT FROM ref AND (p_wanted = 'succeeded' OR asked ->> 'provider_ref' IS NOT NULL) THEN
-    why := pg_catalog.format('The plan names charge %s, the look-up %s. Make a new plan.', coalesce(asked ->> 'provider_ref', '(none)'), coalesce(ref, '(none)'));
+    why := pg_catalog.format('The plan names charge %s, but the look-up found %s. Make a new plan.', coalesce(asked ->> 'provider_ref', '(none)'), coalesce(ref, '(none)'));
   ELSIF p_wanted = 'succeeded' AND ((mine ->> 'amount')::bigint IS DISTINCT FROM t.amount
       OR pg_catalog.upper(mine ->> 'currency') IS DISTINCT FROM pg_catalog.upper(t.currency)) THEN
-    why := pg_catalog.format('The provider charged %s %s (minor units), the payment is %s %s. Escalate it.',
+    why := pg_catalog.format('The provider charged %s %s (minor units), but the payment is for %s %s. Escalate it.',
       coalesce(mine ->> 'amount', '?'), coalesce(mine ->> 'currency', '?'), t.amount, t.currency);
   ELSIF p_wanted = 'succeeded' AND coalesce((mine ->> 'captured')::bigint, t.amount) <> t.amount THEN
     why := pg_catalog.format('Only %s of %s %s was captured. Escalate it.', mine ->> 'captured', t.amount, t.currency);
@@ -350,8 +359,12 @@ BEGIN
 END
 $body$;
 
--- The second person. Needed always for what may lead to a charge or ends a payment without the provider's no, where a look-up is
--- disputed, where settlement reports took its place, and for a charge that names only the order; in production also for large amounts. approval: the request to be used up; glass: nobody decided, and the incident could not wait.
+-- Checks the approval. One is always required for an action that may lead to a charge or that fails
+-- a payment without a failure from the provider. It is also required if a look-up is disputed, if
+-- settlement reports replaced the look-up, or if the charge names only the order, and in production
+-- for large amounts.
+-- `approval` is the request to use up. `glass` means break-glass: nobody decided, and the incident
+-- could not wait.
 CREATE OR REPLACE FUNCTION unstuck.check_approval(
   o jsonb, p_action text, t unstuck.target, OUT approval bigint, OUT glass boolean, OUT outcome text, OUT why text
 )
@@ -381,24 +394,24 @@ BEGIN
   SELECT v.* INTO l FROM unstuck.limits v;
   outcome := 'refused';
   IF o ->> 'approval' IS NULL THEN
-    why := 'This needs approval by a second person. Ask for it; act when it is given.';
+    why := 'This action needs approval. Request it, and run the action once it is approved.';
     RETURN;
   END IF;
   SELECT v.* INTO r FROM unstuck.approval_request v WHERE v.id = unstuck.number(o ->> 'approval');
   IF NOT FOUND THEN
-    why := 'There is no such request for approval. Ask for it.';
+    why := 'This approval request does not exist. Request approval again.';
     RETURN;
   ELSIF r.session_role <> session_user OR r.operator IS DISTINCT FROM o ->> 'operator' THEN
-    why := pg_catalog.format('%s asked for approval %s (login %s), and only who asked may act on it.', r.operator, r.id, r.session_role);
+    why := pg_catalog.format('%s made approval request %s (database user %s), and only the requester may use it.', r.operator, r.id, r.session_role);
     RETURN;
   ELSIF r.action <> p_action OR r.scope IS DISTINCT FROM o ->> 'scope' OR r.key IS DISTINCT FROM o ->> 'key'
       OR r.plan_hash IS DISTINCT FROM o ->> 'plan_hash' OR r.version IS DISTINCT FROM o ->> 'version'
       OR r.attempt IS DISTINCT FROM coalesce(unstuck.number(o ->> 'attempt'), -1) OR r.plan -> 'expect' IS DISTINCT FROM o -> 'expect'
       OR r.plan ->> 'failure_reason' IS DISTINCT FROM o ->> 'failure_reason' THEN
-    why := pg_catalog.format('Approval %s is for another plan. Make the plan again and ask for it.', r.id);
+    why := pg_catalog.format('Approval %s is for a different plan. Make the plan again and request approval for it.', r.id);
     RETURN;
   ELSIF EXISTS (SELECT 1 FROM unstuck.approval_use u WHERE u.request = r.id) THEN
-    why := pg_catalog.format('Approval %s was used already. Make a new plan.', r.id);
+    why := pg_catalog.format('Approval %s has already been used. Make a new plan.', r.id);
     RETURN;
   END IF;
   SELECT v.* INTO d FROM unstuck.approval_decision v WHERE v.request = r.id;
@@ -407,17 +420,17 @@ BEGIN
       why := pg_catalog.format('Request %s was %s by %s. Make a new plan.', r.id, d.verdict, d.operator);
       RETURN;
     ELSIF moment > d.at + interval '1 second' * l.act_window_s THEN
-      why := pg_catalog.format('%s''s approval was for %s s and is over. Ask again.', d.operator, l.act_window_s);
+      why := pg_catalog.format('%s''s approval was valid for %s s and has expired. Request approval again.', d.operator, l.act_window_s);
       RETURN;
     END IF;
   ELSIF p_action <> 'adopt' OR coalesce(pg_catalog.btrim(o ->> 'incident'), '') = '' OR unstuck.any_disputed(t.scope, t.key) IS NOT NULL THEN
-    why := pg_catalog.format('Nobody has decided about request %s yet. Wait for a second person.', r.id);
+    why := pg_catalog.format('Request %s has not been decided yet. Wait for an approver.', r.id);
     RETURN;
   ELSIF moment > r.expires_at THEN
-    why := pg_catalog.format('Request %s is over. Ask again.', r.id);
+    why := pg_catalog.format('Request %s has expired. Request approval again.', r.id);
     RETURN;
   ELSIF moment < r.at + interval '1 second' * l.break_glass_after_s THEN
-    why := pg_catalog.format('A second person has %s s to answer; break-glass opens at %s.', l.break_glass_after_s,
+    why := pg_catalog.format('An approver has %s s to respond. Break-glass becomes available at %s.', l.break_glass_after_s,
       pg_catalog.to_char((r.at + interval '1 second' * l.break_glass_after_s) AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
     RETURN;
   ELSE
@@ -426,20 +439,21 @@ BEGIN
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
   SELECT v.* INTO a FROM unstuck.evidence v WHERE v.id = r.evidence_id;
   IF unstuck.disputed(a.id) OR unstuck.disputed(d.evidence_id) THEN
-    why := pg_catalog.format('A look-up that approval %s rests on is disputed. Make a new plan and ask again.', r.id);
+    why := pg_catalog.format('Approval %s is based on a look-up that is now disputed. Make a new plan and request approval again.', r.id);
   ELSIF d.evidence_id IS NOT NULL AND e.id < d.evidence_id THEN
-    why := pg_catalog.format('Look-up %s was made before %s''s (%s), on which it was approved. Look the payment up again, then act.', e.id, d.operator, d.evidence_id);
+    why := pg_catalog.format('Look-up %s is older than %s''s look-up %s, on which the approval is based. Look the payment up again, then run the action.', e.id, d.operator, d.evidence_id);
   ELSIF unstuck.agrees(e, a) THEN
     approval := r.id;
     outcome := NULL;
   ELSE
     outcome := 'conflict';
-    why := pg_catalog.format('The look-up says something else than the one that was approved (%s). Make a new plan.', r.evidence_id);
+    why := pg_catalog.format('This look-up''s result differs from that of the approved look-up %s. Make a new plan.', r.evidence_id);
   END IF;
 END
 $body$;
 
--- Finishes a payment: `succeeded` or `failed` with the provider's final answer; `reversed` and `not charged` end as failed, with approval.
+-- Finishes a payment. `succeeded` and `failed` follow the provider's final result. `reversed` and
+-- `not charged` mark the payment as failed and need approval.
 CREATE OR REPLACE FUNCTION unstuck.step_resume(o jsonb, p_action text, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -464,7 +478,7 @@ BEGIN
   END IF;
   IF outcome IS NULL AND t.worker_life_s > 0 AND pg_catalog.clock_timestamp() <= t.workers_gone_at THEN
     outcome := 'refused';
-    why := pg_catalog.format('A worker may still be running until %s, and its last write would not notice ours. Wait until then, then look again.',
+    why := pg_catalog.format('A worker may still be running until %s, and could overwrite this change. Wait until then, and look the payment up again.',
       pg_catalog.to_char(t.workers_gone_at AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
   END IF;
   IF outcome IS NULL AND wanted = 'failed' AND coalesce(pg_catalog.btrim(o ->> 'failure_reason'), '') = '' THEN
@@ -479,7 +493,7 @@ BEGIN
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
   IF outcome IS NULL AND e.provider IS DISTINCT FROM t.provider THEN
     outcome := 'refused';
-    why := pg_catalog.format('The look-up asked %s, the payment is at %s. Look it up there.', e.provider, t.provider);
+    why := pg_catalog.format('The look-up was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
   END IF;
   IF outcome IS NULL AND wanted IN ('succeeded', 'failed') THEN
     SELECT c.ref, c.outcome, c.why INTO ref, outcome, why FROM unstuck.check_charges(t, e.observed, wanted, o) c;
@@ -491,7 +505,7 @@ BEGIN
       + interval '1 second' * greatest(l.settle_s, coalesce(unstuck.number(o ->> 'settle_s'), 0));
     IF pg_catalog.clock_timestamp() <= closed THEN
       outcome := 'refused';
-      why := pg_catalog.format('The provider may know the key until %s, so a charge is still possible. Let the service retry, or wait.',
+      why := pg_catalog.format('The provider may remember the key until %s, so a charge is still possible. Let the service retry, or wait.',
         pg_catalog.to_char(closed AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI "UTC"'));
     END IF;
   END IF;
@@ -502,7 +516,8 @@ BEGIN
     outcome := CASE WHEN why IS NOT NULL THEN 'refused' END;
   END IF;
   IF outcome IS NULL THEN
-    -- An amount that only the charge supplies is under no limit.
+    -- No approval limit applies to an amount that is known only from the charge, so it counts as
+    -- large.
     SELECT c.approval, c.glass, c.outcome, c.why INTO approval, glass, outcome, why FROM unstuck.check_approval(o, p_action, stored) c;
   END IF;
   IF outcome IS NOT NULL THEN
@@ -518,18 +533,20 @@ BEGIN
     WHEN 'reversed' THEN 'reversed: charge ' || ref || ' was given back, payment ' || unstuck.service_paid_by(t) || ' paid the order'
     ELSE 'not charged: look-ups ' || (o ->> 'proof_id') || ' and ' || e.id::text || ' found no charge, and the key is over'
   END;
-  -- The service may know the charge by another of its ids; its own webhooks look for that one.
+  -- The service may know the charge by another of its ids, which is the one that its webhooks look
+  -- for.
   SELECT f.why, f.payment INTO why, payment FROM unstuck.finish(o, t, p_action, coalesce(t.provider_ref, t.stored_ref, ref), words, approval, moment) f;
   outcome := 'done';
   IF glass THEN
-    why := pg_catalog.concat_ws('; ', pg_catalog.format('BREAK GLASS, incident %s: nobody had decided about request %s', pg_catalog.btrim(o ->> 'incident'), approval), why);
+    why := pg_catalog.concat_ws('; ', pg_catalog.format('BREAK GLASS, incident %s: no approver had decided request %s', pg_catalog.btrim(o ->> 'incident'), approval), why);
   END IF;
   data := data || pg_catalog.jsonb_strip_nulls(pg_catalog.jsonb_build_object('approval', approval, 'break_glass', CASE WHEN glass THEN o ->> 'incident' END,
     'proof', CASE WHEN wanted = 'not charged' THEN pg_catalog.jsonb_build_array(o -> 'proof_id', o -> 'evidence_id') END));
 END
 $body$;
 
--- Gives a payment back to the service's own recoverer, which looks up again and may charge with the same provider key. Takes no lease.
+-- Lets the service retry a payment. Its recoverer looks the payment up again, and may charge with
+-- the same provider key. No lease is taken.
 CREATE OR REPLACE FUNCTION unstuck.step_hand_back(o jsonb, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -547,7 +564,7 @@ BEGIN
   SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_record(o, t) c;
   IF outcome IS NULL AND t.locked_until > moment THEN
     outcome := 'refused';
-    why := 'You hold this record, so the recoverer could not take it. Release it, look again, and ask anew.';
+    why := 'Your hold on this record would block the recoverer. Release it, look the payment up again, and repeat the request.';
   END IF;
   IF outcome IS NULL THEN
     SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_payment(o, t, 'charged') c;
@@ -565,19 +582,19 @@ BEGIN
     outcome := 'refused';
     why := unstuck.service_objection(t, NULL, 'succeeded');
     IF e.provider IS DISTINCT FROM t.provider THEN
-      why := pg_catalog.format('The look-up asked %s, the payment is at %s. Look it up there.', e.provider, t.provider);
+      why := pg_catalog.format('The look-up was made at %s, but the payment''s provider is %s. Look it up there.', e.provider, t.provider);
     ELSIF t.record_state = 'done' THEN
-      why := 'The record is done, so a retry would only replay its stored response. Escalate it.';
+      why := 'The record is already done, so a retry would only replay its stored response. Escalate it.';
     ELSIF coalesce(t.provider_key, '') = '' THEN
-      why := 'The record stores no provider key, so a second charge could not be told from the first. Escalate it.';
+      why := 'The record stores no provider key, so the provider could not recognise a retry as the same charge. Escalate it.';
     ELSIF why IS NOT NULL THEN
       NULL;
     ELSIF coalesce(unstuck.number(o ->> 'key_retention_s'), 0) < 1 THEN
-      why := 'How long the provider remembers the key is not known. Escalate it.';
+      why := 'It is not known how long the provider remembers the key. Escalate it.';
     ELSIF until <= moment THEN
-      why := 'The provider may forget the key at any moment: a charge with it could be a second one. Wait, then finish as not charged.';
+      why := 'The provider may forget the key at any moment, so a retry could charge twice. Wait, then mark the payment as not charged.';
     ELSIF waits IS NOT NULL THEN
-      why := pg_catalog.format('The record is left to the service already (request %s). Wait for the recoverer, or withdraw it.', waits);
+      why := pg_catalog.format('The record is already waiting for the service (request %s). Wait for the recoverer, or withdraw the request.', waits);
     ELSE
       outcome := NULL;
     END IF;
@@ -589,14 +606,15 @@ BEGIN
     INSERT INTO unstuck.approval_use (request, at, break_glass, intent_id) VALUES (approval, moment, false, unstuck.number(o ->> 'intent'));
     given := unstuck.give_back(o, t, approval, moment, until);
     outcome := 'done';
-    why := pg_catalog.format('request %s, to be taken up until %s', given, pg_catalog.to_char(until AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
+    why := pg_catalog.format('request %s, which the service can claim until %s', given, pg_catalog.to_char(until AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
     data := pg_catalog.jsonb_build_object('resume_id', given, 'not_after', until, 'approval', approval,
       'proof', pg_catalog.jsonb_build_array(o -> 'proof_id', o -> 'evidence_id'));
   END IF;
 END
 $body$;
 
--- Asks a second person: keeps the plan whole. The plan's hash is computed here again, and must be over what the order says.
+-- Requests approval and stores the complete plan. The plan's hash is recomputed here, and the plan
+-- must match the call.
 CREATE OR REPLACE FUNCTION unstuck.step_ask(o jsonb, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -617,16 +635,16 @@ BEGIN
   IF outcome IS NULL THEN
     outcome := 'refused';
     IF word NOT IN ('adopt', 'fail', 'hand_back', 'reverse', 'not_charged') THEN
-      why := pg_catalog.format('Nothing called %s is approved.', coalesce(o ->> 'for_action', '(none)'));
+      why := pg_catalog.format('Approval cannot be requested for the action %s.', coalesce(o ->> 'for_action', '(none)'));
     ELSIF coalesce(pg_catalog.jsonb_typeof(plan), '') <> 'object' OR unstuck.plan_hash(parts) IS DISTINCT FROM o ->> 'plan_hash'
         OR plan ->> 'hash' IS DISTINCT FROM o ->> 'plan_hash' THEN
-      why := 'The plan does not fit its hash. Make a new plan.';
+      why := 'The plan does not match its hash. Make a new plan.';
     ELSIF parts ->> 0 IS DISTINCT FROM o ->> 'scope' OR parts ->> 1 IS DISTINCT FROM o ->> 'key' OR parts ->> 2 IS DISTINCT FROM o ->> 'version'
         OR parts ->> 3 IS DISTINCT FROM coalesce(o ->> 'attempt', '?') OR parts ->> 4 IS DISTINCT FROM word OR parts ->> 5 IS DISTINCT FROM o ->> 'environment'
         OR parts ->> 6 IS DISTINCT FROM o ->> 'operator' OR plan -> 'expect' IS DISTINCT FROM o -> 'expect' THEN
-      why := 'The plan is for something else than the order. Make a new plan.';
+      why := 'The plan does not match the requested action. Make a new plan.';
     ELSIF word = 'hand_back' AND t.locked_until > moment THEN
-      why := 'You hold this record, so the recoverer could not take it. Release it, look again, and ask anew.';
+      why := 'Your hold on this record would block the recoverer. Release it, look the payment up again, and repeat the request.';
     ELSE
       outcome := NULL;
     END IF;
@@ -646,10 +664,10 @@ BEGIN
       ORDER BY r.id DESC LIMIT 1;
     IF e.outcome IS DISTINCT FROM (CASE WHEN word IN ('hand_back', 'not_charged') THEN 'not_found' ELSE 'found' END) THEN
       outcome := 'refused';
-      why := pg_catalog.format('Look-up %s (%s) is no ground for this plan. Look again and make a new plan.', e.id, e.outcome);
+      why := pg_catalog.format('Look-up %s (%s) does not support this plan. Look the payment up again and make a new plan.', e.id, e.outcome);
     ELSIF waits IS NOT NULL THEN
       outcome := 'refused';
-      why := pg_catalog.format('The same plan waits for approval already (request %s). Wait, or withdraw it.', waits);
+      why := pg_catalog.format('The same plan is already waiting for approval (request %s). Wait, or withdraw that request.', waits);
     END IF;
   END IF;
   IF outcome IS NULL THEN
@@ -661,13 +679,14 @@ BEGIN
         o ->> 'operator', session_user, o ->> 'reason', nullif(o ->> 'ticket', ''), until, unstuck.number(o ->> 'intent'))
       RETURNING id INTO given;
     outcome := 'done';
-    why := pg_catalog.format('request %s waits for approval until %s', given, pg_catalog.to_char(until AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
+    why := pg_catalog.format('request %s is waiting for approval until %s', given, pg_catalog.to_char(until AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
     data := pg_catalog.jsonb_build_object('request_id', given, 'expires_at', until);
   END IF;
 END
 $body$;
 
--- The second person's answer. Never the asker's own, by login and by name; an approval rests on a look-up of the approver's own.
+-- Stores the approver's decision. The approver must differ from the requester in both database user
+-- and name, and must make their own look-up to approve.
 CREATE OR REPLACE FUNCTION unstuck.step_decide(o jsonb, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -687,25 +706,25 @@ BEGIN
   SELECT v.* INTO a FROM unstuck.evidence v WHERE v.id = r.evidence_id;
   outcome := 'refused';
   IF verdict IS NULL OR verdict NOT IN ('approved', 'refused') THEN
-    why := 'The answer is approved or refused, nothing else.';
+    why := 'The decision must be approved or refused.';
   ELSIF r.id IS NULL THEN
-    why := 'There is no such request for approval. Read the list again.';
+    why := 'This approval request does not exist. Reload the list.';
   ELSIF r.plan_hash IS DISTINCT FROM o ->> 'plan_hash' THEN
-    why := pg_catalog.format('Request %s is for another plan (%s). Read it again.', r.id, pg_catalog.left(r.plan_hash, 6));
+    why := pg_catalog.format('Request %s is for a different plan (%s). Open the request again.', r.id, pg_catalog.left(r.plan_hash, 6));
   ELSIF r.session_role = session_user THEN
-    why := pg_catalog.format('Request %s was made with this very login (%s). Approval is a second person''s, with a login of their own.', r.id, r.session_role);
+    why := pg_catalog.format('Request %s was made by the same database user (%s). The approver must be another person with their own database user.', r.id, r.session_role);
   ELSIF unstuck.as_seen(r.operator) = unstuck.as_seen(o ->> 'operator') THEN
-    why := pg_catalog.format('%s asked for this. Nobody decides about their own plan.', r.operator);
+    why := pg_catalog.format('%s made this request. Nobody may approve or refuse their own plan.', r.operator);
   ELSIF NOT pg_catalog.pg_has_role(session_user, 'unstuck_approver', 'MEMBER') THEN
-    why := 'This login is not one of the approvers (unstuck_approver). Ask one of them.';
+    why := 'This database user is not an approver (role unstuck_approver). Ask somebody who is.';
   ELSIF d.request IS NOT NULL THEN
     outcome := 'conflict';
-    why := pg_catalog.format('Request %s was %s by %s already.', r.id, d.verdict, d.operator);
+    why := pg_catalog.format('Request %s was already %s by %s.', r.id, d.verdict, d.operator);
   ELSIF EXISTS (SELECT 1 FROM unstuck.approval_use u WHERE u.request = r.id) THEN
     outcome := 'conflict';
-    why := pg_catalog.format('Request %s was acted on without waiting (break-glass).', r.id);
+    why := pg_catalog.format('Request %s was already carried out without approval (break-glass).', r.id);
   ELSIF moment > r.expires_at THEN
-    why := pg_catalog.format('Request %s is over. Whoever asked may ask again.', r.id);
+    why := pg_catalog.format('Request %s has expired. The requester can ask again.', r.id);
   ELSE
     outcome := NULL;
   END IF;
@@ -713,10 +732,10 @@ BEGIN
     t := unstuck.target_of(r.scope, r.key, r.payment_id);
     IF t.scope IS NULL OR t.status <> 'processing' OR t.version <> r.version OR t.attempt <> r.attempt THEN
       outcome := 'conflict';
-      why := 'The record or its payment changed since the plan was made. Whoever asked must make a new plan.';
+      why := 'The record or its payment changed after the plan was made. The requester must make a new plan.';
     ELSIF t.locked_until > moment AND t.locked_by IS DISTINCT FROM 'operator:' || r.operator THEN
       outcome := 'refused';
-      why := pg_catalog.format('%s holds the lease and may be at work on it. Wait, then read it again.', coalesce(t.locked_by, 'Somebody'));
+      why := pg_catalog.format('%s holds the lease and may be working on this payment. Wait, then open the request again.', coalesce(t.locked_by, 'Somebody'));
     ELSE
       SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_look_up(o) c;
     END IF;
@@ -729,10 +748,10 @@ BEGIN
       ORDER BY n.id DESC LIMIT 1;
     IF NOT unstuck.agrees(e, a) THEN
       outcome := 'conflict';
-      why := pg_catalog.format('Your look-up (%s) and the asker''s (%s) do not say the same. Refuse, or look again.', e.id, a.id);
+      why := pg_catalog.format('Your look-up (%s) and the requester''s (%s) have different results. Refuse the request, or look the payment up again.', e.id, a.id);
     ELSIF other IS NOT NULL THEN
       outcome := 'conflict';
-      why := pg_catalog.format('Look-up %s says something else than the asker''s (%s). Refuse, or look again.', other, a.id);
+      why := pg_catalog.format('Look-up %s has a different result from the requester''s (%s). Refuse the request, or look the payment up again.', other, a.id);
     END IF;
   END IF;
   IF outcome IS NULL THEN
@@ -740,13 +759,14 @@ BEGIN
       VALUES (r.id, moment, verdict, o ->> 'operator', session_user, CASE verdict WHEN 'approved' THEN e.id END, nullif(pg_catalog.btrim(o ->> 'reason'), ''),
         unstuck.number(o ->> 'intent'));
     outcome := 'done';
-    why := pg_catalog.format('request %s of %s %s', r.id, r.operator, verdict);
+    why := pg_catalog.format('request %s by %s was %s', r.id, r.operator, verdict);
     data := pg_catalog.jsonb_build_object('request_id', r.id, 'verdict', verdict, 'asker', r.operator);
   END IF;
 END
 $body$;
 
--- Takes back a question that nobody answered (the asker's own), or a hand back that nobody took up (anybody's: it only prevents).
+-- Withdraws an undecided approval request or an unclaimed retry request. Only the requester may
+-- withdraw the former. Anybody may withdraw the latter, because that only prevents a change.
 CREATE OR REPLACE FUNCTION unstuck.step_withdraw(o jsonb, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -764,19 +784,19 @@ BEGIN
   SELECT x.* INTO d FROM unstuck.approval_decision x WHERE x.request = r.id;
   IF r.id IS NULL THEN
     outcome := 'refused';
-    why := 'There is no such request for approval. Read the list again.';
+    why := 'This approval request does not exist. Reload the list.';
   ELSIF r.session_role <> session_user OR r.operator IS DISTINCT FROM o ->> 'operator' THEN
     outcome := 'refused';
-    why := pg_catalog.format('Only %s may withdraw request %s. An approver refuses it instead.', r.operator, r.id);
+    why := pg_catalog.format('Only %s may withdraw request %s. An approver can refuse it instead.', r.operator, r.id);
   ELSIF d.request IS NOT NULL THEN
     outcome := 'conflict';
-    why := pg_catalog.format('Request %s was %s by %s already.', r.id, d.verdict, d.operator);
+    why := pg_catalog.format('Request %s was already %s by %s.', r.id, d.verdict, d.operator);
   ELSIF EXISTS (SELECT 1 FROM unstuck.approval_use u WHERE u.request = r.id) THEN
     outcome := 'conflict';
-    why := pg_catalog.format('Request %s was acted on without waiting (break-glass).', r.id);
+    why := pg_catalog.format('Request %s was already carried out without approval (break-glass).', r.id);
   ELSIF moment > r.expires_at THEN
     outcome := 'refused';
-    why := pg_catalog.format('Request %s is over: nobody answered in time. There is nothing to take back.', r.id);
+    why := pg_catalog.format('Request %s expired without a decision, so there is nothing to withdraw.', r.id);
   ELSE
     INSERT INTO unstuck.approval_decision (request, at, verdict, operator, session_role, evidence_id, reason, intent_id)
       VALUES (r.id, moment, 'withdrawn', o ->> 'operator', session_user, NULL, nullif(pg_catalog.btrim(o ->> 'reason'), ''), unstuck.number(o ->> 'intent'));
@@ -786,7 +806,7 @@ BEGIN
 END
 $body$;
 
--- What the console may call: each takes one order (jsonb) and answers in one row.
+-- The functions that the console calls. Each takes one jsonb argument and returns one row.
 CREATE OR REPLACE FUNCTION unstuck.do_adopt(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -801,7 +821,8 @@ AS $body$
   SELECT r.outcome, r.why, r.log_id, r.version, r.read_back FROM unstuck.act(o, 'fail') r
 $body$;
 
--- Finish as reversed: another payment paid the order, and this one's charge was given back. FAILED, the ref is kept.
+-- Marks a payment as reversed: another payment paid the order, and this one's charge was refunded.
+-- The payment becomes failed and keeps its provider id.
 CREATE OR REPLACE FUNCTION unstuck.do_reverse(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -809,7 +830,8 @@ AS $body$
   SELECT r.outcome, r.why, r.log_id, r.version, r.read_back FROM unstuck.act(o, 'reverse') r
 $body$;
 
--- Finish as not charged: nothing was charged, and the provider has forgotten the key. FAILED, the proof is kept.
+-- Marks a payment as not charged: nothing was charged, and the provider has forgotten the key. The
+-- payment becomes failed, and the proof is stored.
 CREATE OR REPLACE FUNCTION unstuck.do_not_charged(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp

@@ -1,10 +1,12 @@
 -- On Citus only.
 
--- A function reaches the workers by logging in there as its owner. The role gets no password here. Where the workers ask the coordinator
--- for one, set it and enter it in pg_dist_authinfo: see docs/databases.md.
+-- A function reaches the workers by logging in there as its owner. This script gives the role no
+-- password. If the workers require one, set it and add it to pg_dist_authinfo. See
+-- docs/databases.md.
 ALTER ROLE unstuck_books LOGIN;
 
--- Schema version 1 gave a right on these whole tables on Citus. The rights on single columns follow below.
+-- Schema version 1 granted a privilege on these whole tables on Citus. Privileges on single columns
+-- are granted below.
 DO $citus$
 BEGIN
   IF pg_catalog.to_regclass('unstuck.limits') IS NOT NULL THEN

@@ -1,8 +1,11 @@
--- Logs the run of `[finish] command`, which the console starts after it has stored a decision to adopt.
+-- Logs the run of `[finish] command`, which the console starts after it has stored a decision to
+-- mark a payment as paid.
 --
--- With the result `started`, this is the permission to run: it is given once per decision, to the login that stored the decision, and
--- only for the command that the decision's intent names. `done`, `failed` and `timed out` report the end. A command that failed ends
--- the decision, unless the rows agree with it. One that timed out may have done its work, so the decision keeps waiting.
+-- A call with the result `started` asks for permission to run. It is granted once per decision, to
+-- the database user that stored the decision, and only for the command in the decision's intent.
+-- `done`, `failed` and `timed out` report how the command ended. A failed command ends the
+-- decision, unless the rows agree with the decision. A command that timed out may have done its
+-- work, so the decision keeps waiting.
 CREATE OR REPLACE FUNCTION unstuck.do_command(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -33,7 +36,7 @@ BEGIN
   ELSIF reported IS NULL OR reported NOT IN ('started', 'done', 'failed', 'timed out') THEN
     why := 'The result must be started, done, failed or timed out.';
   ELSIF reported = 'started' AND logged > 0 THEN
-    why := pg_catalog.format('The command of decision %s was started before. Running it again needs a new plan.', d.id);
+    why := pg_catalog.format('The command of decision %s has already been started. To run it again, make a new plan.', d.id);
   ELSIF reported <> 'started' AND logged <> 1 THEN
     why := pg_catalog.format('The command of decision %s is not running.', d.id);
   ELSIF reported = 'started' AND d.state <> 'open' THEN

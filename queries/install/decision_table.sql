@@ -1,5 +1,6 @@
--- Every resume is one stored decision. The installed function carries it out at once where the mapping has [finish]. Otherwise it waits
--- for the service: for a recoverer (docs/recoverer.md), or for anything else that makes the rows agree with it.
+-- Every resume is stored as one decision. If the mapping has [finish], the installed function
+-- carries it out at once. Otherwise it waits for the service: for a recoverer (docs/recoverer.md),
+-- or for anything else that makes the rows agree with it.
 
 CREATE TABLE IF NOT EXISTS unstuck.decision (
   id             bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -13,8 +14,8 @@ CREATE TABLE IF NOT EXISTS unstuck.decision (
   provider_ref   text,
   amount         bigint,                               -- minor units
   currency       text,
-  version        text        NOT NULL,                 -- of the row that was decided on: another row is refused
-  words          text,                                 -- the provider's reason, or what the decision rests on
+  version        text        NOT NULL,                 -- the row version that was decided on; any other is refused
+  words          text,                                 -- the provider's reason, or the basis of the decision
   approval       bigint      REFERENCES unstuck.approval_request (id),
   plan_hash      text        NOT NULL,
   evidence_id    bigint      NOT NULL,
@@ -30,10 +31,10 @@ CREATE TABLE IF NOT EXISTS unstuck.decision (
   worker         text,
   worker_role    text,
   detail         text,
-  attempt        bigint      NOT NULL DEFAULT -1,      -- -1 where the schema counts none
+  attempt        bigint      NOT NULL DEFAULT -1,      -- -1 if the schema does not count attempts
   carried_out_by text        NOT NULL DEFAULT 'service' CHECK (carried_out_by IN ('service', 'function'))
 );
-COMMENT ON TABLE unstuck.decision IS 'What people decided about payments. Rows stay; only their state moves on, and the log has every step.';
+COMMENT ON TABLE unstuck.decision IS 'Operators'' decisions about payments. Rows are never deleted. Only their state changes, and the audit log records every change.';
 CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_payment ON unstuck.decision (payment_id) WHERE state IN ('open', 'taken');
 CREATE UNIQUE INDEX IF NOT EXISTS uq_decision_operation ON unstuck.decision (scope, key) WHERE state IN ('open', 'taken');
 CREATE INDEX IF NOT EXISTS ix_decision_operation ON unstuck.decision (scope, key, id);

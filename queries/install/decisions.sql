@@ -8,9 +8,10 @@ AS $body$
     'currency_lower', pg_catalog.lower(t.currency), 'provider', t.provider, 'actor', 'operator:' || (o ->> 'operator'), 'now', p_at)
 $body$;
 
--- Ends the decisions that are over. One that nobody has taken is finished when the rows agree with it, whoever changed them; that is
--- looked at for this operation and for the ten that have waited longest. A retry that was taken and not ended keeps its worker's name
--- when it expires, because it may have charged. The caller has locked the log.
+-- Closes decisions that are fulfilled or expired. An unclaimed decision is finished when the rows
+-- agree with it, whoever changed them. That is checked for this operation and for the ten that have
+-- waited longest. A claimed retry that expires keeps its worker's name, because it may have
+-- charged. The caller must have locked the audit log.
 CREATE OR REPLACE FUNCTION unstuck.close_decisions(p_scope text, p_key text) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -32,12 +33,13 @@ BEGIN
   FOR d IN SELECT x.* FROM unstuck.decision x WHERE x.state IN ('open', 'taken') AND x.not_after < pg_catalog.clock_timestamp() LOOP
     UPDATE unstuck.decision x SET state = 'expired', state_at = x.not_after WHERE x.id = d.id;
     PERFORM unstuck.append('event', pg_catalog.jsonb_build_object('action', 'decision_closed', 'scope', d.scope, 'key', d.key, 'plan_hash', d.plan_hash),
-      'expired', 'its time ran out', NULL, pg_catalog.jsonb_build_object('resume_id', d.id, 'decision', d.action));
+      'expired', 'its deadline passed', NULL, pg_catalog.jsonb_build_object('resume_id', d.id, 'decision', d.action));
   END LOOP;
 END
 $body$;
 
--- Stores a decision. p_until: how long it may be taken up. p_by: who carries it out, `service` or `function`.
+-- Stores a decision. p_until is the deadline for claiming it. p_by says who carries it out:
+-- `service` or `function`.
 CREATE OR REPLACE FUNCTION unstuck.decide(
   o jsonb, t unstuck.target, p_action text, p_ref text, p_words text, p_approval bigint, p_at timestamptz, p_until timestamptz, p_by text
 ) RETURNS bigint
@@ -60,8 +62,8 @@ BEGIN
 END
 $body$;
 
--- Ends an operation that passed every check: writes what [finish] declares, or leaves the decision to the service. `payment` is the
--- payment's id, also of one that was inserted.
+-- Finishes an operation that passed every check. It writes what [finish] declares, or leaves the
+-- decision to the service. `payment` is the payment's id, also if the row was just inserted.
 CREATE OR REPLACE FUNCTION unstuck.finish(
   o jsonb, t unstuck.target, p_action text, p_ref text, p_words text, p_approval bigint, p_at timestamptz, OUT why text, OUT payment text
 )
@@ -76,7 +78,7 @@ BEGIN
   IF p_action = 'adopt' AND t.paid_once AND EXISTS (
     SELECT 1 FROM unstuck.decision d WHERE d.order_id = t.order_id AND d.action = 'adopt' AND d.state IN ('open', 'taken') AND (d.scope, d.key) <> (t.scope, t.key)
   ) THEN
-    RAISE EXCEPTION 'another charge of order % waits to be recorded', t.order_id USING ERRCODE = 'unique_violation', TABLE = 'decision';
+    RAISE EXCEPTION 'another charge of order % is waiting to be recorded', t.order_id USING ERRCODE = 'unique_violation', TABLE = 'decision';
   END IF;
   IF NOT unstuck.service_writes(t, step) THEN
     why := pg_catalog.format('decision %s is stored and is waiting for your service, until %s',
@@ -98,8 +100,9 @@ BEGIN
 END
 $body$;
 
--- An open retry of this operation, or of its order where that is paid once. Where no attempt is counted, a retry that was taken and never
--- ended stays in the way: nothing else shows that it may have charged.
+-- Finds an open retry of this operation, or of its order if orders are paid once. If attempts are
+-- not counted, a retry that was claimed and never closed keeps blocking, because nothing else shows
+-- that it may have charged.
 CREATE OR REPLACE FUNCTION unstuck.given_back(t unstuck.target) RETURNS bigint
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -116,7 +119,7 @@ AS $body$
   SELECT unstuck.decide(o, t, 'hand_back', NULL, NULL, p_approval, p_at, p_until, 'service')
 $body$;
 
--- Cancels a decision that the service has not taken.
+-- Withdraws a decision that the service has not claimed.
 CREATE OR REPLACE FUNCTION unstuck.take_back(o jsonb, OUT outcome text, OUT why text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -127,10 +130,10 @@ BEGIN
     WHERE x.id = unstuck.number(o ->> 'resume') AND x.scope = o ->> 'scope' AND x.key = o ->> 'key' AND x.plan_hash = o ->> 'plan_hash';
   IF d.id IS NULL THEN
     outcome := 'refused';
-    why := 'There is no such decision. Read the list again.';
+    why := 'This decision does not exist. Reload the list.';
   ELSIF d.state <> 'open' THEN
     outcome := 'conflict';
-    why := pg_catalog.format('Decision %s was %s%s already.', d.id, d.state, ' by ' || d.worker);
+    why := pg_catalog.format('Decision %s is already %s%s.', d.id, d.state, ' by ' || d.worker);
   ELSE
     UPDATE unstuck.decision x SET state = 'withdrawn', state_at = pg_catalog.clock_timestamp(), worker = 'operator:' || (o ->> 'operator'),
         detail = nullif(pg_catalog.btrim(o ->> 'reason'), '')

@@ -1,4 +1,4 @@
--- What providers answered, what people wrote, and the frame that every action runs in.
+-- Stored look-ups, operators' notes, and the wrapper that every action runs in.
 
 CREATE TABLE IF NOT EXISTS unstuck.evidence (
   id           bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -16,19 +16,19 @@ CREATE TABLE IF NOT EXISTS unstuck.evidence (
   steps        jsonb       NOT NULL,
   intent_id    bigint
 );
-COMMENT ON TABLE unstuck.evidence IS 'What a provider answered, as the operator''s console saw it. Only grows.';
+COMMENT ON TABLE unstuck.evidence IS 'Provider responses, as the operator''s console received them. Append-only.';
 CREATE INDEX IF NOT EXISTS ix_evidence_record ON unstuck.evidence (scope, key, id);
 
 CREATE TABLE IF NOT EXISTS unstuck.evidence_dispute (
   evidence_id  bigint      PRIMARY KEY,
   at           timestamptz NOT NULL,
   operator     text        NOT NULL,
-  session_role text        NOT NULL,                   -- never the login that stored the look-up
+  session_role text        NOT NULL,                   -- never the database user that stored the look-up
   reason       text        NOT NULL,
   ticket       text        NOT NULL,
   intent_id    bigint      NOT NULL
 );
-COMMENT ON TABLE unstuck.evidence_dispute IS 'Look-ups that a second person does not believe. Only grows; the look-up itself stays.';
+COMMENT ON TABLE unstuck.evidence_dispute IS 'Look-ups that another person has disputed. Append-only. The look-up itself is kept.';
 
 CREATE TABLE IF NOT EXISTS unstuck.note (
   id           bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -36,13 +36,13 @@ CREATE TABLE IF NOT EXISTS unstuck.note (
   scope        text        NOT NULL,
   key          text        NOT NULL,
   kind         text        NOT NULL CHECK (kind IN ('note', 'claim', 'hand over')),
-  owner        text,                                   -- hand over: to whom, if anybody in particular; claim: who has it
+  owner        text,                                   -- escalation: the recipient, if any; claim: who claimed it
   operator     text        NOT NULL,
   session_role text        NOT NULL,
   note         text        NOT NULL,
   intent_id    bigint
 );
-COMMENT ON TABLE unstuck.note IS 'Notes, hand-overs and claims. Only grows: the latest hand-over or claim of a record says who has it.';
+COMMENT ON TABLE unstuck.note IS 'Notes, escalations and claims. Append-only. The latest escalation or claim of a record says who is responsible for it.';
 CREATE INDEX IF NOT EXISTS ix_note_record ON unstuck.note (scope, key, id);
 CREATE INDEX IF NOT EXISTS ix_note_hand_over ON unstuck.note (scope, key, id DESC) WHERE kind IN ('hand over', 'claim');
 
@@ -59,7 +59,7 @@ CREATE OR REPLACE TRIGGER only_grows BEFORE UPDATE OR DELETE OR TRUNCATE ON unst
   FOR EACH STATEMENT EXECUTE FUNCTION unstuck.refuse_change();
 ALTER TABLE unstuck.note ENABLE ALWAYS TRIGGER only_grows;
 
--- One spelling for an action: hand back, hand-back and hand_back are the same.
+-- Normalises an action's name: `hand back`, `hand-back` and `hand_back` are the same.
 CREATE OR REPLACE FUNCTION unstuck.action_word(p text) RETURNS text
 LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -75,17 +75,17 @@ BEGIN
   SELECT v.* INTO e FROM unstuck.environment v;
   IF NOT FOUND THEN
     outcome := 'refused';
-    why := 'This database has not been named. Run unstuck install and name the environment first.';
+    why := 'No environment is recorded in this database. Run unstuck install and name the environment first.';
   ELSIF o ->> 'environment' IS DISTINCT FROM e.name THEN
     outcome := 'refused';
-    why := pg_catalog.format('The plan is for environment %s, this database is %s. Check the connection and make a new plan.',
+    why := pg_catalog.format('The plan is for environment %s, but this database is %s. Check the connection and make a new plan.',
       coalesce(o ->> 'environment', '(none)'), e.name);
   ELSIF pg_catalog.current_setting('transaction_isolation') <> 'read committed' THEN
     outcome := 'refused';
-    why := 'An action must run in READ COMMITTED, or it would act on an old picture. Call it outside any transaction.';
+    why := 'An action must run in READ COMMITTED, or it could act on outdated data. Call it outside any transaction.';
   ELSIF coalesce(o ->> 'operator', '') = '' THEN
     outcome := 'refused';
-    why := 'No operator is named. Start the console with a name and make a new plan.';
+    why := 'The operator''s name is missing. Start the console with your name and make a new plan.';
   ELSE
     why := unstuck.too_long(o);
     outcome := CASE WHEN why IS NOT NULL THEN 'refused' END;
@@ -93,7 +93,7 @@ BEGIN
 END
 $body$;
 
--- fits: the intent this order names is this order's, and has not ended.
+-- `fits` is true if the intent that the call names matches the call and has no outcome yet.
 CREATE OR REPLACE FUNCTION unstuck.check_intent(o jsonb, p_action text, OUT fits boolean, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -105,12 +105,12 @@ BEGIN
   SELECT l.* INTO i FROM unstuck.action_log l WHERE l.id = unstuck.number(o ->> 'intent') AND l.entry = 'intent';
   IF NOT FOUND THEN
     outcome := 'refused';
-    why := 'The log has no such intent. Make a new plan.';
+    why := 'The audit log has no such intent. Make a new plan.';
     RETURN;
   END IF;
   IF i.session_role <> session_user OR i.operator IS DISTINCT FROM o ->> 'operator' THEN
     outcome := 'refused';
-    why := pg_catalog.format('Intent %s is %s''s (login %s). Make your own plan.', i.id, i.operator, i.session_role);
+    why := pg_catalog.format('Intent %s belongs to %s (database user %s). Make your own plan.', i.id, i.operator, i.session_role);
     RETURN;
   END IF;
   IF i.action <> p_action OR i.scope IS DISTINCT FROM o ->> 'scope' OR i.key IS DISTINCT FROM o ->> 'key'
@@ -122,19 +122,20 @@ BEGIN
   SELECT l.* INTO ended FROM unstuck.action_log l WHERE l.intent_id = i.id AND l.entry = 'outcome';
   IF FOUND THEN
     outcome := 'conflict';
-    why := pg_catalog.format('Intent %s already ended: %s. Read the record again; make a new plan if it is still needed.', i.id, ended.result);
+    why := pg_catalog.format('Intent %s has already ended with the result: %s. Reload the record, and make a new plan if one is still needed.', i.id, ended.result);
     RETURN;
   END IF;
   fits := true;
   SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_place(o) c;
   IF outcome IS NULL AND i.environment IS DISTINCT FROM o ->> 'environment' THEN
     outcome := 'conflict';
-    why := 'The environment was renamed since the plan was made. Make a new plan.';
+    why := 'The environment was renamed after the plan was made. Make a new plan.';
   END IF;
 END
 $body$;
 
--- Whether a charge took money at some time, whoever has it now: a dispute, a chargeback and a refund on its way began with a payment.
+-- Whether a charge ever moved money, wherever that money is now. A dispute, a chargeback and a
+-- pending refund all began with a payment.
 CREATE OR REPLACE FUNCTION unstuck.moved(p_charge jsonb) RETURNS boolean
 LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -153,14 +154,15 @@ AS $body$
   ) x WHERE x.ref <> ''
 $body$;
 
--- Whether a second person does not believe a look-up.
+-- Whether a look-up is disputed.
 CREATE OR REPLACE FUNCTION unstuck.disputed(p_evidence bigint) RETURNS boolean
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
   SELECT EXISTS (SELECT 1 FROM unstuck.evidence_dispute d WHERE d.evidence_id = p_evidence)
 $body$;
 
--- Whether loaded settlement reports or events took the place of a look-up: the provider itself was not asked.
+-- Whether loaded settlement reports or events replaced the look-up, so that the provider itself was
+-- not asked.
 CREATE OR REPLACE FUNCTION unstuck.is_from_reports(p_evidence bigint) RETURNS boolean
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -169,15 +171,18 @@ AS $body$
     WHERE e.id = p_evidence AND s.step ->> 'asked' ~ '^(settlement report|verified event)')
 $body$;
 
--- The newest look-up of a record that is disputed: from then on a person decides about its payment, and nothing proves an absence.
+-- The newest disputed look-up of a record. Once there is one, a person must decide about the
+-- payment, and it can no longer be proven that nothing was charged.
 CREATE OR REPLACE FUNCTION unstuck.any_disputed(p_scope text, p_key text) RETURNS bigint
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
   SELECT pg_catalog.max(e.id) FROM unstuck.evidence e JOIN unstuck.evidence_dispute d ON d.evidence_id = e.id WHERE e.scope = p_scope AND e.key = p_key
 $body$;
 
--- Which charges an observation speaks of, and whose, without what may change between two looks at the same charges. What is
--- missing keeps its place: captured is not refunded. Unattributed charges are left out, because other customers add to them.
+-- The charges of a look-up and their owners, without the fields that may change between two
+-- look-ups of the same charges. A missing field keeps its position, so that a captured amount is
+-- not mistaken for a refunded one. Unattributed charges are left out, because other customers add
+-- to them.
 CREATE OR REPLACE FUNCTION unstuck.charges(p_observed jsonb) RETURNS text
 LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -190,7 +195,8 @@ AS $body$
   ) c
 $body$;
 
--- Whether two look-ups say the same. An unreachable provider agrees with nothing.
+-- Whether two look-ups have the same result. One that could not reach the provider agrees with no
+-- other.
 CREATE OR REPLACE FUNCTION unstuck.agrees(a unstuck.evidence, b unstuck.evidence) RETURNS boolean
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -202,7 +208,8 @@ AS $body$
   END, false)
 $body$;
 
--- The look-up an order names: there, of this record, stored by this login, fresh, and made after the last call that could charge.
+-- Checks the look-up that a call names. It must exist, belong to this record, be stored by this
+-- database user, be recent, and be newer than the last provider call that could charge.
 CREATE OR REPLACE FUNCTION unstuck.check_look_up(o jsonb, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -215,27 +222,28 @@ BEGIN
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
   outcome := 'refused';
   IF NOT FOUND THEN
-    why := 'No stored look-up is named. Look the payment up at the provider first.';
+    why := 'The plan names no stored look-up. Look the payment up at the provider first.';
   ELSIF e.scope IS DISTINCT FROM o ->> 'scope' OR e.key IS DISTINCT FROM o ->> 'key' THEN
-    why := pg_catalog.format('Look-up %s is about another record. Look this one up.', e.id);
+    why := pg_catalog.format('Look-up %s is for another record. Look this payment up at the provider.', e.id);
   ELSIF e.session_role <> session_user OR e.operator IS DISTINCT FROM o ->> 'operator' THEN
-    why := pg_catalog.format('Look-up %s is %s''s. Look the payment up yourself.', e.id, e.operator);
+    why := pg_catalog.format('Look-up %s was made by %s. Look the payment up yourself.', e.id, e.operator);
   ELSIF least(e.started_at, e.at) < pg_catalog.clock_timestamp() - interval '1 second' * most THEN
     why := pg_catalog.format('Look-up %s is older than %s s. Look the payment up again.', e.id, most);
   ELSIF least(e.started_at, e.at) < unstuck.service_last_sent(e.scope, e.key) THEN
     why := pg_catalog.format('The provider was called again after look-up %s. Look the payment up again.', e.id);
   ELSIF unstuck.disputed(e.id) THEN
-    why := pg_catalog.format('Look-up %s is disputed by a second person. Look the payment up again, or escalate it.', e.id);
+    why := pg_catalog.format('Look-up %s is disputed. Look the payment up again, or escalate it.', e.id);
   ELSIF e.outcome = 'found' AND coalesce(pg_catalog.btrim(e.why), '') <> '' THEN
-    why := pg_catalog.format('Look-up %s is not whole, there may be other charges: %s. Look the payment up again.', e.id, pg_catalog.left(e.why, 300));
+    why := pg_catalog.format('Look-up %s is incomplete, so there may be other charges: %s. Look the payment up again.', e.id, pg_catalog.left(e.why, 300));
   ELSE
     outcome := NULL;
   END IF;
 END
 $body$;
 
--- The evidence of a charge: a look-up of one's own that found something, no later one contradicts it, and no charge that took money
--- in an earlier one is missing from it. A disputed look-up does not stand in the way of adopting a charge; of every other end it does.
+-- Checks the evidence for a charge. The caller's own look-up found it, no later look-up contradicts
+-- it, and it shows every charge that moved money in an earlier one. A disputed look-up does not
+-- prevent marking the payment as paid, but it prevents every other outcome.
 CREATE OR REPLACE FUNCTION unstuck.check_evidence(o jsonb, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -251,7 +259,7 @@ BEGIN
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id');
   IF e.outcome <> 'found' THEN
     outcome := 'refused';
-    why := pg_catalog.format('Look-up %s found no charge (%s). Nothing can be concluded from it here.', e.id, e.outcome);
+    why := pg_catalog.format('Look-up %s found no charge (%s), so it is not evidence for this action.', e.id, e.outcome);
     RETURN;
   END IF;
   SELECT n.id INTO later FROM unstuck.evidence n
@@ -261,7 +269,7 @@ BEGIN
     ORDER BY n.id DESC LIMIT 1;
   IF FOUND THEN
     outcome := 'conflict';
-    why := pg_catalog.format('A later look-up (%s) saw something else. Read it and make a new plan.', later);
+    why := pg_catalog.format('A later look-up (%s) has a different result. Review it and make a new plan.', later);
     RETURN;
   END IF;
   SELECT n.id INTO later FROM unstuck.evidence n, LATERAL pg_catalog.jsonb_array_elements(n.observed) AS h(one)
@@ -272,12 +280,13 @@ BEGIN
     ORDER BY n.id DESC LIMIT 1;
   IF FOUND THEN
     outcome := 'refused';
-    why := pg_catalog.format('Look-up %s saw a charge that took money, and look-up %s does not show it. Escalate it.', later, e.id);
+    why := pg_catalog.format('Look-up %s found a charge that moved money, but look-up %s does not show that charge. Escalate it.', later, e.id);
   END IF;
 END
 $body$;
 
--- Ends an order: one outcome row for an intent that fits, an event otherwise, and the answer.
+-- Ends a call and returns its result. It logs an outcome if the intent matches the call, and an
+-- event otherwise.
 CREATE OR REPLACE FUNCTION unstuck.answer(
   o jsonb, p_fits boolean, p_outcome text, p_result text, p_why text, p_payment text, p_data jsonb,
   OUT outcome text, OUT why text, OUT log_id bigint, OUT version text, OUT read_back jsonb
@@ -301,7 +310,8 @@ BEGIN
 END
 $body$;
 
--- The same, when the change was rolled back: the log may be busy too, and then the answer is all there is. What does not fit is a refusal.
+-- Ends a call whose change was rolled back. If the audit log is busy too, the result is returned
+-- without being logged. A value that does not fit is reported as a refusal.
 CREATE OR REPLACE FUNCTION unstuck.answer_conflict(
   o jsonb, p_fits boolean, p_state text, p_table text,
   OUT outcome text, OUT why text, OUT log_id bigint, OUT version text, OUT read_back jsonb
@@ -311,22 +321,22 @@ AS $body$
 BEGIN
   outcome := 'conflict';
   IF p_state = '23505' AND p_table = 'action_log' THEN
-    why := 'This intent was closed meanwhile; nothing was changed. Read the record again and make a new plan.';
+    why := 'This intent was closed in the meantime, so nothing was changed. Reload the record and make a new plan.';
     RETURN;
   ELSIF p_state = '23505' AND p_table = 'decision' THEN
     outcome := 'refused';
-    why := 'A decision about this payment, its order or its charge is open already, or was carried out; nothing was changed. Read it again.';
+    why := 'A decision about this payment, its order or its charge is already open or was carried out. Nothing was changed. Reload the record.';
   ELSIF p_state = '23505' AND p_table NOT IN ('approval_use', 'approval_decision', 'evidence_dispute') THEN
     outcome := 'refused';
-    why := pg_catalog.format('A unique index of table %s refuses the change. Another payment of this order has succeeded, or the row exists already; '
-      'nothing was changed. Open triage.', p_table);
+    why := pg_catalog.format('A unique index on table %s rejected the change. Another payment of this order has succeeded, or the row already exists. '
+      'Nothing was changed. Open triage.', p_table);
   ELSIF pg_catalog.starts_with(p_state, '22') THEN
     outcome := 'refused';
-    why := 'A number or a time is out of range, or a value does not fit its column; nothing was changed. Escalate it.';
+    why := 'A number or a time is out of range, or a value does not fit its column. Nothing was changed. Escalate it.';
   ELSIF p_state = '55P03' THEN
-    why := pg_catalog.format('Somebody else is working on this record or on the log%s; nothing was changed. Read it again in a moment.', unstuck.log_holder());
+    why := pg_catalog.format('Another session has locked this record or the audit log%s. Nothing was changed. Reload the record in a moment.', unstuck.log_holder());
   ELSE
-    why := 'Another change came first; nothing was changed. Read the record again and make a new plan.';
+    why := 'This change conflicted with another one, so nothing was changed. Reload the record and make a new plan.';
   END IF;
   BEGIN
     SELECT a.log_id, a.version, a.read_back INTO log_id, version, read_back
@@ -337,8 +347,9 @@ BEGIN
 END
 $body$;
 
--- One frame for every action: the rows are locked, then the log; the order must follow its intent; what `step` says is answered and logged.
--- A change that cannot be made leaves nothing behind but its refusal.
+-- The wrapper of every action. It locks the rows and then the audit log, checks the call against
+-- its intent, runs `step`, and logs and returns the result. A change that cannot be made leaves
+-- only its refusal behind.
 CREATE OR REPLACE FUNCTION unstuck.act(o jsonb, p_action text)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -351,7 +362,7 @@ DECLARE
   broken  text;
 BEGIN
   BEGIN
-    -- Words beside a record never wait for who is at work on it.
+    -- A note never waits for a lock on the record.
     IF p_action NOT IN ('note', 'hand_over', 'dispute') THEN
       PERFORM unstuck.service_lock_rows(o ->> 'scope', o ->> 'key', o -> 'expect' ->> 'order_id');
     END IF;
@@ -374,7 +385,8 @@ BEGIN
 END
 $body$;
 
--- What each action does once its intent fits. Every step gives: the outcome and why, the payment to read back, and what the log keeps.
+-- Runs an action whose intent matches. Every step returns the outcome, the reason, the payment to
+-- verify, and the data for the audit log.
 CREATE OR REPLACE FUNCTION unstuck.step(o jsonb, p_action text, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -400,8 +412,8 @@ BEGIN
 END
 $body$;
 
--- A note, a claim or a hand-over: words beside a record, never in it. A note that names an owner is a claim: it takes the record off the
--- list of what was handed over.
+-- Stores a note, a claim or an escalation. The record itself is not changed. A note that names an
+-- owner is a claim, and takes the record off the list of escalated records.
 CREATE OR REPLACE FUNCTION unstuck.step_note(o jsonb, p_kind text, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -411,7 +423,7 @@ DECLARE
 BEGIN
   IF words IS NULL THEN
     outcome := 'refused';
-    why := 'The note is empty. Write what the next person must know.';
+    why := 'The note is empty. Write what the next person needs to know.';
     RETURN;
   END IF;
   INSERT INTO unstuck.note (at, scope, key, kind, owner, operator, session_role, note, intent_id)
@@ -423,8 +435,9 @@ BEGIN
 END
 $body$;
 
--- A second person does not believe a stored look-up. It stays, and is never proof again: what it says to have found no longer stops a
--- charge from being adopted, with approval, and nothing is handed back or ended as not charged beside it. The payment goes to a person.
+-- Disputes another person's look-up. The look-up is kept, but never counts as proof again. What it
+-- found no longer prevents marking the payment as paid, with approval. The payment can no longer be
+-- retried or marked as not charged, and it is escalated.
 CREATE OR REPLACE FUNCTION unstuck.step_dispute(o jsonb, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -436,30 +449,31 @@ BEGIN
   SELECT v.* INTO e FROM unstuck.evidence v WHERE v.id = unstuck.number(o ->> 'evidence_id') AND v.scope = o ->> 'scope' AND v.key = o ->> 'key';
   outcome := 'refused';
   IF e.id IS NULL THEN
-    why := 'This record has no such look-up. Read it again.';
+    why := 'This record has no such look-up. Reload the record.';
   ELSIF e.session_role = session_user THEN
-    why := pg_catalog.format('Look-up %s was stored with this very login (%s). A second person disputes it, with a login of their own.', e.id, e.session_role);
+    why := pg_catalog.format('Look-up %s was stored by the same database user (%s). Only another person, with their own database user, can dispute it.', e.id, e.session_role);
   ELSIF unstuck.as_seen(e.operator) = unstuck.as_seen(o ->> 'operator') THEN
-    why := pg_catalog.format('%s made this look-up. Nobody disputes their own: look the payment up again.', e.operator);
+    why := pg_catalog.format('%s made this look-up, and nobody can dispute their own. Look the payment up again instead.', e.operator);
   ELSIF words IS NULL OR coalesce(pg_catalog.btrim(o ->> 'ticket'), '') = '' THEN
-    why := 'A dispute has a reason and a ticket: somebody will have to decide on them.';
+    why := 'A dispute needs a reason and a ticket, because somebody will have to review it.';
   ELSIF unstuck.disputed(e.id) THEN
     outcome := 'conflict';
-    why := pg_catalog.format('Look-up %s is disputed already.', e.id);
+    why := pg_catalog.format('Look-up %s is already disputed.', e.id);
   ELSE
     INSERT INTO unstuck.evidence_dispute (evidence_id, at, operator, session_role, reason, ticket, intent_id)
       VALUES (e.id, moment, o ->> 'operator', session_user, words, o ->> 'ticket', unstuck.number(o ->> 'intent'));
     INSERT INTO unstuck.note (at, scope, key, kind, operator, session_role, note, intent_id)
       VALUES (moment, e.scope, e.key, 'hand over', o ->> 'operator', session_user,
-        pg_catalog.format('Look-up %s of %s (%s) is disputed: %s', e.id, e.operator, e.outcome, words), unstuck.number(o ->> 'intent'));
+        pg_catalog.format('Look-up %s by %s (%s) is disputed: %s', e.id, e.operator, e.outcome, words), unstuck.number(o ->> 'intent'));
     outcome := 'done';
-    why := pg_catalog.format('look-up %s of %s is disputed, and the record is handed over', e.id, e.operator);
+    why := pg_catalog.format('look-up %s by %s is disputed, and the record is escalated', e.id, e.operator);
     data := pg_catalog.jsonb_build_object('disputed', e.id, 'login', e.session_role);
   END IF;
 END
 $body$;
 
--- Says what is about to be tried, in a transaction of its own: an intent without an outcome is "unknown until read back".
+-- Logs an intent before its action, in a separate transaction. The result of an intent without an
+-- outcome is unknown until it is verified.
 CREATE OR REPLACE FUNCTION unstuck.do_intent(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -475,17 +489,17 @@ BEGIN
       why := pg_catalog.format('There is no action called %s.', coalesce(o ->> 'action', '(none)'));
     ELSIF word NOT IN ('lookup', 'approve', 'refuse', 'dispute') AND NOT pg_catalog.pg_has_role(session_user, 'unstuck_operator', 'MEMBER') THEN
       outcome := 'refused';
-      why := pg_catalog.format('This login approves; it is not one of the operators (unstuck_operator), so it cannot %s.', pg_catalog.replace(word, '_', ' '));
+      why := pg_catalog.format('This database user is an approver but not an operator (role unstuck_operator), so it cannot run the action "%s".', pg_catalog.replace(word, '_', ' '));
     ELSIF coalesce(o ->> 'scope', '') = '' OR coalesce(o ->> 'key', '') = '' THEN
       outcome := 'refused';
-      why := 'No record is named: scope and key are both needed.';
+      why := 'The call names no record. Give both its scope and its key.';
     ELSIF coalesce(o ->> 'plan_hash', '') = '' AND word NOT IN ('lookup', 'dispute') THEN
       outcome := 'refused';
       why := 'The plan has no hash. Make a new plan.';
     ELSIF coalesce(pg_catalog.btrim(o ->> 'reason'), '') = '' AND word IN ('adopt', 'fail', 'reverse', 'not_charged', 'hand_back', 'ask', 'hold', 'release', 'hand_over', 'dispute',
         'acknowledge') THEN
       outcome := 'refused';
-      why := 'No reason is given. Say why, in a few words.';
+      why := 'The reason is missing. Explain in a few words why you are doing this.';
     END IF;
   END IF;
   BEGIN
@@ -497,14 +511,14 @@ BEGIN
     END IF;
   EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN
     outcome := 'conflict';
-    why := pg_catalog.format('The log is busy%s; nothing was changed. Try again in a moment.', unstuck.log_holder());
+    why := pg_catalog.format('The audit log is locked%s, so nothing was changed. Try again in a moment.', unstuck.log_holder());
     log_id := NULL;
   END;
   RETURN NEXT;
 END
 $body$;
 
--- Keeps what a provider answered. Append only; changes nothing of the service's.
+-- Stores a provider's response. It only appends, and does not change the service's tables.
 CREATE OR REPLACE FUNCTION unstuck.do_evidence(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -525,7 +539,7 @@ BEGIN
     IF outcome IS NULL THEN
       outcome := 'refused';
       IF coalesce(o ->> 'scope', '') = '' OR coalesce(o ->> 'key', '') = '' THEN
-        why := 'No record is named: scope and key are both needed.';
+        why := 'The call names no record. Give both its scope and its key.';
       ELSIF coalesce(v ->> 'outcome', '') NOT IN ('found', 'not_found', 'unreachable') OR coalesce(v ->> 'provider', '') = ''
           OR v ->> 'started_at' IS NULL THEN
         why := 'The evidence must say which provider was asked, when, and with which outcome.';
@@ -564,7 +578,7 @@ BEGIN
     END IF;
   EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN
     outcome := 'conflict';
-    why := pg_catalog.format('The log is busy%s; the look-up was not stored. Look the payment up again.', unstuck.log_holder());
+    why := pg_catalog.format('The audit log is locked%s, so the look-up was not stored. Look the payment up again.', unstuck.log_holder());
     log_id := NULL;
     read_back := NULL;
   WHEN data_exception THEN
@@ -577,7 +591,8 @@ BEGIN
 END
 $body$;
 
--- Keeps that the console refused something: what was asked, and why not. Nothing vouches for it, so it has one name, and the login's.
+-- Logs that the console refused a command, and why. The database cannot verify this, so the row
+-- always has the same action name and names the database user.
 CREATE OR REPLACE FUNCTION unstuck.do_refusal(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -589,14 +604,15 @@ BEGIN
   RETURN NEXT;
 EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN
   outcome := 'conflict';
-  why := pg_catalog.format('The log is busy%s; the refusal was not kept. Try again in a moment.', unstuck.log_holder());
+  why := pg_catalog.format('The audit log is locked%s, so the refusal was not logged. Try again in a moment.', unstuck.log_holder());
   log_id := NULL;
   RETURN NEXT;
 END
 $body$;
 
--- Closes an intent that has not ended: from then on its change, should it still be on its way, finds an outcome and does nothing.
--- Anybody may: it can only prevent a change, and the log says who did.
+-- Closes an intent that has no outcome. If its change is still on its way, it finds this outcome
+-- and does nothing. Anybody may call this, because it can only prevent a change, and the audit log
+-- records who did.
 CREATE OR REPLACE FUNCTION unstuck.do_close(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -610,7 +626,7 @@ BEGIN
     SELECT l.* INTO i FROM unstuck.action_log l WHERE l.id = unstuck.number(o ->> 'intent') AND l.entry = 'intent';
     IF NOT FOUND THEN
       outcome := 'refused';
-      why := 'The log has no such intent.';
+      why := 'The audit log has no such intent.';
       RETURN NEXT;
       RETURN;
     END IF;
@@ -618,27 +634,27 @@ BEGIN
     version := unstuck.service_version(i.scope, i.key);
     IF FOUND THEN
       outcome := 'conflict';
-      why := pg_catalog.format('Intent %s already ended: %s.', i.id, ended.result);
+      why := pg_catalog.format('Intent %s has already ended with the result: %s.', i.id, ended.result);
       log_id := ended.id;
       read_back := pg_catalog.jsonb_build_object('result', ended.result, 'detail', ended.detail, 'at', ended.at) || coalesce(ended.data -> 'read_back', '{}'::jsonb);
     ELSE
       log_id := unstuck.append('outcome',
         pg_catalog.to_jsonb(i) || pg_catalog.jsonb_build_object('evidence_id', NULL,
           'operator', CASE WHEN i.session_role = session_user AND i.operator = o ->> 'operator' THEN i.operator ELSE unstuck.calls_itself(o) END),
-        'not done', coalesce(o ->> 'reason', 'closed: the change was not seen to arrive'), i.id, NULL);
+        'not done', coalesce(o ->> 'reason', 'closed because the change was not seen to reach the database'), i.id, NULL);
       outcome := 'done';
       read_back := unstuck.service_read_back(i.scope, i.key, NULL);
     END IF;
   EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN
     outcome := 'conflict';
-    why := pg_catalog.format('The log is busy%s; the intent is still open. Read it back in a moment.', unstuck.log_holder());
+    why := pg_catalog.format('The audit log is locked%s, so the intent is still open. Verify it again in a moment.', unstuck.log_holder());
     log_id := NULL;
   END;
   RETURN NEXT;
 END
 $body$;
 
--- What the console may call: each takes one order (jsonb) and answers in one row.
+-- The functions that the console calls. Each takes one jsonb argument and returns one row.
 CREATE OR REPLACE FUNCTION unstuck.do_note(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp

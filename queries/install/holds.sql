@@ -1,5 +1,6 @@
--- Holds: a person keeps an operation for a few minutes. Where the mapping has [finish.hold], the hold is written into the service's
--- lease and keeps its workers away. Elsewhere it is advisory: it exists in the log only, and keeps other operators and recoverers away.
+-- Holds: an operator reserves an operation for a few minutes. If the mapping has [finish.hold], the
+-- hold is written into the service's lease and blocks its workers. Otherwise it is advisory: it
+-- exists only in the audit log, and blocks other operators and recoverers.
 
 -- The log row of the operation's latest hold, unless it was released.
 CREATE OR REPLACE FUNCTION unstuck.last_hold(p_scope text, p_key text) RETURNS unstuck.action_log
@@ -15,7 +16,8 @@ AS $body$
   WHERE h.action = 'hold'
 $body$;
 
--- An operation as the service's rows show it, with a person's hold laid over its lease. its_history.sql applies the same conditions.
+-- An operation as the service's rows show it, with an operator's hold in place of its lease.
+-- its_history.sql applies the same conditions.
 CREATE OR REPLACE FUNCTION unstuck.target_of(p_scope text, p_key text, p_payment text) RETURNS unstuck.target
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -34,14 +36,15 @@ BEGIN
     END IF;
   ELSIF until = t.locked_until THEN
     t.locked_by := 'operator:' || hold.operator;
-    -- The last worker's lease was over when the hold began.
+    -- The last worker's lease had expired when the hold began.
     t.workers_gone_at := hold.at + interval '1 second' * t.worker_life_s;
   END IF;
   RETURN t;
 END
 $body$;
 
--- A name is not enough: by the log, the hold must be this login's, and of this very attempt or, where none is counted, of this very lease.
+-- Whether this operator has the hold. The name is not enough: the audit log must show a hold by
+-- this database user, on this attempt or, if attempts are not counted, on this lease.
 CREATE OR REPLACE FUNCTION unstuck.own_hold(o jsonb, t unstuck.target) RETURNS boolean
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -53,7 +56,7 @@ AS $body$
   FROM unstuck.last_hold(t.scope, t.key) h
 $body$;
 
--- Takes a hold. It can be renewed once, and never ends so late that the provider may have forgotten the key by then.
+-- Places a hold. It can be renewed once, and must end before the provider may forget the key.
 CREATE OR REPLACE FUNCTION unstuck.step_hold(o jsonb, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -82,7 +85,7 @@ BEGIN
   IF most < 1 THEN
     why := 'A hold must last at least a second.';
   ELSIF moment < ends AND until > edge THEN
-    why := pg_catalog.format('The provider may forget the key at %s: a hold must end before %s. Resume the record, or escalate it.',
+    why := pg_catalog.format('The provider may forget the key at %s, so a hold must end before %s. Resume the record, or escalate it.',
       pg_catalog.to_char(ends AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI "UTC"'),
       pg_catalog.to_char(edge AT TIME ZONE 'UTC', 'HH24:MI "UTC"'));
   ELSIF renews AND (unstuck.last_hold(t.scope, t.key)).data ? 'renewed' THEN
@@ -91,7 +94,7 @@ BEGIN
     outcome := 'done';
     IF unstuck.service_writes(t, 'hold') THEN
       PERFORM unstuck.service_write(t, 'hold', unstuck.write_values(o, t, moment) || pg_catalog.jsonb_build_object('until', until, 'outcome', 'held'));
-      -- The column may keep a coarser time than ours.
+      -- The column may store the time with less precision.
       t := unstuck.service_target(t.scope, t.key, NULL);
       data := pg_catalog.jsonb_build_object('attempt', t.attempt, 'until', t.locked_until);
     ELSE
@@ -104,7 +107,8 @@ BEGIN
 END
 $body$;
 
--- Ends a hold, one's own or a colleague's: a hold must never outlive the person who forgot it. The attempt stays as it is.
+-- Releases a hold. Any operator may do so, so that a forgotten hold blocks nobody. The attempt is
+-- not changed.
 CREATE OR REPLACE FUNCTION unstuck.step_release(o jsonb, OUT outcome text, OUT why text, OUT payment text, OUT data jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -116,10 +120,10 @@ BEGIN
   data := pg_catalog.jsonb_build_object('attempt', t.attempt, 'held_by', t.locked_by);
   outcome := 'refused';
   IF t.scope IS NULL THEN
-    why := 'There is no record for this scope and key any more. Escalate it.';
+    why := 'The record with this scope and key no longer exists. Escalate it.';
   ELSIF t.version IS DISTINCT FROM o ->> 'version' OR t.attempt IS DISTINCT FROM coalesce(unstuck.number(o ->> 'attempt'), -1) THEN
     outcome := 'conflict';
-    why := 'The record or its payment changed since the plan was made. Read it again and make a new plan.';
+    why := 'The record or its payment changed after the plan was made. Reload the record and make a new plan.';
   ELSIF t.status <> 'processing' OR pg_catalog.starts_with(t.locked_by, 'operator:') IS NOT TRUE
       -- A worker that takes the lease need not write its name, so without an attempt the old name proves nothing.
       OR (t.attempt < 0 AND (hold.data ->> 'until')::timestamptz IS DISTINCT FROM t.locked_until) THEN

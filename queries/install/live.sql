@@ -6,12 +6,13 @@ CREATE TABLE IF NOT EXISTS unstuck.live_state (
   at           timestamptz NOT NULL,
   session_role text        NOT NULL
 );
-COMMENT ON TABLE unstuck.live_state IS 'Calibration, positions and open findings of live reconciliation. Each round replaces its row.';
+COMMENT ON TABLE unstuck.live_state IS 'Calibration, positions and open findings of live reconciliation. Each run replaces its row.';
 REVOKE ALL ON unstuck.live_state FROM PUBLIC;
 GRANT SELECT ON unstuck.live_state TO unstuck_reader;
 GRANT SELECT, INSERT, UPDATE ON unstuck.live_state TO unstuck_definer;
 
--- Stores the state. It changes nothing of the service's and decides nothing, so it is not logged.
+-- Stores the state. This is not logged, because it decides nothing and does not change the
+-- service's tables.
 CREATE OR REPLACE FUNCTION unstuck.do_save_live_state(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '3s'
@@ -19,7 +20,7 @@ AS $body$
 BEGIN
   outcome := 'refused';
   IF coalesce(o ->> 'key', '') !~ '^[0-9a-f]{64}$' OR pg_catalog.jsonb_typeof(o -> 'state') IS DISTINCT FROM 'object' THEN
-    why := 'A state is an object, and its key is a SHA-256.';
+    why := 'The state must be a JSON object, and its key must be a SHA-256 hash.';
   ELSIF pg_catalog.length((o -> 'state')::text) > 20000000 THEN
     why := 'The state is longer than 20,000,000 characters.';
   ELSE
@@ -31,7 +32,8 @@ BEGIN
 END
 $body$;
 
--- Ends an intent to acknowledge a finding. The log row is all there is to it: the alarm leaves out what the log has as done.
+-- Acknowledges a finding. This only writes the intent's outcome to the audit log. Alarms leave out
+-- findings that are acknowledged there.
 CREATE OR REPLACE FUNCTION unstuck.do_acknowledge(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -53,10 +55,10 @@ BEGIN
         NULL;
       ELSIF i.scope <> 'finding' OR coalesce(pg_catalog.btrim(i.ticket), '') = '' THEN
         outcome := 'refused';
-        why := 'An acknowledgement names a finding and a ticket.';
+        why := 'An acknowledgement needs a finding and a ticket.';
       ELSIF earlier.id IS NOT NULL THEN
         outcome := 'conflict';
-        why := pg_catalog.format('%s has acknowledged this finding already, in row %s of the log.', earlier.operator, earlier.id);
+        why := pg_catalog.format('%s has already acknowledged this finding, in row %s of the audit log.', earlier.operator, earlier.id);
       ELSE
         outcome := 'done';
         why := i.data ->> 'note';
@@ -65,7 +67,7 @@ BEGIN
     END IF;
   EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN
     outcome := 'conflict';
-    why := pg_catalog.format('The log is busy%s; nothing was changed. Try again in a moment.', unstuck.log_holder());
+    why := pg_catalog.format('The audit log is locked%s, so nothing was changed. Try again in a moment.', unstuck.log_holder());
     log_id := NULL;
   END;
   RETURN NEXT;

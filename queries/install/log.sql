@@ -1,4 +1,4 @@
--- What this database is, its limits, and the action log with its chain.
+-- The database's environment, its limits, and the audit log with its hash chain.
 
 CREATE TABLE IF NOT EXISTS unstuck.environment (
   one                boolean     PRIMARY KEY DEFAULT true CHECK (one),
@@ -9,7 +9,7 @@ CREATE TABLE IF NOT EXISTS unstuck.environment (
   set_at             timestamptz NOT NULL,
   set_by             text        NOT NULL
 );
-COMMENT ON TABLE unstuck.environment IS 'What this database is, and the limits no client can loosen. One row, named by unstuck install.';
+COMMENT ON TABLE unstuck.environment IS 'The environment of this database, and limits that no client can loosen. One row, set by unstuck install.';
 
 CREATE TABLE IF NOT EXISTS unstuck.action_log (
   id           bigint      PRIMARY KEY,                -- gapless: a missing number is a missing row
@@ -19,7 +19,7 @@ CREATE TABLE IF NOT EXISTS unstuck.action_log (
   scope        text,
   key          text,
   operator     text        NOT NULL,                   -- the name the person gave
-  session_role text        NOT NULL,                   -- session_user: the login that acted
+  session_role text        NOT NULL,                   -- session_user: the database user that acted
   application  text,
   environment  text        NOT NULL,
   plan_hash    text,
@@ -35,37 +35,39 @@ CREATE TABLE IF NOT EXISTS unstuck.action_log (
   CHECK ((entry = 'intent') = (result IS NULL)),
   CHECK ((entry = 'outcome') = (intent_id IS NOT NULL))
 );
-COMMENT ON TABLE unstuck.action_log IS 'What was intended and how it ended. Only grows; hash = sha256(prev_hash || unstuck.log_text(row)).';
+COMMENT ON TABLE unstuck.action_log IS 'The audit log of intents and their outcomes. Append-only. hash = sha256(prev_hash || unstuck.log_text(row)).';
 CREATE UNIQUE INDEX IF NOT EXISTS uq_action_log_outcome ON unstuck.action_log (intent_id) WHERE entry = 'outcome';
 CREATE INDEX IF NOT EXISTS ix_action_log_record ON unstuck.action_log (scope, key, id);
 CREATE INDEX IF NOT EXISTS ix_action_log_at ON unstuck.action_log (at);
 
--- The numbers of approval and hand back. A table of its own, so that an older installation gains it by being installed again.
+-- The limits for approvals and retry requests. They have their own table, so that an older
+-- installation gets it when the script is applied again.
 CREATE TABLE IF NOT EXISTS unstuck.limits (
   one                 boolean PRIMARY KEY DEFAULT true CHECK (one),
-  approval_wait_s     bigint  NOT NULL DEFAULT 1800  CHECK (approval_wait_s BETWEEN 1 AND 86400),       -- how long a question waits for its answer
-  act_window_s        bigint  NOT NULL DEFAULT 120   CHECK (act_window_s BETWEEN 1 AND 3600),           -- how long an approval may be acted on
-  break_glass_after_s bigint  NOT NULL DEFAULT 600   CHECK (break_glass_after_s BETWEEN 1 AND 86400),   -- adopt only
-  resume_life_s       bigint  NOT NULL DEFAULT 900   CHECK (resume_life_s BETWEEN 1 AND 900),           -- how long a hand back may be taken up
-  resume_answer_s     bigint  NOT NULL DEFAULT 60    CHECK (resume_answer_s BETWEEN 1 AND 900),         -- after this, nobody answers
+  approval_wait_s     bigint  NOT NULL DEFAULT 1800  CHECK (approval_wait_s BETWEEN 1 AND 86400),       -- how long a request waits for an approver
+  act_window_s        bigint  NOT NULL DEFAULT 120   CHECK (act_window_s BETWEEN 1 AND 3600),           -- how long an approval can be used
+  break_glass_after_s bigint  NOT NULL DEFAULT 600   CHECK (break_glass_after_s BETWEEN 1 AND 86400),   -- only for marking as paid
+  resume_life_s       bigint  NOT NULL DEFAULT 900   CHECK (resume_life_s BETWEEN 1 AND 900),           -- how long a retry request can be claimed
+  resume_answer_s     bigint  NOT NULL DEFAULT 60    CHECK (resume_answer_s BETWEEN 1 AND 900),         -- after this, a retry request counts as unanswered
   key_margin_s        bigint  NOT NULL DEFAULT 3600  CHECK (key_margin_s BETWEEN 0 AND 86400),
   max_key_retention_s bigint  NOT NULL DEFAULT 86400 CHECK (max_key_retention_s BETWEEN 1 AND 7776000),
-  absence_gap_s       bigint  NOT NULL DEFAULT 290   CHECK (absence_gap_s BETWEEN 1 AND 86400),         -- a little under five minutes: look-ups take unequal times
+  absence_gap_s       bigint  NOT NULL DEFAULT 290   CHECK (absence_gap_s BETWEEN 1 AND 86400),         -- just under five minutes, because look-ups vary in duration
   absence_gap_max_s   bigint  NOT NULL DEFAULT 1860  CHECK (absence_gap_max_s BETWEEN 1 AND 86400),
-  settle_s            bigint  NOT NULL DEFAULT 120   CHECK (settle_s BETWEEN 0 AND 86400)               -- after the last attempt, and after the key's end
+  settle_s            bigint  NOT NULL DEFAULT 120   CHECK (settle_s BETWEEN 0 AND 86400)               -- the wait after the last attempt, and after the key expires
 );
-COMMENT ON TABLE unstuck.limits IS 'What no client can loosen: an order can only be stricter. One row; changed by unstuck.set_limit.';
+COMMENT ON TABLE unstuck.limits IS 'Limits that a client can tighten but never loosen. One row, changed by unstuck.set_limit.';
 INSERT INTO unstuck.limits (one) VALUES (true) ON CONFLICT (one) DO NOTHING;
 
 CREATE TABLE IF NOT EXISTS unstuck.approval_limit (
   currency text        PRIMARY KEY CHECK (currency ~ '^[A-Z]{3}$'),
-  amount   bigint      NOT NULL CHECK (amount >= 0),   -- minor units: from this amount on a second person approves
+  amount   bigint      NOT NULL CHECK (amount >= 0),   -- minor units; this amount or more needs approval
   set_at   timestamptz NOT NULL,
   set_by   text        NOT NULL
 );
-COMMENT ON TABLE unstuck.approval_limit IS 'In production, adopt and fail need approval from this amount on; in a currency without a row, always.';
+COMMENT ON TABLE unstuck.approval_limit IS 'In production, marking a payment as paid or failed needs approval at or above this amount. A currency without a row always needs approval.';
 
--- How long after its creation a payment may still be sent, where the service's tables keep no lease and no attempt. Not set: not known.
+-- How long after its creation a payment may still be sent, for services that store no lease and no
+-- attempt. NULL means that it is not known.
 ALTER TABLE unstuck.limits ADD COLUMN IF NOT EXISTS last_send_after_s bigint CHECK (last_send_after_s BETWEEN 1 AND 7776000);
 
 REVOKE ALL ON unstuck.environment, unstuck.action_log, unstuck.limits, unstuck.approval_limit FROM PUBLIC;
@@ -77,7 +79,7 @@ CREATE OR REPLACE FUNCTION unstuck.refuse_change() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 BEGIN
-  RAISE EXCEPTION '%.% only grows: % is refused', TG_TABLE_SCHEMA, TG_TABLE_NAME, TG_OP USING ERRCODE = 'insufficient_privilege';
+  RAISE EXCEPTION '%.% is append-only, so % is not allowed', TG_TABLE_SCHEMA, TG_TABLE_NAME, TG_OP USING ERRCODE = 'insufficient_privilege';
 END
 $body$;
 
@@ -85,7 +87,8 @@ CREATE OR REPLACE TRIGGER only_grows BEFORE UPDATE OR DELETE OR TRUNCATE ON unst
   FOR EACH STATEMENT EXECUTE FUNCTION unstuck.refuse_change();
 ALTER TABLE unstuck.action_log ENABLE ALWAYS TRIGGER only_grows;
 
--- One writing for one row, whatever the session's settings are: the chain is over this text.
+-- The canonical text of a row, independent of session settings. The hash chain is computed over
+-- this text.
 CREATE OR REPLACE FUNCTION unstuck.log_text(l unstuck.action_log) RETURNS text
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -95,8 +98,9 @@ AS $body$
   )::text
 $body$;
 
--- Appends are one at a time, to the end of the transaction: the number and the hash follow from the row before. What is locked is a
--- row that no login may lock. Who has it and falls silent is disconnected, so that a forgotten transaction stops nobody.
+-- Locks the audit log until the end of the transaction, because each row's number and hash depend
+-- on the previous row. The lock is on a row that no user can lock directly. A session that holds it
+-- and goes idle is disconnected, so that a forgotten transaction blocks nobody.
 CREATE OR REPLACE FUNCTION unstuck.lock_log() RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '3s'
 AS $body$
@@ -110,12 +114,12 @@ BEGIN
 END
 $body$;
 
--- The login that has the log locked, for the sentence that is said to everybody else: nobody can hold it without being named.
+-- Names the database user that has locked the audit log, for the message that everybody else gets.
 CREATE OR REPLACE FUNCTION unstuck.log_holder() RETURNS text
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
   SELECT coalesce((
-    SELECT pg_catalog.format(' (login %s, process %s, has the log)', a.usename, a.pid)
+    SELECT pg_catalog.format(' (database user %s, process %s, holds the audit log''s lock)', a.usename, a.pid)
     FROM pg_catalog.pg_locks l JOIN pg_catalog.pg_stat_activity a ON a.pid = l.pid
     WHERE l.locktype = 'relation' AND l.relation = 'unstuck.limits'::pg_catalog.regclass AND l.mode = 'RowShareLock'
       AND l.database = (SELECT d.oid FROM pg_catalog.pg_database d WHERE d.datname = pg_catalog.current_database())
@@ -123,12 +127,13 @@ AS $body$
     ORDER BY a.pid LIMIT 1), '')
 $body$;
 
--- What is too long of an order, as a sentence; NULL when all of it fits. One note without an end would make the log unreadable for
--- everybody, for ever. The rows of a report are counted where they are read.
+-- Returns a message if a field of the call is too long, otherwise NULL. One huge note would make
+-- the audit log permanently unreadable. The rows of a settlement report are limited where they are
+-- read.
 CREATE OR REPLACE FUNCTION unstuck.too_long(o jsonb) RETURNS text
 LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT pg_catalog.format('The %s is %s characters long, and %s is the most. Say it shorter; nothing was changed.', x.what, x.size, x.most)
+  SELECT pg_catalog.format('The %s is %s characters long, but the limit is %s. Nothing was changed. Shorten it and try again.', x.what, x.size, x.most)
   FROM (
     SELECT 0 AS nth, pg_catalog.replace(f.name, '_', ' ') AS what, pg_catalog.length(f.value #>> '{}') AS size,
       CASE WHEN f.name IN ('reason', 'note', 'why', 'failure_reason') THEN 4000 ELSE 500 END AS most
@@ -144,7 +149,7 @@ AS $body$
   LIMIT 1
 $body$;
 
--- The name on a row that nothing vouches for: the login, and what it calls itself.
+-- The operator's name for an unverified row: the name that the caller gave, and the database user.
 CREATE OR REPLACE FUNCTION unstuck.calls_itself(o jsonb) RETURNS text
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -152,7 +157,8 @@ AS $body$
     ELSE pg_catalog.format('%s (says %s)', pg_catalog.left(pg_catalog.btrim(o ->> 'operator'), 100), session_user) END
 $body$;
 
--- A name as a reader sees it: without case, spaces, characters that show nothing, and other forms of the same letter.
+-- Normalises a name for comparison. Case, spaces, invisible characters and variants of a letter are
+-- ignored.
 CREATE OR REPLACE FUNCTION unstuck.as_seen(name text) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -166,15 +172,17 @@ BEGIN
 END
 $body$;
 
--- A number of an order; NULL for what is none, so that an order written by hand is refused and not an error.
+-- Parses a number in a call. Anything else gives NULL, so that a malformed call is refused instead
+-- of raising an error.
 CREATE OR REPLACE FUNCTION unstuck.number(p text) RETURNS bigint
 LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
   SELECT CASE WHEN p ~ '^-?[0-9]{1,18}$' THEN p::bigint END
 $body$;
 
--- o: an order, or the intent it follows, as jsonb. Returns the id of the new row. What was refused for its length is written too: its
--- beginning, and of a document without an end its size and hash.
+-- Appends a row to the audit log and returns its id. `o` is a call, or the intent that it follows,
+-- as jsonb. A call that was refused as too long is logged too: its beginning, and for an oversized
+-- document its size and hash.
 CREATE OR REPLACE FUNCTION unstuck.append(p_entry text, o jsonb, p_result text, p_detail text, p_intent bigint, p_data jsonb) RETURNS bigint
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -210,7 +218,8 @@ BEGIN
 END
 $body$;
 
--- The chain, checked: every row must be intact and follow the one before. The head is the hash of the last row.
+-- Verifies the hash chain: every row must be intact and follow the previous one. The head is the
+-- hash of the last row.
 CREATE OR REPLACE VIEW unstuck.log_check AS
   SELECT
     l.id,
@@ -224,7 +233,7 @@ CREATE OR REPLACE VIEW unstuck.log_check AS
 REVOKE ALL ON unstuck.log_check FROM PUBLIC;
 GRANT SELECT ON unstuck.log_check TO unstuck_reader;
 
--- Names the environment. Only who installed, or a superuser, may call it.
+-- Sets the environment. Only the user who installed the schema, or a superuser, may call it.
 CREATE OR REPLACE FUNCTION unstuck.set_environment(p_name text, p_kind text) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -238,7 +247,7 @@ BEGIN
 END
 $body$;
 
--- Changes one of the limits. Only who installed, or a superuser, may call it.
+-- Changes one of the limits. Only the user who installed the schema, or a superuser, may call it.
 CREATE OR REPLACE FUNCTION unstuck.set_limit(p_limit text, p_value bigint) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -262,7 +271,8 @@ BEGIN
 END
 $body$;
 
--- From which amount on (minor units) adopt and fail need approval in production. For the same people as the above.
+-- Sets the amount (minor units) at or above which marking a payment as paid or failed needs
+-- approval in production. The same users may call it.
 CREATE OR REPLACE FUNCTION unstuck.set_approval_limit(p_currency text, p_amount bigint) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -273,7 +283,7 @@ BEGIN
 END
 $body$;
 
--- The hash over a list of texts, each with its length: the same as the console's.
+-- Hashes a list of texts, each with its length, in the same way as the console.
 CREATE OR REPLACE FUNCTION unstuck.plan_hash(p_parts jsonb) RETURNS text
 LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$

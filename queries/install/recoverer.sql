@@ -1,6 +1,7 @@
--- What the service's own code may call; nothing else of this schema. It listens on `unstuck_resume` (the payload is the id).
+-- The only functions of this schema that the service's own code may call. The service can listen on
+-- `unstuck_resume`, whose payload is the decision's id.
 
--- The decisions that wait to be taken, the oldest first.
+-- The decisions that are waiting to be claimed, oldest first.
 CREATE OR REPLACE FUNCTION unstuck.recoverer_open()
 RETURNS TABLE (id bigint, action text, scope text, key text, attempt bigint, payment_id text, order_id text, provider_ref text, amount bigint, currency text,
   words text, version text, not_after timestamptz)
@@ -34,7 +35,7 @@ AS $body$
   LIMIT 50
 $body$;
 
--- What the look-ups said that a decision rests on, the first of its proof and all since.
+-- The results of the look-ups behind a decision: the first of its proof, and all later ones.
 CREATE OR REPLACE FUNCTION unstuck.recoverer_evidence(p_id bigint)
 RETURNS TABLE (id bigint, operator text, provider text, started_at timestamptz, outcome text, definitive boolean, observed jsonb)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -47,7 +48,8 @@ AS $body$
   LIMIT 50
 $body$;
 
--- What this login took and nobody ended: where a restarted worker begins.
+-- The decisions that this database user claimed and that are still open. A restarted worker begins
+-- with these.
 CREATE OR REPLACE FUNCTION unstuck.recoverer_unfinished()
 RETURNS TABLE (id bigint, scope text, key text, attempt bigint, worker text, not_after timestamptz)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -59,7 +61,8 @@ AS $body$
   LIMIT 50
 $body$;
 
--- Takes a decision, once. To be called in the transaction in which the service takes the lease or writes its rows, before it does so.
+-- Claims a decision, which is possible only once. Call it in the transaction in which the service
+-- takes the lease or writes its rows, before it does so.
 CREATE OR REPLACE FUNCTION unstuck.recoverer_take(
   p_id bigint, p_worker text, OUT outcome text, OUT why text, OUT scope text, OUT key text, OUT attempt bigint, OUT not_after timestamptz
 )
@@ -72,12 +75,12 @@ DECLARE
 BEGIN
   outcome := 'refused';
   IF pg_catalog.current_setting('transaction_isolation') <> 'read committed' THEN
-    why := 'A take must run in READ COMMITTED.';
+    why := 'A decision must be claimed in a READ COMMITTED transaction.';
     RETURN;
   END IF;
   SELECT x.* INTO d FROM unstuck.decision x WHERE x.id = p_id;
   IF NOT FOUND OR coalesce(pg_catalog.btrim(p_worker), '') = '' OR pg_catalog.length(p_worker) > 500 THEN
-    why := 'There is no such decision, or the worker has no name (of at most 500 characters).';
+    why := 'The decision does not exist, or the worker''s name is missing or longer than 500 characters.';
     RETURN;
   END IF;
   scope := d.scope;
@@ -92,15 +95,15 @@ BEGIN
     t.order_id := coalesce(t.order_id, d.order_id);
     moment := pg_catalog.clock_timestamp();
     IF d.state <> 'open' AND (d.state <> 'expired' OR d.worker IS NOT NULL) THEN
-      why := pg_catalog.format('Decision %s was %s%s already.', d.id, d.state, ' by ' || d.worker);
+      why := pg_catalog.format('Decision %s is already %s%s.', d.id, d.state, ' by ' || d.worker);
     ELSIF moment > d.not_after THEN
-      why := pg_catalog.format('Decision %s was to be taken until %s.', d.id, pg_catalog.to_char(d.not_after AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
+      why := pg_catalog.format('Decision %s could only be claimed until %s.', d.id, pg_catalog.to_char(d.not_after AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
     ELSIF t.scope IS NULL OR t.payment_id IS DISTINCT FROM d.payment_id OR t.status <> 'processing' OR d.version NOT IN (t.version, t.content_version) THEN
-      why := 'The payment is not what was decided on any more: its row changed (another attempt, done, or written again).';
+      why := 'The payment''s row changed after the decision was made. It has another attempt, is done, or was written again.';
     ELSIF unstuck.any_disputed(d.scope, d.key) IS NOT NULL AND d.action <> 'adopt' THEN
-      why := pg_catalog.format('Look-up %s is disputed: a person decides about this payment, and nothing may be charged.', unstuck.any_disputed(d.scope, d.key));
+      why := pg_catalog.format('Look-up %s is disputed, so a person must decide about this payment. Nothing may be charged.', unstuck.any_disputed(d.scope, d.key));
     ELSIF d.action = 'hand_back' AND unstuck.service_paid_by(t) IS NOT NULL THEN
-      why := pg_catalog.format('Payment %s has paid the order: nothing may be charged.', unstuck.service_paid_by(t));
+      why := pg_catalog.format('Payment %s has already paid the order. Nothing may be charged.', unstuck.service_paid_by(t));
     ELSIF t.locked_until > moment THEN
       outcome := 'conflict';
       why := pg_catalog.format('%s holds the lease.', coalesce(t.locked_by, 'Somebody'));
@@ -115,25 +118,26 @@ BEGIN
       'plan_hash', d.plan_hash), outcome, why, NULL, pg_catalog.jsonb_build_object('resume_id', d.id, 'decision', d.action, 'attempt', attempt));
   EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN
     outcome := 'conflict';
-    why := pg_catalog.format('Somebody else is working on this payment or on the log%s. Try again in a moment.', unstuck.log_holder());
+    why := pg_catalog.format('Another session has locked this payment or the audit log%s. Try again in a moment.', unstuck.log_holder());
   END;
 END
 $body$;
 
--- Says what became of a decision. `finished` counts only when the rows read back so. A retry under an attempt counter is exempt:
--- its taker's writes are fenced, and it may say so before it commits them.
+-- Reports the result of a decision. `finished` is accepted only if the rows confirm it. A retry
+-- with an attempt counter is exempt, because its worker's writes are fenced, and it may report
+-- before it commits them.
 CREATE OR REPLACE FUNCTION unstuck.recoverer_close(p_id bigint, p_worker text, p_outcome text, p_detail text, OUT outcome text, OUT why text)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
   d     unstuck.decision;
   t     unstuck.target;
-  -- Cut, not refused: a long story must not keep a decision open.
+  -- A long detail is truncated, not refused, so that it cannot keep a decision open.
   story text := pg_catalog.left(p_detail, 4000);
 BEGIN
   outcome := 'refused';
   IF coalesce(p_outcome, '') NOT IN ('finished', 'refused') OR coalesce(pg_catalog.btrim(p_worker), '') = '' OR pg_catalog.length(p_worker) > 500 THEN
-    why := 'A decision ends finished or refused, said by a worker with a name (of at most 500 characters).';
+    why := 'The outcome must be finished or refused, and the worker needs a name of at most 500 characters.';
     RETURN;
   END IF;
   BEGIN
@@ -144,17 +148,17 @@ BEGIN
       why := 'There is no such decision.';
     ELSIF d.state IN ('finished', 'refused', 'withdrawn') THEN
       outcome := 'conflict';
-      why := pg_catalog.format('Decision %s ended already: %s.', d.id, d.state);
+      why := pg_catalog.format('Decision %s has already ended as %s.', d.id, d.state);
     ELSIF d.worker IS NULL AND p_outcome = 'finished' THEN
-      why := pg_catalog.format('Decision %s was not taken.', d.id);
+      why := pg_catalog.format('Decision %s has not been claimed. Call recoverer_take first.', d.id);
     ELSIF d.worker IS NOT NULL AND (d.worker <> p_worker OR d.worker_role <> session_user) THEN
-      why := pg_catalog.format('Decision %s was taken by %s.', d.id, d.worker);
+      why := pg_catalog.format('Decision %s was claimed by %s.', d.id, d.worker);
     ELSIF p_outcome = 'finished' AND NOT coalesce(CASE
         WHEN d.action = 'hand_back' THEN d.attempt >= 0 OR t.status = 'done'
         WHEN d.payment_id IS NULL THEN t.status = 'done'
         WHEN d.action = 'adopt' THEN t.payment_status = 'succeeded' AND coalesce(t.provider_ref, d.provider_ref) IS NOT DISTINCT FROM d.provider_ref
         ELSE t.payment_status IN ('failed', 'refunded') END, false) THEN
-      why := pg_catalog.format('Payment %s reads back as %s, charge %s: decision %s is not carried out.', coalesce(d.payment_id, d.key),
+      why := pg_catalog.format('Payment %s has status %s and charge %s, so decision %s has not been carried out.', coalesce(d.payment_id, d.key),
         coalesce(t.payment_status, t.status, '(not there)'),
         coalesce(t.provider_ref, '(none)'), d.id);
     ELSE
@@ -166,11 +170,11 @@ BEGIN
     END IF;
   EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation THEN
     outcome := 'conflict';
-    why := pg_catalog.format('The log is busy%s. Try again in a moment.', unstuck.log_holder());
+    why := pg_catalog.format('The audit log is locked%s. Try again in a moment.', unstuck.log_holder());
   WHEN active_sql_transaction THEN
     -- Citus lets no other role read a shard that this transaction has written.
     outcome := 'conflict';
-    why := 'Your writes cannot be read back before they are committed. Commit, then close the decision.';
+    why := 'Your writes cannot be verified before they are committed. Commit, then close the decision.';
   END;
 END
 $body$;

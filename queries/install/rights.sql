@@ -1,4 +1,4 @@
--- Last, the owners and rights of the functions. Nothing may be called by everybody.
+-- Finally, the owners and privileges of the functions. PUBLIC may call none of them.
 
 DO $owners$
 DECLARE
@@ -32,7 +32,8 @@ $owners$;
 
 GRANT EXECUTE ON FUNCTION unstuck.log_text(unstuck.action_log) TO unstuck_reader;
 
--- Who installed may name the environment and set the limits, and is no member of the roles behind the functions any more.
+-- The installing user may set the environment and the limits, and is removed from the roles that
+-- own the functions.
 GRANT EXECUTE ON FUNCTION unstuck.set_environment(text, text), unstuck.set_limit(text, bigint), unstuck.set_approval_limit(text, bigint) TO CURRENT_USER;
 REVOKE CREATE ON SCHEMA unstuck FROM unstuck_definer, unstuck_books;
 DO $left$

@@ -1,15 +1,20 @@
 -- The roles and the schema.
 --
--- What the whole script holds to:
---   * nothing here removes anything, and nothing here can charge anybody;
---   * the functions run as `unstuck_definer`, which cannot log in, owns no table and may write only what is ours; those whose names begin
---     with `service_` read and write the service's tables and run as `unstuck_books`, which may write nothing of ours: a trigger on those
---     tables is the service's, and runs with the rights of whoever writes them;
---   * an operator may SELECT and EXECUTE, nothing else; who acted is `session_user`, which a client cannot choose;
---   * a refusal is an answer (outcome, why), not an error;
---   * the log, the evidence and the notes only grow; the log is a chain of SHA-256 hashes.
+-- The whole script keeps these guarantees:
+--   * Nothing here deletes data, and nothing here can charge anybody.
+--   * The functions run as `unstuck_definer`, which cannot log in, owns no table and may write only
+--     to schema `unstuck`.
+--   * The functions whose names begin with `service_` read and write the service's tables. They run
+--     as `unstuck_books`, which may not write to schema `unstuck`, because the service's triggers
+--     run with the privileges of the role that writes.
+--   * An operator has only SELECT and EXECUTE. The acting user is logged from `session_user`, which
+--     a client cannot choose.
+--   * A refusal is returned as a row (outcome, why), not raised as an error.
+--   * The audit log, the evidence and the notes are append-only. The audit log is a chain of
+--     SHA-256 hashes.
 
--- Nothing of this may rest on what somebody else made under our names: a planted function would run in the middle of ours.
+-- Refuse to build on objects that somebody else created under these names, because a planted
+-- function would run inside ours.
 
 DO $made$
 DECLARE
@@ -31,7 +36,7 @@ BEGIN
   ORDER BY x.nth, x.what
   LIMIT 1;
   IF found IS NOT NULL THEN
-    RAISE EXCEPTION '%, who is no administrator here. Look at what is in that schema, rename it (ALTER SCHEMA unstuck RENAME TO found_unstuck), and install again', found;
+    RAISE EXCEPTION '%, who is not an administrator of this database. Inspect that schema, rename it (ALTER SCHEMA unstuck RENAME TO found_unstuck), and install again', found;
   END IF;
   SELECT r.rolname INTO found FROM pg_catalog.pg_roles r
     WHERE r.rolname IN ('unstuck_definer', 'unstuck_books') AND (r.rolsuper OR r.rolcreaterole OR r.rolcreatedb OR r.rolreplication OR r.rolbypassrls
@@ -42,12 +47,12 @@ BEGIN
           SELECT 1 FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace
           WHERE n.nspname = 'unstuck' AND f.proname = 'service_target' AND f.proowner = r.oid))));
   IF FOUND THEN
-    RAISE EXCEPTION 'role % can log in or do more than it must, and every function would run as it. Find out who made it, rename it (ALTER ROLE % RENAME TO found_definer), and install again', found, found;
+    RAISE EXCEPTION 'role % can log in or has more privileges than it needs, and every function would run as this role. Find out who created it, rename it (ALTER ROLE % RENAME TO found_definer), and install again', found, found;
   END IF;
 END
 $made$;
 
--- Roles belong to the whole cluster, so they may be there already, or be made by somebody else this very moment.
+-- Roles belong to the whole cluster, so they may already exist or be created concurrently.
 
 DO $roles$
 DECLARE
@@ -62,7 +67,8 @@ BEGIN
       END;
     END IF;
   END LOOP;
-  -- An operator and an approver read what a reader reads; the service's recoverer reads nothing here.
+  -- Operators and approvers can read everything that a reader can. The service's recoverer can read
+  -- no table here.
   FOR attempt IN 1..5 LOOP
     BEGIN
       IF NOT pg_catalog.pg_has_role('unstuck_operator', 'unstuck_reader', 'MEMBER') THEN
@@ -85,13 +91,14 @@ BEGIN
       EXIT;
     EXCEPTION
       WHEN insufficient_privilege THEN
-        RAISE NOTICE 'pg_read_all_stats was not granted to unstuck_reader: the age of the oldest transaction will not be known';
+        RAISE NOTICE 'pg_read_all_stats could not be granted to unstuck_reader, so the age of the oldest transaction will not be known';
         EXIT;
       WHEN unique_violation OR internal_error THEN
         PERFORM pg_catalog.pg_sleep(0.05);
     END;
   END LOOP;
-  -- Only a member can make a role the owner of a function. The last part ends this membership; a superuser needs none.
+  -- Only a member of a role can make it the owner of a function. The end of the script revokes this
+  -- membership. A superuser does not need it.
   IF NOT (SELECT r.rolsuper FROM pg_catalog.pg_roles r WHERE r.rolname = current_user) THEN
     GRANT unstuck_definer, unstuck_books TO CURRENT_USER;
   END IF;
@@ -109,5 +116,5 @@ END
 $schema$;
 REVOKE ALL ON SCHEMA unstuck FROM PUBLIC;
 GRANT USAGE ON SCHEMA unstuck TO unstuck_definer, unstuck_books, unstuck_reader, unstuck_operator, unstuck_approver, unstuck_recoverer;
--- Until the last part: who is to own a function must be able to make one.
+-- A function's owner needs CREATE on the schema. The end of the script revokes it.
 GRANT CREATE ON SCHEMA unstuck TO unstuck_definer, unstuck_books;

@@ -1,4 +1,4 @@
--- Settlement reports, and where they and the service's rows disagree.
+-- Settlement reports, and their differences from the service's rows.
 
 CREATE TABLE IF NOT EXISTS unstuck.settlement_load (
   id           bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -9,7 +9,7 @@ CREATE TABLE IF NOT EXISTS unstuck.settlement_load (
   operator     text        NOT NULL,
   session_role text        NOT NULL
 );
-COMMENT ON TABLE unstuck.settlement_load IS 'Loads of settlement reports that were begun. Only grows; one that was not finished is never read.';
+COMMENT ON TABLE unstuck.settlement_load IS 'Loads of settlement reports that were started. Append-only. An unfinished load is never read.';
 
 CREATE TABLE IF NOT EXISTS unstuck.settlement_row (
   load_id  bigint NOT NULL REFERENCES unstuck.settlement_load (id),
@@ -22,9 +22,10 @@ CREATE TABLE IF NOT EXISTS unstuck.settlement_row (
   at       timestamptz,
   PRIMARY KEY (load_id, line)
 );
-COMMENT ON TABLE unstuck.settlement_row IS 'Lines of settlement reports, minor units; they count once their load is in settlement_report. Only grows.';
+COMMENT ON TABLE unstuck.settlement_row IS 'Lines of settlement reports, in minor units. They count once their load is in settlement_report. Append-only.';
 CREATE INDEX IF NOT EXISTS ix_settlement_row_moved ON unstuck.settlement_row (ref) WHERE kind IN ('charge', 'refund', 'chargeback');
--- The id of the movement itself; and whether the line is a capture, or takes back what was never ours.
+-- The id of the movement itself, and whether the line is a capture or reverses money that was never
+-- received.
 ALTER TABLE unstuck.settlement_row ADD COLUMN IF NOT EXISTS movement text;
 ALTER TABLE unstuck.settlement_row ADD COLUMN IF NOT EXISTS part text CHECK (part IN ('capture', 'undone'));
 CREATE INDEX IF NOT EXISTS ix_settlement_row_movement ON unstuck.settlement_row (movement) WHERE movement IS NOT NULL;
@@ -36,7 +37,7 @@ CREATE TABLE IF NOT EXISTS unstuck.settlement_alias (
   line    bigint NOT NULL,
   ref     text   NOT NULL
 );
-COMMENT ON TABLE unstuck.settlement_alias IS 'Other ids of the charge that a line is about, the provider''s or ours. Only grows.';
+COMMENT ON TABLE unstuck.settlement_alias IS 'Other ids of a line''s charge, from the provider or from the service. Append-only.';
 CREATE INDEX IF NOT EXISTS ix_settlement_alias_ref ON unstuck.settlement_alias (ref);
 CREATE INDEX IF NOT EXISTS ix_settlement_alias_line ON unstuck.settlement_alias (load_id, line);
 
@@ -54,7 +55,7 @@ CREATE TABLE IF NOT EXISTS unstuck.settlement_report (
   theirs   jsonb       NOT NULL,
   stated   jsonb
 );
-COMMENT ON TABLE unstuck.settlement_report IS 'Settlement reports that were loaded whole, one row a file. Only grows.';
+COMMENT ON TABLE unstuck.settlement_report IS 'Settlement reports that were loaded completely, one row per file. Append-only.';
 
 CREATE TABLE IF NOT EXISTS unstuck.settlement_break (
   id              bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -72,7 +73,7 @@ CREATE TABLE IF NOT EXISTS unstuck.settlement_break (
   theirs_currency text,
   at              timestamptz
 );
-COMMENT ON TABLE unstuck.settlement_break IS 'Where a report and our books disagreed when it was loaded. Only grows; what has mended itself since is not shown.';
+COMMENT ON TABLE unstuck.settlement_break IS 'Differences between a report and the service''s rows when the report was loaded. Append-only. The console hides those that were resolved later.';
 
 REVOKE ALL ON unstuck.settlement_load, unstuck.settlement_row, unstuck.settlement_alias, unstuck.settlement_report, unstuck.settlement_break FROM PUBLIC;
 GRANT SELECT ON unstuck.settlement_load, unstuck.settlement_row, unstuck.settlement_alias, unstuck.settlement_report, unstuck.settlement_break TO unstuck_reader;
@@ -80,8 +81,9 @@ GRANT SELECT, INSERT ON unstuck.settlement_load, unstuck.settlement_row, unstuck
 GRANT SELECT ON unstuck.settlement_row, unstuck.settlement_alias, unstuck.settlement_report TO unstuck_books;
 GRANT UPDATE (matched, ours, theirs) ON unstuck.settlement_report TO unstuck_definer;
 
--- Loads a settlement report in three steps: begin, rows (as often as there are batches), finish. What is staged is seen by nobody until
--- the last step, which compares it with the books and makes it visible in one transaction. It never changes the books.
+-- Loads a settlement report in three steps: begin, rows (once per batch) and finish. Staged rows
+-- are invisible until the last step, which compares them with the service's rows and publishes them
+-- in one transaction. The service's rows are never changed.
 CREATE OR REPLACE FUNCTION unstuck.settled(p_load bigint) RETURNS jsonb
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -110,7 +112,7 @@ BEGIN
   outcome := 'refused';
   IF o ->> 'step' = 'begin' THEN
     IF coalesce(o ->> 'provider', '') = '' OR coalesce(o ->> 'hash', '') !~ '^[0-9a-f]{64}$' THEN
-      why := 'A report has a provider and the SHA-256 of its file.';
+      why := 'A report needs a provider and the SHA-256 hash of its file.';
     ELSE
       SELECT r.load_id INTO before FROM unstuck.settlement_report r WHERE r.hash = o ->> 'hash';
       outcome := 'done';
@@ -129,9 +131,9 @@ BEGIN
   END IF;
   SELECT v.* INTO l FROM unstuck.settlement_load v WHERE v.id = unstuck.number(o ->> 'number') AND v.session_role = session_user;
   IF NOT FOUND THEN
-    why := 'There is no such load of this login.';
+    why := 'This database user has not started such a load.';
   ELSIF EXISTS (SELECT 1 FROM unstuck.settlement_report r WHERE r.load_id = l.id) THEN
-    why := 'This load is finished.';
+    why := 'This load is already finished.';
   ELSIF o ->> 'step' = 'rows' THEN
     INSERT INTO unstuck.settlement_row (load_id, line, kind, ref, order_id, movement, part, amount, currency, at)
     SELECT l.id, x.line, x.kind, pg_catalog.left(x.ref, 500), pg_catalog.left(x."order", 500), pg_catalog.left(x.movement, 500), x.part, x.amount, x.currency, x.at
@@ -146,10 +148,11 @@ BEGIN
     SELECT r.load_id INTO before FROM unstuck.settlement_report r WHERE r.hash = l.hash;
     SELECT pg_catalog.count(*) INTO staged FROM unstuck.settlement_row x WHERE x.load_id = l.id;
     IF before IS NULL AND staged IS DISTINCT FROM unstuck.number(o ->> 'lines') THEN
-      why := pg_catalog.format('%s lines were staged, the report has %s. Load it again.', staged, coalesce(o ->> 'lines', '(none)'));
+      why := pg_catalog.format('%s lines were received, but the report has %s. Load it again.', staged, coalesce(o ->> 'lines', '(none)'));
     ELSE
       outcome := 'done';
-      -- Two loads of one file: the second waits here until the first is committed, and finds its report.
+      -- If one file is loaded twice at once, the second load waits here for the first to commit,
+      -- and then finds its report.
       INSERT INTO unstuck.settlement_report (load_id, provider, name, hash, lines, matched, from_at, to_at, ours, theirs, stated)
       SELECT l.id, l.provider, l.name, l.hash, staged, 0,
         pg_catalog.min(x.at), pg_catalog.max(x.at), '{}'::jsonb, '{}'::jsonb, nullif(o -> 'stated', 'null'::jsonb)
@@ -170,8 +173,10 @@ BEGIN
 END
 $body$;
 
--- What a report says was charged, or taken back before it was ours. A line that does not name its charge may do so in another report.
--- ROWS: nobody has counted what was loaded this moment, and a plan for two lines would take hours with a hundred thousand.
+-- The charges in a report, and those reversed before the money was received. A line that does not
+-- name its charge may name it in another report.
+-- ROWS is set because freshly loaded rows have no statistics, and a plan made for two lines would
+-- take hours for a hundred thousand.
 CREATE OR REPLACE FUNCTION unstuck.service_settlement_said(p_load bigint, p_provider text)
 RETURNS TABLE (line bigint, charge text, ref text, order_id text, movement text, amount bigint, currency text, at timestamptz)
 LANGUAGE sql STABLE SECURITY DEFINER ROWS 10000 SET search_path = pg_catalog, pg_temp

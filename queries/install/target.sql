@@ -1,4 +1,5 @@
--- What an action is about: a record, a payment or both, as they are now. Only `service_target` reads the service's tables into it.
+-- The subject of an action: a record, a payment or both, in their current state. Only
+-- `service_target` fills it from the service's tables.
 
 DO $target$
 BEGIN
@@ -10,13 +11,13 @@ BEGIN
       record_order    text,          -- the order that the record names
       stored_ref      text,          -- the charge that record or payment stores
       provider_key    text,
-      attempt         bigint,        -- -1 where the schema counts none
+      attempt         bigint,        -- -1 if the schema does not count attempts
       locked_by       text,
       locked_until    timestamptz,
       first_use       timestamptz,   -- the earliest moment the key may have reached the provider
-      last_attempt    timestamptz,   -- the latest at which a charge may have been sent; NULL where the rows do not tell
+      last_attempt    timestamptz,   -- the latest time a charge may have been sent; NULL if the rows do not show it
       version         text,
-      payment_id      text,          -- NULL: there is no payment, or the one that the plan names does not carry this key
+      payment_id      text,          -- NULL if there is no payment, or the plan's payment does not have this key
       order_id        text,
       payment_status  text,
       amount          bigint,        -- minor units
@@ -29,7 +30,7 @@ BEGIN
       has_orders      boolean,
       paid_once       boolean,
       changed_at      timestamptz,
-      worker_life_s   bigint,        -- how long a worker may live on after its lease
+      worker_life_s   bigint,        -- how long a worker may keep running after its lease expires
       workers_gone_at timestamptz,
       content_version text           -- the version without row versions, as decisions from before schema version 3 store it
     );

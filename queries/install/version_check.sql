@@ -1,10 +1,13 @@
--- Schema `unstuck`: the script that `unstuck install` prints or applies. The console itself never runs it.
+-- Installs schema `unstuck`. `unstuck install` prints or applies this script. The console never
+-- runs it.
 --
--- Run it in one transaction, as the owner of the database and of the service's tables, who may create roles; a superuser is not needed.
--- Applying it again changes nothing. Then name the environment: SELECT unstuck.set_environment('payments-eu', 'production').
+-- Run it in one transaction, as a user who owns the database and the service's tables and may
+-- create roles. A superuser is not needed. Applying it again changes nothing. Afterwards, set the
+-- environment:
+--   SELECT unstuck.set_environment('payments-eu', 'production');
 --
--- First the version that is installed is found, and kept in a setting for the migrations below. Versions 1 and 2 stored no number:
--- version 2 is recognised by its type `target`.
+-- The first step finds the installed version, and keeps it in a setting for the migrations below.
+-- Versions 1 and 2 stored no number, so version 2 is recognised by its type `target`.
 
 DO $version$
 DECLARE

@@ -1,7 +1,9 @@
--- Requests for approval that wait, and those of the last day, newest first, each with the asker's plan whole.
--- $1 bigint: how many at most. Since: 2.
--- attempt: none where the schema counts none (-1).
--- state: waiting, approved (may be acted on until act_until), refused, withdrawn, expired (nobody answered), lapsed (approved, not acted on), used.
+-- Pending approval requests and those of the last day, newest first, each with the requester's
+-- complete plan.
+-- $1 bigint: the row limit.
+-- attempt: NULL if the schema does not count attempts (-1).
+-- state: waiting, approved (usable until act_until), refused, withdrawn, expired (no decision in
+-- time), lapsed (approved but not used in time) or used.
 SELECT r.id, r.at, r.action, r.scope, r.key, r.order_id, r.amount, r.currency, left(r.operator, 500) AS operator,
   r.session_role AS "session_user", left(r.reason, 4000) AS reason, left(r.ticket, 500) AS ticket,
   r.plan_hash, r.version, CASE WHEN r.attempt >= 0 THEN r.attempt END AS attempt, r.evidence_id, r.expires_at,

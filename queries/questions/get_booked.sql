@@ -1,6 +1,8 @@
--- The payments that the ids of some charges lead to, and the other payments of their orders: our side of live reconciliation.
--- $1 jsonb: the charges, [{"n": 0, "refs": ["ch_1"], "payment": "…", "order": "…", "is_refunded": false}]; $2 bigint: how many at most.
--- tie is the strongest id that ties the row to the charge. Our refunds are read only for charges that the provider has refunded.
+-- For live reconciliation: the payments that match the ids of some charges, and the other payments
+-- of their orders.
+-- $1 jsonb: the charges, [{"n": 0, "refs": ["ch_1"], "payment": "…", "order": "…", "is_refunded": false}]; $2 bigint: the row limit.
+-- `tie` is the strongest id that links the row to the charge. Our refunds are read only for charges
+-- that the provider has refunded.
 -- roles: payments.succeeded
 WITH asked AS (
   SELECT (c.charge ->> 'n')::bigint AS n, c.charge ->> 'payment' AS payment_id, c.charge ->> 'order' AS order_id, c.charge -> 'refs' AS refs,

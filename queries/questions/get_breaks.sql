@@ -1,7 +1,8 @@
--- Where settlement reports and our books still disagree, the oldest first.
--- $1 bigint: how many at most. Since: 4.
--- One that two reports show is one. A break that has mended itself since is left out: our payment came, a later report has it, or the
--- charge was taken back before it was ours. So is one that an operator has acknowledged.
+-- The open breaks between settlement reports and our database, oldest first.
+-- $1 bigint: the row limit.
+-- A break that is in two reports counts once. Acknowledged breaks are left out, and so are those
+-- that were resolved later: our payment arrived, a later report has it, or the charge was reversed
+-- before the money was received.
 -- roles: payments.succeeded, payments.amount, payments.currency
 -- if distributed
 WITH broken AS MATERIALIZED (
@@ -34,7 +35,7 @@ FROM (
 LEFT JOIN LATERAL (
   SELECT left(w.owner, 500) AS owner FROM unstuck.note w WHERE w.scope = b.scope AND w.key = b.key AND w.owner IS NOT NULL ORDER BY w.id DESC LIMIT 1
 ) n ON true
--- What the charge comes to by now, each movement once.
+-- The charge's current total, with each movement counted once.
 LEFT JOIN LATERAL (
   SELECT sum(m.amount) AS amount, bool_or(m.part IS NOT NULL) AS partly
   FROM (

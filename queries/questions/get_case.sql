@@ -1,11 +1,13 @@
--- What our books know of the order of one record: the rows of a support case, source by source.
--- $1 text: scope; $2 text: key; $3 bigint: how many rows of a source at most; $4 text: see its_order.sql.
+-- The rows of a support case: everything that our database holds about one record's order, by
+-- source.
+-- $1 text: scope; $2 text: key; $3 bigint: the row limit per source; $4 text: see its_order.sql.
 -- source: request, record, payment, transition, webhook, settlement. data: one row in the fields of a case (`crates/triage/src/case.rs`);
--- nearby: the payments of the same customer and amount, for other orders of the same minutes;
--- retention: how long keys are really kept, as the latest config event says it ("keys are kept for 5 seconds"); the promise may be longer.
--- A line of a report that was loaded here counts where the service has not imported the same one.
--- NULL says that the source is there, whether or not it has rows. Only of this scope; a request of another scope comes along when
--- it was answered with what belongs to this one.
+-- nearby: payments with the same customer and amount, made for other orders within minutes;
+-- retention: how long keys are actually kept, from the latest config event ("keys are kept for 5
+-- seconds"). The promised time may be longer.
+-- A line of a loaded report counts unless the service has imported the same line.
+-- NULL marks a source that exists, whether or not it has rows. Only this scope is read, plus
+-- requests of other scopes whose response contained this scope's data.
 -- roles: payments or idempotency_keys
 WITH
 {own_rows}
@@ -95,19 +97,21 @@ refs AS (
   SELECT c.provider, c.provider_ref FROM keys JOIN provider_calls c ON {provider_calls c of $1, keys.key} WHERE c.provider_ref IS NOT NULL
 -- if installed
   UNION
-  -- Events and reports may name a charge by another id: a look-up has told which.
+  -- Events and reports may name a charge by another id, which a look-up has provided.
   SELECT e.provider, other.ref #>> '{}' FROM unstuck.evidence e JOIN keys ON keys.key = e.key,
     LATERAL jsonb_array_elements(e.observed) AS hit(charge), LATERAL jsonb_array_elements(coalesce(hit.charge -> 'aliases', '[]'::jsonb)) AS other(ref)
   WHERE e.scope = $1::text
 -- end
   UNION
-  -- A charge that our database knows nothing of: its provider stands for the scope, its own id for the key.
+  -- For a charge that is not in our database, the provider is used as the scope and the charge's id
+  -- as the key.
   SELECT $1::text, $2::text
   WHERE NOT EXISTS (SELECT 1 FROM pays) AND NOT EXISTS (SELECT 1 FROM own_key)
 -- if reports
 ),
--- What reports that were loaded here say of these charges, under whichever of their ids, and of the order: a charge that no row of ours
--- carries counts as this order's, unless another scope has an order of that name, or the charge is somebody else's.
+-- The lines of loaded reports for these charges, under any of their ids, and for the order. A
+-- charge that none of our rows stores counts as this order's, unless another scope has an order
+-- with the same id or the charge belongs to somebody else.
 order_names AS (
   SELECT lower(btrim(me.order_id, '# ')) AS name FROM me
   WHERE NOT EXISTS (SELECT 1 FROM near_payments_by_order q WHERE q.order_id_raw = {me.order_id as payments.order_id} AND q.has_record AND q.scope <> $1::text)
@@ -155,7 +159,7 @@ told AS (
     SELECT a.load_id, a.line, c.ref FROM charges c JOIN unstuck.settlement_alias a ON a.ref = c.ref
     JOIN unstuck.settlement_report f ON f.load_id = a.load_id AND {f.provider may be c.provider}
     UNION ALL
-    -- A line that does not name its charge is no second one.
+    -- A line that does not name its charge does not count as a second charge.
     SELECT r.load_id, r.line, r.movement FROM order_names JOIN unstuck.settlement_row r ON lower(btrim(r.order_id, '# ')) = order_names.name
     WHERE r.kind IN ('charge', 'refund', 'chargeback') AND r.ref IS NULL AND NOT EXISTS (SELECT 1 FROM pays p WHERE p.provider_ref IS NOT NULL)
     UNION ALL
@@ -163,7 +167,8 @@ told AS (
   ) x
   GROUP BY x.load_id, x.line
 ),
--- One movement in two reports is one, by its own id. Where it has none, two equal refunds of one report are two, and of two reports one.
+-- A movement that is in two reports counts once, by its id. Without an id, two equal refunds count
+-- twice within one report and once across two reports.
 moved AS (
   SELECT d.provider, d.ref, d.own, d.kind, d.part, d.amount, d.currency, d.at, d.order_id, d.movement, d.load_id, d.line,
     row_number() OVER (PARTITION BY d.provider, d.ref, d.kind, abs(d.amount), d.currency ORDER BY d.at, d.load_id, d.line) AS nth

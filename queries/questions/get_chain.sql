@@ -1,8 +1,9 @@
--- The action log whole, as its hash chain is over it: every column, in the order of the numbers.
--- $1 bigint: the number to go on after. $2 bigint: how many at most; fewer when they are long. Since: 1.
--- `data` is text in the very writing that unstuck.log_text hashes. The hashes come as they are stored:
--- whether they are right is computed where they are read, not here. Only a row too long to be carried (a note of fifty
--- megabytes must not hide the rest of the log) comes as its beginnings, with `whole`: the hash over all of it (the console reads in UTC).
+-- One page of the audit log, with every column that the hash chain covers, ordered by row number.
+-- $1 bigint: the row number to continue after. $2 bigint: the row limit; fewer are returned if they
+-- are long.
+-- `data` is the exact text that unstuck.log_text hashes. Hashes are returned as stored, and the
+-- console verifies them. An oversized row is truncated, so that a huge note cannot hide the rest of
+-- the log. Its column `whole` has the hash of the full row (the console reads in UTC).
 WITH page AS MATERIALIZED (
   SELECT l.id, l.at, l.entry, l.action, l.scope, l.key, l.operator, l.session_role, l.application, l.environment, l.plan_hash, l.reason, l.ticket,
     l.result, l.detail, l.intent_id, l.evidence_id, l.data, l.prev_hash, l.hash,
@@ -14,7 +15,7 @@ WITH page AS MATERIALIZED (
   ORDER BY l.id
   LIMIT $2::bigint
 ),
--- Rows of one number, which only somebody who tampered can have made, stay together.
+-- Rows with the same number, which only tampering can produce, stay on one page.
 sized AS (
   SELECT p.id, coalesce(sum(p.size) OVER (ORDER BY p.id RANGE BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING), 0) AS before
   FROM page p

@@ -1,5 +1,6 @@
--- What was changed: the newest events of each kind, so that the rounds of a job push no deploy out; newest first.
--- $1 timestamptz: changes since then; $2 bigint: how many at most. Since: 1.
+-- Recent changes to the service, newest first. The newest events of each kind are read, so that
+-- frequent job runs do not push out a deploy.
+-- $1 timestamptz: changes since then; $2 bigint: the row limit.
 -- roles: service_events
 SELECT newest.at, newest.kind, newest.what, newest.who
 FROM (VALUES ('deploy', 2), ('config', 4), ('sweeper', 8), ('recoverer', 8)) AS room (kind, one_in)

@@ -1,5 +1,5 @@
--- Which environment this database says it is.
--- No parameters. Since: 1. No row: `unstuck install` has not named it, and nothing can be acted on.
+-- The environment that is recorded in this database.
+-- No parameters. Without a row, `unstuck install` has not set one, and no action is possible.
 SELECT e.name, e.kind
 FROM unstuck.environment e
 ORDER BY e.name

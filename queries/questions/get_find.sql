@@ -1,8 +1,11 @@
--- Any id a person may have, exactly as written, to the records it belongs to.
--- $1 text: an order, payment, key, provider ref or customer; $2 bigint: how many at most. Since: 4.
--- $3 text, in place of $1: an e-mail address, or the last four digits of a card, which a number keeps without its zeros.
--- A payment whose record is gone is still found: its scope and key are known. So is a charge that only a settlement report shows, by any
--- of its ids or by its order: when our books know whose it is, as theirs; else its provider stands for the scope, and its own id for the key.
+-- Finds the records that an id belongs to. The id must match exactly.
+-- $1 text: an order, payment, key, provider id or customer; $2 bigint: the row limit.
+-- $3 text, instead of $1: an e-mail address, or the last four digits of a card (a numeric column
+-- drops leading zeros).
+-- A payment whose record is missing is still found, because its scope and key are known. A charge
+-- that is only in a settlement report is found by any of its ids or by its order. If our database
+-- knows its owner, it is listed under that record. Otherwise the provider is used as the scope and
+-- the charge's id as the key.
 WITH paid AS (
   (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
   WHERE p.order_id_raw = {$1 as payments.order_id}
@@ -85,7 +88,8 @@ hits AS (
   WHERE NOT EXISTS (SELECT 1 FROM paid q WHERE q.id = p.id)
 ),
 -- if reports
--- One line a charge; the order as the provider wrote it may have a # that ours has not, or other letters.
+-- One row per charge. The provider's spelling of the order may differ from ours in case or by a
+-- leading #.
 told AS (
   SELECT f.provider, coalesce(x.ref, x.movement) AS ref, min(x.order_id) AS order_id, max(x.amount) AS amount, min(x.currency) AS currency, min(x.at) AS at
   FROM (
@@ -145,7 +149,7 @@ theirs AS (
   FROM told t
   CROSS JOIN LATERAL (VALUES (t.order_id), (btrim(t.order_id, '# ')), ('#' || btrim(t.order_id, '# '))) AS o (name)
   JOIN near_payments_by_order p ON p.order_id_raw = {o.name as payments.order_id}
-  -- An order of that name in two scopes is nobody's: then the charge stands for itself.
+  -- If two scopes have an order with this id, the charge is listed by itself.
   WHERE NOT EXISTS (SELECT 1 FROM near_payments_by_order q WHERE q.order_id_raw = p.order_id_raw AND q.has_record AND p.has_record AND q.scope <> p.scope)
 ),
 found AS (

@@ -1,6 +1,7 @@
--- The payments of an amount within a time: for a customer who knows no more than what was taken, and when.
+-- Payments of a given amount in a time range, for a customer who knows only the amount and the
+-- date.
 -- $1 jsonb: the amounts that may be meant, [{"minor": 12840, "exponent": 2, "currency": "EUR"}]; $2 timestamptz: from;
--- $3 timestamptz: to, not included; $4 bigint: how many at most, the latest. Since: 4.
+-- $3 timestamptz: to, not included; $4 bigint: the row limit (the latest are kept).
 -- roles: payments.amount
 WITH asked AS (
   SELECT m.minor, m.minor * ('1e-' || m.exponent)::numeric AS major, m.currency

@@ -1,5 +1,5 @@
 -- Operations that were escalated and not claimed, longest waiting first.
--- $1 bigint: how many at most.
+-- $1 bigint: the row limit.
 -- A claim (a note that names its owner) or the end of the operation takes it off the list; a plain note does not.
 WITH
 {escalated}

@@ -1,4 +1,5 @@
--- The operations that send these keys to the provider. It is asked only about a charge whose key is not the one that was expected.
+-- The operations that send these keys to the provider. It runs only for a charge with an unexpected
+-- key.
 -- $1 text[]: provider keys; $2 timestamptz: about when the operation began; $3 text: its scope.
 -- roles: idempotency_keys.provider_key or payments.provider_key
 WITH around AS (

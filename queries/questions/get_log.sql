@@ -1,5 +1,5 @@
--- The action log, newest first.
--- $1 bigint: how many at most. Since: 1.
+-- The audit log, newest first.
+-- $1 bigint: the row limit.
 SELECT
   l.id,
   l.at,

@@ -1,5 +1,6 @@
--- How many payments were made since a time: after a promotion, it tells whether the service writes here.
--- $1 timestamptz: from. Since: 4. Always one row.
+-- The number of payments created since a time. After a standby is promoted, it shows whether the
+-- service writes here.
+-- $1 timestamptz: from. Always one row.
 -- roles: payments.created_at
 SELECT count(*) AS made
 FROM payments p

@@ -1,6 +1,6 @@
--- Who causes 409 and 422: by scope, route and key, most first.
--- $1 timestamptz: answers since then; $2 bigint: how many at most. Since: 1.
--- With two ends a plan that is kept takes the time for a short one, and uses its index.
+-- The sources of 409 and 422 responses by scope, route and key, most frequent first.
+-- $1 timestamptz: responses since then; $2 bigint: the row limit.
+-- The range has two bounds, so that a cached plan assumes a short range and uses the index.
 -- roles: api_requests
 SELECT
   coalesce(r.scope, '-') AS scope,

@@ -1,5 +1,5 @@
 -- The newest unfinished payments that store a provider's id. Live reconciliation asks the provider about a few of them.
--- $1 timestamptz: made since then; $2 bigint: how many at most.
+-- $1 timestamptz: made since then; $2 bigint: the row limit.
 -- roles: payments.succeeded
 SELECT
 {compared_columns}

@@ -1,13 +1,13 @@
--- Charges that no payment of ours stands for, in the settlement the service imports and in the reports that were loaded here.
--- One that was given back whole is left out.
--- $1 timestamptz: since; $2 bigint: how many at most. Since: 4.
--- No record is named: our books do not know whose they are.
+-- Charges without a payment in our database, from the settlement that the service imports and from
+-- loaded reports. Charges that were refunded in full are left out.
+-- $1 timestamptz: the start time; $2 bigint: the row limit.
+-- No record is named, because our database does not know who these charges belong to.
 -- roles: payments.provider_ref, settlement_lines or reports
 WITH orphans AS (
   SELECT NULL::text AS scope, NULL::text AS key, NULL::text AS order_id, o.ref, o.at, o.amount, o.currency, o.what
   FROM (
   SELECT s.provider_ref AS ref, s.at, s.amount, s.currency, 
-      concat('charge', ' of ' || s.provider, ' in report ' || s.report, ', and no payment of ours') AS what
+      concat('charge', ' of ' || s.provider, ' in report ' || s.report, ', with no payment in our database') AS what
     FROM settlement_lines s
     WHERE s.type = 'charge' AND s.imported_at_raw >= {$1 as settlement_lines.imported_at}
       AND NOT EXISTS (SELECT 1 FROM payments p WHERE p.provider_ref_raw = {s.provider_ref as payments.provider_ref} AND {p.provider may be s.provider})
@@ -19,9 +19,9 @@ WITH orphans AS (
   ) o
   -- if reports
   UNION ALL
-  -- One that two reports show is one.
+  -- A charge that is in two reports counts once.
   SELECT DISTINCT ON (r.provider, b.ref) NULL, NULL, b.order_id, b.ref, coalesce(b.at, r.at), b.theirs_amount, b.theirs_currency,
-    'charge of ' || r.provider || ' in report ' || r.name || ', and no payment of ours'
+    'charge of ' || r.provider || ' in report ' || r.name || ', with no payment in our database'
   FROM unstuck.settlement_break b
   JOIN unstuck.settlement_report r ON r.load_id = b.load_id
   WHERE b.kind = 'orphan' AND r.at >= $1::timestamptz

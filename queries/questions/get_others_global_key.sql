@@ -1,6 +1,8 @@
--- Who was answered with another tenant's record or payment: a key was looked up without its scope.
--- $1 timestamptz: since; $2 bigint: how many at most. Since: 4.
--- Without an amount: nobody was charged by it, and somebody saw what was not theirs. One line for all requests of a key.
+-- Requests whose response contained another tenant's record or payment, because a key was looked up
+-- without its scope.
+-- $1 timestamptz: the start time; $2 bigint: the row limit.
+-- There is no amount, because this leaks data but charges nobody. All requests with one key share a
+-- row.
 -- roles: api_requests.scope, api_requests.answered_scope
 WITH told AS (
   SELECT DISTINCT ON (r.scope, r.key, r.answered_scope, r.answered_payment) r.scope, r.key, r.order_id, r.at, r.id, r.answered_scope, r.answered_payment
@@ -9,7 +11,7 @@ WITH told AS (
   ORDER BY r.scope, r.key, r.answered_scope, r.answered_payment, r.at DESC, r.id DESC
 )
 SELECT t.scope, t.key, t.order_id, NULL::text AS ref, t.at, NULL::bigint AS amount, NULL::text AS currency,
-  concat_ws(' ', 'answered with', coalesce('payment ' || t.answered_payment, 'a record'), 'of scope', t.answered_scope) AS what
+  concat_ws(' ', 'the response contained', coalesce('payment ' || t.answered_payment, 'a record'), 'of scope', t.answered_scope) AS what
 FROM told t
 ORDER BY t.at DESC, t.id DESC
 LIMIT $2::bigint

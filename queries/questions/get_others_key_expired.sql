@@ -1,8 +1,8 @@
--- Who else came back after a key's time was over: two payments of one key, further apart than keys are kept, and the record of the
--- first is gone or was made again.
--- $1 timestamptz: since; $2 bigint: how many at most; $3 bigint: how long keys are promised to be kept, in seconds. Since: 4.
--- What the service did at the time goes before what it promises: its config event says it ("keys are kept for 5 seconds").
--- What our books show: who may have paid twice. Whether a charge stands, only the provider knows.
+-- Retries after a key expired: two payments with one key, further apart than keys are kept, where
+-- the first one's record is missing or was created again.
+-- $1 timestamptz: the start time; $2 bigint: the row limit; $3 bigint: how long keys are promised to be kept, in seconds.
+-- The service's config event ("keys are kept for 5 seconds") takes precedence over $3.
+-- These customers may have paid twice. Only the provider knows what is still charged.
 -- roles: payments.record_key
 WITH
 {same_key_pairs}

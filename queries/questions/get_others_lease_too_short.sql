@@ -1,7 +1,8 @@
--- On whose charge two workers were at once: a second charge call began while the first one still waited.
--- $1 timestamptz: since; $2 bigint: how many at most. Since: 4.
--- A call that was declined took nothing.
--- What our books show: who may have paid twice. Whether a charge stands, only the provider knows.
+-- Payments that two workers charged at the same time: a second charge call began while the first
+-- was still waiting.
+-- $1 timestamptz: the start time; $2 bigint: the row limit.
+-- Declined calls charged nothing and are left out.
+-- These customers may have paid twice. Only the provider knows what is still charged.
 -- roles: provider_calls.record, provider_calls.finished_at
 WITH pairs AS (
   SELECT DISTINCT ON (n.scope, n.key) n.scope, n.key, n.at,

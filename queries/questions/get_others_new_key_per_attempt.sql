@@ -1,7 +1,9 @@
--- Whose client made a new key for the same purchase: two payments of one order and amount under different keys.
--- $1 timestamptz: since; $2 bigint: how many at most. Since: 4.
--- One that was marked failed before the next is another cause; a tenant's order of the same name is another customer.
--- What our books show: who may have paid twice. Whether a charge stands, only the provider knows.
+-- Purchases for which the client created a new key: two payments with the same order and amount but
+-- different keys.
+-- $1 timestamptz: the start time; $2 bigint: the row limit.
+-- A payment that was marked as failed before the next one has a different cause. The same order id
+-- in another tenant is another customer.
+-- These customers may have paid twice. Only the provider knows what is still charged.
 -- roles: payments.order_id, payments.once
 SELECT DISTINCT ON (b.created_at, b.id) b.scope, b.key, b.order_id, b.provider_ref AS ref, b.created_at AS at, b.amount, b.currency,
   concat('sent as ', earlier.id, ' with key ' || earlier.idempotency_key, ', and ', round(extract(epoch FROM b.created_at - earlier.created_at)),

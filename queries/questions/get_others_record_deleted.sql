@@ -1,9 +1,9 @@
--- Whose record was removed: two payments of one key within the time keys are kept while the record of the first is gone or was made
--- again; or a payment that lost its record.
--- $1 timestamptz: since; $2 bigint: how many at most; $3 bigint: how long keys are promised to be kept, in seconds. Since: 4.
--- What the service did at the time goes before what it promises: its config event says it ("keys are kept for 5 seconds").
--- Without an amount where no retry has come yet: the next one would charge again.
--- What our books show: who may have paid twice. Whether a charge stands, only the provider knows.
+-- Payments whose record was deleted. Either the payment has no record, or two payments share a key
+-- within its retention period and the first one's record is missing or was created again.
+-- $1 timestamptz: the start time; $2 bigint: the row limit; $3 bigint: how long keys are promised to be kept, in seconds.
+-- The service's config event ("keys are kept for 5 seconds") takes precedence over $3.
+-- There is no amount if no retry has arrived yet. The next retry would charge again.
+-- These customers may have paid twice. Only the provider knows what is still charged.
 -- roles: payments.record_key
 WITH
 {same_key_pairs}
@@ -11,12 +11,12 @@ SELECT f.scope, f.key, f.order_id, f.ref, f.at, f.amount, f.currency, f.what
 FROM (
   SELECT b.scope, b.key, b.order_id, b.provider_ref AS ref, b.created_at AS at, b.amount, b.currency, b.id,
     'payment ' || b.earlier_id || ', and ' || round(extract(epoch FROM b.created_at - b.earlier_at))::text || ' s later ' || b.id ||
-      ' with the same key: the first record was removed' AS what
+      ' with the same key: the first record was deleted' AS what
   FROM repeated b
   WHERE b.created_at - b.earlier_at < b.kept
   UNION ALL
   SELECT p.scope, p.key, p.order_id, p.provider_ref, p.created_at, NULL, NULL, p.id, 'payment ' || p.id || ' is ' || p.status ||
-    ' and its record is gone; no retry has come yet'
+    ' and its record is missing; no retry has arrived yet'
   FROM payments p
   CROSS JOIN LATERAL (
     SELECT interval '1 second' * coalesce((

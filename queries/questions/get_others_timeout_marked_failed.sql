@@ -1,9 +1,10 @@
--- Whose payment was marked failed because the provider did not answer in time, and who paid again after it.
--- $1 timestamptz: since; $2 bigint: how many at most. Since: 4.
--- What our books show: who may have paid twice. Whether a charge stands, only the provider knows.
+-- Payments that were marked as failed because the provider timed out, and whether the order was
+-- paid again.
+-- $1 timestamptz: the start time; $2 bigint: the row limit.
+-- These customers may have paid twice. Only the provider knows what is still charged.
 -- roles: payments.failed, provider_calls.payment_id
 SELECT p.scope, p.key, p.order_id, p.provider_ref AS ref, p.changed_at AS at, p.amount, p.currency,
-  concat('payment ', p.id, ' was marked failed after a time-out', ' of ' || silent.timeout_ms::text || ' ms', '; ',
+  concat('payment ', p.id, ' was marked as failed after a timeout', ' of ' || silent.timeout_ms::text || ' ms', '; ',
     coalesce('paid again as ' || again.id, 'not paid again')) AS what
 FROM payments p
 {timed_out_call}

@@ -1,7 +1,8 @@
--- Whose key became two keys at the provider, which then cannot tell that it is one charge.
--- $1 timestamptz: since; $2 bigint: how many at most. Since: 4.
--- A call that was declined took nothing.
--- What our books show: who may have paid twice. Whether a charge stands, only the provider knows.
+-- Records that were sent to the provider under two different keys, so that it could not recognise
+-- the duplicate.
+-- $1 timestamptz: the start time; $2 bigint: the row limit.
+-- Declined calls charged nothing and are left out.
+-- These customers may have paid twice. Only the provider knows what is still charged.
 -- roles: provider_calls.record, provider_calls.provider_key
 WITH pairs AS (
   SELECT DISTINCT ON (n.scope, n.key) n.scope, n.key, n.at,

@@ -1,5 +1,6 @@
--- How one intent ended, read back after a lost connection. No row: it has not ended, or not yet.
--- $1 bigint: the intent's id in the log. Since: 1.
+-- The outcome of one intent, read after a lost connection. No row means that it has no outcome, or
+-- none yet.
+-- $1 bigint: the intent's id in the log.
 SELECT
   l.id,
   l.at,

@@ -1,5 +1,5 @@
 -- The rows that store an id of these charges, and the rows that their links name.
--- $1 jsonb: the charges, [{"n": 0, "refs": ["ch_1"], "payment": "…", "reference": "…", "order": "…", "code": "…"}]; $2 bigint: how many rows at most.
+-- $1 jsonb: the charges, [{"n": 0, "refs": ["ch_1"], "payment": "…", "reference": "…", "order": "…", "code": "…"}]; $2 bigint: the row limit.
 WITH asked AS MATERIALIZED (
   SELECT (c.charge ->> 'n')::bigint AS n, c.charge ->> 'payment' AS payment, c.charge ->> 'reference' AS sent,
     c.charge ->> 'order' AS order_id, c.charge ->> 'code' AS code, c.charge -> 'refs' AS refs

@@ -1,5 +1,5 @@
--- The newest paid payments of a provider, which calibration asks it about.
--- $1 text: the provider; $2 bigint: how many at most.
+-- The newest paid payments of a provider, which calibration looks up.
+-- $1 text: the provider; $2 bigint: the row limit.
 WITH paid AS MATERIALIZED (
   SELECT p.scope, p.key, p.id, p.reference, p.order_id, p.provider_key, p.provider_ref, p.provider_account, p.amount, p.currency,
     p.created_at, p.changed_at

@@ -1,5 +1,6 @@
--- The paid and refunded payments of a time, newest first. Live reconciliation looks for the charge of each.
--- $1, $2 timestamptz: made from the first and before the second; $3 bigint: how many at most.
+-- The paid and refunded payments in a time range, newest first. Live reconciliation looks for the
+-- charge of each.
+-- $1, $2 timestamptz: made from the first and before the second; $3 bigint: the row limit.
 -- roles: payments.succeeded
 SELECT
 {compared_columns}

@@ -1,8 +1,9 @@
--- Calls to each provider: how many, how many without an answer, how slow, and how many payments it left unknown.
--- $1 timestamptz: calls sent since then. Since: 1.
--- errors are answers of 5xx and broken connections; p95_ms counts finished calls only; unknown counts payments in that state now,
--- whenever they were called.
--- With two ends a plan that is kept takes the time for a short one, and uses its index.
+-- Calls to each provider: their number, how many got no response, their latency, and the number of
+-- payments with unknown outcome.
+-- $1 timestamptz: calls sent since then.
+-- `errors` counts 5xx responses and broken connections. `p95_ms` covers finished calls only.
+-- `unknown` counts the payments that are in that state now, whenever they were sent.
+-- The range has two bounds, so that a cached plan assumes a short range and uses the index.
 -- roles: provider_calls
 WITH calls AS (
   SELECT

@@ -1,14 +1,21 @@
--- How bad it is and since when: one row per signal and currency, and the database's clock.
+-- The signal counts: one row per signal and currency, with the oldest time and the database's
+-- clock.
 -- $1 bigint: seconds past the lease (or the creation of a payment, or the receipt of a webhook) before it counts; $2 bigint: outbox limit in seconds.
--- $3 jsonb: what live reconciliation knows about open payments. Those that are no money at risk count in no signal. The late ones
--- among them have rows of their own (abandoned, processing, offline) where there are any.
--- A signal with nothing has one row with count 0 and no currency; a missing row means not known, never nothing.
--- unknown: payments and records that say so. Where payments have no such state, every late unfinished payment counts.
--- stuck_only: the stuck records that `unknown` does not count. The two together are everything at risk, each operation once. Where
--- unfinished payments are not linked to their records, stuck records add nothing, because they may be the same operations.
--- Counts and sums are exact up to 20,000; more: there may be more than these. Then the amounts of the 1,000 oldest stuck records are summed.
--- What has no amount is a row of its own, without money. Amounts are minor units.
--- webhooks counts events, not deliveries: a second delivery of one event is not a second thing to do, and a forged one hides none.
+-- $3 jsonb: live reconciliation's results for open payments. Payments with no money at risk count
+-- in no signal. Those that are late get their own rows (abandoned, processing, offline), if there
+-- are any.
+-- An empty signal has one row with count 0 and no currency. A missing row means NOT KNOWN, never
+-- zero.
+-- unknown: payments and records whose outcome is stored as unknown. If payments have no such state,
+-- every late unfinished payment counts.
+-- stuck_only: the stuck records that `unknown` does not count. Together, the two cover every
+-- operation at risk once. If unfinished payments are not linked to their records, stuck records add
+-- nothing, because they may be the same operations.
+-- Counts and sums are exact up to 20,000 rows. Beyond that, `more` is set, and only the amounts of
+-- the 1,000 oldest stuck records are summed. Items without an amount get their own row. Amounts are
+-- in minor units.
+-- `webhooks` counts events, not deliveries. A second delivery of an event is not counted again, and
+-- a forged delivery hides no event.
 -- xmin: the oldest other transaction of this database. Its row is missing when sessions of other roles are hidden from us
 -- (grant pg_read_all_stats to see them) and none of those we see is in a transaction.
 WITH open_payments AS NOT MATERIALIZED (
@@ -87,7 +94,7 @@ unapplied AS MATERIALIZED (
 -- if installed
 {escalated}
 -- end
--- How many there are, and of how many the amount is looked up.
+-- The number of rows, and how many of them have their amount looked up.
 counted AS MATERIALIZED (
   SELECT s.stuck, o.open, w.waiting, u.unapplied, CASE WHEN s.stuck > 20000 THEN 1000 ELSE 20000 END AS priced
   FROM (SELECT count(*) AS stuck FROM stuck) s

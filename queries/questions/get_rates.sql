@@ -1,9 +1,10 @@
--- Answers per minute since a watermark, and the watermark to pass next time.
--- $1 bigint: last id already counted; $2 bigint: how many ids at most. Since: 1. No row when there is nothing new.
--- Ids are handed out before they are committed, so a lower id may still appear. Rows are therefore taken in order of id only up to
--- the first one younger than the horizon: two seconds ago, or the start of the oldest transaction that is writing, but never more
--- than thirty seconds ago (one long batch must not freeze the panel). The rest is read by a later poll; nothing is counted twice.
--- A row dated in the future (a pod's clock) does not hold the others up.
+-- Responses per minute since a watermark, and the watermark for the next poll.
+-- $1 bigint: last id already counted; $2 bigint: the most ids to read. No row when there is nothing new.
+-- Ids are assigned before commit, so a lower id may still appear. Rows are therefore read in id
+-- order, only up to the first one that is newer than the horizon. The horizon is two seconds ago or
+-- the start of the oldest writing transaction, but at most thirty seconds ago, so that one long
+-- batch cannot freeze the panel. A later poll reads the rest, and nothing is counted twice. A row
+-- dated in the future by a wrong clock does not delay the others.
 -- roles: api_requests
 WITH horizon AS (
 -- if distributed

@@ -1,7 +1,8 @@
 -- One operation in full: its record, its payment and the other payments of its order.
 -- $1 text: scope; $2 text: key; $3 text: the order as a person or the provider named it, for an operation whose rows name none.
--- last_attempt_at is the last time a charge may have been sent: the latest charge call or take by anybody but an operator.
--- worker_lease is the lease in the service's own rows, whatever hold lies over it.
+-- last_attempt_at is the last time a charge may have been sent: the latest charge call, or the
+-- latest lease taken by anybody but an operator.
+-- worker_lease is the lease in the service's own rows, regardless of any hold.
 -- reads: single
 WITH
 -- if distributed
@@ -60,7 +61,8 @@ siblings AS MATERIALIZED (
   LIMIT 20)
 -- if payments.last, idempotency_keys.order_id
   UNION ALL
-  -- Where the payment row is written last or not at all, another record of the order stands for its payment.
+  -- If the payment row is written last or never, another record of the order represents its
+  -- payment.
   (SELECT 'of key ' || k.key, CASE WHEN k.is_open THEN 'unknown' ELSE 'succeeded' END, k.amount, k.currency, k.provider_ref, k.scope, k.key, k.created_at
   FROM idempotency_keys k
   WHERE k.order_id_raw = {(SELECT i.order_id FROM its i) as idempotency_keys.order_id} AND (k.scope, k.key) <> ($1::text, $2::text)

@@ -1,5 +1,6 @@
--- What the service's recoverer did last and when it runs next.
--- No parameters. Since: 1. Always one row; NULL = it has left no trace, which is not the same as "it does not run".
+-- The last run of the service's recoverer, and its next one.
+-- No parameters. Always one row. NULL means that no run was recorded, not that the recoverer is not
+-- running.
 -- roles: service_events
 SELECT last.at AS last_at, last.what AS last_what, last.next_at
 FROM (VALUES (1)) AS one(n)

@@ -1,5 +1,5 @@
--- Settlement reports that were loaded whole, newest first.
--- $1 bigint: how many at most. Since: 4. Amounts are minor units by currency.
+-- Settlement reports that were loaded completely, newest first.
+-- $1 bigint: the row limit. Amounts are minor units by currency.
 -- roles: payments.succeeded, payments.amount, payments.currency
 SELECT r.hash, r.name, r.provider, r.lines, r.matched, r.at AS loaded_at, r.from_at, r.to_at, r.ours, r.theirs, r.stated
 FROM unstuck.settlement_report r

@@ -1,7 +1,8 @@
--- The decisions of the last day that were left to the service, newest first, and what became of each.
--- $1 bigint: how many at most; $2, $3 text: only those of this scope and key, or NULL for all.
--- state: waiting, unanswered (a retry that nobody took in time), taken, finished, refused, withdrawn, expired (past not_after without an
--- end). A decision that nobody has taken is finished as soon as the rows agree with it.
+-- The decisions of the last day that were left to the service, newest first, with their state.
+-- $1 bigint: the row limit; $2, $3 text: only those of this scope and key, or NULL for all.
+-- state: waiting, unanswered (a retry that nobody claimed in time), taken, finished, refused,
+-- withdrawn or expired (still open after not_after). An unclaimed decision is finished as soon as
+-- the rows agree with it.
 WITH latest AS MATERIALIZED (
   SELECT q.*, q.worker IS NULL AND q.state IN ('open', 'expired') AS is_asked
   FROM unstuck.decision q

@@ -1,7 +1,8 @@
--- Every right of the connected role that the console does not need: empty is good.
--- No parameters. Since: 1.
--- Needed: SELECT anywhere, USAGE of schemas, EXECUTE of what schema `unstuck` offers (do_*). Roles it may switch to count as its own.
--- A superuser gets one row: it may do everything, and a list would hide that.
+-- The privileges of the connected role that the console does not need. Ideally there are none.
+-- No parameters.
+-- The console needs SELECT, USAGE on schemas, and EXECUTE on the do_* functions of schema
+-- `unstuck`. The privileges of roles that it can switch to count as its own. A superuser gets a
+-- single row, because a list would hide that it may do everything.
 WITH mine AS (
   SELECT r.oid, r.rolname, r.rolsuper, r.rolcreaterole, r.rolcreatedb, r.rolreplication, r.rolbypassrls
   FROM pg_catalog.pg_roles r

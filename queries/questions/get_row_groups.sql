@@ -1,5 +1,5 @@
 -- The payment methods and provider accounts of the unfinished payments, and the accounts that are in use.
--- $1 timestamptz: an account is in use if it has a payment since then, or the newest payment of all; $2 bigint: how many at most.
+-- $1 timestamptz: an account is in use if it has a payment since then, or the newest payment of all; $2 bigint: the row limit.
 -- roles: payments.succeeded
 SELECT g.method, g.account, bool_or(g.is_recent) AS is_recent, min(g.unfinished_at) AS oldest_unfinished
 FROM (

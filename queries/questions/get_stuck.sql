@@ -1,6 +1,7 @@
--- Records still in progress whose lease ended more than $1 seconds ago, oldest first, with their payment.
--- $1 bigint: seconds past the end of the lease; $2 bigint: how many at most.
--- The page is cut on the record alone, so that the joins are paid only for what is shown.
+-- Records still in progress whose lease expired more than $1 seconds ago, oldest first, with their
+-- payment.
+-- $1 bigint: seconds past the end of the lease; $2 bigint: the row limit.
+-- The limit is applied to the records first, so that the joins run only for the rows shown.
 -- roles: idempotency_keys.in_progress
 -- if distributed
 WITH operations AS MATERIALIZED (

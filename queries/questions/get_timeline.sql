@@ -1,7 +1,8 @@
--- Everything known about one record, the requests about its order without a key, the other keys and payments of its order, their events and its checkout, in time order.
--- $1 text: scope; $2 text: key; $3 bigint: how many at most, the latest; $4 text: see its_order.sql.
--- amount (minor units) and currency stand where a line is about money.
--- Lanes: client, api, record, provider, webhook, settlement, operator. ref says which key, payment or provider ref a line is about.
+-- The timeline of one record. It includes its order's requests without a key, the order's other
+-- keys and payments, their events, and the checkout.
+-- $1 text: scope; $2 text: key; $3 bigint: the row limit (the latest are kept); $4 text: see its_order.sql.
+-- amount (minor units) and currency are set on lines about money.
+-- Lanes: client, api, record, provider, webhook, settlement, operator. ref is the key, payment or provider id that a line is about.
 WITH
 {own_rows}
 {its_order}
@@ -24,7 +25,8 @@ refs AS (
   SELECT c.provider, c.provider_ref FROM calls c WHERE c.provider_ref IS NOT NULL
 -- if reports
 ),
--- What reports that were loaded here say of these charges, under any of their ids. One movement in two reports is one.
+-- The lines of loaded reports for these charges, under any of their ids. A movement that is in two
+-- reports counts once.
 loaded AS (
   SELECT r.at, r.kind, f.provider, f.name, refs.ref, r.amount, r.currency, r.movement, r.line
   FROM refs JOIN unstuck.settlement_row r ON r.ref = refs.ref JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f.provider may be refs.provider}
@@ -91,8 +93,8 @@ seen AS (
     VALUES (k.created_at, 'record created', 'recovery point now ' || k.recovery_point, 2),
       (CASE WHEN k.locked_at > k.created_at THEN k.locked_at END, 'record locked', NULL, 3),
       (CASE WHEN k.is_open AND k.lease_until < now() THEN k.lease_until END, 'lease ended, still processing', 'held by ' || k.lease_holder, 8),
-      (CASE WHEN k.is_done THEN k.updated_at END, 'record done', concat_ws(', ', 'stored answer ' || k.response_code::text,
-        CASE WHEN strpos(k.response_body, '"stored_by_reference"') > 0 THEN 'too large to keep: by reference' END), 6)
+      (CASE WHEN k.is_done THEN k.updated_at END, 'record done', concat_ws(', ', 'stored response ' || k.response_code::text,
+        CASE WHEN strpos(k.response_body, '"stored_by_reference"') > 0 THEN 'too large, stored by reference' END), 6)
   ) AS e (at, what, detail, nth)
 -- end
 -- if attempts.record
@@ -119,7 +121,7 @@ seen AS (
   -- if provider_calls.provider_key
     coalesce('key ' || c.provider_key, 'without a key'),
   -- end
-    'time-out ' || c.timeout_ms::text || ' ms', c.pod), c.payment_id, NULL, NULL, 4, c.place
+    'timeout ' || c.timeout_ms::text || ' ms', c.pod), c.payment_id, NULL, NULL, 4, c.place
   FROM calls c
   UNION ALL
   SELECT c.finished_at, 'provider', concat_ws(' ', coalesce(c.purpose, 'call'), c.status), concat_ws(', ', c.provider, c.http_status::text), c.provider_ref,
@@ -138,16 +140,17 @@ seen AS (
 -- end
 -- if refunds
   UNION ALL
-  SELECT r.created_at, 'record', concat_ws(' ', 'refund', r.id, r.status), 'provider ref ' || r.provider_ref, r.payment_id, r.amount,
+  SELECT r.created_at, 'record', concat_ws(' ', 'refund', r.id, r.status), 'provider id ' || r.provider_ref, r.payment_id, r.amount,
     coalesce(r.currency, p.currency), 7, row_number() OVER (ORDER BY r.id_raw)
   FROM of_order p JOIN refunds r ON r.payment_id_raw = {p.id as refunds.payment_id}
 -- end
 -- if saga_steps.order_id
   UNION ALL
   SELECT s.updated_at, 'record', concat_ws(' ', 'checkout step', s.position::text, s.step, s.status), concat_ws(', ',
-    CASE WHEN s.is_pivot THEN 'the pivot: from here only forward' END, 'checkout ' || s.saga_id), s.order_id, NULL, NULL, 7, s.position::bigint
+    CASE WHEN s.is_pivot THEN 'pivot step, which is never undone' END, 'checkout ' || s.saga_id), s.order_id, NULL, NULL, 7, s.position::bigint
   FROM me JOIN saga_steps s ON s.order_id_raw = {me.order_id as saga_steps.order_id}
-  -- A checkout knows no scope: where another tenant has an order of this name, whose it is cannot be told.
+  -- A checkout has no scope, so its owner is not known if another tenant has an order with the same
+  -- id.
   WHERE NOT EXISTS (SELECT 1 FROM of_order o WHERE o.has_record AND o.scope <> $1::text)
 -- end
 -- if settlement_lines

@@ -1,5 +1,7 @@
--- Operations whose outcome is not stored, oldest first: unfinished payments with their record, and records that say "unknown" themselves.
--- $1 bigint: how many at most. $2 bigint, $3 jsonb: payments older than so many seconds that are no money at risk are left out, as in get_pulse.
+-- Operations with unknown outcome, oldest first: unfinished payments with their record, and records
+-- whose own state is unknown.
+-- $1 bigint: the row limit. $2 bigint, $3 jsonb: payments older than $2 seconds with no money at
+-- risk are left out, as in get_pulse.
 -- There is one row per payment. A payment whose record is gone has status `lost` and no lease.
 -- An unfinished payment is listed as unknown when its record says so, because the service may not update the payment after a timeout.
 -- roles: payments.unfinished or idempotency_keys.unknown

@@ -1,5 +1,6 @@
--- The payment service's own tables, as the reference profile reads them.
--- What the lab creates; what a team compares its own schema with. The console never runs this file.
+-- The reference schema: the payment service's tables, as the built-in mapping reads them.
+-- The demo creates these tables, and a team can compare its own schema with them. The console never
+-- runs this file.
 -- Amounts are minor units (bigint) with an ISO 4217 code; times are timestamptz.
 
 CREATE TABLE idempotency_keys (
@@ -11,10 +12,10 @@ CREATE TABLE idempotency_keys (
                  CHECK (recovery_point IN ('created', 'provider_called', 'charged', 'done')),
   locked_until   timestamptz NOT NULL,                     -- the lease
   locked_by      text,                                     -- pod, recoverer, or 'operator:NAME'
-  attempt        integer     NOT NULL DEFAULT 1,           -- grows by one per take: the fencing token
+  attempt        integer     NOT NULL DEFAULT 1,           -- the fencing token; grows by one with each lease
   order_id       text,
   provider       text,
-  provider_key   text,                                     -- what the provider is sent: pay:{scope}:{key}
+  provider_key   text,                                     -- the key sent to the provider: pay:{scope}:{key}
   provider_ref   text,
   response_code  integer,
   response_body  jsonb,
@@ -27,7 +28,7 @@ CREATE TABLE payments (
   id             text        PRIMARY KEY,
   order_id       text        NOT NULL,
   scope          text        NOT NULL,
-  key            text        NOT NULL,                     -- no foreign key: the record may have been lost, and that must be seen
+  key            text        NOT NULL,                     -- no foreign key, so that a lost record can be detected
   customer_id    text,
   provider       text        NOT NULL,
   status         text        NOT NULL
@@ -40,7 +41,7 @@ CREATE TABLE payments (
   updated_at     timestamptz NOT NULL DEFAULT now()
 );
 
-CREATE TABLE payment_attempts (                            -- one row per take of the lease
+CREATE TABLE payment_attempts (                            -- one row each time the lease is taken
   id             bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
   scope          text        NOT NULL,
   key            text        NOT NULL,
@@ -52,7 +53,7 @@ CREATE TABLE payment_attempts (                            -- one row per take o
   outcome        text
 );
 
-CREATE TABLE api_requests (                                -- one row per answered request
+CREATE TABLE api_requests (                                -- one row per response
   id             bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
   at             timestamptz NOT NULL DEFAULT now(),
   scope          text        NOT NULL,
@@ -65,8 +66,8 @@ CREATE TABLE api_requests (                                -- one row per answer
   fingerprint    text,
   status         integer     NOT NULL,
   replayed       boolean     NOT NULL DEFAULT false,
-  answered_scope text,                                     -- scope of the record the answer came from
-  answered_payment text,                                   -- payment the answer spoke of
+  answered_scope text,                                     -- the scope of the record that the response came from
+  answered_payment text,                                   -- the payment that the response named
   pod            text,
   duration_ms    integer
 );
@@ -80,7 +81,7 @@ CREATE TABLE provider_calls (
   provider       text        NOT NULL,
   purpose        text        NOT NULL CHECK (purpose IN ('charge', 'lookup')),
   provider_key   text,                                     -- null: sent without one
-  timeout_ms     integer     NOT NULL,                     -- the time-out in force for this call
+  timeout_ms     integer     NOT NULL,                     -- the timeout of this call
   finished_at    timestamptz,
   outcome        text        CHECK (outcome IN ('ok', 'declined', 'timeout', 'error')),
   http_status    integer,
@@ -149,5 +150,5 @@ CREATE TABLE service_events (                              -- deploys, sweeper a
   kind           text        NOT NULL CHECK (kind IN ('deploy', 'sweeper', 'recoverer', 'config')),
   what           text        NOT NULL,
   who            text        NOT NULL,
-  next_at        timestamptz                               -- when the job runs again, if it says
+  next_at        timestamptz                               -- when the job runs next, if it reports that
 );

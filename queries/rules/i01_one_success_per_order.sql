@@ -1,11 +1,11 @@
 -- id: I1
--- sentence: At most one succeeded payment per order.
+-- sentence: An order has at most one succeeded payment.
 -- severity: critical
 -- cadence: 10s
--- next: Open triage for the order: find out which charge is the double, then refund that one at the provider.
+-- next: Open triage for the order to find out which charge is the duplicate, then refund that charge at the provider.
 -- proof: payments (order_id) WHERE succeeded
--- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
--- The payment named is the latest of them: the one most likely not to be wanted.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
+-- The row names the latest of the payments, which is the most likely duplicate.
 -- roles: payments.order_id, payments.succeeded, payments.once
 WITH touched AS (
   SELECT DISTINCT p.order_id_raw FROM payments p WHERE p.is_succeeded AND p.order_id IS NOT NULL AND {$1 touched payments.changed_at}

@@ -2,9 +2,10 @@
 -- sentence: A done record has a response code and a body.
 -- severity: critical
 -- cadence: 10s
--- next: Do not replay it: a client would get an empty answer. Look the payment up at the provider and escalate it to the service's team.
--- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
--- Its partial index holds only the breaches, so all of the past costs as little as the last seconds.
+-- next: Do not replay the record, because the client would get an empty response. Look the payment up at the provider, and escalate it to the service's team.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
+-- The partial index contains only violations, so checking all rows costs as little as checking the
+-- last few seconds.
 -- roles: idempotency_keys.done, idempotency_keys.response_code, idempotency_keys.response_body
 SELECT
   k.scope,

@@ -1,15 +1,15 @@
 -- id: I3
--- sentence: Within the key's retention, a successful done record has exactly one succeeded payment, and a succeeded payment has a done record.
+-- sentence: While a key is retained, a successful done record has exactly one succeeded payment, and a succeeded payment has a done record.
 -- severity: critical
 -- cadence: 10s
--- next: Open the record: what the client was told and what the books say differ. Look the payment up at the provider before anything else.
+-- next: Open the record. The response that the client got does not match our database. Look the payment up at the provider before you do anything else.
 -- needs: retention_s
--- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
--- A record becomes done by a worker that made it or took its lease: both leave a trace in time order (creation, attempt), so no
--- index on the record's own updated_at is needed. A payment whose record is gone is I5's.
--- A response of 202 promises no outcome and is not judged.
--- Most keys have one successful record and one succeeded payment in the same stretch. Only the others are looked up; a second payment
--- is one of those in its own stretch.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
+-- A record is finished by the worker that created it or took its lease. Both leave a timestamp
+-- (creation or attempt), so the record's updated_at needs no index. Rule I5 covers payments whose
+-- record is missing. A 202 response promises no outcome and is not checked.
+-- Most keys have one successful record and one succeeded payment in the same time range, so only
+-- the other keys are looked up. A second payment is found when its own time range is checked.
 -- roles: payments.record, payments.succeeded, idempotency_keys.done, idempotency_keys.response_code
 WITH odd AS MATERIALIZED (
   SELECT t.scope, t.key
@@ -70,11 +70,11 @@ SELECT
   b.scope, b.key, b.order_id, b.payment_id, b.ref, b.amount, b.currency, b.at, b.detail
 FROM (
   SELECT t.scope, t.key, t.order_id, t.id AS payment_id, t.provider_ref AS ref, t.amount, t.currency, t.updated_at AS at,
-    'the client was told ' || t.response_code::text || ', the books have ' || t.n::text || ' succeeded payments' AS detail
+    'the client got ' || t.response_code::text || ', but our database has ' || t.n::text || ' succeeded payments' AS detail
   FROM told t
   UNION ALL
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.updated_at,
-    concat('the payment succeeded, the record is still processing', ' at ' || p.recovery_point)
+    concat('the payment succeeded, but the record is still processing', ' at ' || p.recovery_point)
   FROM paid p
 ) b
 ORDER BY b.at DESC, b.scope, b.key, b.payment_id

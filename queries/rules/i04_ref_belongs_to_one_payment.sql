@@ -1,10 +1,10 @@
 -- id: I4
--- sentence: A provider ref belongs to one payment.
+-- sentence: A provider id belongs to only one payment.
 -- severity: critical
 -- cadence: 10s
--- next: Open both payments: one charge was counted twice. Do not adopt it again; escalate it.
+-- next: Open both payments. One charge was counted twice. Do not mark another payment as paid with it. Escalate it.
 -- proof: payments (provider, provider_ref) WHERE provider_ref IS NOT NULL
--- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
 -- roles: payments.provider_ref
 WITH touched AS (
   SELECT DISTINCT p.provider_ref_raw FROM payments p WHERE p.provider_ref IS NOT NULL AND {$1 touched payments.changed_at}
@@ -12,7 +12,7 @@ WITH touched AS (
 shared AS (
   SELECT p.provider_ref_raw FROM touched t JOIN payments p ON p.provider_ref_raw = t.provider_ref_raw GROUP BY p.provider_ref_raw HAVING count(*) > 1
 ),
--- A payment that names no provider may be of the other's.
+-- A payment without a provider may belong to the same provider as the other one.
 carriers AS (
   SELECT p.*, coalesce(p.provider, min(p.provider) OVER (PARTITION BY p.provider_ref)) AS whose
   FROM shared s
@@ -26,7 +26,7 @@ claims AS (
   WINDOW w AS (PARTITION BY p.whose, p.provider_ref ORDER BY p.created_at, p.id_raw)
 )
 SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.provider_ref AS ref, p.amount, p.currency,
-  p.changed_at AS at, p.n::text || ' payments carry it: ' || p.ids AS detail
+  p.changed_at AS at, p.n::text || ' payments have this id: ' || p.ids AS detail
 FROM claims p
 WHERE p.n > 1 AND p.nth = 1
 ORDER BY p.changed_at DESC, p.provider, p.provider_ref

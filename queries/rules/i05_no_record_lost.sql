@@ -1,14 +1,14 @@
 -- id: I5
--- sentence: No payment within the key's retention has lost its record: somebody removed a key.
+-- sentence: No idempotency record is deleted while its key should still be retained.
 -- severity: critical
 -- cadence: 10s
--- next: Stop whatever removes keys. Until then every retry of these clients may charge again; look each payment up at the provider.
+-- next: Stop whatever is deleting keys. Until then, every retry by these clients may charge again. Look each payment up at the provider.
 -- needs: retention_s
--- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
--- A removed record leaves no mark on its payment, so the 200 newest payments that are not final are asked about every time; that
--- another payment lost its record later is found when its time is read again. A record that was made again, with a payment of its own,
--- is not the one that was lost.
--- Most payments meet their older record in the same stretch. Only the others are looked up.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
+-- Deleting a record does not change its payment, so the 200 newest unfinished payments are checked
+-- every time. For other payments, the loss is found when their time range is checked again. A
+-- record that was created again, with its own payment, does not replace the lost one.
+-- Most payments have their record in the same time range, so only the others are looked up.
 -- roles: payments.record_key
 WITH alone AS MATERIALIZED (
   SELECT t.scope, t.key
@@ -54,8 +54,8 @@ SELECT
   p.amount,
   p.currency,
   p.changed_at AS at,
-  'payment is ' || p.status || CASE WHEN again.at IS NULL THEN ', its record is gone'
-    ELSE ', its record was removed; a retry made another payment ' || round(extract(epoch FROM again.at - p.created_at))::text || ' s later' END AS detail
+  'payment is ' || p.status || CASE WHEN again.at IS NULL THEN ', and its record is missing'
+    ELSE ', its record was deleted, and a retry made another payment ' || round(extract(epoch FROM again.at - p.created_at))::text || ' s later' END AS detail
 FROM asked p
 LEFT JOIN near_idempotency_keys k ON {idempotency_keys k of p.scope, p.key}
 LEFT JOIN LATERAL (

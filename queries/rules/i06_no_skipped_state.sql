@@ -1,12 +1,13 @@
 -- id: I6
--- sentence: No transition leaves a final state or skips an edge.
+-- sentence: No payment leaves a final state or skips a state.
 -- severity: critical
 -- cadence: 10s
--- next: Open the payment's timeline: the actor named wrote a state it may not. A payment that left a final state must be checked at the provider.
--- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
--- Edges: (new) to created, created to pending, pending to succeeded, failed or unknown, unknown to succeeded or failed.
--- A service without the state `created` begins with pending or with the outcome. A refund follows a success, and two of the service's words
--- for one unfinished state may follow each other.
+-- next: Open the payment's timeline to see who made the invalid state change. If the payment left a final state, look it up at the provider.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
+-- Allowed transitions: (new) to created; created to pending; pending to succeeded, failed or
+-- unknown; unknown to succeeded or failed. A service without the state `created` starts with
+-- pending or with the outcome. A refund may follow a success, and two statuses that map to the same
+-- unfinished state may follow each other.
 -- roles: transitions.from_status
 -- if distributed
 WITH touched AS MATERIALIZED (

@@ -1,12 +1,13 @@
 -- id: I7
--- sentence: No lease is shorter than the provider time-out in force: two workers would be on one charge.
+-- sentence: No lease is shorter than the provider timeout, which would let two workers send one charge.
 -- severity: critical
 -- cadence: 10s
--- next: Raise the lease above the provider's time-out, then look up every payment named: its charge may have been sent twice.
+-- next: Make the lease longer than the provider timeout. Then look up every listed payment, because its charge may have been sent twice.
 -- needs: provider_timeout_s
--- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
--- In force is the time-out of the calls made under that lease; when none was made, the policy's. Only leases shorter than the longest
--- time-out of those minutes are looked at. An operator's lease is left out: an operator calls nobody who charges.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
+-- The timeout is that of the calls made under the lease, or the policy's if there were none. Only
+-- leases shorter than the longest timeout in the time range are checked. Operators' leases are left
+-- out, because an operator never sends a charge.
 -- roles: attempts.record, attempts.lease_until
 -- if distributed
 WITH operations AS MATERIALIZED (
@@ -24,7 +25,7 @@ SELECT
   pay.currency,
   a.started_at AS at,
   concat_ws(' ', 'attempt', a.attempt::text, 'by ' || a.worker || ':', 'lease of',
-    round(extract(epoch FROM a.lease_until - a.started_at) * 1000)::bigint::text, 'ms, provider time-out of',
+    round(extract(epoch FROM a.lease_until - a.started_at) * 1000)::bigint::text, 'ms, provider timeout of',
     coalesce(used.timeout_ms, ($3::jsonb ->> 'provider_timeout_s')::bigint * 1000)::text, 'ms') AS detail
 FROM near_attempts a
 LEFT JOIN LATERAL (

@@ -1,9 +1,9 @@
 -- id: I8
--- sentence: No request was answered with a record or payment of another scope.
+-- sentence: No response contains a record or payment of another scope.
 -- severity: critical
 -- cadence: 10s
--- next: One tenant saw another's answer: treat it as a data leak. The key is looked up without its scope; escalate it to the service's team.
--- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
+-- next: Treat this as a data leak, because one tenant saw another's response. The service looks keys up without their scope. Escalate it to the service's team.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
 -- roles: api_requests.scope, api_requests.answered_scope or api_requests.answered_payment
 -- if distributed
 WITH near_api_requests AS MATERIALIZED (
@@ -22,7 +22,7 @@ SELECT
   coalesce(p.amount, r.amount) AS amount,
   coalesce(p.currency, r.currency) AS currency,
   r.at,
-  concat_ws(' ', r.method, r.route, 'answered', r.status::text, 'from scope', coalesce(nullif(r.answered_scope, r.scope), p.scope)) AS detail
+  concat_ws(' ', r.method, r.route, 'returned', r.status::text, 'from scope', coalesce(nullif(r.answered_scope, r.scope), p.scope)) AS detail
 FROM near_api_requests r
 LEFT JOIN near_payments p ON p.id_raw = {r.answered_payment as payments.id}
 WHERE r.at_raw > {$1 as api_requests.at} AND r.at_raw <= {$2 as api_requests.at}

@@ -1,11 +1,12 @@
 -- id: I9
--- sentence: No order gathered several keys within the retry window: a client makes a key per attempt.
+-- sentence: No order gets several keys within the retry window, as when a client makes a key per attempt.
 -- severity: caution
 -- cadence: 10s
--- next: Look every payment of the order up at the provider, and tell the client's team: one key per intent, kept on every retry.
+-- next: Look up every payment of the order at the provider. Tell the client's team to create one key per purchase and reuse it on every retry.
 -- needs: retry_window_s
--- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
--- Two keys meet as two records or as two payments of an order. A payment whose record is gone beside a key without a payment is I5's.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
+-- Two keys show up as two records or two payments of one order. Rule I5 covers a payment without a
+-- record next to a key without a payment.
 -- roles: payments.once, idempotency_keys.order_id or payments.keyed
 WITH
 -- if distributed

@@ -1,12 +1,13 @@
 -- id: I10
--- sentence: Every succeeded payment has its outbox event, and none is unpublished past the limit.
+-- sentence: Every succeeded payment has an outbox event, and every event is published in time.
 -- severity: caution
 -- cadence: 10s
--- next: Without an event nobody ships the order: check the relay; escalate it if it runs and the event is still there.
+-- next: An order is not shipped without its event. Check the outbox relay. If it is running and the event is still unpublished, escalate it.
 -- needs: outbox_limit_s
--- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
--- Published events may have been pruned: successes older than the oldest event still there are not judged.
--- Every unpublished event counts, whenever it was written: waiting leaves no mark on it.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
+-- Published events may have been pruned, so payments older than the oldest remaining event are not
+-- checked. Every unpublished event counts, whatever its age, because waiting does not change its
+-- row.
 -- roles: payments.succeeded, outbox.payment_id, outbox.succeeded
 WITH
 -- if distributed
@@ -39,7 +40,7 @@ late AS (
 SELECT
   f.scope, f.key, f.order_id, f.payment_id, f.ref, f.amount, f.currency, f.at, f.detail
 FROM (
-  SELECT s.scope, s.key, s.order_id, s.id AS payment_id, s.provider_ref AS ref, s.amount, s.currency, s.at, 'no outbox event for the success' AS detail
+  SELECT s.scope, s.key, s.order_id, s.id AS payment_id, s.provider_ref AS ref, s.amount, s.currency, s.at, 'the payment succeeded but has no outbox event' AS detail
   FROM silent s
   UNION ALL
   SELECT p.scope, p.key, p.order_id, l.payment_id, p.provider_ref, p.amount, p.currency, l.created_at,

@@ -1,10 +1,10 @@
 -- id: I11
--- sentence: A webhook event is applied once.
+-- sentence: A webhook event is applied only once.
 -- severity: critical
 -- cadence: 10s
--- next: Check what the second application did to the payment, then escalate it: the inbox does not know its events.
+-- next: Check what the duplicate did to the payment, then escalate it. The service does not recognise events that it has already applied.
 -- proof: webhook_events (provider, event_id) WHERE applied_at IS NOT NULL
--- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
 -- roles: webhook_events
 WITH applied AS (
   SELECT DISTINCT w.provider, w.event_id_raw

@@ -1,11 +1,13 @@
 -- id: I12
--- sentence: Every provider charge in the settlement has one payment of ours, in its currency, of at least what was captured.
+-- sentence: Every settled charge has one payment in our database, in the same currency and for at least the captured amount.
 -- severity: critical
 -- cadence: 40s
--- next: Find the order by the ref at the provider: an orphan was charged and nobody's order knows; a mismatch needs a correction. Escalate it.
--- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
--- A payment whose ref only its record knows yet (charged, not finished) counts as the one. Less may be captured than was authorised, and in
--- several lines; one line that two reports have is one. Money sent is no charge, and a failed payment whose money went back whole is no breach.
+-- next: Find the order at the provider by the provider id. An orphan is a charge that no order records, and a mismatch needs a correction. Escalate it.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
+-- A payment also counts if only its record stores the provider id so far (charged, but not
+-- finished). The captured amount may be less than the authorised one, and may be spread over
+-- several lines. A line that is in two reports counts once. Outgoing money is not a charge, and a
+-- failed payment that was refunded in full is not a violation.
 -- roles: settlement_lines, payments.provider_ref, payments.amount, payments.currency
 -- if distributed
 WITH imported AS MATERIALIZED (
@@ -34,9 +36,9 @@ SELECT
   s.currency,
   s.at,
   CASE
-    WHEN ours.n = 0 THEN 'orphan: no payment of ours has this charge'
-    WHEN ours.n > 1 THEN ours.n::text || ' payments claim this charge'
-    WHEN first_of.status = 'failed' THEN 'our payment says failed, the provider was paid'
+    WHEN ours.n = 0 THEN 'orphan: no payment in our database has this charge'
+    WHEN ours.n > 1 THEN ours.n::text || ' payments have this charge'
+    WHEN first_of.status = 'failed' THEN 'our payment is failed, but the provider charged it'
     ELSE 'our payment says ' || first_of.amount::text || ' ' || first_of.currency || ' (minor units)'
   END || coalesce(', report ' || s.report, '') AS detail
 FROM near_settlement_lines s

@@ -1,11 +1,11 @@
 -- id: I13
--- sentence: A saga past its pivot is not compensated, and moves.
+-- sentence: A saga past its pivot step is never compensated and keeps progressing.
 -- severity: caution
 -- cadence: 10s
--- next: Never compensate it: the money was captured. Find what the next step waits for and retry that step.
+-- next: Do not compensate the saga, because the money was captured. Find out what its next step is waiting for, and retry that step.
 -- needs: saga_limit_s
--- $1, $2 timestamptz: rows touched after the first and up to the second. $3 jsonb: policy. Since: 2.
--- A saga that stands still is not touched, so every open one is asked about each time.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
+-- A stalled saga's rows do not change, so every open saga is checked each time.
 -- roles: saga_steps
 WITH past AS (
   SELECT s.saga_id_raw, min(s.position) AS pivot_at
@@ -40,8 +40,8 @@ SELECT
   pay.currency,
   t.at,
   CASE
-    WHEN t.undone IS NOT NULL THEN 'compensated past its pivot: ' || t.undone
-    ELSE 'has not moved for ' || round(extract(epoch FROM now() - t.at))::text || ' s; waits at ' || t.waiting
+    WHEN t.undone IS NOT NULL THEN 'compensated after its pivot step: ' || t.undone
+    ELSE 'no progress for ' || round(extract(epoch FROM now() - t.at))::text || ' s, waiting at ' || t.waiting
   END AS detail
 FROM state t
 LEFT JOIN LATERAL (

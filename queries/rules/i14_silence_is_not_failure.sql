@@ -1,10 +1,11 @@
 -- id: I14
--- sentence: No payment is failed because the provider did not answer: silence is not a no.
+-- sentence: No payment is marked as failed only because the provider did not respond.
 -- severity: critical
 -- cadence: 10s
--- next: Look each payment up at the provider: the charge may have succeeded. The service takes time-outs for failures; escalate it.
--- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
--- A failure rests on something: an answer to a call, a charge named by its ref, or a person who looked it up.
+-- next: Look each payment up at the provider, because the charge may have succeeded. The service treats timeouts as failures. Escalate that to its team.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
+-- A failure needs evidence: a response to a call, a provider id of the charge, or an operator's
+-- look-up.
 -- roles: payments.failed, provider_calls.payment_id
 -- if distributed
 WITH near_payments AS MATERIALIZED (
@@ -30,7 +31,7 @@ SELECT
   p.amount,
   p.currency,
   p.changed_at AS at,
-  concat('failed', ' (' || p.failure_reason || ')', ', though its charge was not answered', ' in ' || silent.timeout_ms::text || ' ms') AS detail
+  concat('failed', ' (' || p.failure_reason || ')', ', though the charge request got no response', ' in ' || silent.timeout_ms::text || ' ms') AS detail
 FROM near_payments p
 {timed_out_call}
 WHERE p.is_failed AND p.provider_ref IS NULL AND {$1 touched payments.changed_at}

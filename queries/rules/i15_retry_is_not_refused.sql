@@ -1,9 +1,9 @@
 -- id: I15
--- sentence: No retry with the order, amount and currency of its key's first use is refused as another request.
+-- sentence: No retry with the same key, order, amount and currency is refused as a different request.
 -- severity: caution
 -- cadence: 10s
--- next: Compare what the fingerprint covers: time, header or order of fields. Until then clients make new keys and may pay twice.
--- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
+-- next: Check whether the request fingerprint includes a time, a header or the order of fields. Until it is fixed, clients create new keys and may pay twice.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
 -- roles: api_requests.record, api_requests.order_id, api_requests.amount, api_requests.currency, payments.record
 SELECT
   r.scope,
@@ -14,7 +14,7 @@ SELECT
   p.amount,
   p.currency,
   max(r.at) AS at,
-  count(*)::text || ' refused with 422, last by ' || coalesce(max(r.pod), 'an unknown pod') AS detail
+  count(*)::text || ' refused with 422, most recently by ' || coalesce(max(r.pod), 'an unknown pod') AS detail
 FROM api_requests r
 JOIN payments p ON {payments p of r.scope, r.key} AND p.order_id = r.order_id AND p.amount = r.amount AND upper(p.currency) = upper(r.currency)
 WHERE r.status = 422 AND r.is_replayed IS NOT TRUE

@@ -1,11 +1,12 @@
 -- id: I16
--- sentence: Every open row can be judged: its status is a known word, its times are not in the future.
+-- sentence: Every open row has a known status and no timestamp in the future.
 -- severity: unclear
 -- cadence: 10s
--- next: Ask the service's team what the word means (a mapping has to name it), or whose clock is wrong. Until then nobody counts these rows.
--- $1, $2 timestamptz: rows touched after the first and up to the second. Since: 2.
--- A signal compares times with now: a payment dated tomorrow is never long pending, and a lease of a year is never over.
--- The 1,000 newest leases are looked at every time.
+-- next: Ask the service's team what the status means and add it to the mapping, or find out which clock is wrong. Until then these rows are not counted.
+-- $1, $2 timestamptz: checks rows changed after $1 and up to $2.
+-- Signals compare timestamps with the current time, so a payment dated tomorrow never counts as
+-- pending too long, and a lease of a year never expires. The 1,000 newest leases are checked every
+-- time.
 -- roles: payments or idempotency_keys.status, payments or idempotency_keys.done
 WITH odd AS (
   SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.amount, p.currency, p.changed_at AS at,
@@ -32,7 +33,7 @@ WITH odd AS (
   UNION ALL
   SELECT k.scope, k.key, k.order_id, NULL, NULL, NULL, k.created_at,
     CASE WHEN k.created_at > now() + interval '2 minutes' THEN 'idempotency_keys.created_at is in the future'
-      ELSE 'the lease of the record ends more than a day ahead' END
+      ELSE 'the record''s lease expires more than a day from now' END
   FROM (
     SELECT k.scope, k.key, k.order_id, k.created_at, k.lease_until
     FROM idempotency_keys k

@@ -1,4 +1,5 @@
--- A grant by somebody who may not give it is only a warning, so each one is checked. An insert also needs the sequences of its defaults.
+-- A GRANT by a user who may not give it only raises a warning, so each one is verified. An insert
+-- also needs the sequences of the table's defaults.
 
 DO $granted$
 DECLARE
@@ -11,7 +12,7 @@ BEGIN
     ORDER BY c.relname
   LOOP
     IF NOT pg_catalog.has_any_column_privilege('unstuck_books', wanted.name::pg_catalog.oid, wanted.may) THEN
-      RAISE EXCEPTION '% belongs to %, and % may not pass on rights on it. Install as the owner of the service''s tables, or as a member of that role',
+      RAISE EXCEPTION '% belongs to %, and % may not grant privileges on it. Install as the owner of the service''s tables, or as a member of that role',
         wanted.name, wanted.owner, current_user;
     END IF;
     FOR counter IN

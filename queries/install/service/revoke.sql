@@ -1,4 +1,5 @@
--- Our functions lose every right to write the service's tables. What the mapping declares is granted again below.
+-- Revokes all write privileges on the service's tables from the functions' roles. Those that the
+-- mapping needs are granted again below.
 
 DO $revoke$
 DECLARE

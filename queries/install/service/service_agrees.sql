@@ -1,4 +1,4 @@
--- Whether the service's rows say what a decision says.
+-- Whether the service's rows agree with a decision.
 -- $1 unstuck.decision.
 WITH latest AS (
   SELECT ($1).action AS action, ($1).scope AS scope, ($1).key AS key, ($1).payment_id AS payment_id, ($1).order_id AS order_id,

@@ -1,7 +1,9 @@
--- Compares a settlement report with the service's rows. Each movement counts once, whichever reports have it. What a charge comes to is
--- the sum of its captures, less what was never captured and debits that the bank returned.
--- $1 bigint: the load; $2 text: its provider; $3, $4 timestamptz: the time that it covers.
--- The rows are breaks, and besides them lines of the kind `not compared` and one `total` of our payments for each currency.
+-- Compares a settlement report with the service's rows. Each movement counts once, even if several
+-- reports have it. A charge's amount is the sum of its captures, less amounts that were never
+-- captured and debits that the bank returned.
+-- $1 bigint: the load; $2 text: its provider; $3, $4 timestamptz: the period that it covers.
+-- Returns the breaks, lines of the kind `not compared`, and one `total` of our payments per
+-- currency.
 -- roles: payments.succeeded, payments.amount, payments.currency
 WITH said AS MATERIALIZED (SELECT x.* FROM unstuck.service_settlement_said($1::bigint, $2::text) x),
 charges AS MATERIALIZED (
@@ -9,7 +11,8 @@ charges AS MATERIALIZED (
     min(s.currency) AS currency, min(s.at) AS at
   FROM said s GROUP BY s.charge
 ),
--- A provider has several ids for one charge, and ours may be among them. The letters before them say what each names.
+-- A provider has several ids for one charge, and ours may be among them. A prefix says what kind of
+-- id each is.
 ids AS MATERIALIZED (
   SELECT i.charge, i.id, replace(substring(i.id FROM '^[a-z]+_'), 'py_', 'ch_') AS names
   FROM (
@@ -26,8 +29,8 @@ by_id AS MATERIALIZED (
   JOIN idempotency_keys k ON k.provider_ref_raw = {i.id as idempotency_keys.provider_ref} AND {k.provider may be $2}
   JOIN payments q ON {payments q of k.scope, k.key} AND q.provider_ref IS NULL
 ),
--- By our id of the payment, then by its order: only where the payment has no charge of its own that a report could name. Else a second
--- charge of an order would pass for the first.
+-- Match by our payment id, then by the order, but only if the payment has no charge of its own that
+-- a report could name. Otherwise a second charge of an order would be mistaken for the first.
 rest AS MATERIALIZED (
   SELECT c.charge, c.ref, c.movement, c.order_id, c.amount, c.currency FROM charges c WHERE NOT EXISTS (SELECT 1 FROM by_id b WHERE b.charge = c.charge)
 ),
@@ -102,7 +105,8 @@ judged AS MATERIALIZED (
     END AS kind
   FROM charges c LEFT JOIN ours o ON o.charge = c.charge LEFT JOIN total t ON t.charge = c.charge
 ),
--- A charge without a success of ours may still have left its ref: on a payment that did not succeed, or on a record.
+-- A charge without a succeeded payment may still have its id stored on another payment or on a
+-- record.
 left_its_ref AS (
   SELECT u.charge, min(u.scope) AS scope, min(u.key) AS key, min(u.order_id) AS order_id
   FROM (
@@ -111,7 +115,7 @@ left_its_ref AS (
     SELECT i.charge, k.scope, k.key, k.order_id FROM ids i JOIN idempotency_keys k ON k.provider_ref_raw = {i.id as idempotency_keys.provider_ref} AND {k.provider may be $2}
   ) u
   GROUP BY u.charge
-  -- Where two carry it, whose it is cannot be told.
+  -- If two rows store the id, the owner is ambiguous.
   HAVING count(DISTINCT (u.scope, u.key)) = 1
 ),
 findings AS (
@@ -134,7 +138,7 @@ findings AS (
     AND NOT EXISTS (
       SELECT 1 FROM unstuck.settlement_alias a JOIN unstuck.settlement_report f ON f.load_id = a.load_id
       WHERE a.ref = p.provider_ref AND f.provider = $2::text)
-    -- A report that names charges otherwise than our books do has it by its order.
+    -- A report that uses other charge ids than our database is matched by the order.
     AND NOT EXISTS (
       SELECT 1 FROM unstuck.settlement_row x JOIN unstuck.settlement_report f ON f.load_id = x.load_id
       WHERE lower(btrim(x.order_id, '# ')) = lower(btrim(p.order_id, '# ')) AND x.kind = 'charge' AND x.amount = p.amount AND f.provider = $2::text

@@ -1,4 +1,5 @@
--- When a charge may have been sent last: a look-up that began earlier may be out of date. It is last_attempt_at of get_record.sql.
+-- The latest time a charge may have been sent. A look-up that began earlier may be out of date.
+-- This equals last_attempt_at in get_record.sql.
 -- $1 text: scope; $2 text: key.
 SELECT greatest(
   (SELECT max(k.locked_at) FROM idempotency_keys k WHERE {idempotency_keys k of $1, $2}),

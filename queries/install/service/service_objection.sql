@@ -1,7 +1,8 @@
--- The first reason why other rows speak against finishing this operation with a charge; NULL when there is none.
+-- The first reason why other rows prevent finishing this operation with a charge, or NULL if there
+-- is none.
 -- $1 unstuck.target; $2 text: one id of the charge; $3 text: the outcome, such as `succeeded` or `failed`.
 SELECT coalesce(
-  (SELECT format('Charge %s already belongs to payment %s. One charge pays for one payment: open triage for order %s.', $2, o.id, ($1).order_id)
+  (SELECT format('Charge %s already belongs to payment %s, and a charge can pay for only one payment. Open triage for order %s.', $2, o.id, ($1).order_id)
   FROM payments o
   WHERE o.provider_ref_raw = {$2 as payments.provider_ref} AND {o.provider may be ($1).provider} AND o.id IS DISTINCT FROM ($1).payment_id
   ORDER BY o.id_raw LIMIT 1),
@@ -11,15 +12,15 @@ SELECT coalesce(
   WHERE r.provider_ref_raw = {$2 as idempotency_keys.provider_ref} AND {r.provider may be ($1).provider} AND (r.scope, r.key) <> (($1).scope, ($1).key)
   ORDER BY r.scope, r.key LIMIT 1),
 -- end
-  (SELECT format('Payment %s carries the same key as %s. Which of them the charge pays for cannot be told here: escalate it.', o.id, ($1).payment_id)
+  (SELECT format('Payment %s has the same key as %s, so it is not known which of them the charge belongs to. Escalate it.', o.id, ($1).payment_id)
   FROM payments o
   WHERE {payments o of ($1).scope, ($1).key} AND o.id <> ($1).payment_id AND o.status <> 'failed'
   ORDER BY o.id_raw LIMIT 1),
-  (SELECT format('Settlement report %s pays out charge %s, so it did not fail. Look the payment up again, then escalate it.', s.report, $2)
+  (SELECT format('Settlement report %s includes charge %s, so the charge did not fail. Look the payment up again, then escalate it.', s.report, $2)
   FROM settlement_lines s
   WHERE $3::text = 'failed' AND s.provider_ref_raw = {$2 as settlement_lines.provider_ref} AND {s.provider may be ($1).provider} AND s.type = 'charge'
   ORDER BY s.id_raw LIMIT 1),
-  (SELECT format('Order %s was already paid by payment %s. Adopting %s would make two: open triage, refund one first.',
+  (SELECT format('Order %s was already paid by payment %s. Recording charge %s would make it paid twice. Open triage, and refund one of the charges first.',
     ($1).order_id, other.id, coalesce(($1).payment_id, $2))
 -- if distributed
   -- Citus may run this query on a worker, from where a function cannot read the other shards.

@@ -1,4 +1,5 @@
--- What the rows of an operation say now. It is stored in the log with the outcome of every action.
+-- The current state of an operation's rows. It is stored in the audit log with the outcome of every
+-- action.
 -- $1 text: scope; $2 text: key; $3 text: a payment's id, or NULL.
 WITH
 -- if distributed

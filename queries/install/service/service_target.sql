@@ -1,4 +1,5 @@
--- An operation as an action is checked against it. The columns are those of the type unstuck.target.
+-- The operation that an action is checked against. The columns are those of the type
+-- unstuck.target.
 -- $1 text: scope; $2 text: key; $3 text: the payment that the plan names, or NULL.
 -- reads: single
 WITH

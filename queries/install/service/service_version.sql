@@ -1,4 +1,5 @@
--- What a plan is bound to: the rows of an operation as text, with their row versions. record_columns.sql has the same expression.
+-- The version that a plan is bound to: an operation's rows as text, with their row versions.
+-- record_columns.sql has the same expression.
 -- $1 text: scope; $2 text: key.
 WITH
 -- if distributed

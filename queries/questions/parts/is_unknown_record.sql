@@ -1,4 +1,5 @@
--- Whether a record `k` says that its outcome is unknown, no worker is on it, and no unfinished payment is counted in its place.
+-- Whether a record `k` has an unknown outcome, no active worker, and no unfinished payment that is
+-- counted in its place.
   k.is_unknown AND k.is_open AND (k.lease_until > now()) IS NOT TRUE
 -- if payments.unfinished, payments.record
   -- if distributed

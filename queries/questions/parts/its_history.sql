@@ -24,8 +24,9 @@ CROSS JOIN LATERAL (
   SELECT coalesce(k.lease_holder, pay.lease_holder) AS holder,
     greatest(k.lease_until, pay.lease_until
 -- if single, idempotency_keys.leased, not payments.record_key
-      -- Nothing says which record this payment belongs to, so every live lease counts that may be its record's. That leaves out
-      -- the records of other orders, and requests of the last minute that are much younger than the payment.
+      -- This payment is not linked to a record, so every unexpired lease that may be its record's
+      -- counts. That excludes the records of other orders, and requests of the last minute that are
+      -- much newer than the payment.
       , (
         SELECT max(o.lease_until) FROM near_idempotency_keys_by_lease o
         WHERE k.key IS NULL AND o.may_be_open AND o.lease_until > now()

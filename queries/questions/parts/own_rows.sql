@@ -6,7 +6,8 @@ own_payments AS (
   SELECT p.* FROM near_payments p WHERE {payments p is $1, $2}
 ),
 -- if current
--- What people last decided about it. Where no column links record and payment, only this names the payment that a resume inserted.
+-- The latest decision about the operation. If no column links record and payment, only this names
+-- the payment that a resume inserted.
 decided AS MATERIALIZED (
   SELECT d.state, d.payment_id, d.order_id, d.provider_ref
   FROM unstuck.decision d

@@ -1,4 +1,5 @@
--- Whether the service's rows say what the decision `d` says (`agreement.holds`), whoever wrote them. Only looked at where `d.is_asked`.
+-- Whether the service's rows agree with the decision `d` (`agreement.holds`), whoever wrote them.
+-- Checked only where `d.is_asked`.
 LEFT JOIN LATERAL (
   SELECT k.* FROM near_idempotency_keys k WHERE d.is_asked AND {idempotency_keys k of d.scope, d.key} LIMIT 1
 ) k ON true

@@ -1,6 +1,7 @@
--- Why an unfinished payment `p` is no money at risk: abandoned, processing or offline. It is NULL for one that may be.
--- $3 jsonb is what live reconciliation has found (`OpenPayments`), or JSON's null. A payment whose outcome is said to be unknown, or
--- whose record is still open, is never set aside.
+-- The reason why an unfinished payment `p` has no money at risk: abandoned, processing or offline.
+-- It is NULL if money may be at risk.
+-- $3 jsonb is the result of live reconciliation (`OpenPayments`), or JSON null. A payment with
+-- unknown outcome, or whose record is still open, is never set aside.
   CASE
     WHEN (SELECT $3::jsonb -> 'methods') IS NULL OR p.is_unknown THEN NULL
     WHEN (SELECT $3::jsonb -> 'except') ? p.id THEN NULL

@@ -1,4 +1,5 @@
--- The last charge call `silent` of a payment `p` that timed out, unless a later call was answered or a person marked the payment failed.
+-- The last charge call `silent` of a payment `p` that timed out, unless a later call got a response
+-- or an operator marked the payment as failed.
 JOIN LATERAL (
   SELECT c.at, c.timeout_ms
   FROM near_provider_calls c
