@@ -1,6 +1,8 @@
-//! `unstuck doctor`: what the console can and cannot do here. Every line that is not ok says its fix.
+//! `unstuck doctor`: checks the configuration, the database and the providers. Every problem comes
+//! with its fix.
 
 mod database;
+mod features;
 mod providers;
 mod responses;
 mod rules;
@@ -12,30 +14,30 @@ use console::world::Acting;
 use store::address::Variable;
 use store::postgres::PgStore;
 
-/// How one thing stands.
+/// The result of one check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CheckState {
-    /// As it should be.
+    /// The check passed.
     Good,
-    /// Not possible on these tables, and no fault.
+    /// The feature is not available on these tables, which is not an error.
     Off,
-    /// Wrong; the fix is known.
+    /// The check failed, and the fix is known.
     Wrong,
-    /// Not known.
+    /// The check could not be completed.
     NotKnown,
 }
 
-/// One line of the doctor.
+/// One line of the output.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
     pub standing: CheckState,
-    /// What was looked at, and what was seen.
+    /// The subject of the check and its result.
     pub what: String,
     pub fix: Option<String>,
 }
 
 impl Finding {
-    /// As it should be.
+    /// A check that passed.
     pub fn good(what: impl Into<String>) -> Self {
         Self {
             standing: CheckState::Good,
@@ -52,7 +54,7 @@ impl Finding {
         }
     }
 
-    /// Not known, with the way to know it.
+    /// A check that could not be completed, with advice on how to complete it.
     pub fn not_known(what: impl Into<String>, fix: impl Into<String>) -> Self {
         Self {
             standing: CheckState::NotKnown,
@@ -62,7 +64,7 @@ impl Finding {
     }
 }
 
-/// Looks at everything and says what it saw.
+/// Runs every check and prints the results.
 pub async fn run(settings: &Settings, variable: Variable<'_>, out: &mut Out<'_>) -> ExitCode {
     let mut findings = vec![configuration(settings), person(settings)];
     let store = match connect::patient_store(settings) {
@@ -94,7 +96,7 @@ pub async fn run(settings: &Settings, variable: Variable<'_>, out: &mut Out<'_>)
     code(&findings)
 }
 
-/// A finding is sure; only when there is none does what could not be told decide.
+/// Returns the exit code. A failed check takes precedence over one that could not be completed.
 fn code(findings: &[Finding]) -> ExitCode {
     let any = |standing| findings.iter().any(|finding| finding.standing == standing);
     if any(CheckState::Wrong) {
@@ -108,7 +110,7 @@ fn code(findings: &[Finding]) -> ExitCode {
 
 fn configuration(settings: &Settings) -> Finding {
     let file = settings.file.as_ref().map_or_else(
-        || "no file, everything at its default".to_owned(),
+        || "no file found, so the defaults are used".to_owned(),
         |file| file.display().to_string(),
     );
     match &settings.environment {
@@ -117,28 +119,29 @@ fn configuration(settings: &Settings) -> Finding {
             place.kind.band()
         )),
         None => Finding::wrong(
-            format!("configuration: {file}; it names no environment"),
-            "start from unstuck.example.toml and write [environments.NAME]; the database has to agree with the name",
+            format!("configuration: {file}; no environment is configured"),
+            "add [environments.NAME], as in unstuck.example.toml. The name must match the \
+             one installed in the database",
         ),
     }
 }
 
 fn person(settings: &Settings) -> Finding {
     let acting = match settings.acting {
-        Acting::On => "changes may be planned (--act)",
+        Acting::On => "changes are allowed (--act)",
         Acting::Off => "look-ups only (no --act)",
     };
     if settings.operator.as_str() == "unnamed" {
         Finding::wrong(
-            format!("operator: no name; {acting}"),
-            format!("set {OPERATOR} to your name: holds and notes carry it"),
+            format!("operator: no name is set; {acting}"),
+            format!("set {OPERATOR} to your name, which is stored with your holds and notes"),
         )
     } else {
         Finding::good(format!("operator: {}; {acting}", settings.operator))
     }
 }
 
-/// Connects once, and polls once for the clock.
+/// Connects and polls once, and returns the results of all database checks.
 async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
     let mut facts = match store.connect().await {
         Ok(facts) => facts,
@@ -154,7 +157,7 @@ async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
     let unanswered = |why: String| {
         Finding::not_known(
             why,
-            "read the reason above; a slow poll often lacks an index",
+            "see the error above. A slow poll is often caused by a missing index",
         )
     };
     match store.poll().await {
@@ -172,7 +175,7 @@ async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
                 snapshot
                     .unanswered()
                     .first()
-                    .map(|(_, why)| unanswered(format!("one poll: {why}"))),
+                    .map(|(_, why)| unanswered(format!("test poll: {why}"))),
             );
             findings.extend(
                 snapshot
@@ -180,8 +183,9 @@ async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
                     .into_iter()
                     .map(|doubt| Finding::not_known(doubt.what, doubt.next)),
             );
-            let fix = "look at each in that file, then take it out of not_confirmed";
-            // A schema of another version has a finding of its own.
+            let fix = "check each of these settings in the configuration file, then remove it from \
+             not_confirmed";
+            // A schema version mismatch is already reported on its own line.
             let version = store.schema_version().await.ok();
             let upgrade = version.and_then(store::version::SchemaVersion::mismatch);
             findings.extend(
@@ -192,7 +196,7 @@ async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
                     .map(|guesses| Finding::not_known(guesses, fix)),
             );
         }
-        Err(error) => findings.push(unanswered(format!("one poll: {error}"))),
+        Err(error) => findings.push(unanswered(format!("test poll: {error}"))),
     }
     findings.extend(database::indexes(store.missing_indexes().await));
     findings

@@ -1,4 +1,4 @@
-//! What the doctor says about the database: pure sentences over what was learned.
+//! The lines of `unstuck doctor` about the database. These functions do no IO.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use payments::environment::EnvironmentKind;
 use payments::time::{self, Instant, Now, Seconds};
 use store::indexes::Index;
 
-/// Nothing could be tried.
+/// Reports that there is no usable database address.
 pub fn no_store(error: &SettingsError, settings: &Settings) -> Finding {
     match error {
         why @ SettingsError::BadAddress(..) => Finding::wrong(
@@ -32,7 +32,7 @@ pub fn no_store(error: &SettingsError, settings: &Settings) -> Finding {
     }
 }
 
-/// The server could not be reached, or would not have us.
+/// Reports that the server was unreachable or refused the connection.
 pub fn no_connection(error: &StoreError, settings: &Settings) -> Finding {
     let variable = &settings.database_variable;
     let fix = match error {
@@ -40,29 +40,34 @@ pub fn no_connection(error: &StoreError, settings: &Settings) -> Finding {
             format!("check the server, the network and the address in {variable}")
         }
         StoreError::Denied { .. } => {
-            "grant the role unstuck_operator (see: unstuck install --print)".to_owned()
+            "grant the role unstuck_operator to this database user (see unstuck install \
+             --print)"
+                .to_owned()
         }
         StoreError::TimedOut { .. } => {
-            "try again; if it stays so, ask who holds the locks".to_owned()
+            "try again. If it still times out, find out which session holds the locks".to_owned()
         }
         StoreError::WrongRule { file, .. } => format!("correct {file}"),
-        StoreError::Contract { .. } => "describe your tables: unstuck init".to_owned(),
+        StoreError::Contract { .. } => "run unstuck init to map your tables".to_owned(),
         StoreError::CannotAnswer { .. } => {
-            "is this the payment service's database? If it is: unstuck init".to_owned()
+            "check that this is the payment service's database. If it is, run unstuck init"
+                .to_owned()
         }
-        StoreError::Database { .. } => format!("check user, password and database in {variable}"),
+        StoreError::Database { .. } => {
+            format!("check the user, password and database name in {variable}")
+        }
     };
     Finding::not_known(format!("database: {error}"), fix)
 }
 
-/// What was learned on connecting.
+/// Reports the facts that were read on connecting.
 pub fn facts(facts: &ServerFacts, settings: &Settings) -> Vec<Finding> {
     let mut findings = vec![
         Finding::good(format!(
             "database: {} on {}, as role {}",
             facts.database, facts.server, facts.role
         )),
-        Finding::good(format!("profile: {}", facts.profile)),
+        Finding::good(format!("mapping: {}", facts.profile)),
         environment(facts, settings),
         rights(facts),
     ];
@@ -77,7 +82,7 @@ pub fn facts(facts: &ServerFacts, settings: &Settings) -> Vec<Finding> {
     findings
 }
 
-/// What brings the actions back. Rights are the reason only where the database says it is production.
+/// Returns how to enable actions. Excess privileges disable them only in a production database.
 fn fix_of_actions(facts: &ServerFacts) -> &'static str {
     let production = facts
         .environment
@@ -89,33 +94,40 @@ fn fix_of_actions(facts: &ServerFacts) -> &'static str {
             .value()
             .is_none_or(|rights| !rights.is_empty())
     {
-        "see rights, above; until then the console reads, and look-ups are not stored"
+        "fix the \"rights\" line above. Until then the console is read-only and look-ups are \
+         not stored"
     } else {
-        "an administrator runs: unstuck install --apply --environment NAME --kind KIND; until then the console reads"
+        "have an administrator run unstuck install --apply --environment NAME --kind KIND. \
+         Until then the console is read-only"
     }
 }
 
 fn environment(facts: &ServerFacts, settings: &Settings) -> Finding {
     match (&facts.environment, &settings.environment) {
         (Some(theirs), Some(ours)) if theirs == ours => Finding::good(format!(
-            "environment: both sides say {ours} ({})",
+            "environment: the database and the configuration both say {ours} ({})",
             ours.kind.band()
         )),
         (Some(theirs), Some(ours)) => Finding::wrong(
             format!(
-                "environment: the database says {theirs} ({}), the configuration {ours} ({})",
+                "environment: the database says {theirs} ({}), but the configuration says \
+                 {ours} ({})",
                 theirs.kind.band(),
                 ours.kind.band()
             ),
-            "make sure that you are where you think you are; then correct the configuration",
+            "check that you are connected to the intended database, then correct the \
+             configuration",
         ),
         (Some(theirs), None) => Finding::wrong(
-            format!("environment: the database says {theirs}, the configuration names none"),
-            format!("write [environments.{theirs}] with its kind into unstuck.toml"),
+            format!(
+                "environment: the database says {theirs}, but the configuration names no \
+             environment"
+            ),
+            format!("add [environments.{theirs}] with its kind to unstuck.toml"),
         ),
         (None, _) => Finding::not_known(
-            "environment: the database does not say what it is",
-            "an administrator names it: unstuck install --apply --environment NAME --kind KIND",
+            "environment: no environment name is installed in the database",
+            "have an administrator run unstuck install --apply --environment NAME --kind KIND",
         ),
     }
 }
@@ -123,47 +135,48 @@ fn environment(facts: &ServerFacts, settings: &Settings) -> Finding {
 fn rights(facts: &ServerFacts) -> Finding {
     match &facts.excess_rights {
         Answer::Known { value, .. } if value.is_empty() => Finding::good(format!(
-            "rights: role {} may SELECT and EXECUTE, nothing else",
+            "rights: role {} has only SELECT and EXECUTE privileges",
             facts.role
         )),
         Answer::Known { value, .. } => Finding::wrong(
             format!(
-                "rights: role {} may do more than it needs: {}",
+                "rights: role {} has more privileges than it needs: {}",
                 facts.role,
                 few(value)
             ),
-            "connect as a role that is only a member of unstuck_operator: then the console cannot remove anything, \
-             whatever happens",
+            "connect as a role that is a member of unstuck_operator and has no other \
+             privileges, so that the console can never delete anything",
         ),
         Answer::NotKnown { why } | Answer::Off { why } => Finding::not_known(
             format!("rights: not known ({why})"),
-            "let the role read pg_catalog",
+            "allow the role to read pg_catalog",
         ),
     }
 }
 
-/// Whether schema `unstuck` is what this version installs.
+/// Reports whether schema `unstuck` matches what this version installs.
 pub fn installed(differences: Result<Vec<String>, StoreError>) -> Finding {
     match differences {
         Ok(none) if none.is_empty() => Finding::good(
-            "schema unstuck: every function, trigger, table, right and limit is as this version installs it",
+            "schema unstuck: all functions, triggers, tables, privileges and limits match \
+             what this version installs",
         ),
         Ok(found) => Finding::wrong(
             format!("schema unstuck: {}", few(&found)),
-            "if you changed the mapping, install it again: unstuck install --apply; \
-             otherwise find out who changed it before anybody acts",
+            "if you changed the mapping, run unstuck install --apply again. Otherwise find \
+             out who changed the schema before anybody uses --act",
         ),
         Err(StoreError::CannotAnswer { why }) => {
-            Finding::wrong("schema unstuck: it is not of this release", why)
+            Finding::wrong("schema unstuck: installed by a different release", why)
         }
         Err(why) => Finding::not_known(
-            format!("schema unstuck: not compared ({why})"),
-            "let the role read pg_catalog",
+            format!("schema unstuck: could not be checked ({why})"),
+            "allow the role to read pg_catalog",
         ),
     }
 }
 
-/// The first few, and how many more.
+/// Lists the first five items and counts the rest.
 fn few(all: &[String]) -> String {
     let shown: Vec<&str> = all.iter().take(5).map(String::as_str).collect();
     match all.len().saturating_sub(shown.len()) {
@@ -172,35 +185,38 @@ fn few(all: &[String]) -> String {
     }
 }
 
-/// Questions with the same reason stand in one line.
+/// Lists the features that are off or whose queries failed, with one line per reason.
 fn panels(facts: &ServerFacts) -> Vec<Finding> {
-    let mut by_reason: BTreeMap<(Lack, &str), Vec<&str>> = BTreeMap::new();
+    let mut by_reason: BTreeMap<(Lack, &str), Vec<String>> = BTreeMap::new();
     for off in &facts.off {
-        by_reason
-            .entry((off.lack, &off.why))
-            .or_default()
-            .push(&off.question);
+        let names = by_reason.entry((off.lack, &off.why)).or_default();
+        let name = super::features::describe(&off.question);
+        if !names.contains(&name) {
+            names.push(name);
+        }
     }
     if by_reason.is_empty() {
         return vec![Finding::good(
-            "contract: every question and every invariant can be asked",
+            "queries: all queries and rules can run on these tables",
         )];
     }
-    let fix = "the panels say NOT KNOWN; correct the file or the schema, or live without them";
-    let line = |((lack, why), names): ((Lack, &str), Vec<&str>)| match (lack, names.join(", ")) {
+    let fix = "correct the mapping, the rule file or the table. Until then these features show NOT \
+     KNOWN";
+    let line = |((lack, why), names): ((Lack, &str), Vec<String>)| match (lack, names.join(", ")) {
         (Lack::Off, names) => Finding {
             standing: CheckState::Off,
             what: format!("off: {names}: {why}"),
             fix: None,
         },
         (Lack::Failed, names) => {
-            Finding::not_known(format!("contract: {names} not asked: {why}"), fix)
+            Finding::not_known(format!("queries: failed for {names}: {why}"), fix)
         }
     };
     by_reason.into_iter().map(line).collect()
 }
 
-/// The difference of the two clocks: holds, leases and evidence are judged by the database's.
+/// Checks the difference between the two clocks. Holds, leases and look-ups expire by the
+/// database's clock.
 pub fn clock(theirs: Instant, ours: Now, allowed: Seconds) -> Finding {
     let apart = time::age(theirs, ours.0).max(time::until(theirs, ours.0));
     if apart > allowed {
@@ -209,22 +225,23 @@ pub fn clock(theirs: Instant, ours: Now, allowed: Seconds) -> Finding {
                 "clocks: this machine and the database are {} apart",
                 time::words(apart)
             ),
-            "set both by NTP: a look-up is dated here and judged there",
+            "synchronise both clocks with NTP. A look-up gets its time from this machine, \
+             and the database checks its age",
         )
     } else {
         Finding::good(format!(
-            "clocks: {} apart, {} allowed",
+            "clocks: this machine and the database are {} apart (up to {} is allowed)",
             time::words(apart),
             time::words(allowed)
         ))
     }
 }
 
-/// Missing indexes, each with the statement that makes it.
+/// Lists the missing indexes, each with the statement that creates it.
 pub fn indexes(missing: Result<Vec<Index>, StoreError>) -> Vec<Finding> {
     let wrong = |index: Index| {
         Finding::wrong(
-            format!("indexes: one is missing: {}", index.why),
+            format!("indexes: an index is missing: {}", index.why),
             index.definition,
         )
     };
@@ -235,7 +252,7 @@ pub fn indexes(missing: Result<Vec<Index>, StoreError>) -> Vec<Finding> {
         Ok(missing) => missing.into_iter().map(wrong).collect(),
         Err(why) => vec![Finding::not_known(
             format!("indexes: {why}"),
-            "read the reason above",
+            "fix the error above, then run unstuck doctor again",
         )],
     }
 }

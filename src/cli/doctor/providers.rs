@@ -1,4 +1,5 @@
-//! The doctor's lines about providers. Each provider is really asked: what its key may read, and whether it finds paid payments.
+//! The lines of `unstuck doctor` about providers. Real requests test what each API key may read,
+//! and whether paid payments are found.
 
 use super::super::settings::{Settings, connect};
 use super::{CheckState, Finding};
@@ -18,8 +19,9 @@ pub(super) async fn findings(
     let opened = connect::providers(settings, variable);
     if opened.is_empty() {
         return vec![Finding::wrong(
-            "providers: none is configured, so nobody can be asked what happened to a charge",
-            "write [providers.NAME] with the provider's name as the payment service writes it",
+            "providers: none is configured, so payments cannot be looked up",
+            "add [providers.NAME], where NAME is the provider's name as your payment service \
+             stores it",
         )];
     }
     let mut findings = Vec::new();
@@ -45,12 +47,12 @@ fn key_retention(provider: &HttpProvider) -> Finding {
     let name = provider.name();
     Finding::good(match provider.terms().key_retention {
         Some(kept) => format!(
-            "provider {name}: can be asked (GET only); remembers a key for {}",
+            "provider {name}: supports look-ups (GET only); keeps idempotency keys for {}",
             payments::time::words(kept)
         ),
         None => format!(
-            "provider {name}: can be asked (GET only); does not say how long it remembers a key, \
-             so the service is never told to retry a charge"
+            "provider {name}: supports look-ups (GET only); it is not known how long it \
+             keeps idempotency keys, so the service is never told to retry a charge"
         ),
     })
 }
@@ -67,14 +69,14 @@ fn calibration(name: &ProviderName, report: &CalibrationReport) -> Vec<Finding> 
     let mut findings = vec![match &report.calibration {
         Calibration::Confirmed => Finding::good(counted),
         Calibration::Failed { why } => Finding::wrong(
-            format!("{counted}; an empty answer of it proves nothing"),
+            format!("{counted}, so a look-up that finds nothing is no proof"),
             why,
         ),
         Calibration::NoPaidRows => Finding {
             standing: CheckState::Off,
             what: format!(
-                "provider {name}: {mode}; there is no paid payment to check the account with, \
-                 so answers have at most MEDIUM confidence"
+                "provider {name}: {mode}; there is no paid payment to test the account with, \
+                 so verdicts have at most MEDIUM confidence"
             ),
             fix: None,
         },
@@ -93,10 +95,10 @@ fn rights(name: &ProviderName, rights: &[Right]) -> Vec<Finding> {
     if !readable.is_empty() {
         let lists = readable.join(", ");
         findings.push(Finding::good(format!(
-            "provider {name}: the key may list {lists}"
+            "provider {name}: the API key may list {lists}"
         )));
     }
-    // A wrong key fails every list in the same way, which is said once.
+    // A wrong key fails every list with the same error, which is reported once.
     let mut refused: Vec<(&str, Vec<&str>)> = Vec::new();
     for right in rights.iter().filter(|right| right.is_needed) {
         let Some(why) = right.refusal.as_deref() else {
@@ -110,7 +112,9 @@ fn rights(name: &ProviderName, rights: &[Right]) -> Vec<Finding> {
     findings.extend(refused.into_iter().map(|(why, lists)| {
         Finding::wrong(
             format!("provider {name}: cannot list {}: {why}", lists.join(", ")),
-            format!("check the key, its read permissions, and `base_url` in [providers.{name}]"),
+            format!(
+                "check the API key, its read permissions, and `base_url` in [providers.{name}]"
+            ),
         )
     }));
     findings
@@ -119,16 +123,20 @@ fn rights(name: &ProviderName, rights: &[Right]) -> Vec<Finding> {
 fn fix_of(error: &OpenError) -> String {
     match error {
         OpenError::NoAddress(_) | OpenError::BadAddress { .. } => {
-            "write an https address as `base_url` of its section".to_owned()
+            "set `base_url` in the provider's section to an https address".to_owned()
         }
         OpenError::SecretMissing { variable, .. } => {
-            format!("set {variable} to a restricted, read-only key of this provider")
+            format!("set {variable} to a restricted, read-only API key of this provider")
         }
         OpenError::SecretTooStrong { variable, .. }
         | OpenError::SecretUnusable { variable, .. } => {
-            format!("make a restricted, read-only key at the provider and set {variable} to it")
+            format!(
+                "create a restricted, read-only API key at the provider and set {variable} to it"
+            )
         }
-        OpenError::BadHeader(_) => "correct `header` in [auth] of its adapter file".to_owned(),
+        OpenError::BadHeader(_) => {
+            "correct `header` under [auth] in the provider's adapter file".to_owned()
+        }
         OpenError::NoTls(_) => {
             "install the system's certificates (package ca-certificates)".to_owned()
         }

@@ -18,7 +18,8 @@ pub(super) async fn findings(config: &ResponsesConfig, variable: Variable<'_>) -
         Report::NotKnown(why) => {
             return vec![Finding::not_known(
                 format!("responses: {why}"),
-                "correct the source or [responses]; until then the rates of 409 and 422 are NOT KNOWN",
+                "correct the source or the [responses] section. Until then the rates of HTTP \
+                 409 and 422 are NOT KNOWN",
             )];
         }
     };
@@ -47,10 +48,9 @@ pub(super) async fn findings(config: &ResponsesConfig, variable: Variable<'_>) -
 pub(super) fn how_to_turn_on(snapshot: &Snapshot) -> Option<Finding> {
     matches!(snapshot.rates, Answer::Off { .. }).then(|| Finding {
         standing: CheckState::Off,
-        what:
-            "off: the rates of 409 and 422. To turn them on, add [responses] with file = \"PATH\" \
-               of your access log"
-                .to_owned(),
+        what: "off: the rates of HTTP 409 and 422. To turn them on, add [responses] with file \
+             = \"PATH\", the path of your access log"
+            .to_owned(),
         fix: None,
     })
 }

@@ -1,4 +1,4 @@
-//! The doctor's lines about a team's own rules.
+//! The lines of `unstuck doctor` about a team's own rules.
 
 use super::Finding;
 use guard::snapshot::ServerFacts;
@@ -28,7 +28,8 @@ fn finding(report: &RuleReport) -> Finding {
         }
         RuleState::NotKnown { why } | RuleState::Off { why } => Finding::not_known(
             format!("{name}: {why}"),
-            "correct what the reason names; a slow rule needs an index, or $1 and $2 to read fewer rows",
+            "fix the error above. A slow rule needs an index, or should use $1 and $2 to \
+             read fewer rows",
         ),
     }
 }

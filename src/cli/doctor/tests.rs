@@ -1,4 +1,4 @@
-//! What the doctor says, and with which exit code.
+//! Tests of the output and the exit code of `unstuck doctor`.
 
 use std::path::Path;
 
@@ -50,7 +50,7 @@ fn one(findings: &[Finding], part: &str) -> CheckState {
     assert_eq!(
         found[0].fix.is_none(),
         good,
-        "what is not ok has a fix: {:?}",
+        "every problem has a fix: {:?}",
         found[0]
     );
     found[0].standing
@@ -93,20 +93,24 @@ fn rights_environments_and_panels_are_told_apart() {
     assert_eq!(
         one(
             &all,
-            "the database says prod (STAGING), the configuration prod (PROD)"
+            "the database says prod (STAGING), but the configuration says prod (PROD)"
         ),
         CheckState::Wrong
     );
     assert_eq!(
-        one(&all, "get_log, get_evidence not asked: no right"),
+        one(&all, "failed for the audit log, stored look-ups: no right"),
         CheckState::NotKnown
     );
-    assert_eq!(code(&all), ExitCode::Finding, "a finding is sure");
+    assert_eq!(
+        code(&all),
+        ExitCode::Finding,
+        "a failed check takes precedence"
+    );
     odd.excess_rights = Answer::not_known("permission denied");
     odd.environment = None;
     let all = database::facts(&odd, &settings(""));
     assert_eq!(one(&all, "rights: not known"), CheckState::NotKnown);
-    assert_eq!(one(&all, "does not say what it is"), CheckState::NotKnown);
+    assert_eq!(one(&all, "no environment name"), CheckState::NotKnown);
 }
 
 #[test]
@@ -155,7 +159,10 @@ async fn providers_are_opened_and_their_secrets_missed() {
     .await;
     assert_eq!(one(&found, "begins with sk_live_"), CheckState::Wrong);
     assert_eq!(one(&found, "lab has no address"), CheckState::Wrong);
-    assert_eq!(one(&found, "provider x: can be asked"), CheckState::Good);
+    assert_eq!(
+        one(&found, "provider x: supports look-ups"),
+        CheckState::Good
+    );
     assert_eq!(
         one(&found, "provider x: cannot list by time"),
         CheckState::Wrong

@@ -1,0 +1,77 @@
+//! Plain names for the features that `unstuck doctor` reports as off or failed.
+
+/// Describes the feature that a query or a built-in rule provides.
+///
+/// Any other name is returned unchanged, because the user knows it from the configuration.
+pub fn describe(name: &str) -> String {
+    let is_built_in_rule = name
+        .strip_prefix('I')
+        .is_some_and(|number| number.parse::<u8>().is_ok());
+    if is_built_in_rule {
+        return format!("rule {name}");
+    }
+    if let Some(cause) = name.strip_prefix("get_others_") {
+        return format!("triage --others for \"{}\"", cause.replace('_', " "));
+    }
+    feature_of_query(name).unwrap_or(name).to_owned()
+}
+
+fn feature_of_query(query: &str) -> Option<&'static str> {
+    Some(match query {
+        "get_pulse" => "signal counts",
+        "get_stuck" => "the list of stuck records",
+        "get_unknown" => "the list of payments with unknown outcome",
+        "get_rates" | "get_rates_start" => "the rates of HTTP 409 and 422",
+        "get_offenders" => "the list of clients that get HTTP 409 or 422",
+        "get_made" => "the check for new payments after a failover",
+        "get_providers" => "statistics of provider calls",
+        "get_recoverer" => "the recoverer's status",
+        "get_record" => "record details",
+        "get_timeline" => "record timelines",
+        "get_key_owners" => "matching charges by provider key",
+        "get_owners" => "matching charges to payment rows",
+        "get_sent_names" => "look-ups by reference or order code",
+        "get_paid" => "the test of the provider account",
+        "get_evidence" => "stored look-ups",
+        "get_find" => "search by id",
+        "get_find_paid" => "search by amount",
+        "get_case" => "triage",
+        "get_booked" => "live reconciliation of charges",
+        "get_paid_rows" => "live reconciliation of paid payments",
+        "get_open_rows" => "live reconciliation of open payments",
+        "get_row_groups" => "grouping payments by method and account",
+        "get_live_state" => "the saved state of live reconciliation",
+        "get_acknowledged" => "acknowledged findings",
+        "get_changes" => "the list of recent changes",
+        "get_log" | "get_chain" | "get_outcome" => "the audit log",
+        "get_environment" => "the installed environment name",
+        "get_rights" => "the check of the role's privileges",
+        "get_handed_over" => "escalations",
+        "get_reports" | "get_breaks" => "settlement reports",
+        "get_approvals" => "approval requests",
+        "get_requests" => "decisions that wait for your service",
+        _ => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use store::question::Question;
+
+    use super::describe;
+
+    #[test]
+    fn every_query_has_a_plain_name() {
+        for question in Question::all() {
+            let name = describe(question.word());
+            assert!(!name.contains('_'), "{name}");
+        }
+    }
+
+    #[test]
+    fn names_from_the_configuration_are_kept() {
+        assert_eq!(describe("I13"), "rule I13");
+        assert_eq!(describe("finish.adopt"), "finish.adopt");
+        assert_eq!(describe("Invoices"), "Invoices");
+    }
+}
