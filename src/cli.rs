@@ -1,6 +1,7 @@
 //! The command line: one file per subcommand, and the configuration they share.
 //!
-//! [`run`] is the whole program. It owns exit codes and plain output; what the commands do is theirs.
+//! [`run`] is the program's entry point. It parses the arguments, starts the command and returns
+//! the exit code.
 
 pub mod args;
 pub mod audit;
@@ -39,73 +40,82 @@ use payments::time::stamp;
 use settings::Settings;
 use store::address::Variable;
 
-/// Asks, resumes, watches: the console for payments that got stuck. It has no way to remove a record.
+/// The console for stuck payments: it looks them up, resumes them and monitors them. It cannot
+/// delete a record.
 #[derive(Debug, Clone, PartialEq, Eq, Parser)]
 #[command(
     name = "unstuck",
     // build.rs adds the commit.
     version = env!("UNSTUCK_VERSION"),
     about,
-    after_help = "Without a command the console opens.\n\
-        Exit codes of check: 0 ok, 1 warning, 2 critical, 3 not known. \
-        Of the others: 0 done, 1 a finding or a refusal, 3 could not tell. A usage error is 3 everywhere."
+    after_help = "Without a command, unstuck opens the console.\nExit codes of check: 0 ok, 1 warning, 2 \
+     critical, 3 not known.\nExit codes of the other commands: 0 done, 1 a problem was found \
+     or the request was refused, 3 the result is not known.\nA usage error always exits with \
+     3."
 )]
 pub struct Cli {
     #[command(flatten)]
     pub common: Common,
-    /// The command; none opens the console.
+    /// The command to run. Without one, the console opens.
     #[command(subcommand)]
     pub command: Option<Command>,
 }
 
-/// The commands.
+/// The subcommands.
 #[derive(Debug, Clone, PartialEq, Eq, Subcommand)]
 pub enum Command {
-    /// Find the payments in your database and describe them in the configuration; nothing is written to the database
+    /// Find the payment tables in your database and write their mapping to the configuration; the
+    /// database is only read
     Init(InitArgs),
-    /// Practise on a throw-away world with a live incident
+    /// Practise on a simulated incident in a temporary database
     Demo(DemoArgs),
-    /// One line on how bad it is, for monitoring (exit 0, 1, 2 or 3)
+    /// Print a one-line status for monitoring (exit 0, 1, 2 or 3)
     Check(CheckArgs),
-    /// One record whole, with its evidence, timeline and next step
+    /// Show one idempotency record or payment with its look-ups, timeline and next step
     Show(ShowArgs),
-    /// Every stuck record, or every payment with an unknown outcome, with its next step
+    /// List the stuck records, or the payments with unknown outcome, each with its next step
     List(list::ListArgs),
-    /// Ask the provider and plan how stuck payments are finished; apply or approve such a plan
+    /// Look up stuck payments at the provider and plan how to finish them, or apply or approve such
+    /// a plan
     Resume(resume::ResumeArgs),
-    /// Was this customer charged twice, and why? The verdict, what proves it, and what to say
+    /// Find out whether a customer was charged twice and why, with the evidence and a reply to send
     Triage(TriageArgs),
-    /// The ticket screen alone, for support: it writes no file and changes no payment
+    /// Open only the ticket screen, for support staff; it writes no files and changes no payments
+    #[command(visible_alias = "support")]
     Ticket,
-    /// Load settlement reports, and say where they and our books disagree
+    /// Load settlement reports and list where they differ from your database
     Reconcile(ReconcileArgs),
-    /// Where the provider's charges and your payments disagree
+    /// List the differences between the provider's charges and your payments
     Findings(findings::FindingsArgs),
-    /// Take a finding out of the alarm, with a logged reason
+    /// Stop a finding from raising an alarm, and log the reason
     Acknowledge(findings::AcknowledgeArgs),
-    /// What the console can and cannot do here, each with its fix
+    /// Check the configuration, database and providers, and say how to fix each problem
     Doctor,
-    /// The log of actions: whether it was tampered with, and a copy to take away
+    /// Verify or export the audit log, resolve its unfinished actions, or dispute a look-up
     Audit(AuditArgs),
-    /// The throw-away world without a console: what payment services do right and wrong, measured
-    #[command(subcommand)]
+    /// Compare a naive and a correct payment service in a temporary database
+    #[command(subcommand, visible_alias = "experiment")]
     Lab(LabCommand),
-    /// Print or apply the schema that actions need
+    /// Print or apply the SQL that installs schema unstuck, which guarded actions need
     Install(InstallArgs),
-    /// Print what takes that schema out again
+    /// Print the SQL that removes schema unstuck
     Uninstall(UninstallArgs),
-    /// Print what makes a shell complete commands and options
-    Completions { shell: clap_complete::Shell },
-    /// Play a film of a console, without any database
+    /// Print a shell completion script
+    Completions {
+        /// The shell to write the script for
+        shell: clap_complete::Shell,
+    },
+    /// Play a recording of the console; no database is needed
     Replay {
-        /// The film: what unstuck --record FILE wrote
+        /// The recording that unstuck --record FILE wrote
         file: PathBuf,
     },
 }
 
-/// Runs a command line to its end.
+/// Runs a command line and returns its exit code.
 pub fn run(words: impl IntoIterator<Item = OsString>) -> ExitCode {
-    // Reports of panics, then the terminal put back before they are printed: in this order.
+    // The order matters: the second hook restores the terminal before the first one prints the
+    // panic.
     let _ = color_eyre::install();
     crate::shell::terminal::install_panic_hook();
     let (mut plain, mut errors) = (std::io::stdout(), std::io::stderr());
@@ -119,7 +129,8 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     }
 }
 
-/// Help and version are answers. Everything else is a usage error, and 3: 2 would page somebody.
+/// Prints help, the version or a usage error. A usage error exits with 3, because clap's usual 2
+/// would page somebody.
 fn usage(error: &clap::Error, out: &mut Out<'_>) -> ExitCode {
     let text = error.render().to_string();
     if matches!(
@@ -134,12 +145,12 @@ fn usage(error: &clap::Error, out: &mut Out<'_>) -> ExitCode {
     }
 }
 
-/// Starts the runtime and the command in it.
+/// Starts the async runtime and runs the command in it.
 fn start(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     if let Some(file) = &cli.common.log {
         let cannot = |error| {
             Failure::not_known(format!(
-                "--log {}: cannot be written: {error}",
+                "--log: {} cannot be written: {error}",
                 file.display()
             ))
         };
@@ -147,10 +158,12 @@ fn start(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     }
     if cli.common.record.is_some() && !matches!(cli.command, None | Some(Command::Demo(_))) {
         return Err(Failure::not_known(
-            "--record belongs to the console and to demo: unstuck --record FILE, unstuck demo --record FILE",
+            "--record works only with the console and the demo. Use unstuck --record FILE or \
+             unstuck demo --record FILE.",
         ));
     }
-    // The console waits for others; the practice world works itself.
+    // The console mostly waits for IO. The demo also runs a service and a provider, so it gets a
+    // second thread.
     let threads = if matches!(cli.command, Some(Command::Demo(_) | Command::Lab { .. })) {
         2
     } else {
@@ -160,8 +173,9 @@ fn start(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         .worker_threads(threads)
         .enable_all()
         .build();
-    let runtime = runtime
-        .map_err(|error| Failure::not_known(format!("no threads can be started: {error}")))?;
+    let runtime = runtime.map_err(|error| {
+        Failure::not_known(format!("Worker threads could not be started: {error}"))
+    })?;
     runtime.block_on(Box::pin(command(cli, out)))
 }
 
@@ -169,7 +183,7 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     let variable: Variable<'_> = &|name| std::env::var(name).ok();
     let common = &cli.common;
     signals::survive_file_size_limit()?;
-    // These read no configuration: two make their own world, one is for administrators, two need no world.
+    // These commands run without resolved settings. `install` reads the configuration itself.
     match &cli.command {
         Some(Command::Demo(args)) => {
             return Box::pin(crate::demo::run(args, common, variable, out)).await;
@@ -199,7 +213,8 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
     let all = config
         .and_then(|config| Ok(Settings::resolve_all(common, &config, variable)?))
         .inspect_err(|_| {
-            // Monitoring reads one line of the answer, whatever is wrong; the whole list is a complaint.
+            // Monitoring reads one line from stdout whatever went wrong. The full list of errors
+            // goes to stderr.
             if let Some(Command::Check(args)) = &cli.command {
                 check::unusable(args, out);
             }
@@ -239,7 +254,7 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
             _,
         )
         | (Some(_), [] | [_, _, ..]) => Err(Failure::not_known(
-            "this command works on one database. Name one: -e NAME",
+            "This command works on one database at a time. Choose one with -e NAME.",
         )),
     }
 }

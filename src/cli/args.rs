@@ -1,4 +1,5 @@
-//! What can be typed after `unstuck`. Parsing only; every meaning is elsewhere.
+//! The command-line arguments. This module only parses them; its doc comments are the `--help`
+//! text.
 
 use std::convert::Infallible;
 use std::path::PathBuf;
@@ -15,69 +16,68 @@ use values::{Since, intent, look_up, no_queries, since};
 
 pub(super) mod values;
 
-/// What every command understands.
+/// The options that every command accepts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 pub struct Common {
     /// Configuration file [default: ./unstuck.toml, then ~/.config/unstuck/, then /etc/unstuck/]
     #[arg(long, value_name = "FILE", global = true)]
     pub config: Option<PathBuf>,
-    /// Environment of the configuration to work in; the console, check, triage and show also take eu,us or all
+    /// Environment from the configuration to use; the console, check, triage and show also accept a
+    /// list (eu,us) or all
     #[arg(long, short, value_name = "NAME", global = true)]
     pub environment: Option<String>,
-    /// Let guarded actions change records; without it they are only shown
-    #[arg(long, global = true)]
+    /// Allow guarded actions to change records; without this flag they are only shown
+    #[arg(long, visible_alias = "allow-changes", global = true)]
     pub act: bool,
     /// Draw with ASCII characters only
     #[arg(long, global = true)]
     pub ascii: bool,
-    /// Colours: a shipped theme such as dark or light, or themes/NAME.toml beside the configuration
+    /// Colour theme: a built-in one such as dark or light, or themes/NAME.toml next to the
+    /// configuration file
     #[arg(long, value_name = "NAME", global = true)]
     pub theme: Option<String>,
-    /// Gone: a schema of your own is described, not programmed
+    /// No longer supported: describe your tables with a mapping instead
     #[arg(long, value_name = "DIR", global = true, hide = true, value_parser = no_queries)]
     pub queries: Option<Infallible>,
-    /// Seconds between two polls, at least 1
-    #[arg(long, value_name = "SECONDS", global = true, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    /// Seconds between database polls, at least 1
+    #[arg(long, visible_alias = "poll-interval", value_name = "SECONDS", global = true, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub poll: Option<u64>,
-    /// Film what the console shows into this new file, to be played by: unstuck replay FILE
+    /// Record the console to this new file; play it with unstuck replay FILE
     #[arg(long, value_name = "FILE", global = true)]
     pub record: Option<PathBuf>,
-    /// Write the console's own log to this file
-    #[arg(long, value_name = "FILE", global = true)]
+    /// Append diagnostic messages to this file
+    #[arg(long, visible_alias = "log-file", value_name = "FILE", global = true)]
     pub log: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each is a flag of the command line"
-)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a command-line flag")]
 pub struct InitArgs {
-    /// What was found as one JSON object; nothing is written
+    /// Print what was found as one JSON object, and write nothing
     #[arg(long, conflicts_with_all = ["yes", "print"])]
     pub json: bool,
-    /// Ask nothing: take the proposals, and list those that are not sure under `not_confirmed`
+    /// Ask no questions: accept all proposals, and list the uncertain ones under `not_confirmed`
     #[arg(long)]
     pub yes: bool,
     /// Print the configuration instead of writing it
     #[arg(long)]
     pub print: bool,
-    /// Guess the mapping even if the database is that of a known application, such as pretix
+    /// Guess the mapping even if the database belongs to a known application, such as pretix
     #[arg(long)]
     pub no_preset: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct DemoArgs {
-    /// Which incident to tell [default: oom-kill]; --list shows them all
+    /// The incident to simulate [default: oom-kill]; --list shows them all
     pub incident: Option<String>,
-    /// Show every incident there is, in a sentence each
+    /// List all incidents, each with a short description
     #[arg(long, conflicts_with_all = ["incident", "seed", "join"])]
     pub list: bool,
-    /// The same seed tells the same story
+    /// Seed for the random data; the same seed produces the same incident
     #[arg(long, value_name = "NUMBER", default_value_t = 7)]
     pub seed: u64,
-    /// What the provider can do: full, no-keys (every request is a charge) or no-lookup (only by its own ids)
+    /// The features of the simulated provider
     #[arg(
         long,
         value_name = "KIND",
@@ -85,106 +85,111 @@ pub struct DemoArgs {
         conflicts_with = "join"
     )]
     pub provider: ProviderKind,
-    /// The same incident with a coach, a clock and a debrief; :learn lists the drills
+    /// Run an incident as a drill, with hints, a timer and a debrief; :learn in the console lists
+    /// the drills
     #[arg(long, value_name = "INCIDENT", conflicts_with = "incident")]
     pub drill: Option<String>,
     /// Write the debrief of the drill to this new file, as Markdown
     #[arg(long, value_name = "FILE", requires = "drill")]
     pub debrief: Option<PathBuf>,
-    /// Sit down as the second person at a demo that runs in another terminal; :second there shows DIR
+    /// Join a demo that runs in another terminal, as the approver; type :second in that console to
+    /// see DIR
     #[arg(long, value_name = "DIR", conflicts_with_all = ["incident", "seed", "drill", "debrief"])]
     pub join: Option<PathBuf>,
 }
 
-/// What the demo's provider can do.
+/// The features of the demo's provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum ProviderKind {
-    /// Keys and look-ups.
+    /// Supports idempotency keys and look-ups
     Full,
-    /// It reads no keys.
+    /// Ignores idempotency keys, so every request is a new charge
     NoKeys,
-    /// It can be asked by its own ids only.
+    /// Supports look-ups only by its own ids
     NoLookup,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct CheckArgs {
-    /// How it is written
+    /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub format: CheckFormat,
     /// The same as --format json
     #[arg(long, conflicts_with = "format")]
     pub json: bool,
-    /// Write it into this file, whole or not at all, instead of printing it
+    /// Write the output to this file atomically instead of printing it
     #[arg(long, value_name = "FILE")]
     pub output: Option<PathBuf>,
-    /// Read every rule in full, not only what changed in the last minute
-    #[arg(long)]
+    /// Check every rule against all rows, not only those that changed in the last minute
+    #[arg(long, visible_alias = "full")]
     pub audit: bool,
-    /// Give a slow database so long [of several, by default: 8, or 2 when another is critical]
-    #[arg(long, value_name = "SECONDS")]
+    /// How long to wait for a slow database [default with several databases: 8, or 2 if another one
+    /// is critical]
+    #[arg(long, visible_alias = "timeout", value_name = "SECONDS")]
     pub wait: Option<u64>,
 }
 
-/// How `check` writes its answer.
+/// The output format of `check`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum CheckFormat {
-    /// One line, with values for Nagios behind a bar
+    /// One line, with Nagios performance data after a "|"
     Text,
-    /// One object
+    /// One JSON object
     Json,
-    /// Metrics in the text format of Prometheus
+    /// Metrics in the Prometheus text format
     Prometheus,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ShowArgs {
-    /// The namespace of the key: tenant, user or client. On your own tables also the word payment, or key
+    /// The scope of the key, such as a tenant, user or client. On your own tables, the word
+    /// "payment" or "key" also works
     pub scope: String,
-    /// The idempotency key, or the id of the payment
+    /// The idempotency key, or the payment id
     pub key: String,
-    /// As one JSON object; what is not known is null
+    /// Print one JSON object; unknown values are null
     #[arg(long)]
     pub json: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
-    after_help = "--apply connects with UNSTUCK_INSTALL_DATABASE_URL: the owner of the database and its tables, with CREATEROLE. \
-        The console's own role cannot, and must not be able to, install anything.",
+    after_help = "--apply connects to the address in UNSTUCK_INSTALL_DATABASE_URL. That database user \
+     must own the database and its tables, and have CREATEROLE. The console's own role \
+     cannot install anything, and must not be able to.",
     group = clap::ArgGroup::new("way").required(true).args(["print", "apply"])
 )]
 pub struct InstallArgs {
-    /// Print the script
+    /// Print the SQL script
     #[arg(long)]
     pub print: bool,
-    /// Run the script in one transaction and name the environment
+    /// Run the script in one transaction, and store the environment's name in the database
     #[arg(long, requires = "kind")]
     pub apply: bool,
-    /// What kind of environment the database is
+    /// The kind of environment that this database belongs to
     #[arg(long, value_name = "KIND")]
     pub kind: Option<KindArg>,
-    /// What 0.1 could be told; there is only this one
+    /// Accepted for compatibility with version 0.1; it has only one value
     #[arg(long, value_name = "NAME", hide = true, value_parser = ["reference"])]
     pub profile: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct UninstallArgs {
-    /// Print the script; it is yours to run
+    /// Print the SQL script, which you then run yourself
     #[arg(long, required = true)]
     pub print: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum KindArg {
-    /// Real customers, real money
+    /// Real customers and real money
     Production,
-    /// A rehearsal of production
+    /// A test environment that mirrors production
     Staging,
-    /// A developer's own
+    /// A developer's own database
     Development,
-    /// A throw-away world
+    /// A temporary database for practice
     Demo,
 }
 
@@ -201,78 +206,82 @@ impl From<KindArg> for EnvironmentKind {
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
-    after_help = "Exit codes: 0 charged once, not charged, or two purchases; 1 charged twice, on the way to it, paid and \
-        not in our books, an answer that reached another tenant, or several candidates; 3 in doubt, low confidence, or it cannot be told."
+    after_help = "Exit codes:\n  0  charged once, not charged, or two separate purchases\n  1  charged \
+     twice or about to be, paid but not recorded in your database,\n     a response went to \
+     another tenant, or several payments match\n  3  in doubt, low confidence, or not known"
 )]
 pub struct TriageArgs {
-    /// What the customer gave: an order, payment, key, provider ref or customer, or a sentence with one in it
+    /// What to search for: an order, payment, key, provider id or customer, or a sentence that
+    /// contains one
     #[arg(required_unless_present = "from", conflicts_with = "from")]
     pub what: Option<String>,
-    /// Judge an evidence bundle (TOML or JSON; - reads standard input); needs no database
-    #[arg(long, value_name = "BUNDLE", conflicts_with_all = ["scope", "lookup", "others"])]
+    /// Analyse an evidence bundle instead of the database (TOML or JSON; "-" reads standard input)
+    #[arg(long, visible_alias = "bundle", value_name = "BUNDLE", conflicts_with_all = ["scope", "lookup", "others"])]
     pub from: Option<PathBuf>,
-    /// Only in this namespace of keys: tenant, user or client
+    /// Search only this scope, such as a tenant, user or client
     #[arg(long)]
     pub scope: Option<String>,
-    /// Ask the provider about each payment first (GET only; nothing is stored)
+    /// Look up each payment at the provider first (GET only; nothing is stored)
     #[arg(long)]
     pub lookup: bool,
     #[command(flatten)]
     pub form: Form,
-    /// Write the evidence to this new file as a bundle (JSON), customers masked
+    /// Write the evidence to this new file as a JSON bundle, with customer data masked
     #[arg(long, value_name = "BUNDLE")]
     pub export: Option<PathBuf>,
-    /// List others with the same cause instead of the answer
-    #[arg(long)]
+    /// List other orders affected by the same cause, instead of the verdict
+    #[arg(long, visible_alias = "same-cause")]
     pub others: bool,
-    /// Ask the provider about everybody with the same cause, and write the charges to give back to this new file (CSV)
+    /// Look up all orders affected by the same cause at the provider, and write the charges to
+    /// refund to this new CSV file
     #[arg(long, value_name = "FILE", conflicts_with_all = ["from", "others", "json", "md", "svg", "export"])]
     pub refunds: Option<PathBuf>,
-    /// How far back others are looked for, as 7d or 24h
+    /// How far back to search for other affected orders, such as 7d or 24h
     #[arg(long, value_name = "TIME", default_value = "7d", value_parser = declared::length)]
     pub since: Seconds,
-    /// The language of the text for the customer
+    /// The language of the reply to the customer
     #[arg(long, value_name = "LANGUAGE", default_value = "en")]
     pub language: String,
 }
 
-/// In which form the answer is wanted; without one, as text to read.
+/// The output format of `triage`. The default is plain text.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 #[group(multiple = false)]
 pub struct Form {
-    /// The verdict as one JSON object; what is not known is null
+    /// Print the verdict as one JSON object; unknown values are null
     #[arg(long)]
     pub json: bool,
-    /// The whole page as Markdown
-    #[arg(long)]
+    /// Print the whole result as Markdown
+    #[arg(long, visible_alias = "markdown")]
     pub md: bool,
-    /// What happened as a picture (SVG)
+    /// Print a diagram of what happened, as SVG
     #[arg(long)]
     pub svg: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
-    after_help = "Exit codes: 0 every line agrees with our books, 1 breaks, charges that could not be compared, or a report that was refused, 3 could not tell."
+    after_help = "Exit codes:\n  0  every line agrees with your database\n  1  there are breaks, some \
+     charges could not be compared, or a report was rejected\n  3  the result is not known"
 )]
 pub struct ReconcileArgs {
     /// The name of one of [`FORMATS`].
-    #[arg(long, value_name = "FORM", help = forms())]
+    #[arg(long, visible_alias = "report-format", value_name = "FORMAT", help = forms())]
     pub provider: String,
-    /// The provider's name in our books [default: the form's]
-    #[arg(long, value_name = "NAME")]
+    /// The provider's name in your database [default: the one that belongs to the report format]
+    #[arg(long, visible_alias = "provider-name", value_name = "NAME")]
     pub name: Option<String>,
-    /// The reports, as the provider wrote them (CSV)
+    /// The CSV reports, exactly as the provider produced them
     #[arg(required = true)]
     pub files: Vec<PathBuf>,
-    /// One JSON object per report
+    /// Print one JSON object per report
     #[arg(long)]
     pub json: bool,
 }
 
 fn forms() -> String {
     let names: Vec<&str> = FORMATS.iter().map(|format| format.name).collect();
-    format!("Whose form the reports have: {}", names.join(", "))
+    format!("The format of the reports: {}", names.join(", "))
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -281,56 +290,62 @@ pub struct AuditArgs {
     pub what: AuditCommand,
 }
 
-/// What can be done with the log. Reading back writes the outcome of what has none, a dispute its own row; nothing else writes.
+/// The subcommands of `audit`. Only `read-back` and `dispute` write, and only to schema `unstuck`.
 #[derive(Debug, Clone, PartialEq, Eq, Subcommand)]
 pub enum AuditCommand {
-    /// Walk the hash chain and name the first broken row (exit 0 intact, 1 broken, 3 could not tell)
+    /// Check the audit log's hash chain and name the first broken row (exit 0 intact, 1 broken, 3
+    /// not known)
     Verify(VerifyArgs),
-    /// Print the log for a report or an archive; the chain is checked on the way
+    /// Print the audit log for a report or an archive, and check its hash chain
     Export(ExportArgs),
-    /// Ask what came of intents that have no outcome, and close those that did not arrive (exit 0 all closed, 3 could not tell)
+    /// Find the outcome of actions that were logged as started but never as finished, and close
+    /// those that did not take effect (exit 0 all closed, 3 not known)
+    #[command(visible_alias = "resolve")]
     ReadBack(ReadBackArgs),
-    /// Mark a stored look-up as not to be believed; the record goes to a person (needs --act and another login than its own)
+    /// Mark a stored look-up as untrustworthy and escalate its record (needs --act, and a database
+    /// user other than the one who stored it)
     Dispute(DisputeArgs),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct DisputeArgs {
-    /// The namespace of the record's key
+    /// The scope of the idempotency record
     pub scope: String,
-    /// The record's key
+    /// The idempotency key
     pub key: String,
-    /// The look-up, as unstuck show names it
+    /// The id of the look-up, as unstuck show prints it (ev_17)
     #[arg(value_name = "LOOK-UP", value_parser = look_up)]
     pub look_up: EvidenceId,
-    /// Why it is not to be believed
+    /// Why the look-up should not be trusted
     #[arg(long, value_name = "TEXT")]
     pub reason: String,
-    /// The incident or ticket in which somebody decides
+    /// The incident or ticket in which the case will be decided
     #[arg(long, value_name = "TICKET")]
     pub ticket: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ReadBackArgs {
-    /// Only these intents (au_17), however young; without any: all that are older than a minute
+    /// Audit log ids (au_17) of the actions to resolve, whatever their age [default: all unfinished
+    /// actions older than a minute]
     #[arg(value_name = "INTENT", value_parser = intent)]
     pub intents: Vec<LogId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct VerifyArgs {
-    /// A head noted earlier: finds rows that were cut off the end since
-    #[arg(long, value_name = "HASH", value_parser = Head::parse)]
+    /// A hash that an earlier run printed as "head"; detects rows that were removed from the end of
+    /// the log since then
+    #[arg(long, visible_alias = "latest-hash", value_name = "HASH", value_parser = Head::parse)]
     pub head: Option<Head>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ExportArgs {
-    /// One JSON object per row, or a table of what was done
+    /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "ndjson")]
     pub format: Format,
-    /// Only what was written since then: 2026-07-01T12:00:00Z, or a length of time such as 2h
+    /// Only rows written since this time (2026-07-01T12:00:00Z) or within this duration (2h)
     #[arg(long, value_name = "WHEN", value_parser = since)]
     pub since: Option<Since>,
     /// Only rows of this incident or ticket
@@ -339,24 +354,26 @@ pub struct ExportArgs {
     /// Only rows about this scope
     #[arg(long, value_name = "SCOPE")]
     pub scope: Option<String>,
-    /// Only rows about this key of the scope
+    /// Only rows about this key in the scope
     #[arg(long, value_name = "KEY", requires = "scope")]
     pub key: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// One JSON object per line: a header, every row with every field, and an end
+    /// One JSON object per line: a header, every row with all its fields, and a footer
     Ndjson,
-    /// A table for an incident report, one line for each thing that was done
+    /// A table for an incident report, with one line per action
     Markdown,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Subcommand)]
 pub enum LabCommand {
-    /// Measure a naive and a correct payment service side by side (exit 0 as expected, 1 not, 3 could not tell)
+    /// Send the same requests to both services and compare the results with the expected ones (exit
+    /// 0 as expected, 1 different, 3 not known)
+    #[command(visible_alias = "run")]
     Verify {
-        /// The same as one JSON object
+        /// Print the results as one JSON object
         #[arg(long)]
         json: bool,
     },

@@ -1,4 +1,4 @@
-//! How values on the command line are read that are more than a word.
+//! Parsers for command-line values that have a structure.
 
 use std::convert::Infallible;
 
@@ -8,16 +8,16 @@ use payments::ids::{EvidenceId, LogId};
 use payments::time::{Instant, Seconds};
 use provider::declared;
 
-/// From when on.
+/// The start of a time range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Since {
     At(Instant),
-    /// From this much before the database's now.
+    /// This long before the database's current time.
     Back(Seconds),
 }
 
 impl Since {
-    /// The instant it means when the database's clock says `now`.
+    /// Returns the start of the range, given the database's current time.
     pub fn from(self, now: Instant) -> Instant {
         match self {
             Self::At(at) => at,
@@ -31,7 +31,7 @@ pub(super) fn intent(text: &str) -> Result<LogId, String> {
     number
         .parse()
         .map(LogId)
-        .map_err(|_| "not the number of a row of the log, such as au_17".to_owned())
+        .map_err(|_| "expected the id of an audit log row, such as au_17".to_owned())
 }
 
 pub(super) fn look_up(text: &str) -> Result<EvidenceId, String> {
@@ -39,11 +39,12 @@ pub(super) fn look_up(text: &str) -> Result<EvidenceId, String> {
     number
         .parse()
         .map(EvidenceId)
-        .map_err(|_| "not the number of a look-up, such as ev_17".to_owned())
+        .map_err(|_| "expected the id of a look-up, such as ev_17".to_owned())
 }
 
-/// What is said wherever somebody still names a folder of query files.
-pub const NO_QUERIES: &str = "query files of your own are not read any more: run `unstuck init`, which describes your tables under [schemas.NAME] of unstuck.toml";
+/// The error for a flag or a setting that still names a folder of query files.
+pub const NO_QUERIES: &str = "custom query files are no longer supported. Run `unstuck init`, which maps your tables \
+ under [schemas.NAME] in unstuck.toml";
 
 pub(super) fn no_queries(_: &str) -> Result<Infallible, &'static str> {
     Err(NO_QUERIES)
@@ -54,7 +55,7 @@ pub(super) fn since(text: &str) -> Result<Since, String> {
         return Ok(Since::At(at.to_utc()));
     }
     declared::length(text).map(Since::Back).map_err(|_| {
-        "neither a time such as 2026-07-01T12:00:00Z nor a length of time such as 2h".to_owned()
+        "expected a time such as 2026-07-01T12:00:00Z or a duration such as 2h".to_owned()
     })
 }
 
