@@ -1,4 +1,5 @@
-//! Names the commit for `unstuck --version`. Not in a debug build: every commit would build the tests anew.
+//! Adds the commit to `unstuck --version`. Debug builds leave it out, or every commit would rebuild
+//! the tests.
 
 use std::process::Command;
 

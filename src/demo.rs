@@ -1,5 +1,8 @@
-//! `unstuck demo [INCIDENT]`: a throw-away PostgreSQL, the lab on it, and the console on that. Nothing to
-//! install, nothing left behind. Without a terminal it tells the incident for a while and prints `check` lines.
+//! `unstuck demo [INCIDENT]`: runs a payment service and the console on a temporary PostgreSQL
+//! server.
+//!
+//! It needs no installation and leaves nothing behind. Without a terminal, it runs the incident for
+//! a while and prints `check` lines.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -40,13 +43,14 @@ pub mod lab;
 
 pub use drill::{offered, practice};
 
-/// How long the demo runs without a terminal, and how often it says how things are, in seconds.
+/// The duration of the demo without a terminal, and the interval between its status lines, in
+/// seconds.
 const HEADLESS: (u64, u64) = (20, 5);
 
-/// The incident that is told when none is named.
+/// The default incident.
 const FIRST: &str = "oom-kill";
 
-/// Tells an incident until the person leaves. Reads no configuration and no address of a database.
+/// Runs an incident until the user quits. Reads no configuration and no database address.
 pub async fn run(
     args: &DemoArgs,
     common: &Common,
@@ -74,7 +78,7 @@ pub async fn run(
     let terminal = std::io::stdout().is_terminal() && !terminal::is_dumb();
     if args.drill.is_some() && !terminal {
         return Err(Failure::not_known(
-            "A drill is played at a console: it needs a terminal.",
+            "A drill runs in the console, so it needs a terminal.",
         ));
     }
     drill::can_debrief(args.debrief.as_deref())?;
@@ -91,7 +95,7 @@ pub async fn run(
         Box::pin(demo.headless(out)).await?;
         return Ok(ExitCode::Ok);
     }
-    // Made now that there is a world: a demo that does not start leaves no empty file.
+    // The file is created only now, so that a demo that fails to start leaves no empty file.
     let film = film_file(record)?;
     let debrief = Box::pin(demo.open(film)).await?;
     Ok(debrief.map_or(ExitCode::Ok, |debrief| {
@@ -99,14 +103,14 @@ pub async fn run(
     }))
 }
 
-/// The policy of the lab: seconds where production has minutes, so that a drill fits in one.
+/// Returns the demo's policy. It uses seconds where production uses minutes, to keep drills short.
 pub fn lab_policy() -> Policy {
     demo::policy::policy()
 }
 
-/// A running world, and a console for it.
+/// A running demo and its console.
 struct Demo {
-    // First, so that nobody finds the way to a world that is going.
+    // Dropped first, so that nobody can join a demo that is shutting down.
     _second: SecondOperatorFile,
     world: World,
     console: Console,
@@ -149,15 +153,15 @@ impl Demo {
         })
     }
 
-    /// What the server is, and how the demo is left.
+    /// Says which server the demo uses, and that its data is temporary.
     fn greeting(&self) -> String {
         format!(
-            "{}, throw-away; it is gone when you leave.",
+            "{}. The demo's data is temporary and is removed when you quit.",
             self.world.source()
         )
     }
 
-    /// Opens the console and runs it until it is left. Returns the debrief, when it was a drill.
+    /// Opens the console and runs it until the user quits. Returns the debrief if it was a drill.
     async fn open(self, film: Option<FilmFile>) -> Result<Option<String>, Failure> {
         let greeting = self.greeting();
         let left = open::open(vec![self.console], Some(greeting), film).await;
@@ -170,7 +174,7 @@ impl Demo {
         Ok(debrief)
     }
 
-    /// Tells the incident without a terminal: one `check` line every few seconds.
+    /// Runs the incident without a terminal, and prints a `check` line every few seconds.
     async fn headless(self, out: &mut Out<'_>) -> Result<(), Failure> {
         let (length, every) = HEADLESS;
         let Console { store, setup, .. } = &self.console;
@@ -188,17 +192,17 @@ impl Demo {
     }
 }
 
-/// Who sits at a console of the lab, and how it looks.
+/// The operator and display settings of a demo console.
 struct Seat {
     operator: Operator,
     look: Look,
-    /// Seconds between two polls, if somebody asked for it.
+    /// The seconds between polls, if `--poll` was given.
     poll: Option<u64>,
     practice: Practice,
 }
 
 impl Seat {
-    /// A console on a lab's world; `keys`: whether its provider reads them.
+    /// Builds a console for the demo. `keys` says whether its provider honours idempotency keys.
     fn console(
         self,
         mut store: StoreOptions,
@@ -207,8 +211,9 @@ impl Seat {
         second: SecondOperator,
     ) -> Result<Console, Failure> {
         let name = ProviderName::new(demo::service::PROVIDER);
-        let adapter = provider::built_in("lab")
-            .ok_or_else(|| Failure::not_known("the lab's adapter is not built in"))?;
+        let adapter = provider::built_in("lab").ok_or_else(|| {
+            Failure::not_known("The demo's provider adapter is missing from this build.")
+        })?;
         let mut adapter = adapter.named(name.clone()).at(provider_url);
         if keys == Keys::Ignored {
             adapter.terms.key_retention = None;
@@ -263,7 +268,7 @@ impl Seat {
     }
 }
 
-/// This very program, as it is typed in another terminal.
+/// Returns the command that starts this binary from another terminal.
 fn program() -> String {
     std::env::current_exe().map_or_else(
         |_| "unstuck".to_owned(),
@@ -271,7 +276,7 @@ fn program() -> String {
     )
 }
 
-/// A word as a shell takes it whole.
+/// Quotes a word for a shell, if necessary.
 fn quoted(word: &str) -> Cow<'_, str> {
     shlex::try_quote(word).unwrap_or(Cow::Borrowed(word))
 }

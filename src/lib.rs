@@ -1,7 +1,7 @@
-//! `unstuck`: the operator console for payments that got stuck.
+//! `unstuck`: the operator console for stuck payments.
 //!
-//! This package is the command line, its configuration, the terminal and the loop. What is true about payments is in
-//! `crates/payments`; `ARCHITECTURE.md` names the other crates.
+//! This package holds the command line, the configuration, the terminal and the event loop. The
+//! rules about payments are in `crates/payments`, and `ARCHITECTURE.md` describes the other crates.
 
 pub mod cli;
 #[cfg(feature = "demo")]

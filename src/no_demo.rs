@@ -1,4 +1,4 @@
-//! A binary without the practice world: `demo` and `lab` say how to get the other one.
+//! Replaces `demo` and `lab` in a production build with a message on how to get them.
 
 use std::future::{Ready, ready};
 
@@ -8,16 +8,16 @@ use crate::cli::args::{Common, DemoArgs};
 use crate::cli::out::{CommandResult, Failure, Out};
 use store::address::Variable;
 
-/// The way to a binary that can do it.
-const MISSING: &str = "This unstuck was built for production, without the practice world. \
-    Install the package unstuck-demo, or run `cargo run --release -- demo` in the source.";
+/// The message that says how to get a build with the demo.
+const MISSING: &str = "This is a production build of unstuck, which does not include the demo. Install the package \
+ unstuck-demo, or run `cargo run --release -- demo` in the source tree.";
 
-/// Says that there is no demo here.
+/// Reports that this build has no demo.
 pub fn run(_: &DemoArgs, _: &Common, _: Variable<'_>, _: &mut Out<'_>) -> Ready<CommandResult> {
     ready(Err(Failure::not_known(MISSING)))
 }
 
-/// What a console without drills knows about practising.
+/// Returns an empty list of drills.
 pub fn offered() -> Practice {
     Practice::default()
 }
@@ -27,7 +27,7 @@ pub mod lab {
     use super::{CommandResult, Failure, MISSING, Out, Ready, ready};
     use crate::cli::args::LabCommand;
 
-    /// Says that there is no practice world to measure.
+    /// Reports that this build has no demo services to measure.
     pub fn run(_: &LabCommand, _: &mut Out<'_>) -> Ready<CommandResult> {
         ready(Err(Failure::not_known(MISSING)))
     }

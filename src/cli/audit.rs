@@ -1,5 +1,8 @@
-//! `unstuck audit`: the log of actions, judged and copied; what was left open in it closed; a look-up that is not to be
-//! believed marked. Only the last two write, and only beside the books; none believes a verdict but its own.
+//! `unstuck audit`: verifies and exports the audit log, resolves unfinished actions, and disputes
+//! look-ups.
+//!
+//! Only the last two write, and never to the service's tables. The hash chain is always checked
+//! here, not by the database.
 
 mod dispute;
 mod export;
@@ -30,25 +33,25 @@ pub async fn run(args: &AuditArgs, settings: &Settings, out: &mut Out<'_>) -> Co
     }
 }
 
-/// Whether the walk goes on.
+/// Whether to read the next page of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Go {
     On,
     Home,
 }
 
-/// The log of one database.
+/// The audit log of one database.
 struct Log {
     store: PgStore,
     facts: ServerFacts,
 }
 
 impl Log {
-    /// Where the log is, in one line.
+    /// Describes the environment, database and server in one line.
     fn place(&self) -> String {
         let Self { facts, .. } = self;
         let environment = facts.environment.as_ref().map_or_else(
-            || "an environment that has no name".to_owned(),
+            || "an unnamed environment".to_owned(),
             |place| format!("{place} ({})", place.kind.band()),
         );
         format!(
@@ -57,7 +60,7 @@ impl Log {
         )
     }
 
-    /// Every page of the log, in order.
+    /// Visits every page of the log, in order.
     async fn pages(&self, mut visit: impl FnMut(&ChainPage) -> Go) -> Result<(), StoreError> {
         let mut after = None;
         loop {
@@ -69,7 +72,8 @@ impl Log {
         }
     }
 
-    /// Walks the whole log, and says which log it was and when: by the database's clock, which is returned as well.
+    /// Checks the whole log and prints which log was read, and when. Also returns that time, which
+    /// is the database's.
     async fn walk(
         &self,
         noted: Option<Head>,
@@ -82,12 +86,17 @@ impl Log {
             Go::On
         });
         walking.await.map_err(Failure::no_answer)?;
-        let at = read_at.ok_or_else(|| Failure::no_answer("the log was not read"))?;
-        out.line(&format!("log of {}, read {}", self.place(), stamp(at)));
+        let at = read_at.ok_or_else(|| Failure::no_answer("the audit log could not be read"))?;
+        out.line(&format!(
+            "Audit log of {}, read at {}",
+            self.place(),
+            stamp(at)
+        ));
         Ok((self.finish(walk), at))
     }
 
-    /// Ends a walk. A database with a named environment wrote a row when it was named, and rows do not go away.
+    /// Ends the check. Naming an environment writes a row and rows are never removed, so the log of
+    /// a named environment must not be empty.
     fn finish(&self, walk: Walk) -> Walked {
         let walked = walk.finish();
         if self.facts.environment.is_some() {
@@ -98,17 +107,17 @@ impl Log {
     }
 }
 
-/// An intent without an outcome, in one line.
+/// Describes an intent without an outcome in one line.
 fn unfinished(open: &Open, now: Instant) -> String {
     let target = open
         .target
         .as_ref()
         .map_or_else(|| "no record".to_owned(), ToString::to_string);
     let since = open.at.map_or_else(
-        || "since when is not known".to_owned(),
+        || "start time not known".to_owned(),
         |at| {
             format!(
-                "for {}, since {}",
+                "unfinished for {}, since {}",
                 time::words(time::age(at, now)),
                 stamp(at)
             )

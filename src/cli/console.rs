@@ -1,4 +1,4 @@
-//! `unstuck`: the console on a real database.
+//! `unstuck` without a command: the console on a real database.
 
 use std::io::IsTerminal as _;
 use std::path::Path;
@@ -13,9 +13,10 @@ use console::world::Acting;
 use console::world::team::Seat;
 use store::address::Variable;
 
-/// Opens the console and runs it until it is left.
+/// Opens the console and runs it until the user quits.
 ///
-/// A database that is away is a screen; only what can never work ends here, before the screen is taken.
+/// An unreachable database is shown on the screen. Only errors that cannot go away end the command,
+/// before it takes over the terminal.
 pub async fn run(
     all: &[Settings],
     seat: Seat,
@@ -28,19 +29,20 @@ pub async fn run(
         .any(|settings| settings.environment.is_none() && settings.acting == Acting::On)
     {
         return Err(Failure::not_known(
-            "--act needs to know where it is: write [environments.NAME] with its kind into unstuck.toml (see \
-             unstuck.example.toml). The database has to agree with the name.",
+            "--act needs a named environment. Add [environments.NAME] with its kind to \
+             unstuck.toml (see unstuck.example.toml). The name must match the one installed \
+             in the database.",
         ));
     }
     if record.is_some() && all.len() > 1 {
         return Err(Failure::not_known(
-            "--record films one database. Name one: -e NAME",
+            "--record works on one database at a time. Choose one with -e NAME.",
         ));
     }
     let (consoles, troubles) =
         connect::consoles(all, connect::store, Cadence::Continuous, variable);
     let mut consoles = consoles.into_iter().collect::<Result<Vec<_>, _>>()?;
-    // The other providers can still be asked.
+    // The remaining providers can still be used.
     for why in &troubles {
         out.error(why);
     }
@@ -62,16 +64,16 @@ pub async fn run(
     ))
     .await;
     let way_out = if seat == Seat::Support {
-        "Over SSH, use: ssh -t"
+        "Over SSH, connect with ssh -t."
     } else {
-        "Without one: unstuck check"
+        "Without a terminal, use unstuck check."
     };
     let left = opened.map_err(|error| {
-        Failure::not_known(format!("the terminal cannot be used: {error}. {way_out}"))
+        Failure::not_known(format!("The terminal cannot be used: {error}. {way_out}"))
     })?;
     for (id, request, outcome) in left.into_iter().filter_map(|model| model.last_outcome) {
         out.error(&format!(
-            "{} of {id}: {}. See: unstuck audit export",
+            "{} of {id}: {}. For details, run unstuck audit export.",
             request.title(),
             outcome.word()
         ));
@@ -79,8 +81,8 @@ pub async fn run(
     Ok(ExitCode::Ok)
 }
 
-/// Whether a console can be recorded to this file at all, asked before anything is made: a start that fails leaves
-/// no empty file.
+/// Checks that the console can be recorded to this file. It creates nothing, so a failed start
+/// leaves no empty file.
 pub(crate) fn can_record(file: Option<&Path>) -> Result<(), Failure> {
     let Some(file) = file else { return Ok(()) };
     FilmFile::free(file).map_err(|why| not_recorded(&why))?;
@@ -88,12 +90,13 @@ pub(crate) fn can_record(file: Option<&Path>) -> Result<(), Failure> {
         Ok(())
     } else {
         Err(Failure::not_known(
-            "--record: without a terminal there is no console that could be recorded",
+            "--record needs a terminal, because it records the console's screen.",
         ))
     }
 }
 
-/// Makes the file of `--record`. Whoever wants a recording does not want to find out afterwards that there is none.
+/// Creates the file for `--record` at the start, so that a failure is not discovered after the
+/// session.
 pub(crate) fn film_file(file: Option<&Path>) -> Result<Option<FilmFile>, Failure> {
     file.map(FilmFile::create)
         .transpose()

@@ -1,4 +1,5 @@
-//! `unstuck findings` lists where the providers and our database disagree, and `unstuck acknowledge` takes one out of the alarm.
+//! `unstuck findings` lists where the providers and our database disagree. `unstuck acknowledge`
+//! stops a finding from raising an alarm.
 
 use clap::Args;
 use futures_util::future::join_all;
@@ -22,9 +23,11 @@ use payments::text::safe_text;
 use store::address::Variable;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
-#[command(after_help = "Exit codes: 0 there is none; 1 there are findings; 3 could not tell.")]
+#[command(
+    after_help = "Exit codes: 0 no findings, 1 there are findings, 3 the result is not known."
+)]
 pub struct FindingsArgs {
-    /// As one JSON object
+    /// Print one JSON object
     #[arg(long)]
     pub json: bool,
 }
@@ -33,7 +36,7 @@ pub struct FindingsArgs {
 pub struct AcknowledgeArgs {
     /// The id of the charge, or of a settlement mismatch (rb_12), as `unstuck findings` prints it
     pub id: String,
-    /// Why it needs no further action; this stays in the log
+    /// Why the finding needs no further action; this is stored in the audit log
     #[arg(long, value_name = "TEXT")]
     pub reason: String,
     /// The ticket or incident, such as INC-2291
@@ -41,7 +44,7 @@ pub struct AcknowledgeArgs {
     pub ticket: String,
 }
 
-/// One database after its comparison.
+/// One database after live reconciliation has run.
 struct Compared {
     console: Console,
     snapshot: Snapshot,
@@ -61,7 +64,7 @@ impl Compared {
         live.chain(reported.map(|one| (FindingKey::of_mismatch(one).to_string(), one.into())))
     }
 
-    /// Why there may be more findings than are listed.
+    /// Returns why there may be more findings than are listed.
     fn doubt(&self) -> Option<String> {
         if self.snapshot.live.is_empty() {
             return Some("no provider is configured. Add [providers.NAME]".to_owned());
@@ -134,7 +137,7 @@ fn print(database: &Compared, out: &mut Out<'_>) {
         }
     }
     if let (Some(_), Some(why)) = (database.subjects().next(), database.doubt()) {
-        out.line(&safe_text(&format!("There may be more: {why}")));
+        out.line(&safe_text(&format!("There may be more findings: {why}")));
     }
 }
 
@@ -164,7 +167,8 @@ pub async fn acknowledge(
         .any(|settings| settings.environment.is_none() || settings.acting == Acting::Off)
     {
         return Err(Failure::finding(
-            "nothing was sent: it needs --act, and an environment that the configuration names",
+            "Nothing was changed. This command needs --act and an environment that is named \
+             in the configuration.",
         ));
     }
     let compared = compare(all, variable).await?;
@@ -205,11 +209,13 @@ fn find<'c>(compared: &'c [Compared], id: &str) -> Result<(&'c Compared, Subject
     found.dedup_by(|one, other| one.1 == other.1);
     if found.len() > 1 {
         return Err(Failure::finding(format!(
-            "several databases have a finding {id}. Name one: -e NAME"
+            "Several databases have a finding {id}. Choose one with -e NAME."
         )));
     }
     found.pop().ok_or_else(|| {
-        let why = format!("there is no open finding {id}. To list them, run: unstuck findings");
+        let why = format!(
+            "There is no open finding {id}. To list the open findings, run unstuck findings."
+        );
         Failure::finding(why)
     })
 }

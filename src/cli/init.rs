@@ -1,6 +1,7 @@
-//! `unstuck init`: finds the payments in a database nobody described, and writes the mapping into the configuration.
+//! `unstuck init`: finds the payment tables in a database, and writes their mapping to the
+//! configuration.
 //!
-//! It only reads the database. What a person wrote in the configuration stays.
+//! It only reads the database, and keeps whatever is already in the configuration.
 
 mod ask;
 mod commented;
@@ -28,11 +29,12 @@ use store::discover::{Certainty, Discovery, Learned, STRIPE};
 use store::mapping::Source;
 use store::postgres::PgStore;
 
-/// What is written at the top of a new configuration.
+/// The first line of a new configuration file.
 const NEW_FILE: &str =
-    "## What the console knows of this database: written by unstuck init, yours to change.\n";
+    "## Configuration for this database, written by unstuck init. You can edit it.\n";
 
-/// Looks, asks, writes, and says how many payments are open right now.
+/// Inspects the database, asks about uncertain guesses, writes the mapping, and reports how many
+/// payments are open.
 pub async fn run(
     args: &InitArgs,
     common: &Common,
@@ -124,7 +126,8 @@ pub async fn run(
         .is_some_and(|payments| payments.get("succeeded").is_none())
     {
         out.line(
-            "No status that means paid was found. Add it to the payments: succeeded = [\"paid\"]",
+            "No status value that means \"paid\" was found. Add yours to the payments \
+             section, for example: succeeded = [\"paid\"]",
         );
     }
     let addition = write::Addition {
@@ -153,7 +156,7 @@ pub async fn run(
         write::append(&mut base, &environment::section(&environment, &name, mode));
     }
     let write::Merged { text, suggestions } = write::add(&base, &addition).map_err(unchanged)?;
-    // What cannot be read back is not written.
+    // A configuration that does not parse is never written.
     let config = read(&text)?;
     if args.print {
         out.block(&text);
@@ -161,42 +164,45 @@ pub async fn run(
     }
     if let Err(why) = right_now(&Settings::resolve(common, config, variable)?, out).await {
         out.line(&format!(
-            "What is open right now, and at what cost, is not known: {why}"
+            "The open payments could not be counted, and the cost of a poll was not \
+             measured: {why}"
         ));
     }
     if !suggestions.is_empty() {
-        out.line("Resume can also use these lines. They were not written; copy those that fit:");
+        out.line(
+            "unstuck resume can also use the following settings. They were not written, so copy \
+         the ones that apply:",
+        );
         out.block(&suggestions);
     }
     if before.as_ref() == Some(&text) {
         out.line(&format!(
-            "{} describes this database already; nothing was changed.",
+            "{} already describes this database. Nothing was changed.",
             place.display()
         ));
     } else {
         write::save(&place, &text).map_err(|why| unchanged(why.to_string()))?;
         if !has_provider {
-            out.line(
-                "Nothing can be looked up until you turn on the commented-out provider section.",
-            );
+            out.line("Payments cannot be looked up until you uncomment the provider section.");
         }
         if let Some(line) = &next_step {
             out.line(line);
         }
         if text.contains(&format!("# {}]", commented::finish_heading(&name))) {
             out.line(
-                "Resume writes nothing to your tables until you turn on the commented-out lines.",
+                "unstuck resume writes nothing to your tables until you uncomment the finish \
+                 section.",
             );
         }
         out.line(&format!(
-            "Added to {}. Start the console: unstuck",
+            "The configuration was written to {}. To open the console, run unstuck.",
             place.display()
         ));
     }
     Ok(ExitCode::Ok)
 }
 
-/// Checks the proposal against the provider, and asks a person about what is still not sure.
+/// Checks the proposal against the provider, and asks the user about what is still uncertain.
 async fn settle(
     store: &PgStore,
     found: &mut Discovery,
@@ -250,14 +256,15 @@ async fn installed_environment(settings: &Settings) -> Option<Environment> {
 fn nothing_found(found: &Discovery) -> String {
     let tables = found.all;
     format!(
-        "Nothing in {} looks like payments: {tables} tables and views may be read with this login. Is it the right \
-         database, and may the login read its tables? GRANT SELECT ON … TO the login; or describe the tables in \
-         unstuck.toml",
+        "No payment table was found in {} among the {tables} tables and views that this \
+         database user can read. Check that this is the right database and that the user has \
+         SELECT on its tables (GRANT SELECT ON … TO …), or map the tables yourself in \
+         unstuck.toml.",
         found.database
     )
 }
 
-/// The name of a new schema: that of the database, as a heading can have it.
+/// Returns the name for a new mapping: the database's name, made valid for a TOML heading.
 fn schema_name(database: &str) -> String {
     let plain = |c: char| {
         if c.is_ascii_alphanumeric() || c == '_' {
@@ -269,7 +276,7 @@ fn schema_name(database: &str) -> String {
     database.chars().map(plain).collect()
 }
 
-/// Says what is open, as the console will count it, and which indexes it misses.
+/// Prints the open payments as the console will count them, and the missing indexes.
 async fn right_now(
     settings: &Settings,
     out: &mut Out<'_>,
@@ -299,7 +306,7 @@ async fn right_now(
     let failed = snapshot
         .pulse
         .unanswered()
-        .map(|why| format!("What is open right now is not known: {why}"));
+        .map(|why| format!("The open payments could not be counted: {why}"));
     let doubts = snapshot
         .doubts
         .iter()

@@ -1,6 +1,8 @@
-//! `unstuck install`: the schema that actions need, printed, or applied by the owner of the database.
+//! `unstuck install`: prints the script for schema `unstuck`, or applies it as the owner of the
+//! database.
 //!
-//! It never uses the console's connection or its role: that role must not be able to do this.
+//! It never uses the console's connection or role, because that role must not be able to install
+//! anything.
 
 use secrecy::SecretString;
 
@@ -15,20 +17,22 @@ use store::install::{self, Script};
 use store::mapping::{Mapping, built_in};
 use store::options::StoreOptions;
 
-/// The variable with the address of the database's owner.
+/// The variable that holds the database address with the owner's credentials.
 pub const INSTALL_URL: &str = "UNSTUCK_INSTALL_DATABASE_URL";
 
-/// Why nothing was installed.
+/// The reason why nothing was installed.
 #[derive(Debug, thiserror::Error)]
 pub enum InstallError {
     /// The environment has no usable name.
     #[error(
-        "--environment NAME is missing or odd: small letters, digits and dashes, because people type it"
+        "--environment NAME is missing or invalid. Use only lower-case letters, digits and \
+         dashes, because operators type the name to confirm actions."
     )]
     NoName,
     #[error(
-        "the environment variable {INSTALL_URL} is not set. Set it to the address of the database's owner: the role of the \
-         console cannot install, and must not be able to"
+        "The environment variable {INSTALL_URL} is not set. Set it to an address that \
+         connects as the database's owner. The console's role cannot install the schema, and \
+         must not be able to."
     )]
     NoAddress,
     #[error("{INSTALL_URL}: {0}")]
@@ -67,13 +71,13 @@ pub async fn run(
     Ok(ExitCode::Ok)
 }
 
-/// The team's own schema, when the configuration describes one. Without a configuration the tables are the reference ones.
+/// Returns the team's mapping if the configuration has one. `None` means the reference tables.
 fn mapping(common: &Common, variable: Variable<'_>) -> Result<Option<Mapping>, Failure> {
     let config = config::load(common.config.as_deref(), &ConfigInputs::usual(variable))?;
     if config.schemas.is_empty() {
         return Ok(None);
     }
-    // A file that names no environment describes the only one there is.
+    // A configuration without environments applies to whichever one is being installed.
     let named = common
         .environment
         .clone()
@@ -89,7 +93,7 @@ fn mapping(common: &Common, variable: Variable<'_>) -> Result<Option<Mapping>, F
     .mapping)
 }
 
-/// Who looks at the tables, and installs.
+/// Returns the connection options of the owner, who inspects the tables and installs the schema.
 fn owner(variable: Variable<'_>) -> Result<StoreOptions, InstallError> {
     let address = variable(INSTALL_URL)
         .filter(|url| !url.trim().is_empty())
@@ -98,7 +102,8 @@ fn owner(variable: Variable<'_>) -> Result<StoreOptions, InstallError> {
     Ok(StoreOptions::at(Address::read(Some(&address), variable)?))
 }
 
-/// The script for the database's tables. That of the built-in mapping can also be printed without a database.
+/// Returns the script for the database's tables. The script for the built-in mapping needs no
+/// database.
 async fn script(mapping: Option<&Mapping>, variable: Variable<'_>) -> Result<Script, InstallError> {
     Ok(match (mapping, owner(variable)) {
         (None, Err(InstallError::NoAddress)) => install::script_of(&built_in::schema()),
@@ -137,7 +142,7 @@ async fn print(
     Ok(())
 }
 
-/// One transaction: the schema and the environment's name, or nothing.
+/// Installs the schema and stores the environment's name, in one transaction.
 async fn apply(
     args: &InstallArgs,
     common: &Common,
@@ -167,15 +172,19 @@ async fn apply(
         kind.band()
     ));
     if !suffix.is_empty() {
-        out.line(&format!("Another database of this server has roles of its own, so the roles here end in {suffix}."));
+        out.line(&format!(
+            "Another database on this server already has unstuck roles, so the role names for \
+         this one end in {suffix}."
+        ));
     }
     out.line(&format!(
-        "Next: GRANT unstuck_operator{suffix} TO the role of the console, then: unstuck doctor"
+        "Next: GRANT unstuck_operator{suffix} TO the console's database user, then run \
+         unstuck doctor."
     ));
     Ok(())
 }
 
-/// The environment's name, as it will be typed in phrases.
+/// Validates the environment's name, which operators type in confirmation phrases.
 fn named(name: Option<&String>) -> Result<&str, InstallError> {
     name.map(String::as_str)
         .filter(|name| super::config::is_environment_name(name))
@@ -232,7 +241,7 @@ mod tests {
     async fn nothing_is_applied_without_name_and_address() {
         let (mut plain, mut errors) = (Vec::new(), Vec::new());
         let mut out = Out::new(&mut plain, &mut errors);
-        // The console's own address is no way in.
+        // The console's own address must not be used for installing.
         let console =
             |name: &str| (name == "UNSTUCK_DATABASE_URL").then(|| "postgres://x".to_owned());
         for odd in [None, Some("x'; SELECT 1"), Some("PROD")] {

@@ -1,4 +1,5 @@
-//! `--log FILE`: the console's own log. Without it nothing is written: the screen is not a place for a log.
+//! `--log FILE`: the diagnostic log. Without the flag nothing is logged, because log lines would
+//! corrupt the screen.
 
 use std::fs::OpenOptions;
 use std::io;
@@ -7,14 +8,15 @@ use std::sync::Mutex;
 
 use tracing::level_filters::LevelFilter;
 
-/// Appends to `file`, made readable for its owner only. Secrets are never given to a log; ids are.
+/// Appends the log to `file`, which is created readable only by its owner. The log contains ids but
+/// never secrets.
 pub fn start(file: &Path) -> io::Result<()> {
     let mut open = OpenOptions::new();
     open.create(true).append(true);
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut open, 0o600);
     let file = open.open(file)?;
-    // A full disk must not print a complaint over the console.
+    // A full disk must not cause errors to be printed over the console.
     let subscriber = tracing_subscriber::fmt()
         .with_ansi(false)
         .log_internal_errors(false);

@@ -1,11 +1,11 @@
-//! How commands speak: plain lines made safe, one exit code, and no crash when the reader has left.
+//! Command output: sanitised lines, exit codes, and the handling of a closed pipe.
 
 use std::fmt::{Display, Write as _};
 use std::io::{self, Write};
 
 use payments::text::safe_text;
 
-/// What a command ends with. Monitoring reads these numbers.
+/// The exit code of a command. Monitoring depends on these numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ExitCode {
     /// `check`: ok. Others: done.
@@ -35,19 +35,20 @@ impl From<ExitCode> for std::process::ExitCode {
     }
 }
 
-/// Why a command ends without its answer. Whatever goes wrong on the way, with `?`, is not known.
+/// The reason why a command ended without a result. An error that is converted with `?` exits as
+/// not known.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Failure {
     pub code: ExitCode,
-    /// What is told, ended by the way out.
+    /// The error message, which ends with what to do next.
     pub why: String,
 }
 
-/// How a command ends.
+/// The result of a command.
 pub type CommandResult = Result<ExitCode, Failure>;
 
 impl Failure {
-    /// Something was found or refused.
+    /// A problem was found, or the request was refused.
     pub fn finding(why: impl Into<String>) -> Self {
         Self {
             code: ExitCode::Finding,
@@ -62,7 +63,7 @@ impl Failure {
         }
     }
 
-    /// The question was asked, and its answer is not known.
+    /// The command ran, but could not determine the result.
     pub fn no_answer(why: impl Display) -> Self {
         Self::not_known(format!("NOT KNOWN: {why}"))
     }
@@ -74,18 +75,18 @@ impl<E: std::error::Error> From<E> for Failure {
     }
 }
 
-/// Whether what was said still arrives.
+/// Whether stdout can still be written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hearing {
-    /// As far as we know.
+    /// No write has failed so far.
     Listens,
-    /// The reader has seen enough and left.
+    /// The reader closed the pipe.
     Left,
     /// The output could not be written, as when the disk is full.
     Failed(io::ErrorKind),
 }
 
-/// Where a command writes. A reader that has left (`| head`) ends the output, not the command.
+/// The output streams of a command. A closed pipe (`| head`) ends the output, but not the command.
 pub struct Out<'w> {
     plain: &'w mut (dyn Write + Send),
     errors: &'w mut (dyn Write + Send),
@@ -93,7 +94,7 @@ pub struct Out<'w> {
 }
 
 impl<'w> Out<'w> {
-    /// Writes answers to one and complaints to the other.
+    /// Writes results to `plain` and error messages to `errors`.
     pub fn new(plain: &'w mut (dyn Write + Send), errors: &'w mut (dyn Write + Send)) -> Self {
         Self {
             plain,
@@ -102,24 +103,24 @@ impl<'w> Out<'w> {
         }
     }
 
-    /// Whether answers still arrive; a long one asks in between.
+    /// Returns the state of stdout, so that a long export can stop early.
     pub fn hearing(&self) -> Hearing {
         self.hearing
     }
 
-    /// One line of the answer. Line ends and hidden characters inside it are made visible.
+    /// Writes one line. Line breaks and control characters inside it are made visible.
     pub fn line(&mut self, text: &str) {
         self.answer(&safe_text(text));
     }
 
-    /// Text of ours that has its own lines: help, a script.
+    /// Writes our own multi-line text, such as help or a script.
     pub fn block(&mut self, text: &str) {
         for line in text.lines() {
             self.line(line);
         }
     }
 
-    /// A JSON value, with hidden characters written as escapes.
+    /// Writes a JSON value, with invisible characters escaped.
     pub fn json(&mut self, value: &serde_json::Value) {
         self.answer(&safe_json(&value.to_string()));
     }
@@ -131,8 +132,8 @@ impl<'w> Out<'w> {
         }
     }
 
-    /// Ends a command: tells what went wrong, and returns the exit code. A reader that left has seen enough; an answer
-    /// that could not be written was not given.
+    /// Prints the error, if any, and returns the exit code. A closed pipe is no failure, but any
+    /// other write error exits as not known.
     pub fn end(&mut self, ended: CommandResult) -> ExitCode {
         let code = ended.unwrap_or_else(|failure| {
             self.error(&failure.why);
@@ -141,7 +142,9 @@ impl<'w> Out<'w> {
         match self.hearing {
             Hearing::Listens | Hearing::Left => code,
             Hearing::Failed(why) => {
-                self.error(&format!("the answer could not be written whole: {why}"));
+                self.error(&format!(
+                    "The output could not be written completely: {why}"
+                ));
                 ExitCode::NotKnown
             }
         }
@@ -160,8 +163,8 @@ fn put(to: &mut (dyn Write + Send), line: &str) -> io::Result<()> {
     writeln!(to, "{line}").and_then(|()| to.flush())
 }
 
-/// JSON leaves DEL, C1 controls and direction overrides raw; they can only stand inside its strings,
-/// where an escape means the same.
+/// Escapes DEL, C1 controls and direction overrides, which JSON leaves raw. They can only occur
+/// inside strings, where an escape means the same.
 pub fn safe_json(json: &str) -> String {
     let mut safe = String::with_capacity(json.len());
     for c in json.chars() {

@@ -1,4 +1,5 @@
-//! `unstuck replay FILE`: plays a film, with no database, no provider and nothing to act on.
+//! `unstuck replay FILE`: plays a recording. It uses no database or provider, and offers no
+//! actions.
 
 use std::path::Path;
 
@@ -9,7 +10,7 @@ use crate::shell::film::{self, CannotPlay};
 use crate::shell::replay;
 use store::address::Variable;
 
-/// Plays a film until it is left. Reads no configuration and no address of a database.
+/// Plays a recording until the user quits. Reads no configuration and no database address.
 pub async fn run(
     file: &Path,
     common: &Common,
@@ -25,9 +26,11 @@ pub async fn run(
     })?;
     let broken_at = film.broken_at;
     let played = replay::play(film, &look).await;
-    played.map_err(|error| Failure::not_known(format!("the terminal cannot be used: {error}")))?;
+    played.map_err(|error| Failure::not_known(format!("The terminal cannot be used: {error}")))?;
     if let Some(line) = broken_at {
-        out.line(&format!("The film is cut off: line {line} cannot be read."));
+        out.line(&format!(
+            "The recording is incomplete: line {line} cannot be read."
+        ));
     }
     Ok(ExitCode::Ok)
 }

@@ -23,31 +23,34 @@ use store::address::Variable;
     override_usage = "unstuck resume SCOPE KEY [--order ORDER] | payment ID | --all [--watch TIME] [--json]\n       \
         unstuck resume --apply PLAN --act --reason TEXT --ticket TICKET [--watch TIME] [--json]\n       \
         unstuck resume --approve PLAN [--act] [--json]",
-    after_help = "Planning asks the provider and changes no payment. With --act it also stores its look-ups; \
-        proving that nothing was charged takes two stored look-ups.\n\
-        Exit codes: 0 every step is planned or was read back as done; 1 a step was refused, was skipped or waits; \
-        3 could not tell.",
+    after_help = "Planning looks up payments at the provider and changes none of them. With --act it also \
+     stores the look-ups. Two stored look-ups are needed to prove that nothing was \
+     charged.\n\nExit codes:\n  0  every step is planned, or was done and verified\n  1  a \
+     step was refused, was skipped or is waiting\n  3  the result is not known",
     group = ArgGroup::new("what").required(true).args(["scope", "all", "apply", "approve"])
 )]
 pub struct ResumeArgs {
-    /// The namespace of the key: tenant, user or client. Or the word payment
+    /// The scope of the key, such as a tenant, user or client, or the word "payment"
     #[arg(requires = "key")]
     pub scope: Option<String>,
-    /// The idempotency key, or the id of the payment
+    /// The idempotency key, or the payment id
     pub key: Option<String>,
-    /// The order of this record, where neither your rows nor the provider's charge name it
+    /// The order that this record belongs to, if neither your rows nor the provider's charge name
+    /// it
     #[arg(long, value_name = "ORDER", requires = "scope", conflicts_with_all = ["all", "apply", "approve"], value_parser = order)]
     pub order: Option<OrderId>,
-    /// Plan everything that is stuck or unknown; only adopt and fail become part of the plan
+    /// Look up everything that is stuck or has an unknown outcome; the plan includes only marking
+    /// as paid (adopt) and marking as failed (fail)
     #[arg(long)]
     pub all: bool,
     /// Carry out a plan that you made on this machine
     #[arg(long, value_name = "PLAN", requires_all = ["reason", "ticket"])]
     pub apply: Option<PlanId>,
-    /// Show the requests of somebody else's plan, or one request (ap_17); with --act, look up and approve them
+    /// Show the approval requests of somebody else's plan, or one request (ap_17); with --act, look
+    /// up the payments and approve the requests
     #[arg(long, value_name = "PLAN")]
     pub approve: Option<Requests>,
-    /// What you saw, for the log
+    /// What you observed; this is stored in the audit log
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["scope", "all"])]
     pub reason: Option<String>,
     /// The incident or ticket, such as INC-2291. An approval is logged under the ticket of its request
@@ -63,7 +66,7 @@ pub struct ResumeArgs {
 
 fn order(text: &str) -> Result<OrderId, &'static str> {
     match text.trim() {
-        "" => Err("give the order's id as your tables store it"),
+        "" => Err("expected the order's id as your tables store it"),
         id => Ok(OrderId::new(id)),
     }
 }

@@ -1,7 +1,8 @@
-//! Everything a command runs with: the command line over the configuration over the defaults.
+//! The settings that a command runs with. The command line overrides the configuration, which
+//! overrides the defaults.
 //!
-//! The database's address is a secret and is only ever read from the environment. `demo` is not
-//! settled here: it never reads an address.
+//! The database address is a secret and is only read from environment variables. `demo` does not
+//! use these settings and never reads an address.
 
 pub mod connect;
 pub mod several;
@@ -30,77 +31,82 @@ use store::address::{Address, AddressError, Variable};
 use store::mapping::Mapping;
 use store::own_rules::RuleSettings;
 
-/// The variable with the database's address when the environment names none.
+/// The default variable for the database address.
 pub const DATABASE_URL: &str = "UNSTUCK_DATABASE_URL";
 
-/// The variable that names the person at the console, where the login name does not.
+/// The variable that overrides the operating system's user name as the operator's name.
 pub const OPERATOR: &str = "UNSTUCK_OPERATOR";
 
-/// How often the console polls when nobody says otherwise.
+/// The default poll interval.
 pub const POLL: Seconds = Seconds(2);
 
-/// What a command runs with.
+/// The resolved settings for one environment.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// The configuration's file, for messages.
+    /// The path of the configuration file, for messages.
     pub file: Option<PathBuf>,
-    /// Where we are; `None`: the configuration names no environment.
+    /// `None` if the configuration names no environment.
     pub environment: Option<Environment>,
-    /// The variable that says where the database is.
+    /// The name of the variable that holds the database address.
     pub database_variable: String,
-    /// Where the database is, or what to do about it.
+    /// The database address, or why there is none.
     pub database: Result<Address, SettingsError>,
     /// The team's own schema, when the configuration describes it.
     pub mapping: Option<Mapping>,
     /// The team's own rules, and those that are switched off.
     pub rules: RuleSettings,
-    /// What stands before the server.
+    /// The kind of connection pooling in front of the server.
     pub pooling: Pooling,
-    /// The team's numbers, with this environment's mode.
+    /// The team's limits and thresholds, with this environment's mode.
     pub policy: Policy,
     pub normals: Normals,
-    /// The providers that may be asked from here.
+    /// The providers that this environment uses.
     pub providers: Vec<Adapter>,
     /// Time between two polls.
     pub poll: Seconds,
     /// Whether changes may be planned.
     pub acting: Acting,
     pub look: Look,
-    /// Who is at the console.
+    /// The name of the person who runs the command.
     pub operator: Operator,
     pub team: Team,
-    /// The command that prints what changed.
+    /// The command that prints recent changes, such as deployments.
     pub changes: Option<String>,
     /// The log or Prometheus query that the rates of 409 and 422 come from.
     pub responses: Option<ResponsesConfig>,
-    /// The environments of the same kind as this one, itself among them.
+    /// The environments of the same kind, including this one.
     siblings: Vec<EnvironmentConfig>,
 }
 
-/// Why a command cannot run with what it was given.
+/// An error in the combination of command line, configuration and variables.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SettingsError {
     /// The environment is not configured.
-    #[error("there is no environment {asked} in the configuration; it names {known}")]
-    NoSuchEnvironment { asked: String, known: String },
-    /// Several are configured and none was asked for.
     #[error(
-        "which environment? The configuration names {known}. Add: --environment NAME, or -e all"
+        "There is no environment {asked} in the configuration. Configured environments: {known}."
+    )]
+    NoSuchEnvironment { asked: String, known: String },
+    /// Several environments are configured and none was chosen.
+    #[error(
+        "The configuration has several environments: {known}. Choose one with --environment \
+         NAME, or use -e all."
     )]
     WhichEnvironment { known: String },
     #[error(transparent)]
     Theme(#[from] ThemeError),
     #[error(
-        "{0} and {1} both read the address in {2}: one database would count twice. Give each its own `database_url_env`"
+        "Environments {0} and {1} both use the address in {2}, so one database would be \
+         counted twice. Give each its own `database_url_env`."
     )]
     SameDatabase(String, String, String),
     #[error(
-        "no database: the environment variable {0} is not set. Set it to the address of the payment service's \
-         database, such as postgres://unstuck_console@host/payments or whatever psql takes; or practise with: \
-         unstuck demo"
+        "no database address: the environment variable {0} is not set. Set it to the address \
+         of the payment service's database, such as postgres://unstuck_console@host/payments \
+         or any connection string that psql accepts. To try unstuck without a database, run \
+         unstuck demo."
     )]
     NoDatabase(String),
-    #[error("the address of the database in {0}: {1}")]
+    #[error("the database address in {0} cannot be used: {1}")]
     BadAddress(String, AddressError),
 }
 
@@ -112,7 +118,7 @@ impl Settings {
             .map_or("unnamed", |place| &place.name)
     }
 
-    /// The environments in whose books a provider's charges may stand, by name.
+    /// Returns the names of the environments whose databases may hold this provider's charges.
     pub fn sharing(&self, provider: &ProviderName) -> Vec<String> {
         let uses = |place: &&EnvironmentConfig| {
             place
@@ -133,7 +139,7 @@ impl Settings {
         }
     }
 
-    /// The settings of each environment that `-e` names: one, `eu,us`, or `all`.
+    /// Returns the settings of each environment that `-e` names: one, `eu,us`, or `all`.
     pub fn resolve_all(
         common: &Common,
         config: &Config,
@@ -181,7 +187,8 @@ impl Settings {
         Ok(all)
     }
 
-    /// Who acts, where, under which policy. A place that nobody named is treated like production.
+    /// Returns the operator, environment and policy for the guard. An unnamed environment is
+    /// treated as production.
     pub fn context(&self) -> Context {
         let is_alone = self
             .providers
@@ -207,7 +214,7 @@ impl Settings {
         }
     }
 
-    /// Settles a command line over a configuration; `variable` reads the environment.
+    /// Combines the command line with the configuration. `variable` reads environment variables.
     pub fn resolve(
         common: &Common,
         config: Config,
@@ -266,8 +273,9 @@ impl Settings {
     }
 }
 
-/// Where the database is, and the variable that says so. PG… variables count as they do for `psql`, but never in place
-/// of a variable that the configuration names: they may lead to another database.
+/// Returns the name of the address variable and the database address. PG… variables work as they do
+/// for `psql`, but never replace a variable that the configuration names, because they may lead to
+/// another database.
 fn database(
     place: Option<&EnvironmentConfig>,
     variable: Variable<'_>,
@@ -297,7 +305,7 @@ fn database(
     (name, address)
 }
 
-/// The environment asked for, else the default, else the only one, else none at all.
+/// Returns the requested environment, else the default one, else the only one.
 fn environment<'c>(
     common: &Common,
     config: &'c Config,
@@ -333,7 +341,7 @@ fn environment<'c>(
     }
 }
 
-/// The schema that the environment names, else the only one there is.
+/// Returns the mapping that the environment names, else the only one.
 fn mapping(place: Option<&EnvironmentConfig>, mut schemas: Vec<Mapping>) -> Option<Mapping> {
     match place.and_then(|place| place.schema.as_ref()) {
         Some(name) => schemas.into_iter().find(|schema| schema.name == *name),
@@ -342,7 +350,8 @@ fn mapping(place: Option<&EnvironmentConfig>, mut schemas: Vec<Mapping>) -> Opti
     }
 }
 
-/// Theme and characters. `NO_COLOR` and a locale without UTF-8 are respected unless something else is asked for.
+/// Returns the theme and character set. `NO_COLOR` and a locale without UTF-8 are respected unless
+/// a flag overrides them.
 pub fn look(
     common: &Common,
     config: Option<&Config>,
@@ -366,7 +375,7 @@ pub fn look(
     Ok(Look::new(theme, charset))
 }
 
-/// Whether the locale is UTF-8. A machine that names no locale at all gets the benefit of the doubt.
+/// Whether the locale is UTF-8. If no locale is set, UTF-8 is assumed.
 fn speaks_utf8(variable: Variable<'_>) -> bool {
     ["LC_ALL", "LC_CTYPE", "LANG"]
         .into_iter()
@@ -378,7 +387,8 @@ fn speaks_utf8(variable: Variable<'_>) -> bool {
         })
 }
 
-/// Who is at the console: a name for people. What counts in the log is the database's `session_user`.
+/// Returns the operator's display name. The audit log relies on the database's `session_user`
+/// instead.
 pub fn operator(variable: Variable<'_>) -> Operator {
     let name = [OPERATOR, "USER", "LOGNAME"]
         .into_iter()

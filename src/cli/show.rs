@@ -1,4 +1,5 @@
-//! `unstuck show SCOPE KEY`: one record whole, for a ticket or a script. It asks no provider and changes nothing.
+//! `unstuck show SCOPE KEY`: prints everything about one record, for a ticket or a script. It calls
+//! no provider and changes nothing.
 
 mod text;
 
@@ -16,7 +17,7 @@ use payments::ids::RecordId;
 use payments::recovery::Decision;
 use triage::verdict::Triage;
 
-/// Reads the record again and prints it.
+/// Reads the record and prints it.
 pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> CommandResult {
     let id = RecordId::new(args.scope.as_str(), args.key.as_str());
     let ask = async |settings: &Settings| match read(&id, settings).await {
@@ -37,7 +38,8 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
         Found::NotKnown(why) => return Err(Failure::no_answer(why)),
         Found::Nothing => {
             let why = format!(
-                "There is no record {id}. A key belongs to its scope: unstuck show SCOPE KEY"
+                "There is no record {id}. Check both the scope and the key: unstuck show \
+                 SCOPE KEY"
             );
             return Err(Failure::finding(why));
         }
@@ -54,11 +56,12 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
 struct Read {
     dossier: RecordFacts,
     triage: Option<Triage>,
-    /// Why the record may be another by now.
+    /// A data warning: the reason why the record that was read may be out of date.
     doubt: Option<StoreError>,
 }
 
-/// Reads the record, and the case of its order with it. A profile that has no case has no verdict.
+/// Reads the record and the triage case of its order. If the mapping cannot provide a case, there
+/// is no verdict.
 async fn read(id: &RecordId, settings: &Settings) -> Result<Option<Read>, Failure> {
     let store = &connect::patient_store(settings)?;
     let (dossier, doubt) = (
@@ -66,8 +69,11 @@ async fn read(id: &RecordId, settings: &Settings) -> Result<Option<Read>, Failur
         store.sees_all_rows().await.err(),
     );
     let Some(dossier) = dossier else {
-        let not_known =
-            |doubt| Failure::no_answer(format!("whether there is a record {id}. {doubt}"));
+        let not_known = |doubt| {
+            Failure::no_answer(format!(
+                "it is not certain whether record {id} exists. {doubt}"
+            ))
+        };
         return doubt.map_or(Ok(None), |doubt| Err(not_known(doubt)));
     };
     let inquiry = match Inquiry::read(store, std::slice::from_ref(id)).await {
@@ -81,7 +87,7 @@ async fn read(id: &RecordId, settings: &Settings) -> Result<Option<Read>, Failur
     }))
 }
 
-/// Everything as one object. What is not known is null.
+/// Returns the record as one JSON object. Unknown values are null.
 fn as_json(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>) -> Value {
     json!({
         "verdict": triage.map(|is| is.verdict),

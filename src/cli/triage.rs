@@ -1,4 +1,5 @@
-//! `unstuck triage`: was this customer charged twice, and why? It asks with SELECT and GET, and changes nothing.
+//! `unstuck triage`: finds out whether a customer was charged twice, and why. It uses only SELECT
+//! and GET, and changes nothing.
 
 mod find;
 mod gather;
@@ -28,7 +29,7 @@ use find::Refused;
 use gather::Search;
 use store::address::Variable;
 
-/// Judges a bundle: without a database or a provider.
+/// Prints the verdict for an evidence bundle, without a database or a provider.
 pub fn from_bundle(
     args: &TriageArgs,
     file: &Path,
@@ -48,7 +49,7 @@ pub fn from_bundle(
     )
 }
 
-/// Finds what was asked for in the database, and judges it.
+/// Finds the payment in the database and prints the verdict.
 pub async fn run(
     args: &TriageArgs,
     all: &[Settings],
@@ -64,7 +65,8 @@ pub async fn run(
         refunds::check_name(file)?;
     }
     let what = args.what.as_deref().unwrap_or_default();
-    // Every database is searched before the provider is, and a charge is without rows only if none of them has any.
+    // All databases are searched before the provider. A charge counts as having no rows only if
+    // none of them has any.
     let first = all.get(..1).unwrap_or_default();
     let passes = if all.len() > 1 && args.lookup {
         vec![
@@ -117,7 +119,8 @@ pub async fn run(
     };
     if all.len() > 1 && (args.refunds.is_some() || args.others) {
         out.error(&format!(
-            "Others are looked for in {} only. Ask again with a payment of each database.",
+            "Other affected orders are searched for only in {}. For each other database, run \
+             the command again with one of its payments.",
             settings.name()
         ));
     }
@@ -136,7 +139,8 @@ pub async fn run(
     Ok(if code == ExitCode::Ok { at_best } else { code })
 }
 
-/// The answer in the form that was asked for. `silent` tells of the databases that did not answer.
+/// Prints the verdict in the requested format. `silent` has a message for each database that did
+/// not respond.
 fn answer(
     args: &TriageArgs,
     case: &Case,
@@ -170,14 +174,14 @@ fn answer(
     }
     if let Some(file) = &args.export {
         out.error(&format!(
-            "The evidence is in {}, customers masked.",
+            "The evidence was written to {}, with customer data masked.",
             file.display()
         ));
     }
     Ok(code(&is))
 }
 
-/// Everything as one object: what is not known is null, nothing is left out.
+/// Returns the verdict as one JSON object. Every field is present, and unknown values are null.
 fn as_json(case: &Case, is: &Triage, language: &Language, candidates: &[Candidate]) -> Value {
     let only: Option<&OrderAnswer> = match is.orders.as_slice() {
         [one] => Some(one),
@@ -208,7 +212,8 @@ fn as_json(case: &Case, is: &Triage, language: &Language, candidates: &[Candidat
     })
 }
 
-/// The same object when nothing or several things were found: nobody is told anything but that it is being checked.
+/// Returns the same object for a search with no match or several. The reply then only says that the
+/// case is being checked.
 fn no_answer(what: &str, refused: &Refused, language: &Language) -> Value {
     let case = Case {
         asked: Some(what.to_owned()),
@@ -229,7 +234,7 @@ fn code(is: &Triage) -> ExitCode {
     match is.verdict {
         Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders => match is.confidence {
             Confidence::High | Confidence::Medium => ExitCode::Ok,
-            // No promise is no "all is well".
+            // A verdict with low confidence must not exit as "all is well".
             Confidence::Low => ExitCode::NotKnown,
         },
         Verdict::ChargedTwice | Verdict::LatentDouble | Verdict::PaidNotRecorded => {
@@ -242,7 +247,8 @@ fn code(is: &Triage) -> ExitCode {
 fn write_new(file: &Path, text: &str) -> Result<(), Failure> {
     let failed = |why| {
         format!(
-            "{} was not written: {why}. Name a new file in a folder of your own.",
+            "{} was not written: {why}. Choose a new file name in a folder that you can \
+             write to.",
             file.display()
         )
     };

@@ -1,12 +1,15 @@
--- Takes schema `unstuck` out of a database. unstuck prints this and never runs it.
+-- Removes schema `unstuck` from a database. unstuck only prints this script and never runs it.
 --
--- With the schema go the log of actions, the evidence, the notes and the approvals. Keep them first:
---   unstuck audit export > log.ndjson          and          pg_dump --schema=unstuck
--- The service's own tables stay as they are; only the rights of our roles on them end. Run it as who installed, or as a superuser.
+-- This also removes the audit log, the stored look-ups, the notes and the approvals. Save them first:
+--   unstuck audit export > log.ndjson
+--   pg_dump --schema=unstuck
+--
+-- Your service's tables are not changed, except that the unstuck roles lose their privileges on them.
+-- Run the script as the user who installed the schema, or as a superuser.
 
 DO $uninstall$
 DECLARE
-  -- The roles of a server's second database end in its name.
+  -- If this is not the first installation on the server, the role names end in the database's name.
   suffix text := (SELECT substring(pg_get_userbyid(f.proowner)::text FROM '^unstuck_definer(.*)$')
     FROM pg_proc f WHERE f.pronamespace = 'unstuck'::regnamespace AND f.proname = 'append' LIMIT 1);
   ours text;
@@ -20,7 +23,7 @@ BEGIN
     BEGIN
       EXECUTE format('DROP ROLE %I', ours);
     EXCEPTION WHEN dependent_objects_still_exist THEN
-      RAISE NOTICE 'role % stays: another database of this server uses it', ours;
+      RAISE NOTICE 'role % was kept, because another database on this server uses it', ours;
     END;
   END LOOP;
 END

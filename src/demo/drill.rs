@@ -1,4 +1,5 @@
-//! `unstuck demo --drill INCIDENT`: the incident as a lesson for the console, and the debrief when it is left.
+//! `unstuck demo --drill INCIDENT`: turns an incident into a lesson, and prints the debrief
+//! afterwards.
 
 use std::path::{Path, PathBuf};
 
@@ -15,7 +16,7 @@ use payments::money::Money;
 
 mod lessons;
 
-/// What a console knows about practising; `drilled`: the incident it is started to drill.
+/// Returns the list of drills, and the lesson for `drilled` if the console is started as a drill.
 pub fn practice(drilled: Option<&Incident>) -> Practice {
     let offer = |incident: &&Incident| Offer {
         name: incident.name.into(),
@@ -28,7 +29,7 @@ pub fn practice(drilled: Option<&Incident>) -> Practice {
     }
 }
 
-/// What any console knows about practising: which drills there are.
+/// Returns the list of drills for a console that is not running one.
 pub fn offered() -> Practice {
     practice(None)
 }
@@ -52,20 +53,23 @@ fn lesson(incident: &Incident) -> Lesson {
     }
 }
 
-/// Whether a debrief can be written to this file, asked before a world is made. Nothing is ever overwritten.
+/// Checks that the debrief's file does not exist, before the demo starts. Nothing is ever
+/// overwritten.
 pub fn can_debrief(file: Option<&Path>) -> Result<(), Failure> {
     let Some(file) = file else { return Ok(()) };
     if file.symlink_metadata().is_ok() {
         let name = file.display();
         let why = format!(
-            "--debrief: {name} is there already, and nothing is overwritten. Give another name"
+            "--debrief: {name} already exists and will not be overwritten. Choose another \
+             name."
         );
         return Err(Failure::finding(why));
     }
     Ok(())
 }
 
-/// The debrief of a drill that was left, with what only the provider knew. `None`: it was no drill.
+/// Returns the debrief of a finished drill, including the provider's actual charges. `None` if it
+/// was not a drill.
 pub fn after(model: &Model, world: &World) -> Option<String> {
     let mut page = debrief::page(
         model.drill.as_ref()?,
@@ -82,14 +86,14 @@ pub fn after(model: &Model, world: &World) -> Option<String> {
             )
         };
         page.list(
-            "What the provider knew",
+            "What really happened at the provider",
             &story.records.iter().map(truth).collect::<Vec<_>>(),
         );
     }
     Some(page.markdown())
 }
 
-/// How a record of the story stood when the drill was left.
+/// The state of one of the incident's records when the drill ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stands {
     Stuck,
@@ -126,14 +130,14 @@ fn truth(record: &StuckRecord, stands: Stands, charges: usize) -> String {
     } = record;
     let now = match stands {
         Stands::Stuck => "still stuck",
-        Stands::NotAnyMore => "not stuck any more",
-        Stands::NeverWas => "not stuck, and never was",
+        Stands::NotAnyMore => "no longer stuck",
+        Stands::NeverWas => "never stuck",
         Stands::NotKnown => "NOT KNOWN whether it is still stuck",
     };
     let count = match charges {
-        0 => "no charge that took money".to_owned(),
-        1 => "1 charge that took money, or still may".to_owned(),
-        many => format!("{many} charges that took money, or still may: one is too many"),
+        0 => "no successful charge".to_owned(),
+        1 => "1 charge that succeeded or still may".to_owned(),
+        many => format!("{many} charges that succeeded or still may, which is a double charge"),
     };
     format!(
         "{scope}/{key} {}: {count}; {now}",
@@ -141,16 +145,16 @@ fn truth(record: &StuckRecord, stands: Stands, charges: usize) -> String {
     )
 }
 
-/// Says the debrief, and writes it where it was asked for.
+/// Prints the debrief, and writes it to the file if one was given.
 pub fn print(text: &str, file: Option<&PathBuf>, out: &mut Out<'_>) -> ExitCode {
     out.block(text);
     let Some(file) = file else {
-        out.line("That was the debrief. --debrief FILE keeps it.");
+        out.line("To save the debrief next time, add --debrief FILE.");
         return ExitCode::Ok;
     };
     match crate::shell::export::write_new(file, text) {
         Ok(()) => {
-            out.line(&format!("Written to {}.", file.display()));
+            out.line(&format!("The debrief was written to {}.", file.display()));
             ExitCode::Ok
         }
         Err(error) => {
@@ -196,7 +200,7 @@ mod tests {
         let said = truth(&record, Stands::Stuck, 1);
         assert_eq!(
             said,
-            "shop/k1 EUR 12.50: 1 charge that took money, or still may; still stuck"
+            "shop/k1 EUR 12.50: 1 charge that succeeded or still may; still stuck"
         );
         let said = truth(&record, Stands::NotKnown, 2);
         assert!(

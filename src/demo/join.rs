@@ -1,4 +1,5 @@
-//! `unstuck demo --join DIR`: the second seat at a running demo. Another login, another name, the same world.
+//! `unstuck demo --join DIR`: the approver's console for a running demo, with its own database user
+//! and operator name.
 
 use std::io::IsTerminal as _;
 use std::path::Path;
@@ -14,19 +15,20 @@ use payments::ids::Operator;
 use store::address::{Address, Variable};
 use store::options::StoreOptions;
 
-/// Who sits there when nobody says otherwise.
+/// The approver's default name.
 const SECOND: &str = "second";
 
-/// Sits down at the demo of that directory. Reads no configuration and no address of a database but the demo's own.
+/// Joins the demo in that directory. Reads no configuration, and no database address except the
+/// demo's own.
 pub async fn run(directory: &Path, common: &Common, variable: Variable<'_>) -> CommandResult {
-    let nobody = |why: String| Failure::finding(format!("Nobody can sit down: {why}."));
+    let nobody = |why: String| Failure::finding(format!("Cannot join the demo: {why}."));
     let info = JoinInfo::find(directory).map_err(|why| nobody(why.to_string()))?;
     let look = settings::look(common, None, variable)?;
     let record = common.record.as_deref();
     can_record(record)?;
     let operator = second(&info.first, variable);
     let greeting =
-        format!("You are {operator}, the second person. The demo ends with its first console.");
+        format!("You are {operator}, the approver. The demo ends when its first console quits.");
     let seat = Seat {
         operator,
         look,
@@ -35,17 +37,17 @@ pub async fn run(directory: &Path, common: &Common, variable: Variable<'_>) -> C
     };
     let store = StoreOptions::at(Address::read(Some(&info.database), &|_| None)?);
     let console = seat.console(store, info.provider, info.keys, SecondOperator::Here)?;
-    // Asked before the screen is taken: a demo that is gone is a sentence, not a banner.
+    // Connect before taking over the terminal, so that a demo that has ended gives a plain error.
     let connected = console.store.connect().await;
     connected.map_err(|why| {
         nobody(format!(
-            "the demo in {} does not answer ({why})",
+            "the demo in {} does not respond ({why})",
             directory.display()
         ))
     })?;
     if !std::io::stdout().is_terminal() {
         return Err(Failure::not_known(
-            "The second seat is a console: it needs a terminal.",
+            "The approver's console needs a terminal.",
         ));
     }
     let film = film_file(record)?;
@@ -55,11 +57,12 @@ pub async fn run(directory: &Path, common: &Common, variable: Variable<'_>) -> C
         film,
     ))
     .await;
-    opened.map_err(|error| Failure::not_known(format!("the terminal cannot be used: {error}")))?;
+    opened.map_err(|error| Failure::not_known(format!("The terminal cannot be used: {error}")))?;
     Ok(ExitCode::Ok)
 }
 
-/// Nobody decides about their own plan: the second person has another name than the first, whatever the account's is.
+/// Returns a name that differs from the first operator's, because nobody may approve their own
+/// plan.
 fn second(first: &str, variable: Variable<'_>) -> Operator {
     let same = |name: &String| name.trim().eq_ignore_ascii_case(first.trim());
     let asked = variable(settings::OPERATOR).map(|name| name.trim().to_owned());

@@ -1,4 +1,5 @@
-//! `unstuck lab verify`: runs the table, prints both columns, and says by its exit code whether they are as expected.
+//! `unstuck lab verify`: runs every scenario against both services and prints the results. The exit
+//! code says whether they are as expected.
 
 use serde_json::{Value, json};
 
@@ -10,7 +11,7 @@ use demo::verify::{ALL, Ended, Row, TestServer, Which};
 
 mod table;
 
-/// How the cells ended.
+/// The number of runs with each outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct JobReport {
     as_expected: usize,
@@ -18,7 +19,7 @@ struct JobReport {
     not_run: usize,
 }
 
-/// Measures both services. Reads no configuration and no address of a database.
+/// Measures both services. Reads no configuration and no database address.
 pub async fn run(command: &LabCommand, out: &mut Out<'_>) -> CommandResult {
     let LabCommand::Verify { json } = *command;
     if !json {
@@ -36,10 +37,8 @@ async fn measure(as_json: bool, out: &mut Out<'_>) -> Result<JobReport, LabError
     let cluster = Cluster::start(options).await?;
     let bench = TestServer::open(&cluster).await?;
     if !as_json {
-        out.line(&format!("On {}.", cluster.source()));
-        out.line(
-            "In databases of its own, which go when it is done. No other database is touched.",
-        );
+        out.line(&format!("Running on {}.", cluster.source()));
+        out.line("It uses temporary databases and removes them. No other database is touched.");
         out.line("");
         say(&table::head(), out);
     }
@@ -51,7 +50,8 @@ async fn measure(as_json: bool, out: &mut Out<'_>) -> Result<JobReport, LabError
         tally.count(&naive);
         tally.count(&correct);
         if tally.not_run > 0 {
-            // A row that could not be run is told; a server that is gone would let every other row wait for it.
+            // A scenario that could not run is only reported. If the server is gone, stop, or every
+            // other scenario would wait for it.
             bench.reach().await?;
         }
         if as_json {
@@ -69,7 +69,7 @@ async fn measure(as_json: bool, out: &mut Out<'_>) -> Result<JobReport, LabError
     } else {
         out.line(&tally.sentence());
     }
-    // The table is measured; a server that is ours goes anyway.
+    // The results are complete, and our own server is removed anyway.
     if let Err(error) = bench.close().await {
         tracing::debug!(%error, "the databases of lab verify were not removed");
     }
@@ -95,7 +95,7 @@ impl JobReport {
         }
     }
 
-    /// A difference is certain, so it comes before what could not be told.
+    /// A difference is certain, so it takes precedence over a run that could not be made.
     fn code(self) -> ExitCode {
         match self {
             Self { differ: 1.., .. } => ExitCode::Finding,
@@ -130,7 +130,7 @@ fn json(row: &Row, naive: &Ended, correct: &Ended) -> Value {
     json!({"row": row.name, "what": row.what, "naive": cell(row, Which::Naive, naive), "correct": cell(row, Which::Correct, correct)})
 }
 
-/// One cell; null where the table has none.
+/// Returns one cell as JSON, or null if the scenario does not apply to that service.
 fn cell(row: &Row, which: Which, ended: &Ended) -> Value {
     let expected = row.side(which).map(|side| side.expected);
     match ended {

@@ -29,7 +29,10 @@ const MOST_ROTATED: usize = 16;
 pub enum FollowError {
     #[error("does not exist. Correct `file` in [responses]")]
     Missing,
-    #[error("may not be read by this user. Grant read access, often through the group adm")]
+    #[error(
+        "cannot be read by this user. Grant read access, which often means adding the user to \
+     the group adm"
+    )]
     Forbidden,
     #[error("is not a regular file. Read a pipe or a device with `command` in [responses]")]
     NotRegular,

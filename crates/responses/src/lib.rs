@@ -21,7 +21,7 @@ use payments::time::Seconds;
 /// How far back the counts go.
 const HOUR: Seconds = Seconds(3_600);
 
-/// What a source reports at one moment.
+/// The counts of one source at one moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Counts {
     pub rates: Rates,

@@ -44,7 +44,7 @@ pub struct Response {
     pub is_replay: bool,
 }
 
-/// What a well-formed line holds.
+/// The content of a well-formed line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Entry {
     Response(Response),

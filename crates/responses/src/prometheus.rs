@@ -18,7 +18,7 @@ pub use address::{Address, AddressError, PlainHttp};
 /// The largest response that is read. It holds an hour of about 5,000 series.
 const LARGEST_BODY: usize = 8 * 1024 * 1024;
 
-/// What the numbers of a query mean.
+/// The meaning of a query's values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
 pub enum Values {
@@ -50,11 +50,14 @@ pub fn is_selector(expression: &str) -> bool {
 /// Why Prometheus gives no counts. The text follows the name of the server.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {
-    #[error("cannot be asked without the system's certificates. Install ca-certificates")]
+    #[error("cannot be queried without the system's CA certificates. Install ca-certificates")]
     NoTls,
-    #[error("needs a token, and the variable {0} is not set")]
+    #[error("needs a token, but the variable {0} is not set")]
     TokenMissing(String),
-    #[error("cannot be sent the token, because it has characters that no HTTP header may hold")]
+    #[error(
+        "cannot be queried, because the token has characters that are not allowed in an HTTP \
+     header"
+    )]
     TokenUnusable,
     #[error("is unreachable, or its certificate was refused")]
     Unreachable,
@@ -64,13 +67,13 @@ pub enum QueryError {
     CutOff,
     #[error("sent more than 8 MiB. Select fewer series, or add them up with sum and rate")]
     TooLarge,
-    #[error("responded with a redirect, which is not followed. Write the final address as `url`")]
+    #[error("responded with a redirect, which is not followed. Set `url` to the final address")]
     Redirected,
     #[error("refused access (HTTP {0}). Check the token that `token_env` names")]
     Denied(u16),
     #[error("rejected the query: {0}")]
     Rejected(String),
-    #[error("did not send the result of a query (HTTP {0}). Check `url`, which ends before /api")]
+    #[error("did not send a query result (HTTP {0}). Check `url`, which must end before /api")]
     NotPrometheus(u16),
     #[error("may have sent only a part of the data: {0}")]
     Partial(String),
@@ -78,7 +81,7 @@ pub enum QueryError {
     NoSeries,
     #[error("has no current sample for the query. Check that the service is being scraped")]
     NotCurrent,
-    #[error("has only one sample for the query so far. Counts follow within a minute")]
+    #[error("has only one sample for the query so far. Counts will be available within a minute")]
     TooYoung,
     #[error(
         "returned a series without an HTTP status such as 409 in its labels ({0}). Set \
@@ -154,7 +157,9 @@ impl Prometheus {
             return Err(QueryError::Partial(self.quotable(warning)));
         }
         if envelope.is_partial {
-            return Err(QueryError::Partial("it says so itself".to_owned()));
+            return Err(QueryError::Partial(
+                "the response is marked as partial".to_owned(),
+            ));
         }
         let matrix = envelope.data.filter(|_| status == 200);
         let matrix = matrix.ok_or(QueryError::NotPrometheus(status))?;

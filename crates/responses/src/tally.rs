@@ -18,7 +18,7 @@ const OFFENDERS_PER_MINUTE: usize = 500;
 /// After this many unreadable lines in a row, an empty window is no longer taken for a quiet one.
 const UNREADABLE_IN_A_ROW: u64 = 20;
 
-/// How the lines of a log are read.
+/// The options for reading a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogOptions {
     pub parser: Parser,
@@ -42,9 +42,12 @@ impl Default for LogOptions {
 pub enum NoCounts {
     #[error("has no complete line yet")]
     Empty,
-    #[error("has no line that could be parsed as a response ({lines} read). Most often {fault}")]
+    #[error("has no line that could be parsed as a response ({lines} read). Most often, {fault}")]
     NothingParsed { lines: u64, fault: Fault },
-    #[error("ends in {lines} lines that could not be parsed as a response. The last time, {fault}")]
+    #[error(
+        "ends in {lines} lines that could not be parsed as a response. In the last of them, \
+     {fault}"
+    )]
     StoppedParsing { lines: u64, fault: Fault },
     #[error(
         "has no response newer than {}. If the service is that quiet, raise `max_silence` in \

@@ -1,7 +1,7 @@
-//! `unstuck audit dispute`: a second person does not believe a stored look-up.
+//! `unstuck audit dispute`: an approver marks a stored look-up as untrustworthy.
 //!
-//! The same way as every step of a second person: checked here, then by one function in the database, which also knows
-//! with whose login the look-up was stored.
+//! Like every step of an approver, it is checked here and again by a database function. That
+//! function also knows which database user stored the look-up.
 
 use super::Log;
 use super::args::DisputeArgs;
@@ -13,7 +13,7 @@ use guard::log::Outcome;
 use payments::ids::RecordId;
 use payments::policy::Context;
 
-/// Marks it, or says why not.
+/// Marks the look-up as disputed, or returns why it cannot.
 pub(super) async fn run(
     args: &DisputeArgs,
     log: &Log,
@@ -21,8 +21,8 @@ pub(super) async fn run(
     out: &mut Out<'_>,
 ) -> CommandResult {
     if settings.environment.is_none() || settings.acting == Acting::Off {
-        let why =
-            "nothing was sent: it needs --act, and an environment that the configuration names";
+        let why = "Nothing was changed. This command needs --act and an environment that is named \
+             in the configuration.";
         return Err(Failure::finding(why));
     }
     let id = RecordId::new(args.scope.as_str(), args.key.as_str());
@@ -31,7 +31,7 @@ pub(super) async fn run(
         .record_facts(&id)
         .await
         .map_err(Failure::no_answer)?;
-    let dossier = read.ok_or_else(|| Failure::finding(format!("there is no record {id}")))?;
+    let dossier = read.ok_or_else(|| Failure::finding(format!("There is no record {id}.")))?;
     let context = Context {
         role: log.facts.role.clone(),
         ..settings.context()
@@ -42,8 +42,10 @@ pub(super) async fn run(
     match log.store.consent(consent).await {
         Outcome::Done { detail, .. } => {
             out.line(&format!(
-                "done: {}",
-                detail.as_deref().unwrap_or("it is disputed")
+                "Done: {}",
+                detail
+                    .as_deref()
+                    .unwrap_or("the look-up is marked as disputed")
             ));
             Ok(ExitCode::Ok)
         }

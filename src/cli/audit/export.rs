@@ -1,6 +1,7 @@
-//! `unstuck audit export`: the log for a report or an archive. It is written while it is read.
+//! `unstuck audit export`: streams the audit log for a report or an archive.
 //!
-//! The whole log is walked, so that the chain is judged; filters decide what is printed.
+//! The whole log is read, so that the hash chain can be checked. The filters only decide what is
+//! printed.
 
 use serde_json::{Value, json};
 
@@ -12,17 +13,17 @@ use guard::chain::{ChainRow, Walk, Walked};
 use guard::snapshot::ServerFacts;
 use payments::time::Instant;
 
-/// What ends an export: the reader of a file sees by it that nothing is missing.
+/// The footer of an export, which shows a reader that the file is complete.
 pub(super) struct End<'e> {
-    /// Rows that were printed.
+    /// The number of rows that were printed.
     pub(super) printed: u64,
-    /// The database's clock at the last page.
+    /// The database's time when the last page was read.
     pub(super) at: Option<Instant>,
-    /// What the walk came to; `Err`: the log could not be read to its end.
+    /// The result of the check, or why the log could not be read to its end.
     pub(super) walked: Result<&'e Walked, &'e str>,
 }
 
-/// Walks the log, prints what is asked for, and ends with what the walk came to.
+/// Reads the log, prints the rows that match the filters, and ends with the result of the check.
 pub(super) async fn run(args: &ExportArgs, log: &Log, out: &mut Out<'_>) -> CommandResult {
     let mut walk = Walk::new(None);
     let mut paper = None;
@@ -43,7 +44,7 @@ pub(super) async fn run(args: &ExportArgs, log: &Log, out: &mut Out<'_>) -> Comm
         Go::On
     });
     let result = walking.await.map_err(|error| error.to_string());
-    // Nothing was begun: the reason alone is the answer.
+    // Nothing has been printed yet, so only the error is reported.
     let Some((paper, wanted)) = paper else {
         return result
             .map(|()| ExitCode::NotKnown)
@@ -63,13 +64,13 @@ pub(super) async fn run(args: &ExportArgs, log: &Log, out: &mut Out<'_>) -> Comm
     match &walked.broken {
         None => Ok(ExitCode::Ok),
         Some(broken) => Err(Failure::finding(format!(
-            "BROKEN at {}: {broken}. See: unstuck audit verify",
+            "BROKEN at {}: {broken}. For details, run unstuck audit verify.",
             broken.id
         ))),
     }
 }
 
-/// What the filters let through.
+/// The filters of an export.
 pub(super) struct Wanted<'a> {
     args: &'a ExportArgs,
     pub(super) since: Option<Instant>,
@@ -83,7 +84,8 @@ impl<'a> Wanted<'a> {
         }
     }
 
-    /// Whether a row is asked for. One whose time cannot be read is never left out for its time.
+    /// Whether a row matches the filters. A row with an unreadable time always passes the time
+    /// filter.
     pub(super) fn has(&self, row: &ChainRow) -> bool {
         let same =
             |asked: &Option<String>, found: &Option<String>| asked.is_none() || asked == found;
@@ -93,7 +95,7 @@ impl<'a> Wanted<'a> {
             && same(&self.args.key, &row.key)
     }
 
-    /// The filters in words; empty when there are none.
+    /// Describes each filter that is set.
     pub(super) fn words(&self) -> Vec<String> {
         let named = |name: &str, value: &Option<String>| {
             value.as_ref().map(|value| format!("{name} {value}"))
@@ -110,7 +112,7 @@ impl<'a> Wanted<'a> {
     }
 }
 
-/// The two ways to write.
+/// The writer for each output format.
 enum Paper {
     Ndjson,
     Markdown(Sheet),
@@ -133,7 +135,7 @@ impl Paper {
         }
     }
 
-    /// Takes a row; says how many rows of the log it printed.
+    /// Handles one row, and returns how many log rows were printed.
     fn row(&mut self, row: &ChainRow, wanted: &Wanted<'_>, out: &mut Out<'_>) -> u64 {
         match self {
             Self::Ndjson if wanted.has(row) => {
@@ -169,9 +171,9 @@ fn header(args: &ExportArgs, facts: &ServerFacts, wanted: &Wanted<'_>, at: Insta
     })
 }
 
-/// Every field of a row. What is absent is null.
+/// Returns every field of a row. Absent fields are null.
 fn whole(row: &ChainRow) -> Value {
-    // The document as a document; what is none stays the text it is.
+    // Valid JSON is embedded as JSON, and anything else as a string.
     let data = row
         .data
         .as_ref()

@@ -1,7 +1,7 @@
-//! An export as a page for an incident report: one line for each thing that was done, in UTC.
+//! The Markdown export for an incident report: one line per action, in UTC.
 //!
-//! An intent is printed with its outcome, when that comes; what has none stands at the end. Everything a
-//! person or a provider wrote is text here: it cannot end its cell, and it cannot become a link or a picture.
+//! An intent is printed together with its outcome, and intents without one come last. Text from a
+//! person or a provider is escaped, so it cannot end its cell or become a link or an image.
 
 use std::collections::BTreeMap;
 
@@ -13,43 +13,43 @@ use payments::ids::LogId;
 use payments::text::markdown::plain;
 use payments::time::{self, Instant};
 
-/// A page that is being written.
+/// A Markdown export in progress.
 pub(super) struct Sheet {
     open: BTreeMap<LogId, ChainRow>,
 }
 
 impl Sheet {
-    /// The head of the page and of the table.
+    /// Prints the title and the table's header.
     pub(super) fn begin(log: &Log, wanted: &Wanted<'_>, at: Instant, out: &mut Out<'_>) -> Self {
         let name = log
             .facts
             .environment
             .as_ref()
-            .map_or("an environment that has no name", |place| &place.name);
+            .map_or("an unnamed environment", |place| &place.name);
         let filters = wanted.words();
         let shows = if filters.is_empty() {
-            "everything".to_owned()
+            "none".to_owned()
         } else {
             filters.join(", ")
         };
-        out.line(&format!("# What was done in {}", plain(name)));
+        out.line(&format!("# Audit log of {}", plain(name)));
         out.line("");
-        out.line(&format!("- Where: {}", plain(&log.place())));
-        out.line(&format!("- Shows: {}", plain(&shows)));
+        out.line(&format!("- Source: {}", plain(&log.place())));
+        out.line(&format!("- Filters: {}", plain(&shows)));
         out.line(&format!(
-            "- Read: {} by the database's clock, with unstuck {}",
+            "- Read at: {} (database time), with unstuck {}",
             stamp(at),
             env!("CARGO_PKG_VERSION")
         ));
         out.line("");
-        out.line("| UTC | who | what | record | result | reason | ticket | log |");
+        out.line("| UTC | operator | action | record | result | reason | ticket | log |");
         out.line("|---|---|---|---|---|---|---|---|");
         Self {
             open: BTreeMap::new(),
         }
     }
 
-    /// Takes a row; says how many rows of the log it printed.
+    /// Handles one row, and returns how many log rows were printed.
     pub(super) fn row(&mut self, row: &ChainRow, wanted: &Wanted<'_>, out: &mut Out<'_>) -> u64 {
         if row.is_intent() {
             self.open.insert(row.id, row.clone());
@@ -63,7 +63,7 @@ impl Sheet {
         if intent.is_some() { 2 } else { 1 }
     }
 
-    /// What has no outcome, and what the walk along the chain came to.
+    /// Prints the intents without an outcome, and the result of the hash chain check.
     pub(super) fn end(self, end: &End<'_>, wanted: &Wanted<'_>, out: &mut Out<'_>) {
         let mut printed = end.printed;
         for intent in self.open.values().filter(|intent| wanted.has(intent)) {
@@ -75,7 +75,7 @@ impl Sheet {
             line(
                 intent,
                 None,
-                &format!("**UNKNOWN** until read back{age}"),
+                &format!("**UNKNOWN**{age}: run unstuck audit read-back"),
                 out,
             );
             printed = printed.saturating_add(1);
@@ -86,7 +86,7 @@ impl Sheet {
             Ok(walked) => {
                 out.line(&format!("- Rows: {printed} of {} in the log", walked.rows));
                 out.line(&chain(walked));
-                out.line(&format!("- Head: `{}`", plain(&walked.head)));
+                out.line(&format!("- Latest hash: `{}`", plain(&walked.head)));
             }
         }
     }
@@ -110,7 +110,7 @@ fn chain(walked: &Walked) -> String {
     }
 }
 
-/// One line of the table.
+/// Prints one line of the table.
 fn line(row: &ChainRow, intent: Option<&ChainRow>, result: &str, out: &mut Out<'_>) {
     let asked = intent.unwrap_or(row);
     let when = row.at.map_or_else(|| "not known".to_owned(), stamp);
@@ -139,7 +139,7 @@ fn line(row: &ChainRow, intent: Option<&ChainRow>, result: &str, out: &mut Out<'
     out.line(&format!("| {} |", cells.join(" | ")));
 }
 
-/// The person with the login, and whose intent it was when somebody else closed it.
+/// Names the operator and database user, and also the intent's author if somebody else closed it.
 fn who(row: &ChainRow, intent: Option<&ChainRow>) -> String {
     let person = |row: &ChainRow| {
         row.operator
@@ -148,15 +148,17 @@ fn who(row: &ChainRow, intent: Option<&ChainRow>) -> String {
     };
     let login = row.session_user.as_deref().unwrap_or("not known");
     let whose = match intent {
-        Some(intent) if intent.operator != row.operator => format!(", for {}", person(intent)),
+        Some(intent) if intent.operator != row.operator => {
+            format!(", on behalf of {}", person(intent))
+        }
         Some(_) | None => String::new(),
     };
     let person = person(row);
-    // What nothing vouches for says itself whose login it was.
+    // An unverified operator name already includes the database user.
     let named = if person.ends_with(&format!("(says {login})")) {
         person
     } else {
-        format!("{person} (login {login})")
+        format!("{person} (database user {login})")
     };
     plain(&format!("{named}{whose}"))
 }

@@ -1,7 +1,8 @@
-//! `unstuck audit read-back`: what came of intents whose console is gone.
+//! `unstuck audit read-back`: resolves the intents of a console that is no longer running.
 //!
-//! A console that was ended between an intent and its outcome cannot read it back any more. Anybody may: an intent
-//! without an outcome gets the outcome "not done", and from then on its change, should it still be on its way, does nothing.
+//! A console that was stopped between an intent and its outcome cannot resolve it any more, so
+//! anybody may. An intent without an outcome gets the outcome "not done". If its change still
+//! arrives afterwards, it has no effect.
 
 use std::collections::BTreeSet;
 
@@ -11,10 +12,10 @@ use crate::cli::out::{CommandResult, ExitCode, Out};
 use payments::ids::LogId;
 use payments::time::{self, Seconds};
 
-/// A younger intent may belong to a console that is at work: it is left alone unless it is named.
+/// A more recent intent may belong to a running console, so it is skipped unless it is named.
 const AT_WORK: Seconds = Seconds(60);
 
-/// Reads back what was left open.
+/// Resolves the open intents.
 pub(super) async fn run(args: &ReadBackArgs, log: &Log, out: &mut Out<'_>) -> CommandResult {
     let (walked, at) = log.walk(None, out).await?;
     let mut named: BTreeSet<LogId> = args.intents.iter().copied().collect();
@@ -26,7 +27,8 @@ pub(super) async fn run(args: &ReadBackArgs, log: &Log, out: &mut Out<'_>) -> Co
         let young = one.at.is_none_or(|began| time::age(began, at) < AT_WORK);
         if all && young {
             out.line(&format!(
-                "left alone: {told}. Its console may be at work; name it to read it back"
+                "Skipped: {told}. Its console may still be working on it. To resolve it \
+                 anyway, pass its id."
             ));
         }
         let wanted = if all { !young } else { named.remove(&one.id) };
@@ -46,18 +48,20 @@ pub(super) async fn run(args: &ReadBackArgs, log: &Log, out: &mut Out<'_>) -> Co
                 ));
                 continue;
             }
-            Ok(None) => "the log has no outcome of it".to_owned(),
+            Ok(None) => "the audit log has no outcome for this action".to_owned(),
             Err(why) => why.to_string(),
         };
         out.error(&format!("NOT KNOWN: {told}: {why}"));
         code = ExitCode::NotKnown;
     }
     for missing in named {
-        out.error(&format!("{missing} is no intent that is open"));
+        out.error(&format!(
+            "{missing} is not an unfinished action. To list those, run unstuck audit verify."
+        ));
         code = ExitCode::Finding;
     }
     if !asked && code == ExitCode::Ok {
-        out.line("nothing to read back");
+        out.line("There are no unfinished actions to resolve.");
     }
     Ok(code)
 }

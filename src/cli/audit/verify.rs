@@ -1,4 +1,4 @@
-//! `unstuck audit verify`: is the log what was written?
+//! `unstuck audit verify`: checks that the audit log has not been altered.
 
 use super::args::VerifyArgs;
 use super::{Log, unfinished};
@@ -6,7 +6,7 @@ use crate::cli::out::{CommandResult, ExitCode, Out};
 use guard::chain::{Noted, Walked};
 use payments::time::Instant;
 
-/// Walks the log and says what was found.
+/// Checks the log and the installed functions, and prints the result.
 pub(super) async fn run(args: &VerifyArgs, log: &Log, out: &mut Out<'_>) -> CommandResult {
     let (walked, at) = log.walk(args.head.clone(), out).await?;
     let code = print(&walked, at, out);
@@ -14,23 +14,27 @@ pub(super) async fn run(args: &VerifyArgs, log: &Log, out: &mut Out<'_>) -> Comm
         && let Some(mismatch) = version.mismatch()
     {
         out.line(&format!(
-            "{mismatch}. Until then its functions and rights are not compared."
+            "{mismatch}. Until then, the schema's functions and privileges are not checked."
         ));
         return Ok(code);
     }
-    // Rows are only as good as the functions that write them.
+    // The rows can be trusted only if the functions that write them are unchanged.
     Ok(match log.store.differences().await {
         Ok(none) if none.is_empty() => code,
         Ok(found) => {
             for one in found {
                 out.line(&format!("CHANGED: {one}"));
             }
-            out.line("schema unstuck is not what this version installs: see unstuck doctor");
+            out.line(
+                "Schema unstuck differs from what this version installs. For the fix, run \
+             unstuck doctor.",
+            );
             ExitCode::Finding
         }
         Err(why) => {
             out.error(&format!(
-                "NOT KNOWN: whether functions, triggers and limits were changed: {why}"
+                "NOT KNOWN: functions, triggers and limits could not be checked for changes: \
+                 {why}"
             ));
             if code == ExitCode::Ok {
                 ExitCode::NotKnown
@@ -44,21 +48,31 @@ pub(super) async fn run(args: &VerifyArgs, log: &Log, out: &mut Out<'_>) -> Comm
 fn print(walked: &Walked, at: Instant, out: &mut Out<'_>) -> ExitCode {
     if let Some(broken) = &walked.broken {
         out.line(&format!("BROKEN at {}: {broken}", broken.id));
-        out.line("the rows before it are intact, the rows after it were not judged");
+        out.line("The rows before it are intact. The rows after it were not checked.");
     }
     match walked.noted {
         Noted::NotAsked => {}
         Noted::Missing => out.line(&match walked.last {
             Some(last) => format!(
-                "BROKEN: no row has the noted head. Rows after {last} were cut off, or the log was written anew, since it was noted"
+                "BROKEN: no row has the hash given with --head. Since that hash was saved, \
+                 rows after {last} were removed or the log was rewritten."
             ),
-            None => "BROKEN: no row has the noted head: there is no row".to_owned(),
+            None => "BROKEN: no row has the hash given with --head, because the log is empty."
+                .to_owned(),
         }),
         Noted::At(Some(row)) if walked.broken.is_none() => {
-            out.line(&format!("the noted head is that of {row}: nothing up to it was cut off or rewritten"));
+            out.line(&format!(
+                "The hash given with --head belongs to {row}. No row up to that one was removed \
+             or rewritten."
+            ));
         }
-        Noted::At(Some(row)) => out.line(&format!("the noted head is that of {row}, which is still there")),
-        Noted::At(None) => out.line("the noted head is that of an empty log: it says nothing about later rows"),
+        Noted::At(Some(row)) => out.line(&format!(
+            "The hash given with --head belongs to {row}, which still exists."
+        )),
+        Noted::At(None) => out.line(
+            "The hash given with --head is that of an empty log, so it proves nothing about \
+         later rows.",
+        ),
     }
     if walked.is_intact() {
         match walked.last {
@@ -69,16 +83,19 @@ fn print(walked: &Walked, at: Instant, out: &mut Out<'_>) -> ExitCode {
             None => out.line("intact: the log is empty"),
         }
         out.line(&format!("head {}", walked.head));
-        out.line("note the head outside this database; with --head it finds a tail that is cut off later");
+        out.line(
+            "The head is the log's latest hash. Save it outside this database, and pass it to \
+         --head later to detect rows removed from the end.",
+        );
     }
     for open in &walked.open {
         out.line(&format!(
-            "open: {}. Unknown until read back",
+            "open: {}. The outcome of this action is unknown.",
             unfinished(open, at)
         ));
     }
     if !walked.open.is_empty() {
-        out.line("unstuck audit read-back asks what came of them");
+        out.line("To find the outcome of the open actions, run unstuck audit read-back.");
     }
     if walked.is_intact() {
         ExitCode::Ok

@@ -1,4 +1,5 @@
-//! Asks a person about what is not sure, one plain question a line, with the answer of an empty line in brackets.
+//! Asks the user about uncertain guesses, one question per line, with the default answer in
+//! brackets.
 
 mod recovery;
 
@@ -10,13 +11,14 @@ use store::mapping::Source;
 use super::show::text;
 use crate::cli::out::Out;
 
-/// Where answers come from. At its end every proposal stays, and stays unconfirmed.
+/// The source of the user's answers. At the end of the input, the remaining proposals are kept as
+/// unconfirmed.
 pub struct Answers<'a> {
     pub input: &'a mut dyn BufRead,
 }
 
 impl Answers<'_> {
-    /// One answer; an empty line is the proposal in brackets.
+    /// Reads one answer. An empty line accepts the proposal in brackets.
     pub(super) fn ask(
         &mut self,
         question: &str,
@@ -42,7 +44,7 @@ impl Answers<'_> {
         Some(said.starts_with('y'))
     }
 
-    /// Asks until the answer is one of these.
+    /// Repeats the question until the answer is one of `known`.
     pub(super) fn choose(
         &mut self,
         question: &str,
@@ -56,7 +58,7 @@ impl Answers<'_> {
                 return Some(said);
             }
             out.line(&format!(
-                "  {said} is not there; there are {}",
+                "  {said} is not one of the choices: {}",
                 known.join(", ")
             ));
         }
@@ -66,9 +68,12 @@ impl Answers<'_> {
 /// The answer for "there is none".
 const NONE: &str = "-";
 
-/// What is asked about each role.
+/// The question for each role.
 const QUESTIONS: &[(&str, &str)] = &[
-    ("order_id", "Which column holds the order that is paid?"),
+    (
+        "order_id",
+        "Which column holds the id of the order that the payment is for?",
+    ),
     ("amount", "Which column holds the amount?"),
     ("currency", "Which column holds the currency?"),
     ("status", "Which column holds the status?"),
@@ -81,17 +86,21 @@ const QUESTIONS: &[(&str, &str)] = &[
         "provider_key",
         "Which column holds the idempotency key that is sent to the provider?",
     ),
-    ("created_at", "Which column says when the row was made?"),
+    (
+        "created_at",
+        "Which column holds the time when the row was created?",
+    ),
     ("key", "Which column holds the idempotency key?"),
     ("id", "Which column identifies a row?"),
     (
         "amount_unit",
-        "Does the amount count minor units, as cents, or major units, as euros?",
+        "Is the amount in minor units (such as cents) or major units (such as euros)?",
     ),
     (
         "order_paid",
-        "Some orders have more than one paid payment. Is an order paid once, so that these are double payments, or \
-         several times, as with renewals? \"several\" turns the double-payment rule off.",
+        "Some orders have more than one paid payment. Should an order be paid \"once\", so \
+         that these are double payments, or \"several\" times, as with renewals? \"several\" \
+         turns off the double-payment rule.",
     ),
 ];
 
@@ -104,7 +113,7 @@ const STATES: &[&str] = &[
     "failed",
 ];
 
-/// Asks what is not sure, and puts the answers in the place of the proposals.
+/// Asks about every uncertain proposal, and replaces it with the answer.
 pub fn all(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) {
     let has_currency = found.currency().is_some();
     let tables = &found.tables;
@@ -120,7 +129,7 @@ pub fn all(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) 
     {
         let key = records.column("key").unwrap_or(NONE);
         let question = format!(
-            "Are {} and its column {key} where idempotency keys are kept?",
+            "Are idempotency keys stored in table {}, column {key}?",
             records.from
         );
         match answers.ask(&question, "yes", out).as_deref() {
@@ -138,7 +147,8 @@ pub fn all(found: &mut Discovery, answers: &mut Answers<'_>, out: &mut Out<'_>) 
     recovery::all(&mut found.proposal, answers, out);
 }
 
-/// Asks which table holds the payments, if that is not sure. The proposal has to be made again for the answer.
+/// Asks which table holds the payments, if that is uncertain. The caller must then propose the
+/// mapping again.
 pub fn payments_table(
     found: &mut Discovery,
     answers: &mut Answers<'_>,
@@ -211,12 +221,13 @@ fn columns(
     }
 }
 
-/// Without a column the currency is the same for every row, and only a person can know it.
+/// Asks for the currency if no column holds it. It then applies to every row.
 fn currency(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
     if payments.get("currency").is_some() || payments.get("amount").is_none() {
         return;
     }
-    let question = "No column holds the currency. Which one are the amounts in, such as EUR?";
+    let question =
+        "No column holds the currency. Which currency are the amounts in (for example, EUR)?";
     let said = answers
         .ask(question, NONE, out)
         .map(|code| code.to_uppercase());
@@ -231,7 +242,7 @@ fn currency(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_
     }
 }
 
-/// Which state each word means that could mean anything.
+/// Asks for the meaning of each status value that was not recognised.
 fn words(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
     for word in std::mem::take(&mut payments.unnamed) {
         let question = format!("What does the status {word} mean: {}?", STATES.join(", "));

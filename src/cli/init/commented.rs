@@ -1,6 +1,7 @@
-//! The settings that `init` writes commented out, because only a person may turn them on.
+//! The settings that `init` writes commented out, because the user must review them first.
 //!
-//! A setting has one `#` in front and an explanation has two, so removing one from every line leaves valid TOML.
+//! A setting has one `#` in front and an explanation has two, so removing one from every line
+//! leaves valid TOML.
 
 use serde_json::Value as Json;
 use store::discover::{Assignments, FILL_IN, Finish, FinishStep, Proposal};
@@ -37,8 +38,8 @@ const NO_LINK: &str = "\
 ## No link between a record and its payment was found. First set `record` in the payments section.
 ";
 
-const NO_EXAMPLE: &str =
-    "## No finished row with this outcome was found, so this follows the column names alone.\n";
+const NO_EXAMPLE: &str = "## No finished row with this outcome was found, so these values are guessed from the \
+     column names.\n";
 
 const NO_EVENT: &str = "## No outbox row was found for this outcome. If your service writes one, add it here with `insert`.\n";
 

@@ -1,4 +1,4 @@
-//! `[environments.NAME]`, without which `--act` and `install` do not know where they are.
+//! Writes `[environments.NAME]`, which `--act` and `install` need.
 
 use payments::environment::{Environment, EnvironmentKind};
 use payments::evidence::Mode;
@@ -7,7 +7,8 @@ use toml_edit::Value;
 use super::ask::Answers;
 use crate::cli::out::Out;
 
-/// Payments in test mode are a rehearsal. Everything else gets the strictest guard until a person says otherwise.
+/// Proposes staging for payments in test mode, and otherwise production, which has the strictest
+/// guard.
 pub fn propose(mode: Option<Mode>) -> Environment {
     named(match mode {
         Some(Mode::Test) => EnvironmentKind::Staging,
@@ -24,14 +25,17 @@ pub fn ask(proposed: Environment, answers: &mut Answers<'_>, out: &mut Out<'_>) 
         .map_or(proposed, named)
 }
 
-/// Says so if resumes would be refused, because only production takes live charges.
+/// Returns a warning if resumes would be refused because the kind of environment does not fit the
+/// payments' mode.
 pub fn mode_warning(environment: &Environment, mode: Option<Mode>) -> Option<&'static str> {
     match (environment.kind == EnvironmentKind::Production, mode?) {
         (true, Mode::Test) => Some(
-            "These payments are in test mode, and production resumes only live charges. To resume them, set kind = \"staging\".",
+            "These payments are in test mode, but a production environment resumes only live \
+             charges. To resume them, set kind = \"staging\".",
         ),
         (false, Mode::Live) => Some(
-            "These payments are live, and only production resumes live charges. To resume them, set kind = \"production\".",
+            "These payments are live, but only a production environment resumes live \
+             charges. To resume them, set kind = \"production\".",
         ),
         (true, Mode::Live) | (false, Mode::Test) => None,
     }
@@ -63,10 +67,11 @@ pub fn section(environment: &Environment, schema: &str, mode: Option<Mode>) -> S
     )
 }
 
-/// The command that gives the database the same name.
+/// Returns the advice to install the schema under the same environment name.
 pub fn next_step(environment: &Environment) -> String {
     format!(
-        "Before --act can change anything, the database's owner runs: unstuck install --apply --environment {} --kind {}",
+        "Before --act can change anything, the database's owner must run: unstuck install \
+         --apply --environment {} --kind {}",
         environment.name,
         environment.kind.word()
     )

@@ -1,11 +1,11 @@
-//! What was found, as one JSON object with a name for each role. `null`: there is none.
+//! Formats the proposal as one JSON object. A role that was not found is `null`.
 
 use serde_json::{Map, Value, json};
 
 use store::discover::{Certainty, Entry, Proposal, Relation};
 use store::mapping::Source;
 
-/// A name in the answer, and the roles of a mapping it stands for.
+/// Each JSON field, with the mapping roles that it covers.
 type Names = &'static [(&'static str, &'static [&'static str])];
 
 const PAYMENTS: Names = &[
@@ -45,7 +45,7 @@ const RECORDS: Names = &[
     ("updated", &["updated_at"]),
 ];
 
-/// The whole answer, with what a person should confirm under `unsure`.
+/// Returns the whole document. `unsure` lists the fields that the user should confirm.
 pub fn document(proposal: &Proposal) -> Value {
     let mut unsure = Vec::new();
     let mut part = |name: &str, relation: &Option<Relation>, names: Names| {
@@ -65,7 +65,7 @@ fn one(name: &str, relation: &Relation, names: Names, unsure: &mut Vec<String>) 
     }
     for (field, roles) in names {
         let found: Vec<&Entry> = roles.iter().filter_map(|role| relation.get(role)).collect();
-        // Nothing is surer than the table it stands in.
+        // A column is uncertain whenever its table is.
         if found
             .iter()
             .any(|entry| entry.certainty.min(relation.certainty) == Certainty::Unsure)

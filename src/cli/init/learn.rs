@@ -5,7 +5,7 @@ use store::address::Variable;
 use store::discover::{Discovery, FoundCharge, Learned, PaidPayment};
 use store::postgres::PgStore;
 
-/// What the provider's charges showed, and what to tell the user about it.
+/// The facts learned from the provider's charges, and the lines that report them.
 #[derive(Debug, Clone, Default)]
 pub struct Report {
     pub learned: Learned,
@@ -21,7 +21,9 @@ pub async fn from_provider(
 ) -> Report {
     let name = &adapter.name;
     let not_asked = |why: String| Report {
-        lines: vec![format!("Nothing was learned from {name}: {why}.")],
+        lines: vec![format!(
+            "The mapping was not checked against {name}: {why}."
+        )],
         ..Report::default()
     };
     let provider = match HttpProvider::open(adapter.clone(), variable, Limits::default()) {
@@ -43,12 +45,13 @@ pub async fn from_provider(
     let (asked, known) = (charges.len(), charges.iter().flatten().count());
     if known == 0 {
         return not_asked(format!(
-            "it knows none of {asked} recent paid payments. Check that the key is for the right account and mode"
+            "it found none of {asked} recent paid payments. Check that the API key is for \
+             the right account and mode"
         ));
     }
     let learned = found.learn(&sample, &charges);
     let mut lines = vec![format!(
-        "{name} knows {known} of {asked} recent paid payments."
+        "{name} found {known} of {asked} recent paid payments."
     )];
     lines.extend(describe(&learned));
     Report { learned, lines }
@@ -76,19 +79,20 @@ fn describe(learned: &Learned) -> Vec<String> {
     let mut lines = Vec::new();
     if learned.links.is_empty() {
         lines.push(
-            "  Their charges name neither order nor payment, so a charge whose id was never stored cannot be tied to its order."
+            "  These charges name neither an order nor a payment, so a charge whose id was \
+             never stored cannot be matched to its order."
                 .to_owned(),
         );
     } else {
         lines.push(format!(
-            "  Their charges have these links: {}",
+            "  These charges are linked to your rows by: {}",
             learned.links
         ));
     }
     lines.extend(
-        learned
-            .amount_unit
-            .map(|unit| format!("  The amounts agree, and yours are in {unit} units.")),
+        learned.amount_unit.map(|unit| {
+            format!("  The amounts match, and your table stores them in {unit} units.")
+        }),
     );
     lines
 }

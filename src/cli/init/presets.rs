@@ -25,7 +25,7 @@ use toml_edit::DocumentMut;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
     Written,
-    /// The general path follows.
+    /// No preset fits, so the mapping is guessed.
     NoPreset,
 }
 
@@ -101,20 +101,24 @@ impl<'a> Setup<'a> {
         for preset in presets {
             let draft = match preset.resemblance(&columns) {
                 Resemblance::None => continue,
-                Resemblance::Close(missing) => Err(format!("it has no {}", missing.join(", "))),
+                Resemblance::Close(missing) => {
+                    Err(format!("the database has no {}", missing.join(", ")))
+                }
                 Resemblance::Exact => self.try_mapping(&preset, settings, text).await,
             };
             let Preset { name, version, .. } = &preset;
             match draft {
                 Ok(draft) => {
                     out.line(&format!(
-                        "This is {name}. Its preset, made from version {version}, is used; --no-preset ignores it."
+                        "This is a {name} database, so the preset made for version {version} \
+                         is used. To guess the mapping instead, add --no-preset."
                     ));
                     *text = draft;
                     return Ok(Some(preset));
                 }
                 Err(why) => out.line(&format!(
-                    "This looks like {name}, but the preset for version {version} does not fit: {}. The mapping is guessed instead.",
+                    "This looks like a {name} database, but the preset for version {version} \
+                     does not fit: {}. The mapping is guessed instead.",
                     why.trim_end_matches('.')
                 )),
             }
@@ -196,11 +200,11 @@ impl<'a> Setup<'a> {
         *text = self.with_links(text, name, &links)?;
         out.line(&match &report.calibration {
             Calibration::Confirmed => format!(
-                "{name} knows {} of {} recent paid payments, with these links: {}",
+                "{name} found {} of {} recent paid payments, with these links: {}",
                 report.found, report.sampled, report.links
             ),
             Calibration::NoPaidRows | Calibration::Failed { .. } => format!(
-                "The preset is not confirmed by {name}: {}",
+                "The preset could not be confirmed with {name}: {}",
                 report.calibration.describe()
             ),
         });
@@ -259,26 +263,29 @@ impl<'a> Setup<'a> {
             return Ok(());
         }
         if let Err(why) = right_now(&settings, out).await {
-            out.line(&format!("What is open right now is not known: {why}"));
+            out.line(&format!("The open payments could not be counted: {why}"));
         }
         let place = self.place.display();
         if self.before.as_deref() == Some(text) {
             out.line(&format!(
-                "{place} describes this database already; nothing was changed."
+                "{place} already describes this database. Nothing was changed."
             ));
             return Ok(());
         }
         write::save(&self.place, text).map_err(|why| self.unchanged(&why))?;
         if settings.providers.is_empty() {
-            out.line(
-                "Nothing can be looked up until you turn on the commented-out provider section.",
-            );
+            out.line("Payments cannot be looked up until you uncomment the provider section.");
         }
-        out.line("To see which payments were taken and how your application finishes each: unstuck resume --all");
+        out.line(
+            "To see which open payments were charged and how to finish each in your application, \
+         run unstuck resume --all.",
+        );
         if let Some(line) = next_step {
             out.line(&line);
         }
-        out.line(&format!("Added to {place}. Start the console: unstuck"));
+        out.line(&format!(
+            "The configuration was written to {place}. To open the console, run unstuck."
+        ));
         Ok(())
     }
 

@@ -50,8 +50,8 @@ pub fn choose<'a>(providers: &'a [Adapter], found: &Discovery) -> Option<&'a Ada
 
 /// Offers to add Stripe, and returns its section. An empty answer declines, because accepting sends requests.
 pub fn offer(answers: &mut Answers<'_>, out: &mut Out<'_>) -> Option<String> {
-    let question = "These payments go to Stripe. Add it as a provider, with a restricted read-only key in \
-                    UNSTUCK_STRIPE_KEY, and ask it about five paid payments now?";
+    let question = "These payments go to Stripe. Add it as a provider and look up five paid payments now? \
+     This needs a restricted, read-only API key in UNSTUCK_STRIPE_KEY.";
     let answer = answers.choose(question, "no", &["yes", "y", "no", "n"], out)?;
     if !answer.starts_with('y') {
         return None;
@@ -59,7 +59,7 @@ pub fn offer(answers: &mut Answers<'_>, out: &mut Out<'_>) -> Option<String> {
     let mut section = "[providers.stripe]\nsecret_env = \"UNSTUCK_STRIPE_KEY\"\n".to_owned();
     let usual = provider::built_in(STRIPE)?.address?;
     loop {
-        let address = answers.ask("At which address is its API?", &usual, out)?;
+        let address = answers.ask("What is the base URL of the Stripe API?", &usual, out)?;
         match provider::check_address(&address) {
             Ok(_) if address == usual => return Some(section),
             Ok(_) => {

@@ -1,17 +1,17 @@
-//! What was found, as a table for a person.
+//! Formats the proposal as a table for the user.
 
 use store::discover::{Certainty, Discovery, Orders, Proposal, Relation, STRIPE};
 use store::mapping::Source;
 
-/// The rows of the table: a role of the payments, and what people call it.
+/// The rows of the table: a role of the payments, and its label.
 const PAYMENTS: &[(&str, &str)] = &[
     ("amount", "amount"),
     ("currency", "currency"),
     ("status", "status"),
     ("order_id", "order"),
     ("provider", "provider"),
-    ("provider_ref", "provider's id"),
-    ("created_at", "made at"),
+    ("provider_ref", "provider id"),
+    ("created_at", "created at"),
 ];
 
 /// The states of a mapping, and what they mean for the money.
@@ -24,7 +24,7 @@ const STATES: &[(&str, &str)] = &[
     ("failed", "failed"),
 ];
 
-/// What was found, line by line.
+/// Returns the lines of the table.
 pub fn lines(found: &Discovery) -> Vec<String> {
     let proposal = &found.proposal;
     let mut lines = Vec::new();
@@ -88,7 +88,7 @@ fn related(found: &Discovery) -> Vec<String> {
         lines.push(row(
             "  other methods",
             &others.join(", "),
-            "Stripe cannot tell about these",
+            "cannot be looked up at Stripe",
             "",
         ));
     }
@@ -96,7 +96,7 @@ fn related(found: &Discovery) -> Vec<String> {
         let code = order
             .code
             .as_ref()
-            .map(|code| format!("customers quote: {}", code.name));
+            .map(|code| format!("order number for customers: {}", code.name));
         lines.push(row(
             "orders",
             &order.table.written,
@@ -176,7 +176,7 @@ fn payment_role(
             None => row(
                 &called,
                 "not in the table",
-                r#"write it: currency = { value = "EUR" }"#,
+                r#"add: currency = { value = "EUR" }"#,
                 "",
             ),
         });
@@ -200,29 +200,30 @@ fn amount(found: &Discovery, payments: &Relation) -> String {
         .and_then(|table| table.column(payments.column("amount")?));
     let kind = column.map_or("", |column| &column.type_name);
     let unit = if payments.column("amount_unit") == Some("minor") {
-        "minor units, as cents"
+        "minor units, such as cents"
     } else {
-        "whole units"
+        "major units, such as euros"
     };
     format!("{kind}: {unit}")
 }
 
-/// `PROCESSING open · SUCCESS paid`, and what no state has.
+/// Lists the status values with their meanings, such as `PROCESSING open · SUCCESS paid`, and those
+/// that were not recognised.
 fn states(payments: &Relation) -> String {
     let named = STATES
         .iter()
         .filter_map(|(role, means)| Some(format!("{} {means}", text(&payments.get(role)?.source))));
     let unnamed = (!payments.unnamed.is_empty())
-        .then(|| format!("{}: which state?", payments.unnamed.join(", ")));
+        .then(|| format!("{}: meaning not known", payments.unnamed.join(", ")));
     let all: Vec<String> = named.chain(unnamed).collect();
     if all.is_empty() {
-        "no words are known yet".to_owned()
+        "no status values found yet".to_owned()
     } else {
         all.join(" · ")
     }
 }
 
-/// What stands in a mapping, as text.
+/// Formats the source of a role as text.
 pub fn text(source: &Source) -> String {
     match source {
         Source::One(text)
@@ -241,7 +242,7 @@ pub fn text(source: &Source) -> String {
 }
 
 fn rows(relation: &Relation) -> String {
-    // The planner counts: before the first ANALYZE it knows nothing.
+    // The count is the planner's estimate, which does not exist before the first ANALYZE.
     if relation.rows < 0.0 {
         "rows not counted yet".to_owned()
     } else {
@@ -249,7 +250,7 @@ fn rows(relation: &Relation) -> String {
     }
 }
 
-/// `1,204,331`.
+/// Formats a number as `1,204,331`.
 fn grouped(number: f64) -> String {
     let digits = format!("{number:.0}");
     let groups: Vec<&str> = digits

@@ -1,4 +1,4 @@
-//! The mapping as text of the configuration. What stands there already stays as a person wrote it.
+//! Adds the mapping to the text of the configuration. Existing text is kept as the user wrote it.
 
 use std::fs::Permissions;
 use std::io::{self, Write as _};
@@ -33,7 +33,7 @@ const LINKED_ROLES: &[(&str, &[&str])] = &[
 /// Roles that only the provider can show, so that a run without it could not write them.
 const LEARNED_ROLES: &[&str] = &["reference", "provider_account"];
 
-/// What is added to a configuration.
+/// The parts to add to a configuration.
 #[derive(Debug, Clone, Copy)]
 pub struct Addition<'a> {
     pub schema: &'a str,
@@ -49,14 +49,15 @@ pub struct Addition<'a> {
 #[derive(Debug)]
 pub struct Merged {
     pub text: String,
-    /// Proposed lines that were not written, because their sections exist and belong to a person.
+    /// Proposed lines that were not written, because their sections already exist.
     pub suggestions: String,
 }
 
-/// Adds the tables that a configuration's text does not have yet. A new schema also gets a commented-out `[finish]`.
+/// Adds the tables that a configuration's text does not have yet. A new schema also gets a
+/// commented-out `[finish]`.
 ///
 /// # Errors
-/// A text that is no TOML, or has the schema in another form than sections.
+/// Fails if the text is not TOML, or if the schema is not written as sections.
 pub fn add(text: &str, addition: &Addition<'_>) -> Result<Merged, String> {
     let Addition {
         schema,
@@ -200,7 +201,7 @@ fn append_comments(table: &mut Table, lines: &str) {
     }
 }
 
-/// Replaces the file whole or not at all: a full disk must not cost a person their configuration.
+/// Replaces the file atomically, so that a full disk cannot destroy the configuration.
 pub fn save(file: &Path, text: &str) -> io::Result<()> {
     let file = file.canonicalize().or_else(|_| std::path::absolute(file))?;
     let folder = file.parent().unwrap_or(&file);
@@ -222,7 +223,7 @@ fn relations(proposal: &Proposal) -> impl Iterator<Item = (&'static str, &Relati
         .payments
         .as_ref()
         .map(|relation| ("payments", relation));
-    // That an order id stands in for a key is for a person to say.
+    // Only the user can confirm that an order id serves as the idempotency key.
     let sure =
         |records: &&Relation| !proposal.key_is_on_payment() || records.certainty == Certainty::Sure;
     let records = proposal
@@ -241,7 +242,8 @@ fn relations(proposal: &Proposal) -> impl Iterator<Item = (&'static str, &Relati
     [payments, orders, records, outbox].into_iter().flatten()
 }
 
-/// A section; a new one has a heading of its own only when something stands in it.
+/// Returns a section, and creates it if necessary. A new one gets a heading only if it has
+/// settings.
 fn section<'t>(parent: &'t mut Table, name: &str) -> Result<&'t mut Table, String> {
     let mut empty = Table::new();
     empty.set_implicit(true);
@@ -261,7 +263,7 @@ fn table(name: &str, relation: &Relation, proposal: &Proposal) -> (Table, Vec<St
         "from",
         value(if on_payment { SAME_ROW } else { &relation.from }),
     );
-    // States and times are the payment's own there.
+    // A key on the payment row uses the payment's own states and times.
     let written_here = |role: &&str| !on_payment || ["key", "scope"].contains(role);
     let roles = name
         .parse::<mapping::Relation>()

@@ -1,4 +1,4 @@
-//! Carries out a saved plan, one step at a time: look up, plan again, compare, arm, act, read back.
+//! Carries out a saved plan, one step at a time: look up, plan again, compare, arm, act, verify.
 
 use super::ResumeArgs;
 use super::plan_files::PlanFiles;
@@ -95,7 +95,8 @@ pub async fn run(
     }
     if run.requests > 0 {
         results.advise(format!(
-            "An approver runs: unstuck resume --approve {id} --act\nThen run this command again."
+            "Ask an approver to run: unstuck resume --approve {id} --act\nThen run this \
+             command again."
         ));
     }
     Ok(results.finish(&id.to_string(), out))
@@ -105,7 +106,8 @@ pub async fn run(
 fn check_words(words: &Words, policy: &Policy) -> Result<(), Failure> {
     if letters(&words.reason) < policy.reason_min {
         return Err(Failure::finding(format!(
-            "Nothing was changed: --reason needs at least {} letters. Say what you saw.",
+            "Nothing was changed: --reason needs at least {} letters. Describe what you \
+             observed.",
             policy.reason_min
         )));
     }
@@ -158,7 +160,8 @@ impl Run<'_> {
         check_version(step, &facts)?;
         let plan = draw(Request::Resume, &facts, context, clock::now())?;
         if *plan.hash() != step.hash || plan.record().order != step.order {
-            let why = "The new look-up does not lead to the step that was planned.";
+            let why = "The provider was asked again, and its response no longer leads to the planned \
+             step.";
             return Err(Refused::new(why, PLAN_AGAIN).into());
         }
         match plan.standing(&facts, context) {
@@ -188,7 +191,8 @@ impl Run<'_> {
     ) -> Result<StepResult, Stopped> {
         self.check_not_expired()?;
         if self.requests >= MOST_REQUESTS {
-            let why = format!("{MOST_REQUESTS} steps of this plan already wait for approval.");
+            let why =
+                format!("{MOST_REQUESTS} steps of this plan are already waiting for approval.");
             return Err(Refused::new(why, "Make a new plan when they are done.").into());
         }
         let context = &self.session.context;
@@ -207,7 +211,13 @@ impl Run<'_> {
             .filter(|request| request.plan_hash == step.hash)
             .max_by_key(|request| request.number);
         Ok(stored.map_or_else(
-            || StepResult::new(Status::NotKnown, "The request was not read back."),
+            || {
+                StepResult::new(
+                    Status::NotKnown,
+                    "The approval request was sent, but could not be found in the database \
+             afterwards.",
+                )
+            },
             awaiting,
         ))
     }
@@ -245,7 +255,10 @@ impl Run<'_> {
             result = self.read_back(step).await;
         }
         if let Err(why) = journal {
-            result.detail = format!("{} (Not noted in the journal: {why}.)", result.detail);
+            result.detail = format!(
+                "{} (This step could not be saved in the plan's local journal: {why}.)",
+                result.detail
+            );
         }
         Ok(result)
     }
@@ -260,7 +273,11 @@ impl Run<'_> {
             }
         } else {
             Outcome::Refused {
-                why: format!("The connection was lost, and {} shows no change.", entry.id),
+                why: format!(
+                    "The connection was lost, and audit log entry {} shows that nothing was \
+                 changed.",
+                    entry.id
+                ),
             }
         })
     }

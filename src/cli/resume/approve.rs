@@ -1,4 +1,5 @@
-//! Approves somebody else's plan. Its requests are read from the database, so no file of the asker is needed.
+//! Approves somebody else's plan. Its requests are read from the database, so the requester's plan
+//! file is not needed.
 
 use std::fmt;
 use std::str::FromStr;
@@ -25,7 +26,7 @@ pub enum Requests {
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("give the id of a plan (16 hexadecimal digits) or of one request (ap_17)")]
+#[error("expected the id of a plan (16 hexadecimal digits) or of one approval request (ap_17)")]
 pub struct BadRequests;
 
 impl FromStr for Requests {
@@ -100,11 +101,13 @@ pub async fn run(
     Ok(results.finish(&named.to_string(), out))
 }
 
-/// Fails unless there are requests, and all come from one login. Anybody could quote a plan's id in a reason.
+/// Fails unless there are requests, and all come from one database user. Anybody could quote a
+/// plan's id in a reason.
 fn check_one_asker(named: &Requests, requests: &[ApprovalRequest]) -> Result<(), Failure> {
     let Some(first) = requests.first() else {
         return Err(Failure::finding(format!(
-            "No request of the last day belongs to {named}. Its author stores the requests with --apply."
+            "No approval request from the last day matches {named}. The plan's author must \
+             first run unstuck resume --apply, which creates the requests."
         )));
     };
     let stranger = requests
@@ -112,14 +115,14 @@ fn check_one_asker(named: &Requests, requests: &[ApprovalRequest]) -> Result<(),
         .find(|request| request.session_user != first.session_user);
     stranger.map_or(Ok(()), |other| {
         Err(Failure::finding(format!(
-            "Nothing was approved: {} and {} both name plan {named}, but come from different logins. \
-             Approve each request by its own id.",
+            "Nothing was approved: {} and {} both name plan {named}, but come from different \
+             database users. Approve each request by its own id.",
             first.number, other.number
         )))
     })
 }
 
-/// Says who asks for what, and why.
+/// Describes who requested which change, and why.
 fn describe(request: &ApprovalRequest) -> String {
     let mut lines = vec![format!(
         "{} by {}, ticket {}: {}",
@@ -140,7 +143,8 @@ fn describe(request: &ApprovalRequest) -> String {
     lines.join("\n")
 }
 
-/// Approves one request on the approver's own look-up, and reads the answer back.
+/// Approves one request based on the approver's own look-up, and verifies that the approval was
+/// stored.
 async fn approve(
     request: &ApprovalRequest,
     reason: &str,
@@ -148,10 +152,11 @@ async fn approve(
 ) -> Result<StepResult, Stopped> {
     let context = &session.context;
     if request.operator == context.operator || request.session_user == context.role {
-        let way_out = "Ask an approver, who needs a login of their own.";
-        return Err(Refused::new("Nobody approves their own plan.", way_out).into());
+        let way_out = "Ask an approver, who must connect as a different database user.";
+        return Err(Refused::new("You cannot approve your own plan.", way_out).into());
     }
-    // The asker may have named the order. It is shown with the request, and the approver vouches for it too.
+    // The requester may have named the order. It is shown with the request, so the approval covers
+    // it too.
     if let Some(order) = &request.order {
         session.store.name_order(&request.id, order.clone());
     }

@@ -25,7 +25,7 @@ use payments::time::Seconds;
 use store::address::Variable;
 use triage::search_term::SearchTerm;
 
-/// The word that stands in place of a scope before a payment's id.
+/// The word that replaces the scope when a payment is named by its id.
 const PAYMENT: &str = "payment";
 
 /// Progress is reported on stderr after this many records.
@@ -142,7 +142,8 @@ fn with_named_order(mut proposal: Proposal, named: Option<&OrderId>) -> Result<P
 struct Planner<'a> {
     session: &'a Session,
     keeping: Keeping,
-    /// What could not be found out. The steps are printed all the same, and the command exits 3.
+    /// Everything that could not be determined. The steps are still printed, and the command exits
+    /// with 3.
     gaps: Vec<String>,
 }
 

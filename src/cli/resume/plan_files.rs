@@ -17,10 +17,14 @@ const KEPT_FOR: Seconds = Seconds(2 * 86_400);
 
 #[derive(Debug, thiserror::Error)]
 pub enum FilesError {
-    #[error("plans are kept in your state directory, but neither XDG_STATE_HOME nor HOME is set")]
+    #[error(
+        "Plans are kept in your state directory, but neither XDG_STATE_HOME nor HOME is set. Set \
+     one of them."
+    )]
     NoDirectory,
     #[error(
-        "there is no plan {0} in {1}. Apply a plan as the user and on the machine that made it"
+        "There is no plan {0} in {1}. A plan must be applied by the user who made it, on the \
+         same machine."
     )]
     NoSuchPlan(PlanId, PathBuf),
     #[error("{0}: {1}. Set XDG_STATE_HOME to a directory that you can read and write")]

@@ -33,7 +33,8 @@ pub enum Saved {
     Impossible(String),
 }
 
-/// What the rows said when `--watch` ended. A record that could not be read is missing.
+/// The state of each record's rows when `--watch` ended. A record that could not be read is
+/// missing.
 pub type Watched = BTreeMap<RecordId, Agreement>;
 
 pub fn plan_json(proposals: &[Proposal], saved: &Saved, watched: &Watched) -> Value {
@@ -87,7 +88,7 @@ fn instruction_json(instruction: &Instruction) -> Value {
 pub fn print_watching(limit: Seconds, out: &mut Out<'_>) {
     out.line("");
     out.line(&format!(
-        "Waiting for your service, for up to {}.",
+        "Waiting up to {} for your service.",
         time::words(limit)
     ));
 }
@@ -135,9 +136,12 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
             out.line(&format!("No plan. {why}"));
             if proposals.iter().any(|one| one.instruction.is_some()) {
                 out.line(
-                    "You can take your application's step without a plan; it is then not logged.",
+                    "You can carry out the step in your application without a plan, but it \
+                     will not be in the audit log.",
                 );
-                out.line("With --watch 5m this command waits until payment and order agree.");
+                out.line(
+                    "With --watch 5m, this command waits until the payment and its order agree.",
+                );
             }
         }
         Saved::Plan { id, expires_at } => {
@@ -145,7 +149,7 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
             print_totals(proposals, out);
             let until = time::clock(*expires_at);
             out.line(&format!(
-                "No payment was changed. To apply it, run by {until}:"
+                "No payment was changed. To apply the plan, run this before {until}:"
             ));
             out.line(&format!(
                 "  unstuck resume --apply {id} --act --reason TEXT --ticket TICKET"
@@ -259,7 +263,7 @@ impl StepResult {
             }
             Outcome::Unknown { why, .. } => Some(Self::new(
                 Status::NotKnown,
-                format!("{why} Run unstuck audit read-back to find out."),
+                format!("{why} To find the outcome, run unstuck audit read-back."),
             )),
         }
     }
@@ -286,16 +290,16 @@ impl From<Completion> for StepResult {
     fn from(completion: Completion) -> Self {
         let reported = "The database reported the change as done, but";
         match completion {
-            Completion::Done(rows) => Self::new(Status::Done, format!("Read back: {rows}.")),
+            Completion::Done(rows) => Self::new(Status::Done, format!("Verified: {rows}.")),
             Completion::WaitingForService(detail) => Self::new(Status::WaitingForService, detail),
             Completion::CommandFailed(detail) => Self::new(Status::CommandFailed, detail),
             Completion::Contradicted(rows) => Self::new(
                 Status::Contradicted,
-                format!("{reported} the rows say: {rows}."),
+                format!("{reported} the rows show otherwise: {rows}."),
             ),
             Completion::NotKnown(why) => Self::new(
                 Status::NotKnown,
-                format!("{reported} it was not read back: {why}"),
+                format!("{reported} it could not be verified: {why}"),
             ),
         }
     }

@@ -34,7 +34,9 @@ pub enum Stopped {
     Refused(#[from] Refused),
     #[error("The record could not be read: {0}.")]
     Store(#[from] StoreError),
-    #[error("There is no record {0}. A key belongs to its scope: see unstuck list stuck.")]
+    #[error(
+        "There is no record {0}. Check both the scope and the key; unstuck list stuck shows them."
+    )]
     NoRecord(RecordId),
     #[error("The look-up failed. {0}")]
     LookUp(String),
@@ -69,7 +71,7 @@ impl Session {
         Origin::new(&self.server.database, &self.context)
     }
 
-    /// Returns why this login cannot resume anything in this database, if it cannot.
+    /// Returns why this database user cannot resume anything here, if it cannot.
     pub fn why_no_resume(&self) -> Option<&String> {
         let closed = self.server.closed.get(&Request::Resume);
         self.server.read_only.as_ref().or(closed)

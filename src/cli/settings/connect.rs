@@ -1,4 +1,4 @@
-//! From settings to a store and providers: what `check`, `show`, `doctor` and the console share.
+//! Builds stores and providers from the settings, for the commands and the console.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -23,7 +23,7 @@ use store::address::Variable;
 use store::options::{Pooling, StoreOptions};
 use store::postgres::PgStore;
 
-/// A store for these settings. It has not connected yet.
+/// Returns a store for these settings. It has not connected yet.
 pub fn store(settings: &Settings) -> Result<PgStore, SettingsError> {
     Ok(PgStore::new(store_options(settings)?))
 }
@@ -39,13 +39,13 @@ fn store_options(settings: &Settings) -> Result<StoreOptions, SettingsError> {
     options.environment.clone_from(&settings.environment);
     options.mapping = settings.mapping.clone().map(Arc::new);
     options.rules = settings.rules.clone();
-    // A poll may take three quarters of the time between two, so that they never overlap.
+    // A poll may take three quarters of the poll interval, so that polls never overlap.
     options.poll_within =
         Duration::from_millis(settings.poll.0.saturating_mul(750)).min(Duration::from_secs(10));
     Ok(options)
 }
 
-/// The same for one question on the command line, which may wait a little longer than a screen.
+/// Returns a store for a single command, which may wait longer than the console does.
 pub fn patient_store(settings: &Settings) -> Result<PgStore, SettingsError> {
     let mut patient = settings.clone();
     patient.poll = patient.poll.max(Seconds(5));
@@ -55,7 +55,7 @@ pub fn patient_store(settings: &Settings) -> Result<PgStore, SettingsError> {
     Ok(PgStore::new(options))
 }
 
-/// Opens every provider of these settings, each with what came of it.
+/// Opens every configured provider, and returns each result with the provider's name.
 pub fn providers(
     settings: &Settings,
     variable: Variable<'_>,
@@ -70,7 +70,7 @@ pub fn providers(
         .collect()
 }
 
-/// The providers that can be asked, and why the others cannot.
+/// Returns the usable providers, and an error message for each of the others.
 pub fn open_providers(
     settings: &Settings,
     variable: Variable<'_>,
@@ -88,9 +88,11 @@ pub fn open_providers(
     )
 }
 
-/// A console for each database, and why some providers cannot be asked. Nothing has connected yet.
+/// Returns a console for each database, and the errors of unusable providers. Nothing has connected
+/// yet.
 ///
-/// Databases share a provider, its pace and its comparison: a charge that one shard does not know may be another's.
+/// Databases share a provider, its rate limit and its live reconciliation, because a charge that
+/// one shard does not know may belong to another.
 pub fn consoles(
     all: &[Settings],
     store: fn(&Settings) -> Result<PgStore, SettingsError>,
@@ -145,7 +147,7 @@ pub fn consoles(
             let databases: Option<Vec<_>> = sharing.iter().map(named_store).collect();
             let why = match databases.zip(index) {
                 _ if !provider.can_sweep() => {
-                    format!("{} does not list its charges by time", adapter.name)
+                    format!("{} cannot list its charges by time", adapter.name)
                 }
                 Some((databases, index)) => {
                     let setup =
@@ -160,7 +162,7 @@ pub fn consoles(
                     continue;
                 }
                 None => format!(
-                    "charges of {} need all databases: -e {}",
+                    "to reconcile the charges of {}, select all its databases with -e {}",
                     adapter.name,
                     sharing.join(",")
                 ),
@@ -238,7 +240,7 @@ pub fn state_directory(variable: Variable<'_>) -> Option<PathBuf> {
     Some(state.join("unstuck"))
 }
 
-/// What a provider promises; one that is not configured promises nothing.
+/// Returns a provider's guarantees. A provider that is not configured has none.
 pub fn terms(settings: &Settings, provider: Option<&ProviderName>) -> ProviderTerms {
     settings
         .providers

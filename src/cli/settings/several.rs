@@ -1,4 +1,4 @@
-//! One question to several databases, side by side.
+//! Runs one search on several databases concurrently.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,32 +10,35 @@ use super::Settings;
 use crate::cli::out::{ExitCode, Out};
 use crate::shell::clock;
 
-/// The time of a slow database when another has the answer, from the start: twice what that took, and 2 s at least.
+/// Returns the timeout for slow databases once another one has a result: twice what that took, and
+/// at least 2 s, counted from the start.
 pub fn patience(took: Duration) -> Duration {
     took.saturating_mul(2).max(Duration::from_secs(2))
 }
 
-/// While nobody has the answer, a person hears after so long who is still asked.
+/// Until there is a result, the databases that are still being searched are reported after this
+/// long.
 const MEANWHILE: Duration = Duration::from_secs(1);
 
-/// What one database says.
+/// The result from one database.
 pub enum Found<T> {
     Here(T),
     Nothing,
     NotKnown(String),
 }
 
-/// What the one database says that has something.
+/// The result from the only database that found something.
 pub struct Place<'s, T> {
     pub found: T,
     pub settings: &'s Settings,
-    /// The exit code of a good answer: it is not known while another database may have more.
+    /// The best possible exit code. It is "not known" while another database may have more.
     pub at_best: ExitCode,
-    /// A sentence for each database that did not answer.
+    /// A message for each database that did not respond.
     pub silent: Vec<String>,
 }
 
-/// Asks all, and never mixes two: the same id in another database is another customer's.
+/// Searches all databases. Results are never merged, because the same id in another database
+/// belongs to another customer.
 pub async fn find<'s, T>(
     all: &'s [Settings],
     out: &mut Out<'_>,
@@ -59,14 +62,15 @@ pub async fn find<'s, T>(
         (None, _) if silent.is_empty() => Found::Nothing,
         (None, _) => Found::NotKnown(silent.join("\n")),
         (Some(_), false) => Found::NotKnown(format!(
-            "each of {names} has it, perhaps for another customer. Name one: -e NAME"
+            "There are matches in several databases ({names}), which may belong to different \
+             customers. Choose one with -e NAME."
         )),
         (Some((settings, found)), true) => {
             if all.len() > 1 {
                 out.error(&format!("Found in {names}."));
             }
             for why in &mut silent {
-                why.insert_str(0, "NOT KNOWN whether there is more in ");
+                why.insert_str(0, "NOT KNOWN whether there are more matches in ");
                 out.error(why);
             }
             let at_best = if silent.is_empty() {
@@ -84,7 +88,7 @@ pub async fn find<'s, T>(
     }
 }
 
-/// What each says. Where one has the answer, no slow one holds it back.
+/// Returns each database's result. Once one has a match, slow ones are waited for only briefly.
 async fn answers<T>(
     all: &[Settings],
     out: &mut Out<'_>,
@@ -108,7 +112,7 @@ async fn answers<T>(
                 .map(Settings::name)
                 .filter(|name| !answers.contains_key(name));
             out.error(&format!(
-                "Not found so far. Still asking {}.",
+                "Not found so far. Still searching {}.",
                 waiting.collect::<Vec<_>>().join(", ")
             ));
         }
@@ -120,7 +124,9 @@ async fn answers<T>(
     clock::within(patience(waited()).saturating_sub(waited()), rest).await;
     let slow = || {
         Found::NotKnown(
-            "it is slower than the others, and was not waited for. Ask it alone: -e NAME".into(),
+            "this database was slower than the others and timed out. Search it separately \
+             with -e NAME"
+                .into(),
         )
     };
     all.iter()

@@ -1,4 +1,4 @@
-//! What `show` says about records.
+//! Tests of the output of `unstuck show`.
 
 use super::*;
 use guard::samples::record_facts;

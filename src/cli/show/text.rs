@@ -1,4 +1,4 @@
-//! A record as a page, as a person reads it in a terminal or pastes it into a ticket.
+//! Formats a record as text, to be read in a terminal or pasted into a ticket.
 
 use crate::cli::stamp;
 use guard::action;
@@ -15,10 +15,10 @@ use payments::time::{self, Instant};
 use payments::timeline::TimelineEntry;
 use triage::verdict::Triage;
 
-/// What stands where nothing is known.
+/// The placeholder for an unknown value.
 const NOTHING: &str = "-";
 
-/// Returns everything, the next step last: that is what stays on the screen.
+/// Returns the whole page. The next step comes last, so that it stays on the screen.
 pub fn page(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>) -> Page {
     let detail = &dossier.detail;
     let record = &detail.record;
@@ -51,7 +51,7 @@ pub fn page(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>)
     );
     field("payment", payment);
     let provider = format!(
-        "{}, ref {}, key {}",
+        "{}, provider id {}, key {}",
         or_nothing(record.provider.as_ref()),
         or_nothing(record.provider_ref.as_ref()),
         or_nothing(detail.provider_key.as_ref()),
@@ -62,7 +62,7 @@ pub fn page(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>)
     field("created", at(Some(record.created_at), now));
     field("changed", at(Some(record.changed_at), now));
     field(
-        "answer",
+        "response",
         detail
             .response_code
             .map_or_else(|| "none stored".to_owned(), |code| code.to_string()),
@@ -72,7 +72,7 @@ pub fn page(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>)
     }
     for sibling in &detail.siblings {
         let said = format!(
-            "{} {} {} under {}/{}, ref {}",
+            "{} {} {} under {}/{}, provider id {}",
             sibling.payment,
             sibling.status,
             sibling
@@ -88,7 +88,7 @@ pub fn page(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>)
     if let Some(other) = &detail.ref_owner {
         field(
             "same charge",
-            format!("its ref also stands on payment {other}"),
+            format!("payment {other} has the same provider id"),
         );
     }
     evidence(dossier, &mut page);
@@ -130,9 +130,9 @@ fn lease(lease: &Lease, now: Instant) -> String {
     match lease.until {
         None => NOTHING.to_owned(),
         Some(until) if lease.is_live(now) => {
-            format!("LIVE until {} by {holder}", time::clock(until))
+            format!("LIVE until {}, held by {holder}", time::clock(until))
         }
-        Some(until) => format!("over since {} (was {holder})", time::clock(until)),
+        Some(until) => format!("expired at {} (was held by {holder})", time::clock(until)),
     }
 }
 
@@ -165,7 +165,13 @@ fn evidence(dossier: &RecordFacts, page: &mut Page) {
             .calibration()
             .filter(|state| *state != Calibration::Confirmed)
         {
-            page.fact("", format!("not calibrated: {}", calibration.describe()));
+            page.fact(
+                "",
+                format!(
+                    "the provider account is not confirmed: {}",
+                    calibration.describe()
+                ),
+            );
         }
         match &one.outcome {
             LookupOutcome::Found { observed, .. } => {
@@ -180,13 +186,13 @@ fn evidence(dossier: &RecordFacts, page: &mut Page) {
                 absence: Absence::Consistent,
                 why,
             } => {
-                page.fact("", format!("consistent: {why}"));
+                page.fact("", format!("reliable result: {why}"));
             }
             LookupOutcome::NotFound {
                 absence: Absence::MayHaveMissed,
                 why,
             } => {
-                page.fact("", format!("not proof: {why}"));
+                page.fact("", format!("does not prove that there is no charge: {why}"));
             }
             LookupOutcome::Unreachable { why, .. } => page.fact("", why),
         }
@@ -205,15 +211,18 @@ fn hit(charge: &Observed) -> String {
     )
 }
 
-/// What else there is to say about a charge, one line each.
+/// Returns further details of a charge, one per line.
 fn details(charge: &Observed, detail: &RecordDetail) -> Vec<String> {
     let details = &charge.details;
     let mut lines = Vec::new();
     if charge.owner(detail) == ChargeOwner::Unnamed {
-        lines.push("unattributed: no id ties it to this payment".to_owned());
+        lines.push("unattributed: no id links this charge to this payment".to_owned());
     }
     if let (Class::Authorised, Some(expiry)) = (charge.class, details.hold_expires_at) {
-        lines.push(format!("the hold expires at {}", stamp(expiry)));
+        lines.push(format!(
+            "the authorisation hold expires at {}",
+            stamp(expiry)
+        ));
     }
     lines.extend(
         details
@@ -235,7 +244,7 @@ fn details(charge: &Observed, detail: &RecordDetail) -> Vec<String> {
             .map(|minor| Money::new(minor, &charge.money.currency));
         let state = match refund.state {
             RefundState::Pending => "is not final",
-            RefundState::Succeeded => "was made",
+            RefundState::Succeeded => "succeeded",
             RefundState::Failed => "FAILED",
         };
         let id = or_nothing(refund.provider_ref.as_ref());
@@ -248,7 +257,7 @@ fn timeline(dossier: &RecordFacts, page: &mut Page) {
     let Some(entries) = dossier.timeline.value() else {
         page.text(format!(
             "Timeline: NOT KNOWN ({})",
-            dossier.timeline.why_not().unwrap_or("no answer")
+            dossier.timeline.why_not().unwrap_or("no response")
         ));
         return;
     };
@@ -268,12 +277,12 @@ fn timeline(dossier: &RecordFacts, page: &mut Page) {
         ]
     };
     page.table(
-        &["UTC", "lane", "what", "more"],
+        &["UTC", "source", "event", "details"],
         entries.iter().map(row).collect(),
     );
 }
 
-/// The next step as a sentence.
+/// Describes the next step in a sentence.
 pub fn step(step: &Step) -> String {
     let title = action::resume_title(step);
     match step {
@@ -281,7 +290,10 @@ pub fn step(step: &Step) -> String {
         Step::NothingToDo => format!("{title}."),
         Step::LookUpFirst { why } => format!("{title}. {why}"),
         Step::Wait { why, look_again } => {
-            format!("{title}. {why} Look again at {}.", time::clock(*look_again))
+            format!(
+                "{title}. {why} Look it up again at {}.",
+                time::clock(*look_again)
+            )
         }
         Step::Adopt { charge } => {
             format!("{title}: {} {}.", charge.provider_ref, charge.money())
@@ -293,13 +305,16 @@ pub fn step(step: &Step) -> String {
             )
         }
         Step::FinishAsReversed { charge } => {
-            format!("{title}: {} was given back.", charge.provider_ref)
+            format!("{title}: {} was refunded.", charge.provider_ref)
         }
         Step::HandBack => {
-            format!("{title}: it may charge, with the same provider key. Needs approval.")
+            format!(
+                "{title}: the service may charge the customer, using the same provider key. \
+             Needs approval."
+            )
         }
         Step::FinishAsNotCharged => {
-            format!("{title}: the provider was never charged. Needs approval.")
+            format!("{title}: the provider never made a charge. Needs approval.")
         }
     }
 }

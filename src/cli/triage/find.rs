@@ -1,4 +1,4 @@
-//! From what the customer gave to the records it names.
+//! Finds the records that match what the customer provided.
 
 use super::gather::word;
 use crate::cli::out::Failure;
@@ -9,30 +9,34 @@ use store::postgres::PgStore;
 use triage::candidates::{Candidate, MOST_CANDIDATES, Matched};
 use triage::search_term::SearchTerms;
 
-/// How many orders of one customer are answered at once.
+/// The most orders of one customer that one verdict covers.
 const MOST_ORDERS: usize = 10;
 
-/// Why there is no case.
+/// The reason why a search produced no case.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Refused {
     Nothing(String),
-    /// More than one thing matches: a person chooses.
+    /// Several records match, so the user must choose.
     Several(Vec<Candidate>),
-    /// Not known.
+    /// The search could not be completed.
     NotKnown(String),
 }
 
 impl Refused {
-    /// Why, in a sentence.
+    /// Returns the reason as a message.
     pub(super) fn why(&self) -> String {
         match self {
             Self::Nothing(what) => format!(
-                "Nothing was found for {what:?}. It takes an order, payment, key, provider ref or customer as it is written, an amount with its day, or a message with one of them in it. An amount without a day is looked for in the last week. With --lookup, the provider is asked about an id that no row stores."
+                "Nothing was found for {what:?}. Search for an exact order, payment, key, \
+                 provider id or customer, for an amount with its date, or for a message that \
+                 contains one of these. An amount without a date is searched for in the last \
+                 week. With --lookup, an id that is not in the database is looked up at the \
+                 provider."
             ),
             Self::Several(candidates) => {
                 let s = if candidates.len() == 1 { "" } else { "s" };
                 format!(
-                    "{} candidate{s}; name one with its key and --scope:",
+                    "{} candidate{s} found. Choose one by its key and --scope:",
                     candidates.len()
                 )
             }
@@ -40,7 +44,7 @@ impl Refused {
         }
     }
 
-    /// What may be meant.
+    /// Returns the possible matches.
     pub(super) fn candidates(&self) -> &[Candidate] {
         match self {
             Self::Several(candidates) => candidates,
@@ -48,7 +52,7 @@ impl Refused {
         }
     }
 
-    /// How the command ends: what is told, and how to go on.
+    /// Converts the reason into an error that says how to continue.
     pub(super) fn into_failure(self) -> Failure {
         let mut told = vec![self.why()];
         told.extend(self.candidates().iter().map(candidate));
@@ -58,7 +62,9 @@ impl Refused {
             .any(|one| one.matched != Matched::Id)
         {
             told.push(
-                "An amount, a day or a word may be anybody's: be sure of the order before you say anything.".to_owned(),
+                "A match by amount, date or word may belong to another customer. Confirm the \
+                 order before you reply."
+                    .to_owned(),
             );
         }
         match self {
@@ -68,7 +74,7 @@ impl Refused {
     }
 }
 
-/// The command that names a candidate, and what tells it from the others.
+/// Formats the command that selects a candidate, with the details that distinguish it.
 fn candidate(one: &Candidate) -> String {
     let order = one.order.as_ref().map_or("-", |order| order.as_str());
     let money = one
@@ -93,7 +99,7 @@ enum Read {
     Cut,
 }
 
-/// Finds the records a question is about, one for each order. Everything that was given is looked for, in the order of
+/// Finds the matching records, one for each order. Every search term is tried, in the order of
 /// [`SearchTerms`].
 pub(super) async fn find(
     store: &PgStore,
@@ -111,7 +117,7 @@ pub(super) async fn find(
         && let Err(doubt) = store.sees_all_rows().await
     {
         return Err(Refused::NotKnown(format!(
-            "whether there is anything for {what:?}. {doubt}"
+            "it is not certain whether anything matches {what:?}. {doubt}"
         )));
     }
     choose(candidates, read, what)
@@ -155,14 +161,16 @@ pub(super) fn choose_for_charge(
     )
 }
 
-/// The records of one order, or of all orders of one customer, are one question. Another scope is never mixed in, and an
-/// amount, a day or a word names nobody: a person chooses, even when there is only one.
+/// The records of one order, or of all orders of one customer, form one case. Scopes are never
+/// mixed. An amount, a date or a word identifies nobody, so the user must choose even if there is
+/// only one match.
 fn choose(candidates: Vec<Candidate>, read: Read, what: &str) -> Result<Vec<RecordId>, Refused> {
     let Some(first) = candidates.first().cloned() else {
         return Err(match read {
             Read::Whole => Refused::Nothing(what.to_owned()),
             Read::Cut => Refused::NotKnown(format!(
-                "{what:?} names more than {MOST_CANDIDATES}, none of that scope among the first: name the key"
+                "{what:?} has more than {MOST_CANDIDATES} matches, and none of the first \
+                 ones is in that scope. Search by the key instead."
             )),
         });
     };

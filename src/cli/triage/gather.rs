@@ -1,4 +1,5 @@
-//! From what the customer gave to a case: find it, read it, and ask the provider when that is wanted.
+//! Builds a triage case: finds the records, reads them, and looks them up at the provider if
+//! requested.
 
 use std::sync::Arc;
 
@@ -17,28 +18,28 @@ use triage::case::{Case, LookupSummary};
 use triage::inquiry::{KeyFile, lookup_summary};
 use triage::verdict::{Triage, judge};
 
-/// A case with its answer, and where it came from.
+/// A case with its verdict, and the connections that it came from.
 pub(super) struct Gathered {
     pub id: RecordId,
-    /// The command that gives this answer again.
+    /// The command that reproduces this verdict.
     command: String,
     pub case: Case,
     pub triage: Triage,
     pub store: Arc<PgStore>,
     pub providers: Vec<Arc<HttpProvider>>,
     pub context: Context,
-    /// What could not be asked, or was answered without proving anything, in sentences.
+    /// A message for each look-up that failed or proved nothing.
     pub unanswered: Vec<String>,
 }
 
 impl Gathered {
-    /// How to come back, without what names a person.
+    /// Returns the command that reproduces the verdict, with personal data masked.
     pub(super) fn link(&self) -> String {
         Masks::default().hide_in_id(&self.command).into_owned()
     }
 }
 
-/// A word for a shell, quoted when it has to be.
+/// Quotes a word for a shell, if necessary.
 pub(super) fn word(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./:@%+=,".contains(c);
     if !text.is_empty() && !text.starts_with('-') && text.chars().all(plain) {
@@ -48,17 +49,17 @@ pub(super) fn word(text: &str) -> String {
     }
 }
 
-/// How far a question is followed.
+/// The extent of a search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Search {
     Database,
     /// The provider is also asked about an id that no row stores.
     Provider,
-    /// A charge that leads to no row is answered too.
+    /// A charge that matches no row also gets a verdict.
     AnyCharge,
 }
 
-/// Finds, reads, asks, judges.
+/// Finds and reads the case, looks it up if requested, and returns it with its verdict.
 pub(super) async fn gather(
     args: &TriageArgs,
     what: &str,
@@ -100,7 +101,8 @@ pub(super) async fn gather(
         ids => (ids?, None),
     };
     let (mut inquiry, id) = read(&store, &ids, what).await?;
-    // The order's own look-up may not reach it, and the charge that was asked about belongs in the answer.
+    // The order's own look-up may miss the charge that was searched for, which must be part of the
+    // verdict.
     if let Some(charge) = charge {
         let charges = inquiry.case.charges.get_or_insert_default();
         charges.retain(|known| known.provider_ref != charge.provider_ref);
@@ -146,14 +148,15 @@ async fn read(
         .map_err(|error| Refused::NotKnown(error.to_string()))?;
     let (Some(mut inquiry), Some(id)) = (read, ids.first().cloned()) else {
         return Err(Refused::NotKnown(format!(
-            "{what:?} is there, but nothing tells its payment. Ask by the order or payment."
+            "{what:?} was found, but is not linked to a payment. Search by the order or the \
+             payment instead."
         )));
     };
     inquiry.case.asked = Some(what.to_owned());
     Ok((inquiry, id))
 }
 
-/// Sums up the look-ups that were just made. Stored ones are left out.
+/// Summarises the look-ups that were just made. Stored ones are left out.
 fn summarise(inquiry: &Inquiry, case: &Case, context: &Context) -> LookupSummary {
     let keys = inquiry.keys.iter().map(|key| KeyFile {
         id: &key.id,

@@ -1,4 +1,4 @@
-//! Opens an evidence bundle: a file, or standard input. No more of it is read than a case may have.
+//! Reads an evidence bundle from a file or standard input, up to the size limit of a case.
 
 use std::fs::{self, File};
 use std::io::Read;

@@ -1,4 +1,5 @@
-//! `unstuck triage WHAT --others`: who else had it for the same cause, and how much is at risk.
+//! `unstuck triage WHAT --others`: lists other orders affected by the same cause, and the amount at
+//! risk.
 
 use serde_json::json;
 
@@ -11,7 +12,7 @@ use payments::time::Instant;
 use triage::others::{MOST_OTHERS, Other};
 use triage::verdict::{Cause, Verdict};
 
-/// The record, or the provider's ref of a charge that our books know nothing of.
+/// Returns the record's id, or the provider id of a charge that is not in our database.
 fn name(other: &Other) -> String {
     let theirs = || {
         other
@@ -22,7 +23,7 @@ fn name(other: &Other) -> String {
     other.id.as_ref().map_or_else(theirs, ToString::to_string)
 }
 
-/// Everybody with one cause since a time.
+/// All orders affected by one cause since a given time.
 struct Found {
     cause: Cause,
     since: Instant,
@@ -32,23 +33,25 @@ struct Found {
 
 pub(super) fn no_cause(verdict: Verdict) -> Failure {
     Failure::finding(format!(
-        "The verdict is {}: there is no cause to look for.",
+        "The verdict is {}, so there is no cause by which to search for other affected \
+         orders.",
         verdict.word()
     ))
 }
 
 pub(super) fn database_time(gathered: &Gathered) -> Result<Instant, Failure> {
     let now = gathered.case.now;
-    now.ok_or_else(|| Failure::no_answer("the database did not say what time it is."))
+    now.ok_or_else(|| Failure::no_answer("the database did not report its current time."))
 }
 
-/// Finds them, or says why that is not possible.
+/// Finds the affected orders, or returns why that is not possible.
 async fn find(args: &TriageArgs, gathered: &Gathered) -> Result<Found, Failure> {
     let is = &gathered.triage;
     let cause = is.cause.ok_or_else(|| no_cause(is.verdict))?;
     if cause == Cause::Unknown {
         return Err(Failure::no_answer(
-            "who else was charged twice, because the cause is not known. --refunds FILE writes the sheet for this order.",
+            "other double charges cannot be searched for, because the cause of this one is \
+             not known. --refunds FILE writes the refund sheet for this order alone.",
         ));
     }
     let now = database_time(gathered)?;
@@ -66,7 +69,7 @@ async fn find(args: &TriageArgs, gathered: &Gathered) -> Result<Found, Failure> 
     })
 }
 
-/// Lists them, with the sum per currency.
+/// Lists the affected orders, with the total per currency.
 pub(super) async fn list(
     args: &TriageArgs,
     gathered: &Gathered,

@@ -1,4 +1,5 @@
-//! `unstuck triage WHAT --refunds FILE`: the charges to give back, to everybody with the same cause.
+//! `unstuck triage WHAT --refunds FILE`: writes the charges to refund, for all orders affected by
+//! the same cause.
 
 use std::path::Path;
 
@@ -11,7 +12,7 @@ use crate::shell::refunds::{self, Reach};
 use triage::refunds::LeftOut;
 use triage::verdict::Verdict;
 
-/// So many orders are named of those that need nobody.
+/// The most orders that are listed among those that need no action.
 const NAMED: usize = 10;
 
 /// Refuses a file name that cannot be used. Asking the provider can take minutes, so this comes first.
@@ -21,7 +22,7 @@ pub(super) fn check_name(file: &Path) -> Result<(), Failure> {
         .filter(|folder| !folder.as_os_str().is_empty());
     if file.exists() || folder.is_some_and(|folder| !folder.is_dir()) {
         let why = format!(
-            "{} was not written. Name a new file in a folder that exists.",
+            "{} was not written. Choose a new file name in a folder that exists.",
             file.display()
         );
         return Err(Failure::not_known(why));
@@ -75,18 +76,14 @@ pub(super) async fn write(
                 since.format("%Y-%m-%d %H:%MZ")
             )
         }
-        (None, _) | (_, Reach::NotSearched(_)) => "only the order that was asked for".to_owned(),
+        (None, _) | (_, Reach::NotSearched(_)) => "only the order that you searched for".to_owned(),
     };
-    out.line(&format!("In {}: {covers}.", file.display()));
+    out.line(&format!("{} covers: {covers}.", file.display()));
     for (why, words, most) in [
-        (
-            LeftOut::NotTwice,
-            "charged once, or refunded already",
-            NAMED,
-        ),
+        (LeftOut::NotTwice, "charged once or already refunded", NAMED),
         (
             LeftOut::InDoubt,
-            "in doubt: a person has to look (unstuck triage ORDER --lookup)",
+            "in doubt (check each with unstuck triage ORDER --lookup)",
             usize::MAX,
         ),
     ] {
@@ -94,7 +91,7 @@ pub(super) async fn write(
         if !left.is_empty() {
             let dots = if left.len() > most { ", …" } else { "" };
             out.line(&format!(
-                "Left out, {words}: {} ({}{dots})",
+                "Left out because {words}: {} ({}{dots})",
                 left.len(),
                 left.get(..most).unwrap_or(left).join(", ")
             ));

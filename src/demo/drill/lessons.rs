@@ -1,15 +1,16 @@
-//! What each incident teaches beyond its own words: the screen that shows it, the job, the rules that name the mistake.
+//! The lesson of each incident: the screen that shows it, the task, and the rules that detect the
+//! mistake.
 
 use console::place::ScreenId;
 use console::world::lesson::{Caught, Job};
 
-/// What a lesson adds to its incident.
+/// The parts that a lesson adds to its incident.
 pub struct Plan {
-    /// The screen that shows it.
+    /// The screen that shows the incident.
     pub shown_on: ScreenId,
-    /// What is asked of the person.
+    /// The user's task.
     pub job: Job,
-    /// The rules that name it, or the mistake most people make in it.
+    /// The rules that detect the incident, or the most common mistake in handling it.
     pub caught_by: Vec<Caught>,
 }
 
@@ -20,7 +21,8 @@ type Row = (
     &'static [(&'static str, &'static str)],
 );
 
-/// One row per incident. One without a row is seen on the Overview, and is to be understood.
+/// One row per incident. An incident without a row is shown on the Overview, and the task is to
+/// understand it.
 const PLANS: &[Row] = &[
     (
         "oom-kill",
@@ -29,11 +31,11 @@ const PLANS: &[Row] = &[
         &[
             (
                 "I5",
-                "It fires once somebody frees a stuck record by removing it.",
+                "This rule is violated when somebody deletes a stuck record to unblock it.",
             ),
             (
                 "I1",
-                "It fires when the retry after that has charged again.",
+                "This rule is violated when the next retry charges the customer again.",
             ),
         ],
     ),
@@ -43,7 +45,8 @@ const PLANS: &[Row] = &[
         Job::Finish,
         &[(
             "I12",
-            "It fires when a time-out was written down as a failure: the settlement still has the charge.",
+            "This rule is violated when a timeout was stored as a failure, but the \
+             settlement report has the charge.",
         )],
     ),
     (
@@ -51,8 +54,14 @@ const PLANS: &[Row] = &[
         ScreenId::RULES,
         Job::Understand,
         &[
-            ("I5", "It fires with the first key that is removed."),
-            ("I1", "It fires when the retry has charged again: too late."),
+            (
+                "I5",
+                "This rule is violated as soon as the first key is deleted.",
+            ),
+            (
+                "I1",
+                "This rule is violated only after the retry has charged again, which is too late.",
+            ),
         ],
     ),
     (
@@ -61,7 +70,8 @@ const PLANS: &[Row] = &[
         Job::Understand,
         &[(
             "I9",
-            "It fires with the second key of an order, before both payments have succeeded.",
+            "This rule is violated as soon as an order gets a second key, before both \
+             payments have succeeded.",
         )],
     ),
     ("payload-reuse", ScreenId::CONFLICTS, Job::Understand, &[]),
@@ -72,9 +82,10 @@ const PLANS: &[Row] = &[
         &[
             (
                 "I14",
-                "It fires with the first payment that is failed without the provider's word.",
+                "This rule is violated as soon as a payment is marked as failed without a \
+                 response from the provider.",
             ),
-            ("I9", "It fires when the customer pays again."),
+            ("I9", "This rule is violated when the customer pays again."),
         ],
     ),
     (
@@ -83,7 +94,8 @@ const PLANS: &[Row] = &[
         Job::Finish,
         &[(
             "I12",
-            "It fires when such a payment is called failed: the settlement still has the charge.",
+            "This rule is violated when such a payment is marked as failed, but the \
+             settlement report has the charge.",
         )],
     ),
     (
@@ -92,7 +104,8 @@ const PLANS: &[Row] = &[
         Job::Finish,
         &[(
             "I7",
-            "It fires with the first lease, before a second pod takes it.",
+            "This rule is violated by the first lease that is too short, before a second pod \
+             takes over the record.",
         )],
     ),
     (
@@ -101,7 +114,8 @@ const PLANS: &[Row] = &[
         Job::Understand,
         &[(
             "I12",
-            "It is the only one that can: our own tables know nothing of these charges.",
+            "Only this rule can detect these charges, because our own tables have no trace \
+             of them.",
         )],
     ),
     (
@@ -111,11 +125,13 @@ const PLANS: &[Row] = &[
         &[
             (
                 "I5",
-                "It fires when the key is gone before its promised end.",
+                "This rule is violated when a key is deleted before its retention period \
+                 ends.",
             ),
             (
                 "I1",
-                "It fires when the late retry has charged again: too late.",
+                "This rule is violated only after the late retry has charged again, which is \
+                 too late.",
             ),
         ],
     ),
@@ -125,7 +141,8 @@ const PLANS: &[Row] = &[
         Job::Understand,
         &[(
             "I8",
-            "It fires with the first answer that belongs to somebody else.",
+            "This rule is violated as soon as a client gets a response that belongs to \
+             another tenant.",
         )],
     ),
     (
@@ -135,9 +152,12 @@ const PLANS: &[Row] = &[
         &[
             (
                 "I15",
-                "It fires with the first honest retry that is refused.",
+                "This rule is violated as soon as a legitimate retry is refused.",
             ),
-            ("I1", "It fires when the customer has paid twice: too late."),
+            (
+                "I1",
+                "This rule is violated only after the customer has paid twice, which is too late.",
+            ),
         ],
     ),
     (
@@ -146,13 +166,14 @@ const PLANS: &[Row] = &[
         Job::Understand,
         &[(
             "I13",
-            "It fires when a checkout past its pivot has not moved for too long.",
+            "This rule is violated when a checkout that can no longer be rolled back makes \
+             no progress for too long.",
         )],
     ),
     ("calm", ScreenId::OVERVIEW, Job::Understand, &[]),
 ];
 
-/// The plan for an incident.
+/// Returns the lesson plan for an incident.
 pub fn find(name: &str) -> Plan {
     match PLANS.iter().find(|(known, ..)| *known == name) {
         Some((_, shown_on, job, rules)) => {

@@ -1,23 +1,23 @@
-//! The measured table as text: two columns in 80 characters.
+//! Formats the results as a text table with two columns, 80 characters wide.
 
 use demo::verify::{Ended, Row, Which};
 
-/// What stands before the two columns, and how wide each of them is.
+/// The widths of the label and of each column.
 const LABEL: usize = 10;
 const CELL: usize = 34;
-/// Where the table has nothing to say.
+/// The placeholder for a scenario that does not apply.
 const NONE: &str = "-";
 
-/// What runs, said before anything runs.
+/// The introduction that is printed before the scenarios run.
 pub(super) const ABOUT: &str = "\
-The table this product rests on, measured again. The same clients meet a payment
-service twice: as most teams write it first (naive: look, insert, charge, store)
-and as it should be (correct). Two pods with warm connections, PostgreSQL, and a
-payment provider over HTTP that counts its charges. Nothing is left to chance:
-the provider holds a charge until the others have their answers, and an hour
-passes because the record is told so.";
+This experiment sends the same requests to two payment services. The naive one
+is what most teams write first: check, insert, charge, store. The correct one
+handles idempotency keys properly. Each runs as two pods with warm connections,
+with PostgreSQL and an HTTP payment provider that counts its charges. Timing is
+controlled: the provider delays a charge until the other requests have their
+responses, and an hour is simulated by changing the record's timestamps.";
 
-/// The columns' names and a rule below.
+/// Returns the column headings and the line below them.
 pub(super) fn head() -> Vec<String> {
     vec![
         line("", "naive", "correct"),
@@ -25,7 +25,7 @@ pub(super) fn head() -> Vec<String> {
     ]
 }
 
-/// One row of the table.
+/// Returns the lines of one scenario.
 pub(super) fn row(row: &Row, naive: &Ended, correct: &Ended) -> Vec<String> {
     let mut lines = vec![row.name.to_owned()];
     lines.extend(
@@ -56,7 +56,7 @@ fn seen(ended: &Ended) -> Vec<String> {
     }
 }
 
-/// Each fact begins a line of its own.
+/// Starts each fact on a new line.
 fn facts<Text: AsRef<str>>(facts: &[Text]) -> Vec<String> {
     facts
         .iter()
@@ -83,7 +83,7 @@ fn line(label: &str, left: &str, right: &str) -> String {
         .to_owned()
 }
 
-/// Words on lines of at most `width` characters less a gap; a longer word is cut across lines.
+/// Wraps text to `width` characters minus a gap. A longer word is split across lines.
 fn wrap(text: &str, width: usize) -> Vec<String> {
     let width = width.saturating_sub(2);
     let mut lines = vec![String::new()];

@@ -49,7 +49,8 @@ fn bisect(
     let mut high = length;
     while high - low > PROBE {
         let middle = low.midpoint(high);
-        // A stretch without a time sends the search back: reading too much is the safe mistake.
+        // A block without a readable time moves the search backwards, because reading too much is
+        // harmless.
         if newest_time(file, middle, parser, now)?.is_some_and(|newest| newest < since) {
             low = middle;
         } else {
@@ -59,7 +60,8 @@ fn bisect(
     Ok(low)
 }
 
-/// Takes the newest time of a stretch, so that one line with a wrong clock misleads nobody.
+/// Returns the newest time in a block, so that one line with a wrong clock cannot mislead the
+/// search.
 fn newest_time(
     file: &File,
     offset: u64,

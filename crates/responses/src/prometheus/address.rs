@@ -16,9 +16,11 @@ pub enum PlainHttp {
 pub enum AddressError {
     #[error("must be an address such as \"https://prometheus.example.com\"")]
     Malformed,
-    #[error("must not hold a user or a password; name a token's variable with `token_env`")]
+    #[error(
+        "must not contain a user or a password. To send a token, name its variable in `token_env`"
+    )]
     HasCredentials,
-    #[error("must end before any ? or #; the query goes into `query`")]
+    #[error("must not contain ? or #. Put the query in `query`")]
     HasQuery,
     #[error("must begin with https://, except on loopback. To allow http, add allow_http = true")]
     NotEncrypted,

@@ -63,7 +63,7 @@ impl Series {
         };
         status.ok_or_else(|| {
             let names: Vec<&str> = self.metric.keys().map(String::as_str).collect();
-            QueryError::NoStatus(format!("it has: {}", names.join(", ")))
+            QueryError::NoStatus(format!("its labels are: {}", names.join(", ")))
         })
     }
 

@@ -64,7 +64,7 @@ async fn a_small_rate_is_not_rounded_away() {
 
 #[tokio::test]
 async fn series_that_give_no_counts_are_not_known() {
-    let no_status = QueryError::NoStatus("it has: code, handler, instance".to_owned());
+    let no_status = QueryError::NoStatus("its labels are: code, handler, instance".to_owned());
     for (all, expected) in [
         (vec![], QueryError::NoSeries),
         (

@@ -43,7 +43,7 @@ fn link(proposal: &mut Proposal, answers: &mut Answers<'_>, out: &mut Out<'_>) {
     let Some(source) = unsure_source(payments, "record") else {
         return;
     };
-    let question = format!("Does a payment belong to the record with {description}?");
+    let question = format!("Is a payment linked to its idempotency record by {description}?");
     match answers.confirm(&question, out) {
         Some(true) => payments.set("record", source, Certainty::Sure),
         Some(false) => proposal.remove_link(),
@@ -57,7 +57,8 @@ fn unknown(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>)
         return;
     };
     let question = format!(
-        "Records with status {} have no stored response. Can a provider timeout leave that status?",
+        "Records with status {} have no stored response. Can a provider timeout leave a \
+         record in that status?",
         text(&source)
     );
     match answers.confirm(&question, out) {
@@ -79,7 +80,8 @@ fn points(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) 
     for (stage, names) in proposed {
         for point in names {
             let question = format!(
-                "If a worker dies at recovery point {point}, is the charge {}?",
+                "If a worker dies at recovery point {point}, what is the state of the \
+                 charge: {}?",
                 STAGES.join(", ")
             );
             match answers.choose(&question, &stage, STAGES, out) {
@@ -98,7 +100,7 @@ fn points(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) 
 
 fn lease(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
     let question = format!(
-        "How long after {} may a retry take the record, such as 60s?",
+        "How long after {} may a retry take over the record (for example, 60s)?",
         records.column("locked_at").unwrap_or_default()
     );
     while let Some(answer) = answers
@@ -140,7 +142,8 @@ fn provider_key(
     out: &mut Out<'_>,
 ) {
     let question = format!(
-        "Which idempotency key does your service send to the provider? Write it with {}.",
+        "Which idempotency key does your service send to the provider? Write it as a \
+         template, using any of {}.",
         placeholders.join(", ")
     );
     while let Some(answer) = answers

@@ -137,7 +137,7 @@ impl Preset {
         let literal = format!("'{}'", provider.replace('\'', "''"));
         let mapping = self.mapping.replace(MAPPING_HEADING, &heading);
         format!(
-            "{}, made from version {}. It is yours to change.{}",
+            "{}, made from version {}. You can edit it.{}",
             self.marker(),
             self.version,
             mapping.replace(PROVIDER, &literal)
