@@ -1,9 +1,9 @@
-# The demo in about 75 seconds: a pod died after the provider had charged; the record is still processing.
-# Read the sentence, try to delete, look it up, resume it, watch the counters fall.
+# The demo in about 75 seconds: a pod died after the provider had charged the customer, so the record is still processing.
+# The operator reads the alarm, tries to delete the record, looks it up, resumes it, and sees the counts fall.
 # Nothing is deleted and nobody is charged twice.
 #
-# With VHS:  vhs demo.tape     Without: `cargo test` plays this file against the real binary, and
-# `UNSTUCK_FILM=1 cargo test --features deep --test deep the_demo_tape` makes docs/demo.cast and the pictures again.
+# To play it with VHS, run `vhs demo.tape`. The deep tests play it against the real binary without VHS, and
+# `UNSTUCK_FILM=1 cargo test --features deep --test deep the_demo_tape` regenerates docs/demo.cast and the screenshots.
 Output demo.gif
 Require unstuck
 
@@ -11,7 +11,7 @@ Set Shell bash
 Set FontSize 18
 Set Width 1240
 Set Height 800
-# A person's pace: more than eight keys in 150 ms are taken for a paste and do nothing.
+# Type at human speed. The console treats more than eight keys in 150 ms as a paste and ignores them.
 Set TypingSpeed 60ms
 Set WaitTimeout 90s
 
@@ -22,23 +22,23 @@ Enter
 Wait+Screen /1 Overview/
 Sleep 1s
 
-# Until the records of the dead pod are stuck there is little to see.
+# Skip ahead until the dead pod's records count as stuck.
 Hide
 Wait+Screen /2 Stuck 6/
 Wait+Screen /ask labpay about all 6/
 Show
 
-# The sentence: what happened, how much money, since when, what to do next.
+# The alarm says what happened, how much money is at risk, since when, and what to do next.
 Sleep 7s
 Screenshot docs/overview.png
 
-# The records that hold customers back, oldest first.
+# The stuck records, oldest first.
 Type "2"
 Wait+Screen /\[2 Stuck 6\]/
 Sleep 4s
 Screenshot docs/stuck.png
 
-# The obvious way out does not exist: it would make the retry charge again.
+# Deleting is not possible, because the retry would then charge again.
 Delete
 Wait+Screen /Deleting is not possible here/
 Sleep 6s
@@ -47,13 +47,13 @@ Escape
 Wait+Screen /\[2 Stuck 6\]/
 Sleep 1s
 
-# One record: what is known about it, in time order.
+# One record, with its timeline.
 Enter
 Wait+Screen /No look-up has been made/
 Sleep 6s
 Screenshot docs/record.png
 
-# Ask the provider what happened: a GET, no charge.
+# Look the payment up at the provider. This is a GET and charges nothing.
 Type "a"
 Wait+Screen /Nothing has been sent/
 Sleep 4s
@@ -68,7 +68,7 @@ Enter
 Wait+Screen /NEXT +resume/
 Sleep 2s
 
-# Resume: plan, reason and ticket, the phrase, and what was read back.
+# Resume it: the plan, the reason and ticket, the confirmation phrase, and the verified result.
 Type "a"
 Wait+Screen /Resume +adopt the charge, no new charge/
 Sleep 2s
@@ -97,7 +97,7 @@ Sleep 6s
 Screenshot docs/done.png
 Enter
 
-# One less, and the money at risk with it. (8 shows who did what.)
+# One stuck record fewer, and less money at risk.
 Type "1"
 Wait+Screen /2 Stuck 5/
 Sleep 4s
