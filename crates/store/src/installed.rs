@@ -108,7 +108,7 @@ mod tests {
             [
                 "function a(text): changed",
                 "trigger t on x: missing",
-                "function b(): not of this version",
+                "function b(): not part of this version",
                 "limit s is 0, and no row of the log says so",
             ]
         );

@@ -150,7 +150,7 @@ mod tests {
         assert!(
             lacks(&catalog)
                 .unwrap()
-                .contains("also have idempotency_keys.fingerprint. Add")
+                .contains("but lack idempotency_keys.fingerprint. Add")
         );
         assert!(lacks(&Catalog::new()).unwrap().contains("unstuck init"));
     }

@@ -145,7 +145,7 @@ fn a_refusal_says_where_and_what_to_write() {
     };
     let (line, column, why) = said("SELECT id\nFROM payments FOR UPDATE").unwrap_err();
     assert_eq!((line, column), (2, 19));
-    assert!(why.starts_with("UPDATE does not belong here"), "{why}");
+    assert!(why.starts_with("UPDATE is not allowed"), "{why}");
 }
 
 /// A parser that goes down with each parenthesis, and a tree that is taken apart level by level, need a stack.

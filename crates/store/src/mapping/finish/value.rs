@@ -250,7 +250,7 @@ mod tests {
         assert!(
             Value::text("{charge}")
                 .unwrap_err()
-                .contains("There are ref, amount")
+                .contains("Use one of ref, amount")
         );
     }
 }
