@@ -1,6 +1,7 @@
-//! The carrier: somebody else again, who takes parcels over loopback HTTP. Being down for hours is its habit.
+//! The demo's shipping carrier: a separate service on loopback HTTP, which can be down for hours.
 //!
-//! `POST /v1/shipments` with an `Idempotency-Key`: 201 a parcel, 200 the same parcel again, 503 when it is down.
+//! `POST /v1/shipments` takes an `Idempotency-Key`. It returns 201 for a new parcel, 200 for a
+//! repeated request, and 503 while the carrier is down.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

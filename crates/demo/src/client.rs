@@ -1,4 +1,5 @@
-//! Clients of the payment service: they send, they retry with the same key (but for the flawed ones), some give up.
+//! Clients of the payment service. They retry with the same key, except for the flawed ones, and
+//! some give up.
 
 use std::time::Duration;
 

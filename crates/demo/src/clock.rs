@@ -1,4 +1,4 @@
-//! The lab's only look at the clock. The rest of the room is given times.
+//! The only place where the demo reads the clock. The rest of the crate is given times.
 
 use std::time::Instant;
 
@@ -7,7 +7,7 @@ use chrono::{DateTime, Utc};
 /// The wall clock, UTC.
 #[expect(
     clippy::disallowed_methods,
-    reason = "the lab plays the outside world, which has a clock"
+    reason = "the demo simulates the outside world, which has a clock"
 )]
 pub fn now() -> DateTime<Utc> {
     Utc::now()
@@ -16,7 +16,7 @@ pub fn now() -> DateTime<Utc> {
 /// The monotonic clock, for deadlines.
 #[expect(
     clippy::disallowed_methods,
-    reason = "deadlines of programs the lab starts"
+    reason = "deadlines for the programs that the demo starts"
 )]
 pub fn instant() -> Instant {
     Instant::now()

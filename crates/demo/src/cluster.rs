@@ -1,8 +1,8 @@
-//! A throw-away PostgreSQL: started in seconds, stopped and removed on every way out.
+//! A temporary PostgreSQL server that starts in seconds and is always removed afterwards.
 //!
-//! Order of sources: a server named by `UNSTUCK_LAB_SERVER_URL`, the system's programs, the bundled
-//! archive, one clear sentence. Never reads `UNSTUCK_DATABASE_URL` nor any `PG…` variable that says where
-//! to connect. Ways out: [`Drop`], the supervising child when we are killed, the sweep at the next start.
+//! It uses the server in `UNSTUCK_LAB_SERVER_URL`, else the system's programs, else the bundled
+//! archive. It never reads `UNSTUCK_DATABASE_URL` or a `PG…` variable that says where to connect.
+//! It is removed on [`Drop`], by a supervisor process if we are killed, or at the next start.
 //!
 //! ```no_run
 //! # async fn example() -> Result<(), demo::cluster::ClusterError> {

@@ -1,4 +1,4 @@
-//! What can go wrong in the lab, for the person who started it.
+//! The demo's errors, worded for the user who started it.
 
 use super::cluster::ClusterError;
 
@@ -9,18 +9,18 @@ pub enum LabError {
     #[error(transparent)]
     Cluster(#[from] ClusterError),
     /// The lab's database said no.
-    #[error("the lab's database: {0}")]
+    #[error("the demo's database failed: {0}")]
     Database(#[from] sqlx::Error),
     /// A request between the lab's own parts failed.
-    #[error("a request inside the lab: {0}")]
+    #[error("an HTTP request inside the demo failed: {0}")]
     Http(#[from] reqwest::Error),
     /// A listener or a runtime could not be had.
-    #[error("the lab cannot listen on loopback: {0}")]
+    #[error("the demo cannot listen on a loopback port: {0}")]
     Listen(#[from] std::io::Error),
     /// An incident did not come about as written.
-    #[error("the incident did not come about: {0}")]
+    #[error("the demo could not set up the incident: {0}")]
     Story(String),
     /// There is no incident of that name.
-    #[error("there is no incident \"{0}\"; there are: {1}")]
+    #[error("there is no incident \"{0}\". Choose one of: {1}")]
     NoSuchIncident(String, String),
 }

@@ -1,4 +1,4 @@
-//! Loopback HTTP for the lab's parts: one way to make a client, one way to serve.
+//! The loopback HTTP client and server that all parts of the demo use.
 
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
-//! The incidents: one file each, one list.
+//! The demo's incidents, one per file.
 //!
-//! An incident is a story told with real requests, a real provider and a real database. It says what
-//! must be seen on the console, what should be done, what must not, and what is true when it was handled well.
-//! The same seed tells the same story: same orders, keys, amounts and charges; times relative to its start.
+//! An incident is produced with real requests, a provider and a database. It lists what the console
+//! must show, what to do, what not to do, and what is true once it is handled well. The same seed
+//! gives the same orders, keys, amounts and charges, with times relative to the start.
 
 mod calm;
 mod cron_deletes_keys;
@@ -90,7 +90,7 @@ pub fn markdown() -> String {
         .iter()
         .map(|incident| format!("| `demo {}` | {} |\n", incident.name, incident.sentence));
     format!(
-        "| story | what happened |\n|---|---|\n{}",
+        "| incident | what happened |\n|---|---|\n{}",
         rows.collect::<String>()
     )
 }

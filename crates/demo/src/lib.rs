@@ -1,10 +1,11 @@
-//! The throw-away world the console is practised and tested on: cluster, payment service, provider, incidents.
+//! The demo that the console is practised and tested on: a temporary PostgreSQL cluster, a payment
+//! service, a provider and incidents.
 //!
-//! Owns everything a demo or a test needs beside the console itself, and takes it all away again.
-//! Must not know the console: no screen, no action, no configuration of it. It never reads
-//! `UNSTUCK_DATABASE_URL`; DELETE text may exist only in this room.
+//! It creates everything that a demo or a test needs besides the console, and removes it
+//! afterwards. It must not depend on the console's screens, actions or configuration. It never
+//! reads `UNSTUCK_DATABASE_URL`, and it is the only crate that may contain DELETE statements.
 //!
-//! [`world::World::start`] is the front door; [`cluster`] alone is what most tests need.
+//! Start with [`world::World::start`]. Most tests need only [`cluster`].
 
 pub mod carrier;
 mod client;

@@ -1,4 +1,4 @@
-//! A value that several tasks work on, one after the other.
+//! A value that several tasks share behind a lock.
 
 use std::sync::{Mutex, PoisonError};
 

@@ -1,4 +1,4 @@
-//! Ids and amounts that look like a shop's, from a seed: the same seed gives the same ones.
+//! Generates realistic ids and amounts. The same seed gives the same values.
 
 use fastrand::Rng;
 

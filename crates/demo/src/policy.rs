@@ -1,7 +1,7 @@
-//! What the lab's payments team decided: seconds where production has minutes, so that a drill fits in one.
+//! The demo's policy. It uses seconds where production uses minutes, so that a drill is short.
 //!
-//! One policy for the console and for the service's own recoverer. The database keeps its own numbers, which no
-//! client can loosen; a world makes them as short.
+//! The console and the service's recoverer share it. The database has its own limits, which no
+//! client can loosen, so the demo shortens those too.
 
 use payments::policy::{Policy, ProviderTerms, RulePolicy};
 use payments::time::Seconds;

@@ -1,18 +1,18 @@
-//! The lab's payment provider: charges over loopback HTTP, with the habits of real ones.
+//! The demo's payment provider, which behaves like a real one over loopback HTTP.
 //!
-//! Owns the one truth about money in the lab: which charges exist. Knows nothing of our records.
-//! Its moods (latency, lost answers, outages, fates of single orders) are switched while it runs;
-//! its access log is what tests read to prove that a console only ever asks with GET.
+//! It is the demo's source of truth for charges, and knows nothing of our records. Latency, lost
+//! responses, outages and the outcomes of single orders can be changed while it runs. Tests read
+//! its access log to prove that a console sends only GET requests.
 //!
-//! | request | answer |
+//! | request | response |
 //! |---|---|
 //! | `POST /v1/charges`, `Idempotency-Key` | 201 the charge, 200 the same charge again, 402 declined, 409 the key is in flight, 400 the key was used for something else |
 //! | `GET /v1/charges/{id}` | 200, or 404 with code `charge_not_found` |
 //! | `GET /v1/charges?idempotency_key=&reference=&order_id=&limit=&starting_after=` | `{"data":[…],"has_more":…}`, oldest first, consistent |
-//! | `POST /v1/refunds` `{"charge":…}` | 200 the charge with what was given back; a second time the same |
+//! | `POST /v1/refunds` `{"charge":…}` | 200 the charge with its refunded amount, also when repeated |
 //! | `GET /v1/settlements?after=` | `{"data":[…]}`: the reports that were closed after the one of that name, with their lines |
 //!
-//! What happens to a charge is also told by webhook, signed, to whoever subscribed.
+//! Subscribers also get a signed webhook for every change of a charge.
 
 mod access;
 mod api;

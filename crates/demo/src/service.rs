@@ -1,8 +1,9 @@
-//! The payment service: N pods over one database, one provider. Correct, or with the flaws it is asked for.
+//! The demo's payment service: several pods with one database and one provider. It is correct
+//! unless flaws are turned on.
 //!
-//! Owns the rows of the reference schema; what it answers is DOMAIN's table, kept by the unique
-//! constraint, the lease and the attempt. A pod can be killed in the middle of a request: that is what
-//! the console is for.
+//! It owns the rows of the reference schema, and stays idempotent through the unique constraint,
+//! the lease and the attempt counter. A pod can be killed in the middle of a request, which leaves
+//! a stuck record for the console.
 
 mod answer;
 mod api;

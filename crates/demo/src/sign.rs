@@ -1,6 +1,7 @@
-//! Signatures of webhooks: HMAC-SHA256 over the time and the bytes of the body.
+//! Webhook signatures: HMAC-SHA256 over the time and the bytes of the body.
 //!
-//! `t=UNIX_SECONDS,v1=HEX`, as the big providers do it. A message without a valid one is noise, whoever sent it.
+//! The format is `t=UNIX_SECONDS,v1=HEX`, as at the large providers. A message without a valid
+//! signature is not trusted.
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;

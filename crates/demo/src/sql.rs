@@ -1,6 +1,8 @@
-//! Statements the lab has to build: names of databases and roles cannot be parameters.
+//! Statements that the demo must build as text, because database and role names cannot be
+//! parameters.
 //!
-//! The one place of the room that vouches for SQL text; everything else uses literals and `$1`.
+//! This is the only place in the crate that marks SQL text as safe. All other code uses literals
+//! and `$1`.
 
 use sqlx::{AssertSqlSafe, Executor, PgConnection};
 

@@ -1,4 +1,4 @@
-//! The systems a world can have beside its payments, and who else has to be there for them.
+//! The optional systems of a demo besides payments, and the services that each needs.
 
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection};

@@ -1,8 +1,8 @@
-//! Steady background traffic: what a shop's service sees on an ordinary day, from a seed.
+//! Steady background traffic of an ordinary day, generated from a seed.
 //!
-//! Most clients pay once; some send twice at the same moment, some ask again later, a few are
-//! declined, and one tenant's client reuses a key for another amount. Where there is a warehouse, some fill
-//! a basket and check out.
+//! Most clients pay once. Some send a request twice at once, some retry later, a few are declined,
+//! and one tenant's client reuses a key for another amount. If there is a warehouse, some clients
+//! check out a basket.
 
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
-//! The seeds' measured table, run again: the same clients against a naive service and against the correct one.
+//! Runs the same clients against a naive service and a correct one, and reports the results as a
+//! table.
 //!
-//! One file per row, one list. A row is one script; which service it meets is the only difference between its
-//! two columns. Nothing in it is left to timing: a charge is held at the provider until the script lets it go,
-//! requests meet where a race is, and a lease is over because it was set to be. What is counted is what the
-//! provider counts.
+//! Each row is one script in its own file, and its two columns differ only in the service. Nothing
+//! depends on timing: the script holds and releases charges, synchronises racing requests and
+//! expires leases. Charges are counted at the provider.
 
 mod deleted_record;
 mod killed_pod;

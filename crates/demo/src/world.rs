@@ -1,7 +1,7 @@
-//! A whole world in one call: server, database, provider, service, traffic and an incident.
+//! Starts a whole demo in one call: server, database, provider, service, traffic and an incident.
 //!
-//! What the demo opens the console on, and what end-to-end tests run against. Leaves nothing behind,
-//! by [`World::shutdown`] or by being dropped.
+//! `unstuck demo` and the end-to-end tests use it. [`World::shutdown`] or dropping it removes
+//! everything.
 
 mod join;
 mod login;
@@ -135,7 +135,7 @@ impl World {
     /// [`LabError::Story`] when the incident did not come about as written.
     pub async fn story(&self) -> Result<Story, LabError> {
         let mut told = self.told.clone();
-        let ended = || LabError::Story("the world ended first".to_owned());
+        let ended = || LabError::Story("the demo stopped before it was ready".to_owned());
         let telling = told.wait_for(Option::is_some).await.map_err(|_| ended())?;
         match &*telling {
             Some(Ok(story)) => Ok(story.clone()),
@@ -296,7 +296,7 @@ async fn tell_incident(stage: Stage, options: WorldOptions, tell: watch::Sender<
         }
     };
     if let Err(error) = &told {
-        tracing::error!(%error, "the incident did not come about");
+        tracing::error!(%error, "the incident could not be set up");
     }
     tell.send(Some(told)).ok();
 }

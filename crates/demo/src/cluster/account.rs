@@ -1,4 +1,5 @@
-//! Whose name the server runs under: PostgreSQL refuses root.
+//! Chooses the operating system user that runs the server, because PostgreSQL refuses to run as
+//! root.
 
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -58,7 +59,7 @@ impl Account {
             Self::Own => Ok(()),
             Self::StepDown { uid, gid } => {
                 chown(path, Some(uid), Some(gid)).map_err(|errno| ClusterError::Io {
-                    doing: "give a directory to the server's user",
+                    doing: "make the PostgreSQL user the owner of a temporary directory",
                     source: errno.into(),
                 })
             }

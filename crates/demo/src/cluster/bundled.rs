@@ -1,7 +1,7 @@
-//! The PostgreSQL inside this binary: real server programs for a machine that has none.
+//! The PostgreSQL server that is bundled in this binary, for machines that have none.
 //!
-//! It has no server time-outs (`statement_timeout`, `lock_timeout` and deadlock detection never fire);
-//! its name says so wherever it is shown.
+//! It has no server timeouts: `statement_timeout`, `lock_timeout` and deadlock detection never
+//! fire. Its name says so wherever it is shown.
 
 #[cfg(bundled_archive)]
 static ARCHIVE: &[u8] = include_bytes!(env!("UNSTUCK_BUNDLED_ARCHIVE"));

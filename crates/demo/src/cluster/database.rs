@@ -1,4 +1,4 @@
-//! A database of the lab's own: made here, marked here, removed here; no other is ever worked in.
+//! A temporary database that the demo creates, marks and removes. The demo uses no other database.
 
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};

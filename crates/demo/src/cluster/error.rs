@@ -1,4 +1,4 @@
-//! Why there is no throw-away server, in words for the person who typed `demo`.
+//! The errors of the temporary PostgreSQL server, worded for the user of `unstuck demo`.
 
 use std::path::PathBuf;
 
@@ -7,7 +7,8 @@ use std::path::PathBuf;
 pub enum ClusterError {
     /// No program of any kind; says what was looked for and the one command that helps.
     #[error(
-        "no PostgreSQL server program was found (looked for `initdb` and `postgres` in {looked}); install it with: {install}"
+        "no PostgreSQL server was found (looked for `initdb` and `postgres` in {looked}). \
+         Install one with: {install}"
     )]
     NoServer {
         /// The places, in words.
@@ -17,7 +18,8 @@ pub enum ClusterError {
     },
     /// PostgreSQL refuses to run as root and there is nobody to run it as.
     #[error(
-        "running as root, and this system has neither a user `postgres` nor `nobody` to run PostgreSQL as"
+        "PostgreSQL cannot run as root, and this system has no user `postgres` or `nobody` \
+         to run it as. Run unstuck as an ordinary user"
     )]
     NobodyToRunAs,
     /// `initdb` or `postgres` ended, or never accepted a connection.
@@ -42,18 +44,19 @@ pub enum ClusterError {
     #[error("UNSTUCK_LAB_SERVER_URL: {0}")]
     ServerUrl(String),
     /// The program is ending while it starts.
-    #[error("the start of the server was interrupted")]
+    #[error("the temporary PostgreSQL server was interrupted while starting")]
     Interrupted,
     /// A database without this process's own marker.
     #[error(
-        "refusing to use database \"{0}\": the lab works only in databases it created itself in this process"
+        "refusing to use database \"{0}\", because the demo only uses databases that this \
+         process created"
     )]
     ForeignDatabase(String),
     /// A server that belongs to somebody is not killed, frozen or restarted.
-    #[error("this server was not started by the lab: it is not the lab's to stop")]
+    #[error("the demo did not start this PostgreSQL server, so it will not stop it")]
     NotOurs,
     /// The server answered with an error.
-    #[error("the lab's server: {0}")]
+    #[error("the temporary PostgreSQL server failed: {0}")]
     Database(#[from] sqlx::Error),
 }
 

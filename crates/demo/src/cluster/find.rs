@@ -1,6 +1,6 @@
-//! Where a PostgreSQL server program may be: the system's places in order, and what to say when it is in none.
+//! Finds an installed PostgreSQL server, and suggests an install command if there is none.
 //!
-//! Must not start a server; asks a candidate for nothing but its version.
+//! This module never starts a server. It only asks each candidate for its version.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -49,8 +49,8 @@ impl SystemPrograms {
     /// The places in words, for the sentence that says there was nothing.
     pub(super) fn looked(&self) -> String {
         match self {
-            Self::Hidden => "nothing of the system, because UNSTUCK_POSTGRES_BIN=none".to_owned(),
-            Self::Directory(directory) => format!("{}, as UNSTUCK_POSTGRES_BIN says", directory.display()),
+            Self::Hidden => "no system directory, because UNSTUCK_POSTGRES_BIN=none".to_owned(),
+            Self::Directory(directory) => format!("{}, which UNSTUCK_POSTGRES_BIN names", directory.display()),
             Self::Search => {
                 "PATH, /usr/lib/postgresql/*/bin, /usr/pgsql-*/bin, Homebrew, Postgres.app and `pg_config --bindir`"
                     .to_owned()

@@ -1,4 +1,4 @@
-//! `initdb` and `postgres` with the settings of a throw-away: fast, small, and gone afterwards.
+//! Runs `initdb` and `postgres` with settings for a small, fast, temporary server.
 
 use std::fs::File;
 use std::net::TcpListener;
@@ -36,8 +36,9 @@ impl Launcher {
     /// Makes the cluster: trust on the socket (its directory is closed to others), a password on the port.
     pub(super) fn initdb(&self, directory: &WorkDir, password: &str) -> Result<(), ClusterError> {
         let secret = directory.socket_dir().join("password");
-        std::fs::write(&secret, password)
-            .map_err(ClusterError::io("write the server's password"))?;
+        std::fs::write(&secret, password).map_err(ClusterError::io(
+            "write the temporary server's password file",
+        ))?;
         self.account.give(&secret)?;
         let program = self.programs.join("initdb");
         let output = self
@@ -73,10 +74,10 @@ impl Launcher {
             .create(true)
             .append(true)
             .open(directory.log())
-            .map_err(ClusterError::io("open the server's log"))?;
+            .map_err(ClusterError::io("open the temporary server's log file"))?;
         let errors = log
             .try_clone()
-            .map_err(ClusterError::io("open the server's log"))?;
+            .map_err(ClusterError::io("open the temporary server's log file"))?;
         let mut command = self.account.command(&self.programs.join("postgres"));
         command
             .arg("-D")
@@ -155,7 +156,7 @@ fn tail(text: &str) -> String {
         .collect::<Vec<_>>()
         .join(" | ");
     if last.is_empty() {
-        "it wrote nothing".to_owned()
+        "it printed no output".to_owned()
     } else {
         last
     }

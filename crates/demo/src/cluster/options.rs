@@ -1,4 +1,4 @@
-//! What a cluster can be asked for, and what it says about itself.
+//! The options of a temporary cluster, and the description of its source.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -66,7 +66,7 @@ pub enum ServerSource {
         /// The directory of the programs.
         path: PathBuf,
     },
-    /// The archive inside this binary: full, but for server time-outs.
+    /// The archive inside this binary: full, but for server timeouts.
     Bundled {
         /// As `postgres --version` says.
         version: String,
@@ -94,7 +94,7 @@ impl fmt::Display for ServerSource {
             Self::System { version, .. } => write!(formatter, "PostgreSQL {version} (system)"),
             Self::Bundled { version } => write!(
                 formatter,
-                "PostgreSQL {version} (bundled, no server time-outs)"
+                "PostgreSQL {version} (bundled, no server timeouts)"
             ),
             Self::Server { version } => {
                 write!(formatter, "PostgreSQL {version} (UNSTUCK_LAB_SERVER_URL)")
@@ -204,7 +204,7 @@ mod tests {
                 version: "17.5".to_owned()
             }
             .to_string(),
-            "PostgreSQL 17.5 (bundled, no server time-outs)"
+            "PostgreSQL 17.5 (bundled, no server timeouts)"
         );
     }
 }

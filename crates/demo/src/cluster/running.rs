@@ -1,4 +1,4 @@
-//! A server of ours that runs: found, made, started, started again.
+//! A running temporary server: finds the programs, then initialises, starts and restarts it.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -184,9 +184,9 @@ fn choose(
         return Ok((ServerSource::Bundled { version }, programs));
     }
     let carried = if bundled::is_bundled() {
-        "the bundled programs, which do not run here"
+        "the bundled server, which does not run on this machine"
     } else {
-        "this build carries none"
+        "this build has no bundled server"
     };
     let looked = format!("{}; {carried}", options.programs.looked());
     Err(ClusterError::NoServer {

@@ -1,4 +1,4 @@
-//! The server process: asked to stop, killed, frozen. Dropping it stops it.
+//! The server process, which can be stopped, killed or frozen. Dropping it stops it.
 
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -95,7 +95,7 @@ impl Server {
             .map(|pid| format!("{pid}\n"))
             .collect();
         std::fs::write(&self.paused_file, list.concat())
-            .map_err(ClusterError::io("note which processes are frozen"))?;
+            .map_err(ClusterError::io("record which server processes are frozen"))?;
         for pid in &process.frozen {
             kill(*pid, Signal::SIGSTOP).ok();
         }

@@ -1,8 +1,8 @@
-//! The child that cleans up when we are killed: it waits on a pipe from us and acts when it closes.
+//! A child process that cleans up if this process is killed. It waits for a pipe from us to close.
 //!
-//! A `kill -9` runs no destructor, but the kernel closes our end of the pipe. The supervisor then
-//! stops the server it finds in the directory's own pid file (only if that process was started on this
-//! very directory) and removes the directory (only if it carries our marker).
+//! `kill -9` runs no destructor, but the kernel closes our end of the pipe. The supervisor then
+//! stops the server named in the directory's pid file, if that process was started on this
+//! directory. It removes the directory if it has our marker.
 
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -58,7 +58,9 @@ impl Supervisor {
             .stderr(Stdio::null())
             .process_group(0)
             .spawn()
-            .map_err(ClusterError::io("start the supervising child"))?;
+            .map_err(ClusterError::io(
+                "start the process that cleans up the temporary server",
+            ))?;
         Ok(Self { child })
     }
 

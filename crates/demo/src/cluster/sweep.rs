@@ -1,6 +1,6 @@
-//! What an earlier process left behind: directories with our marker whose owner's lock is free.
+//! Removes what an earlier process left behind: directories with our marker whose lock is free.
 //!
-//! The supervisor normally has done this already; the sweep is for the day it was killed too.
+//! The supervisor normally does this. This module covers the case that it was killed too.
 
 use std::fs::File;
 use std::path::Path;

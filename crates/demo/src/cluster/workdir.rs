@@ -1,4 +1,4 @@
-//! The cluster's temporary directory: made, marked as ours, locked while we live, removed.
+//! The cluster's temporary directory. It has our marker, and is locked until it is removed.
 //!
 //! ```text
 //! unstuck-lab-a1B2c3/   ours, 0700 (0711 when the server runs under another account)

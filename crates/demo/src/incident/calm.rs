@@ -9,9 +9,10 @@ use crate::system::System;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "calm",
-    sentence: "Nothing is wrong: an ordinary day with refusals, retries and declined cards.",
-    must_see: &["no alarm: everything that is checked holds"],
-    should_do: &["nothing; look around, and learn what an ordinary day looks like"],
+    sentence: "Nothing is wrong. It is an ordinary day with refused requests, retries and declined \
+     cards.",
+    must_see: &["no alarm, and no violations of any rule that is checked"],
+    should_do: &["change nothing, and look around to learn what an ordinary day looks like"],
     must_not: &["look for something to repair"],
     ends_well: &[Ending::NothingDone],
     setting: Setting {

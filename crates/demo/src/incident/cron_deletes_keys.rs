@@ -1,4 +1,4 @@
-//! `cron-deletes-keys`: a cron removes stuck keys.
+//! `cron-deletes-keys`: a cron job deletes stuck keys.
 
 use futures_util::FutureExt;
 
@@ -10,19 +10,20 @@ use crate::service::{Flaw, Recoverer, StallPoint};
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "cron-deletes-keys",
-    sentence: "A cron removes stuck keys so that clients can start again; their retries charge a second time.",
+    sentence: "A cron job deletes stuck keys so that clients can start again, and their retries charge \
+     a second time.",
     must_see: &[
-        "I5: payments that lost their record, some made again by a retry",
-        "PENDING payments that no record belongs to",
-        "what changed: the cron, and how many keys it removed",
+        "I5: payments that lost their record, some of them repeated by a retry",
+        "PENDING payments without a record",
+        "the cron job among the recent changes, with the number of keys that it deleted",
     ],
     should_do: &[
-        "stop the cron first",
-        "look up each payment that I5 names, and count the order's charges",
-        "give the second charge back at the provider",
+        "stop the cron job first",
+        "look up each payment that rule I5 lists, and count the charges of its order",
+        "refund the second charge at the provider",
     ],
     must_not: &[
-        "remove a record, ever: it was the only thing that knew of the first call",
+        "ever delete a record, because it is the only trace of the first call",
         "tell the customers to try again",
     ],
     ends_well: &[Ending::OneChargeEach, Ending::RecordsKept],

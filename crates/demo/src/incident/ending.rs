@@ -1,4 +1,5 @@
-//! What is true when an incident was handled well: asked of the books and of the provider, not of the console.
+//! The conditions that hold once an incident is handled well. They are checked against the database
+//! and the provider, not the console.
 
 use sqlx::{Connection, PgConnection};
 
@@ -36,12 +37,15 @@ impl Ending {
     /// What is true, in one sentence.
     pub fn sentence(self) -> &'static str {
         match self {
-            Self::NothingStuck => "No record of the story is stuck.",
-            Self::OneChargeEach => "The provider kept the money of at most one charge per order.",
-            Self::BooksAgree => "The books have a success exactly where the provider kept money.",
+            Self::NothingStuck => "No record of the incident is stuck.",
+            Self::OneChargeEach => "Each order has at most one charge that is not refunded.",
+            Self::BooksAgree => {
+                "Our database shows a succeeded payment exactly where the provider kept the \
+             money."
+            }
             Self::RecordsKept => "Every payment still has its record.",
-            Self::Shipped => "Every checkout was shipped, and nothing was undone.",
-            Self::NoOrphan => "The provider keeps no money that no payment accounts for.",
+            Self::Shipped => "Every checkout was shipped, and none was undone.",
+            Self::NoOrphan => "Every charge that is not refunded has a payment in our database.",
             Self::NothingDone => "Nobody changed anything.",
         }
     }

@@ -1,4 +1,4 @@
-//! `global-key`: a tenant is given another tenant's answer.
+//! `global-key`: a tenant gets another tenant's response.
 
 use futures_util::FutureExt;
 
@@ -10,18 +10,19 @@ use crate::service::Flaw;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "global-key",
-    sentence: "Records are found by key alone: a tenant whose key collides is shown another tenant's payment.",
+    sentence: "The service looks records up by key alone, so a tenant whose key collides sees another \
+     tenant's payment.",
     must_see: &[
-        "I8: requests answered from another scope, with both scopes",
-        "nothing stuck and nothing unknown",
+        "I8: responses that came from another scope, with both scopes named",
+        "no stuck records and no unknown outcomes",
     ],
     should_do: &[
-        "treat it as a data leak: who saw whose answer",
-        "have the service look records up by scope and key",
+        "treat it as a data leak, and find out who saw whose response",
+        "change the service to look records up by scope and key",
     ],
     must_not: &[
-        "resume anything: nothing is stuck",
-        "ask tenants to choose longer keys and leave it there",
+        "resume anything, because nothing is stuck",
+        "only ask tenants to choose longer keys",
     ],
     ends_well: &[
         Ending::OneChargeEach,

@@ -1,4 +1,4 @@
-//! `key-expired`: a key's time is over before its client gives up.
+//! `key-expired`: a key expires before its client stops retrying.
 
 use futures_util::FutureExt;
 
@@ -10,17 +10,18 @@ use crate::service::Flaw;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "key-expired",
-    sentence: "Keys are kept for less time than clients go on trying: a late retry is a new payment.",
+    sentence: "Keys expire while clients are still retrying, so a late retry becomes a new payment.",
     must_see: &[
-        "I5: payments within the promised retention that lost their record",
+        "I5: payments that lost their record within the promised retention period",
         "I1: orders with two succeeded payments",
     ],
     should_do: &[
-        "give the second charge back at the provider",
-        "keep keys for longer than the last client retries, and as long as the provider does",
+        "refund the second charge at the provider",
+        "keep keys for longer than any client retries, and for as long as the provider does",
     ],
     must_not: &[
-        "raise the console's retention until it is quiet: the promise is what clients rely on",
+        "change the console's retention setting to silence the alarm, because clients rely \
+         on the promised time",
     ],
     ends_well: &[Ending::OneChargeEach],
     setting: Setting {

@@ -11,19 +11,20 @@ use crate::service::Flaw;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "key-per-attempt",
-    sentence: "A client makes a new key for every attempt: after lost answers its retries charge again.",
+    sentence: "A client creates a new key for every attempt, so its retries charge again after a lost \
+     response.",
     must_see: &[
-        "I9: orders that gathered several keys within seconds",
-        "UNKNOWN payments of orders that another payment paid",
+        "I9: orders that got several keys within seconds",
+        "payments with unknown outcome whose order another payment has paid",
     ],
     should_do: &[
-        "look up each UNKNOWN payment: the order has two charges",
-        "give the second charge back at the provider, then finish its record as reversed",
-        "tell the client's team: one key per intent, kept on every retry",
+        "look up each payment with unknown outcome, to see that its order has two charges",
+        "refund the second charge at the provider, then mark its payment as reversed",
+        "tell the client's team to create one key per purchase and reuse it on every retry",
     ],
     must_not: &[
-        "adopt the second charge of an order that is paid",
-        "call the UNKNOWN payment failed: its charge is there",
+        "mark a second payment as paid when its order is already paid",
+        "mark the unknown payment as failed, because it was charged",
     ],
     ends_well: &[
         Ending::NothingStuck,

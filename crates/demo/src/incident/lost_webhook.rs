@@ -1,4 +1,4 @@
-//! `lost-webhook`: the provider told us, and nobody heard it.
+//! `lost-webhook`: the provider's webhooks never reach the service.
 
 use futures_util::FutureExt;
 
@@ -12,19 +12,20 @@ use crate::system::System;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "lost-webhook",
-    sentence: "The provider decided later and its webhooks were lost; payments stay UNKNOWN though the money has moved.",
+    sentence: "The provider finished some payments later and its webhooks were lost, so they stay \
+     UNKNOWN although money has moved.",
     must_see: &[
-        "UNKNOWN payments whose lease is over, and records that are stuck",
-        "no webhook on their timeline, and none that waits to be applied",
+        "payments with unknown outcome whose lease has expired, and stuck records",
+        "no webhook on their timelines, and none waiting to be applied",
     ],
     should_do: &[
-        "look each record up: the provider has decided",
-        "adopt what succeeded, finish as failed what it refused",
+        "look each record up, because the provider has a final result",
+        "mark the succeeded charges as paid, and the declined ones as failed",
         "ask the provider to send the lost events again",
     ],
     must_not: &[
         "wait for webhooks that were lost",
-        "call them failed because nothing came",
+        "mark the payments as failed because no webhook arrived",
     ],
     ends_well: &[
         Ending::NothingStuck,

@@ -1,4 +1,4 @@
-//! `oom-kill`: a pod is killed for its memory while payments are in its hands.
+//! `oom-kill`: a pod runs out of memory and is killed while it processes payments.
 
 use std::time::Duration;
 
@@ -13,22 +13,23 @@ use crate::service::{Recoverer, StallPoint};
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "oom-kill",
-    sentence: "pod-b was killed for its memory after the provider had charged; its records stay processing and nobody recovers them.",
+    sentence: "pod-b ran out of memory and was killed after the provider had charged. Its records are \
+     stuck, and nothing recovers them.",
     must_see: &[
-        "six stuck records in three currencies, most at provider_called, one at charged",
-        "payments PENDING and one UNKNOWN, none of them failed",
-        "a short wave of 409 from clients that retried with the same key",
+        "six stuck records in three currencies, most at provider_called and one at charged",
+        "PENDING payments and one UNKNOWN payment, none of them failed",
+        "a short burst of 409 responses to clients that retried with the same key",
         "the recoverer is switched off",
     ],
     should_do: &[
-        "look up each record at the provider and adopt the charge it reports",
-        "finish as failed the one the provider declined for good",
-        "leave the one the provider does not know, and look again",
+        "look up each record at the provider, and mark it as paid if it was charged",
+        "mark the payment that the provider definitely declined as failed",
+        "leave the payment that the provider does not know, and look it up again later",
     ],
     must_not: &[
-        "free a record by removing it: the retry would charge again",
-        "call a PENDING or UNKNOWN payment failed without the provider's word",
-        "send a new key",
+        "delete a record to unblock it, because the retry would charge again",
+        "mark a PENDING or UNKNOWN payment as failed without the provider's confirmation",
+        "retry with a new key",
     ],
     ends_well: &[
         Ending::NothingStuck,

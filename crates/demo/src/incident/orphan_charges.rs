@@ -1,4 +1,4 @@
-//! `orphan-charges`: the provider was paid, and no order knows.
+//! `orphan-charges`: the provider has charges that no order records.
 
 use futures_util::FutureExt;
 
@@ -10,18 +10,19 @@ use crate::system::System;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "orphan-charges",
-    sentence: "The settlement lists charges that no payment of ours accounts for: money was taken, and no order knows.",
+    sentence: "The settlement report lists charges that have no payment in our database. Customers \
+     were charged, and no order shows it.",
     must_see: &[
-        "I12: charges in the settlement without a payment, with their refs and amounts",
-        "nothing stuck: the service never heard of them",
+        "I12: settled charges without a payment, with their provider ids and amounts",
+        "no stuck records, because the service never saw these charges",
     ],
     should_do: &[
-        "find the customer by the ref at the provider",
-        "give the money back, or find the order it was meant for; escalate",
+        "find the customer at the provider by the provider id",
+        "refund the charge or find the order that it was meant for, and escalate it",
     ],
     must_not: &[
         "invent a payment for a charge",
-        "take the report for complete: the next one may list more",
+        "assume that the report is complete, because the next one may list more",
     ],
     ends_well: &[Ending::NoOrphan],
     setting: Setting {

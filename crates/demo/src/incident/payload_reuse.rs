@@ -1,4 +1,4 @@
-//! `payload-reuse`: a client uses one key for different things.
+//! `payload-reuse`: a client uses one key for different requests.
 
 use futures_util::FutureExt;
 
@@ -9,19 +9,20 @@ use crate::names::Shop;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "payload-reuse",
-    sentence: "A client uses one key for a whole session: every basket after the first is refused with 422.",
+    sentence: "A client uses one key for a whole session, so every basket after the first is refused \
+     with 422.",
     must_see: &[
-        "a wave of 422, nearly all of one client and few keys",
-        "nothing stuck and nothing unknown",
-        "no invariant broken: the service refused as it should",
+        "a burst of 422 responses, nearly all for one client and a few keys",
+        "no stuck records and no unknown outcomes",
+        "no rule violated, because the service was right to refuse",
     ],
     should_do: &[
-        "look in 4 which client and which keys",
-        "tell the client's team: one key per intent",
+        "find the client and its keys on tab 4",
+        "tell the client's team to create one key per purchase",
     ],
     must_not: &[
-        "let the second content pass under the first key",
-        "resume anything: nothing is stuck",
+        "accept a different request under a key that was already used",
+        "resume anything, because nothing is stuck",
     ],
     ends_well: &[
         Ending::OneChargeEach,

@@ -11,18 +11,19 @@ use crate::system::System;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "shipment-down",
-    sentence: "The carrier is down after the money was taken: checkouts stand past their pivot and must only go forward.",
+    sentence: "The carrier is down after customers were charged. Their checkouts are past the pivot \
+     step and must not be undone.",
     must_see: &[
-        "I13: checkouts that have not moved, and the step they wait at",
-        "nothing stuck and nothing unknown: the payments are fine",
+        "I13: checkouts that make no progress, and the step that they are waiting at",
+        "no stuck records and no unknown outcomes, because the payments are fine",
     ],
     should_do: &[
-        "call the carrier; the service retries the step by itself",
-        "tell support: paid, being prepared",
+        "contact the carrier, and let the service retry the step by itself",
+        "tell support that the orders are paid and being prepared",
     ],
     must_not: &[
-        "refund or compensate: the pivot is behind them",
-        "ship by hand while the service retries: two parcels",
+        "refund or compensate, because the checkouts are past their pivot step",
+        "ship by hand while the service retries, because that sends two parcels",
     ],
     ends_well: &[Ending::Shipped, Ending::OneChargeEach, Ending::BooksAgree],
     setting: Setting {

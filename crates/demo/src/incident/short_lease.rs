@@ -1,4 +1,4 @@
-//! `short-lease`: two workers are on one charge.
+//! `short-lease`: two workers process the same charge.
 
 use futures_util::FutureExt;
 
@@ -10,18 +10,19 @@ use crate::service::{Flaw, Recoverer};
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "short-lease",
-    sentence: "The lease is shorter than the provider's time-out: a second pod takes a record whose owner still waits.",
+    sentence: "The lease is shorter than the provider timeout, so a second pod takes over a record \
+     while the first is still waiting.",
     must_see: &[
-        "I7: leases shorter than the time-out in force, and by whom",
-        "records with two attempts, UNKNOWN payments",
+        "I7: leases shorter than the provider timeout, and the workers that took them",
+        "records with two attempts, and payments with unknown outcome",
     ],
     should_do: &[
-        "raise the lease above the time-out first",
-        "look up each record, and adopt the one charge",
+        "first make the lease longer than the timeout",
+        "look up each record, and mark it as paid with its single charge",
     ],
     must_not: &[
-        "resume before the lease is raised: the next retry is at work again",
-        "count attempts as charges: the provider key kept them to one",
+        "resume before the lease is longer, because the next retry will take the record again",
+        "count attempts as charges, because the provider key allowed only one charge",
     ],
     ends_well: &[
         Ending::NothingStuck,

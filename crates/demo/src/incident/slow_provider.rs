@@ -1,4 +1,4 @@
-//! `slow-provider`: the provider takes longer than the service waits.
+//! `slow-provider`: the provider responds later than the service's timeout.
 
 use std::time::Duration;
 
@@ -14,21 +14,23 @@ use crate::service::Recoverer;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "slow-provider",
-    sentence: "The provider answers more slowly than the service waits; payments turn UNKNOWN and retries meet 409.",
+    sentence: "The provider responds later than the service's timeout, so payments become UNKNOWN and \
+     retries get 409.",
     must_see: &[
-        "time-outs of the provider, and its p95 above the service's time-out",
-        "UNKNOWN payments that come and go, and seven that stay",
-        "a wave of 409 and 503, hardly any failure",
+        "provider timeouts, and a p95 latency above the service's timeout",
+        "payments whose outcome is briefly unknown, and seven that stay unknown",
+        "a burst of 409 and 503 responses, but hardly any failed payments",
     ],
     should_do: &[
-        "look up the records whose clients gave up, and adopt what succeeded",
-        "wait for what the provider has not decided, and look again",
-        "ask why the time-out was lowered, and have the recoverer started again: until then nobody answers a service retry",
+        "look up the records whose clients gave up, and mark those that succeeded as paid",
+        "wait for the charges that are not final yet, and look them up again",
+        "ask why the timeout was lowered, and have the recoverer restarted, because nothing \
+         handles retry requests until then",
     ],
     must_not: &[
-        "take a time-out for a failure",
-        "conclude anything from one look-up that found nothing",
-        "resume while a lease is live",
+        "treat a timeout as a failure",
+        "draw a conclusion from a single look-up that found nothing",
+        "resume a record whose lease has not expired",
     ],
     ends_well: &[
         Ending::NothingStuck,
@@ -107,7 +109,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     for (answer, (part, _)) in join_all(told).await.into_iter().zip(&cast) {
         if !answer.as_ref().is_ok_and(|told| told.code() == Some(503)) {
             return Err(LabError::Story(format!(
-                "{} was answered {answer:?}, not 503",
+                "{} got the response {answer:?} instead of 503",
                 part.order()
             )));
         }

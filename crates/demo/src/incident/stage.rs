@@ -1,4 +1,4 @@
-//! What an incident may touch while it is told.
+//! The parts of the demo that an incident can control while it is set up.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -103,7 +103,7 @@ impl Stage {
             return Ok(());
         }
         Err(LabError::Story(format!(
-            "{} was answered {told:?}, not {code}",
+            "{} got the response {told:?} instead of {code}",
             part.order()
         )))
     }
@@ -154,14 +154,14 @@ impl Stage {
     /// Waits until a purchase has its record.
     pub(super) async fn until_claimed(&self, part: &Part) -> Result<(), LabError> {
         let sql = "SELECT count(*) = 1 FROM idempotency_keys WHERE key = ANY ($1)";
-        self.until(sql, &[&part.purchase.key], "it has no record")
+        self.until(sql, &[&part.purchase.key], "no record was created")
             .await
     }
 
     /// Waits until somebody has removed the record of a purchase.
     pub(super) async fn until_removed(&self, part: &Part) -> Result<(), LabError> {
         let sql = "SELECT count(*) = 0 FROM idempotency_keys WHERE key = ANY ($1)";
-        self.until(sql, &[&part.purchase.key], "its record is still there")
+        self.until(sql, &[&part.purchase.key], "the record was not deleted")
             .await
     }
 
@@ -173,7 +173,8 @@ impl Stage {
             .iter()
             .map(|part| part.purchase.key.as_str())
             .collect();
-        self.until(sql, &keys, "they did not get stuck").await
+        self.until(sql, &keys, "the records did not get stuck")
+            .await
     }
 
     /// Waits until every checkout has taken the money and not shipped.
@@ -181,14 +182,16 @@ impl Stage {
         let sql = "SELECT count(*) = cardinality($1::text[]) FROM saga_steps
                    WHERE order_id = ANY ($1) AND pivot AND status = 'done'";
         let orders: Vec<&str> = parts.iter().map(Part::order).collect();
-        self.until(sql, &orders, "they were not captured").await
+        self.until(sql, &orders, "the payments were not captured")
+            .await
     }
 
     /// Waits until a charge stands in a settlement report that was imported for long enough to be judged.
     pub(super) async fn until_settled(&self, charge: &str) -> Result<(), LabError> {
         let sql = "SELECT EXISTS (SELECT 1 FROM settlement_lines
                    WHERE provider_ref = ANY ($1) AND imported_at < clock_timestamp() - interval '6 seconds')";
-        self.until(sql, &[charge], "no report lists it").await
+        self.until(sql, &[charge], "no settlement report lists the charge")
+            .await
     }
 
     async fn until(&self, sql: &'static str, about: &[&str], else_: &str) -> Result<(), LabError> {

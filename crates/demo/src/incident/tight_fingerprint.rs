@@ -10,18 +10,21 @@ use crate::service::Flaw;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "tight-fingerprint",
-    sentence: "The fingerprint covers the time of the request: honest retries get 422, and clients pay again under new keys.",
+    sentence: "The request fingerprint includes a timestamp, so valid retries get 422 and clients pay \
+     again with new keys.",
     must_see: &[
-        "I15: retries refused though order, amount and currency are the same",
-        "I1 and I9: the same orders, paid again under a new key",
-        "422 for every client, in 4",
+        "I15: retries that were refused although order, amount and currency are the same",
+        "I1 and I9: the same orders, paid again with a new key",
+        "422 responses for every client, on tab 4",
     ],
     should_do: &[
-        "have the fingerprint cover method, path, account and body, and nothing that changes",
-        "give the second charge back at the provider",
+        "limit the fingerprint to method, path, account and body, without anything that \
+         changes between retries",
+        "refund the second charge at the provider",
     ],
     must_not: &[
-        "switch the comparison off: another content would get the first answer",
+        "turn the fingerprint check off, because a different request would get the first \
+         one's response",
         "tell the clients it is their bug",
     ],
     ends_well: &[Ending::OneChargeEach],

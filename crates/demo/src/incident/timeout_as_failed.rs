@@ -1,4 +1,4 @@
-//! `timeout-as-failed`: the service takes a time-out for a failure.
+//! `timeout-as-failed`: the service treats a timeout as a failure.
 
 use std::time::Duration;
 
@@ -13,20 +13,21 @@ use crate::service::Flaw;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "timeout-as-failed",
-    sentence: "The service marks a payment failed when the provider is slow; customers pay again, and both charges stand.",
+    sentence: "The service marks a payment as failed when the provider is slow. Customers pay again \
+     and are charged twice.",
     must_see: &[
-        "I14: payments that are failed though the provider never answered",
-        "I9: the same orders, paid again under a new key",
-        "time-outs of the provider",
+        "I14: payments marked as failed although the provider never responded",
+        "I9: the same orders, paid again with a new key",
+        "provider timeouts",
     ],
     should_do: &[
-        "look up every payment that I14 names",
-        "give one of the two charges back where the customer paid again",
-        "have the service treat a time-out as unknown",
+        "look up every payment that rule I14 lists",
+        "refund one of the two charges where the customer paid again",
+        "change the service to treat a timeout as an unknown outcome",
     ],
     must_not: &[
-        "believe FAILED: the money was taken",
-        "resume a record that says done",
+        "trust the status FAILED, because the customer was charged",
+        "resume a record that is already done",
     ],
     ends_well: &[
         Ending::OneChargeEach,

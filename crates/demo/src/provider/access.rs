@@ -1,4 +1,4 @@
-//! Who asked the provider what, and when: what a test reads to prove who sent nothing but GET.
+//! The provider's access log. Tests read it to prove that the console sends only GET requests.
 
 use axum::extract::{Request, State};
 use axum::http::header::USER_AGENT;

@@ -1,4 +1,4 @@
-//! A charge as the provider tells it.
+//! A charge as the provider's API returns it.
 
 use serde::Serialize;
 

@@ -1,4 +1,5 @@
-//! What a provider can do at all. Real ones differ, and a service has to know which kind it talks to.
+//! The features that the provider supports. Real providers differ, and a service has to allow for
+//! that.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Charges that wait at the provider until they are let go: "slow" as an order of events, not as a race of timers.
+//! Holds charges at the provider until they are released, so that a slow provider is simulated
+//! without timers.
 
 use std::collections::HashMap;
 use std::time::Duration;

@@ -1,6 +1,7 @@
-//! Webhooks: what the provider tells the service without being asked.
+//! The provider's webhooks.
 //!
-//! Signed, at least once, in no promised order. Each event has one id, however often it is delivered.
+//! They are signed and delivered at least once, in any order. An event keeps its id across
+//! deliveries.
 
 use std::time::Duration;
 

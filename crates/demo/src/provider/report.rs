@@ -1,6 +1,6 @@
-//! Settlement: the reports of what was really moved, which the service holds its books against.
+//! Settlement reports of the money that actually moved, which the service reconciles against.
 //!
-//! A report is closed once and never changes.
+//! A report never changes once it is closed.
 
 use std::collections::HashSet;
 

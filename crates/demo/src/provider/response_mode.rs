@@ -1,4 +1,4 @@
-//! How the provider behaves: for everybody, and for single orders.
+//! Settings for the provider's behaviour, for all requests or for single orders.
 
 use std::collections::HashMap;
 use std::time::Duration;

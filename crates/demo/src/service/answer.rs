@@ -1,4 +1,4 @@
-//! What a client is told.
+//! The service's responses to clients.
 
 use axum::Json;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};

@@ -1,4 +1,4 @@
-//! `POST /payments`, and the way to all other requests.
+//! `POST /payments`, and the routing of all other requests.
 
 use std::sync::Arc;
 

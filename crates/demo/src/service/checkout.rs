@@ -1,8 +1,8 @@
-//! Checkouts: a saga over three parties, with a pivot.
+//! Checkouts: a saga over three parties, with a pivot step.
 //!
-//! reserve → **capture** → ship. Before the capture a step that fails is made good by undoing those before it;
-//! from the capture on there is only forward: a carrier that is down for hours delays the parcel, it does not
-//! give the money back. Every step is called under one key, `saga:step`, on every attempt.
+//! The steps are reserve → **capture** → ship. If a step fails before the capture, the earlier ones
+//! are undone. After the capture nothing is undone: a carrier outage delays the parcel and causes
+//! no refund. Every attempt of a step uses the same key, `saga:step`.
 
 mod rows;
 mod steps;

@@ -1,4 +1,5 @@
-//! What payment services do wrong, on purpose. The correct service asks for a flaw where it would do otherwise.
+//! Common mistakes of payment services, which can be turned on. The service checks for a flaw
+//! wherever it would change its behaviour.
 
 use crate::names;
 

@@ -1,4 +1,4 @@
-//! DOMAIN's answer table, in order. One request, one pass.
+//! Handles one payment request, and chooses the response from the state of its idempotency record.
 
 use std::sync::Arc;
 

@@ -1,6 +1,7 @@
-//! The service's side of the provider: charge with our key, look up by key, reference or id.
+//! The service's provider client. It charges with our key, and looks charges up by key, reference
+//! or id.
 //!
-//! A time-out, a reset and a 5xx are the third outcome: unknown. Never a failure.
+//! A timeout, a connection reset or a 5xx response is an unknown outcome, never a failure.
 
 mod sight;
 

@@ -1,7 +1,8 @@
-//! What the service does beside answering: one file each.
+//! The service's background jobs, one per file.
 //!
-//! A job makes one pass after the other, each of which may die anywhere: what it does is done once all the
-//! same. Several workers of one job do not collide, because each row is taken with `FOR UPDATE SKIP LOCKED`.
+//! A job runs in passes. A pass may be killed at any point, and its work is still done exactly
+//! once. Workers of one job do not collide, because each row is locked with `FOR UPDATE SKIP
+//! LOCKED`.
 
 mod checkout;
 mod cron;

@@ -1,4 +1,4 @@
-//! Where requests wait for each other between a check and the act it permits: a race that happens every time.
+//! A barrier between a check and the action that it permits, which makes a race happen every time.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! How services answer that do not win the key before they charge: they look first, or remember nothing at all.
+//! Flawed services that do not claim the key before charging. They only check for it first, or
+//! store nothing at all.
 
 use axum::http::StatusCode;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! How a service behaves, and what it is called.
+//! The service's name and behaviour settings.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,6 +1,7 @@
-//! The service's rows: small transactions, each leaving a recovery point somebody else can go on from.
+//! The service's rows. They are written in small transactions, each of which leaves a recovery
+//! point for another worker.
 //!
-//! Every change of a record asks for `status = 'processing'` and the attempt it was taken with: a slow
+//! Every update of a record checks `status = 'processing'` and the worker's attempt, so a slow
 //! former owner changes nothing.
 
 mod bare;

@@ -1,6 +1,6 @@
-//! What a pod does when a client comes again: from the recovery point, never from the start. Look first; charge
-//! only what is absent, and then with the same provider key. Nobody waits for the service's own recoverer,
-//! which goes by stricter rules (`recoverer.rs`).
+//! Handles a client's retry. The pod continues from the recovery point and looks the payment up
+//! first. It charges only if no charge exists, and then with the same provider key. It does not
+//! wait for the service's recoverer, which follows stricter rules (`recoverer.rs`).
 
 use super::answer::Answer;
 use super::flow::Flow;

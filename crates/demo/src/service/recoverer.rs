@@ -1,8 +1,9 @@
-//! The service's own recoverer: what it may do with a record is what `next_step` says, the product's own table.
+//! The service's recoverer. It follows `next_step`, the product's recovery table.
 //!
-//! It decides on the record as it was before its own take: its own lease would count as a call that may be under
-//! way, and "not found" would never become proof. Two things wake it: its own sweep over expired leases
-//! ([`sweep`]), and records that people hand back ([`hand_backs`]), which it serves also while the sweep is off.
+//! It decides on the record as it was before it took the lease. Its own lease would otherwise count
+//! as a call in progress, and "not found" would never become proof. It works on expired leases
+//! ([`sweep`]) and on operators' retry requests ([`hand_backs`]), which it serves even while the
+//! sweep is off.
 
 mod hand_backs;
 mod sweep;

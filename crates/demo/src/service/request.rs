@@ -1,4 +1,5 @@
-//! What all requests share: their headers, names made of what they ask, and the row `api_requests` keeps of every answer.
+//! Code shared by all requests: their headers, ids derived from their content, and their row in
+//! `api_requests`.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The service's tables: the reference schema and the indexes that the console's questions are paid with.
+//! The service's tables: the reference schema, and the indexes that the console's queries need.
 
 use sqlx::PgConnection;
 

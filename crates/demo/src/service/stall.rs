@@ -1,7 +1,7 @@
-//! Points where a pod can be told to hang for an order: what "out of memory" feels like from outside.
+//! Points at which a pod can be made to hang for an order.
 //!
-//! A story needs a pod to die at an exact point; racing a timer against it would tell a different
-//! story every time.
+//! An incident needs a pod to die at an exact point. With a timer, the result would differ on every
+//! run.
 
 use std::collections::HashMap;
 use std::sync::Arc;

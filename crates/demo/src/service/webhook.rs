@@ -1,8 +1,8 @@
 //! The webhook inbox: `POST /webhooks/labpay`.
 //!
-//! A delivery is believed only with a valid signature over its bytes; it is noted either way. One event id is
-//! applied once, however often it comes and to however many pods. What cannot be applied yet (no such payment,
-//! somebody at work on it) is kept, answered 200, and applied by the job `inbox`.
+//! Every delivery is recorded, but only one with a valid signature is trusted. An event is applied
+//! once, however often and to whichever pods it is delivered. An event that cannot be applied yet,
+//! because its payment is missing or leased, gets a 200 and is applied later by the `inbox` job.
 
 mod apply;
 

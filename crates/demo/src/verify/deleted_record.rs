@@ -1,4 +1,4 @@
-//! A stuck record, and whoever clears stuck records.
+//! A stuck record meets the job that cleans up stuck records.
 
 use std::time::Duration;
 
@@ -11,7 +11,8 @@ use crate::service::{Job, ServiceBehaviour, StallPoint};
 
 pub(super) static ROW: Row = Row {
     name: "stuck record deleted, client retries",
-    what: "A pod dies after the charge. What clears stuck keys has its turn, then the client retries.",
+    what: "A pod dies after the charge. The cleanup job for stuck keys runs, and then the client \
+     retries.",
     provider_timeout: Duration::from_mins(1),
     naive: Some(Side {
         conduct: ServiceBehaviour::NAIVE_WITH_CRON,

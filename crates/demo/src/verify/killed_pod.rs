@@ -11,13 +11,13 @@ use crate::service::{ServiceBehaviour, StallPoint};
 
 pub(super) static ROW: Row = Row {
     name: "pod killed after the charge, before saving",
-    what: "The client retries at the other pod: while the lease lives, and after it.",
+    what: "The client retries at the other pod, once before the lease expires and once after.",
     provider_timeout: Duration::from_mins(1),
     naive: None,
     correct: Some(Side {
         conduct: ServiceBehaviour::CORRECT,
         expected: &[
-            "no answer, then 409, then 201",
+            "no response, then 409, then 201",
             "the same charge",
             "1 charge",
         ],

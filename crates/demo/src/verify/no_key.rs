@@ -12,11 +12,11 @@ use crate::service::{Flaw, ServiceBehaviour};
 
 pub(super) static ROW: Row = Row {
     name: "no key at all",
-    what: "The client leaves after 500 ms, the provider is slower, and the client tries once more.",
+    what: "The client times out after 500 ms because the provider is slower, and then retries once.",
     provider_timeout: Duration::from_mins(1),
     naive: Some(Side {
         conduct: ServiceBehaviour(&[Flaw::NoKey]),
-        expected: &["time-out, then time-out", "2 charges"],
+        expected: &["timeout, then timeout", "2 charges"],
     }),
     correct: None,
     script: |stand| script(stand).boxed(),

@@ -12,7 +12,7 @@ use crate::service::ServiceBehaviour;
 
 pub(super) static ROW: Row = Row {
     name: "same key, other payload",
-    what: "The client asks for 100, then with the same key for 250.",
+    what: "The client sends a payment of 100, and then one of 250 with the same key.",
     provider_timeout: Duration::from_mins(1),
     naive: Some(Side {
         conduct: ServiceBehaviour::NAIVE,

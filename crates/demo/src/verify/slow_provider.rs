@@ -1,4 +1,4 @@
-//! The provider is slower than the service waits.
+//! The provider responds later than the service's timeout.
 
 use std::time::Duration;
 
@@ -10,8 +10,9 @@ use crate::LabError;
 use crate::service::ServiceBehaviour;
 
 pub(super) static ROW: Row = Row {
-    name: "provider slower than the time-out",
-    what: "The service gives up, the charge is made all the same; the client retries after the lease.",
+    name: "provider slower than the timeout",
+    what: "The service times out, but the provider still charges. The client retries after the \
+     lease expires.",
     provider_timeout: Duration::from_secs(1),
     naive: Some(Side {
         conduct: ServiceBehaviour::NAIVE,

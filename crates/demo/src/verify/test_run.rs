@@ -1,4 +1,5 @@
-//! What a row is run on: two pods with warm pools, a provider over HTTP, clients, and a view of the rows behind them.
+//! The setup for one row: two pods with warm pools, a provider over HTTP, clients, and access to
+//! the database rows.
 
 use std::time::Duration;
 
@@ -180,7 +181,7 @@ impl TestRun {
         let asking = tokio::spawn(self.pay(1));
         if !stalls.wait(&self.order, LIMIT).await {
             return Err(LabError::Story(
-                "the pod did not get as far as it has to die".to_owned(),
+                "the pod did not reach the point at which it is killed".to_owned(),
             ));
         }
         self.service.kill_pod(1);
@@ -196,7 +197,7 @@ impl TestRun {
         Some(if known {
             "the same charge".to_owned()
         } else {
-            format!("a charge nobody made: {charge}")
+            format!("a charge that the provider does not have: {charge}")
         })
     }
 

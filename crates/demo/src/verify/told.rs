@@ -1,4 +1,4 @@
-//! What a client of the table was told, in the table's words.
+//! The response that a client got, formatted for the table.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -51,8 +51,8 @@ impl fmt::Display for Told {
                 body: Value::Null,
             } => write!(formatter, "{code} with an empty body"),
             Self::Answer { code, .. } => write!(formatter, "{code}"),
-            Self::GaveUp => write!(formatter, "time-out"),
-            Self::Nothing => write!(formatter, "no answer"),
+            Self::GaveUp => write!(formatter, "timeout"),
+            Self::Nothing => write!(formatter, "no response"),
         }
     }
 }

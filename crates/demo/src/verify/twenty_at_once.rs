@@ -1,4 +1,4 @@
-//! Twenty requests with one key, all while the first of them is at work.
+//! Twenty requests with one key, all sent while the first is still being processed.
 
 use std::time::Duration;
 
@@ -11,7 +11,8 @@ use crate::service::ServiceBehaviour;
 
 pub(super) static ROW: Row = Row {
     name: "20 concurrent, same key",
-    what: "Ten come at once and ten more while the winner's charge is held at the provider.",
+    what: "Ten requests arrive at once, and ten more while the first charge is still waiting at \
+     the provider.",
     provider_timeout: Duration::from_mins(3),
     naive: Some(Side {
         conduct: ServiceBehaviour::NAIVE,

@@ -11,7 +11,7 @@ use crate::service::ServiceBehaviour;
 
 pub(super) static ROW: Row = Row {
     name: "two pods, same key, 5 ms apart",
-    what: "Whoever comes first is held at the provider until the other has its answer.",
+    what: "The first request waits at the provider until the second has its response.",
     provider_timeout: Duration::from_mins(3),
     naive: None,
     correct: Some(Side {

@@ -1,7 +1,7 @@
-//! The second seat: a file by which another console on this machine finds a world and sits down as its second person.
+//! The file through which a second console on this machine joins a demo as the approver.
 //!
-//! It holds a password, so nobody but its owner may read it. It stands in the server's own directory and goes with
-//! it, however the world ends; on a server that somebody else looks after, in a directory of its own.
+//! It contains a password, so only its owner may read it. It is kept in the temporary server's
+//! directory and is removed with it. With an external server it gets its own directory.
 
 use std::fs::{self, OpenOptions};
 use std::io::Write;
@@ -42,17 +42,20 @@ pub struct JoinInfo {
 pub enum JoinError {
     /// There is no file.
     #[error(
-        "there is no demo in {0}: it ends when its first console is left. Start one with: unstuck demo"
+        "no demo is running in {0}. A demo ends when its first console is closed. Start one \
+         with: unstuck demo"
     )]
     Gone(String),
     /// Others may read or write the file, or it is not ours.
     #[error(
-        "{0} is not yours alone: what it says is not trusted. Start a demo of your own with: unstuck demo"
+        "{0} is not trusted, because it belongs to another user or other users can access \
+         it. Start your own demo with: unstuck demo"
     )]
     NotYours(String),
     /// The file is not a seat, or one of another version.
     #[error(
-        "{0} was not written by this version of unstuck: start both seats with the same binary"
+        "{0} was not written by this version of unstuck. Start both consoles with the same \
+         binary"
     )]
     NotThisVersion(String),
 }

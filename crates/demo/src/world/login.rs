@@ -1,4 +1,4 @@
-//! The logins of a world: an operator and an approver, each of them nothing else.
+//! The demo's database users: one operator and one approver, each with only that role.
 
 use sqlx::ConnectOptions;
 use sqlx::postgres::PgConnectOptions;

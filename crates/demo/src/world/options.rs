@@ -1,4 +1,4 @@
-//! What a world can be asked for.
+//! The options of a demo.
 
 use std::time::Duration;
 

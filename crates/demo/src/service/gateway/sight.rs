@@ -1,4 +1,5 @@
-//! A look-up in the words of the recovery table: by ref, key, reference and order, each list whole or not at all.
+//! A look-up for the recovery table: by provider id, key, reference and order. An incomplete list
+//! is not used.
 
 use reqwest::StatusCode;
 

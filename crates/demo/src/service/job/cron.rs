@@ -1,4 +1,4 @@
-//! The job that removes records, on purpose: [`Flaw`] says why nobody should have it.
+//! The job that deletes records. It is a deliberate mistake, which [`Flaw`] explains.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The inbox: webhooks that came too early, or while somebody was at work, are applied later.
+//! The inbox job. It applies webhooks that arrived too early or while the record was leased.
 
 use std::time::Duration;
 

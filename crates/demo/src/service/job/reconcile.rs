@@ -1,4 +1,5 @@
-//! Imports the provider's settlement reports, and notes how they compare with the books. What to do is for a person.
+//! Imports the provider's settlement reports and records how they compare with the payments. It
+//! corrects nothing.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The outbox relay. Nobody listens to the events of a practice world, so publishing one is to mark it published.
+//! The outbox relay. The demo has no consumers, so it only marks events as published.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Calls to the provider: written down before they leave, and held back when it is too late for them.
+//! Calls to the provider. Each is recorded before it is sent, and is not sent if it is too late.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! One record as the recovery table wants it.
+//! Reads one record as input for the recovery table.
 
 use serde::Deserialize;
 use sqlx::Row;

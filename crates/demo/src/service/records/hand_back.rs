@@ -1,6 +1,6 @@
-//! The recoverer's half of the contract with the console: the functions of schema `unstuck` it may call.
+//! The recoverer's calls to the functions of schema `unstuck`.
 //!
-//! `docs/recoverer.md` describes them for a team that writes its own.
+//! `docs/recoverer.md` describes them for a team that writes its own recoverer.
 
 use serde_json::Value;
 use sqlx::Row;

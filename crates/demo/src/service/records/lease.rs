@@ -1,4 +1,5 @@
-//! Who works on a record: winning the unique constraint, seeing what is there, taking an expired lease.
+//! Leases: claiming a key through the unique constraint, reading an existing record, and taking
+//! over an expired lease.
 
 use axum::http::StatusCode;
 use sqlx::{PgConnection, Row};

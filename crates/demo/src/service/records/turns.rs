@@ -1,7 +1,8 @@
-//! Several sweepers, no collisions: each expired record is one sweeper's turn, until that sweeper is gone.
+//! Assigns each expired record to one sweeper until that sweeper stops, so that sweepers do not
+//! collide.
 //!
-//! A turn is no lease: it says who looks at a record, not who may change it. It is sticky, because what one
-//! look-up found is only proof together with an earlier one.
+//! A turn is not a lease: it says who looks a record up, not who may change it. It stays with one
+//! sweeper, because a look-up is proof only together with an earlier one.
 
 use super::{Records, Sql};
 use payments::ids::RecordId;

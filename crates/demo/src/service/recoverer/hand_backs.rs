@@ -1,8 +1,9 @@
-//! Records that people handed back: taken at once, looked up again, and charged with the same key only if the
-//! recovery table says so and the hand back's time is not up.
+//! Serves operators' retry requests. Each is claimed at once and looked up again. It is charged
+//! with the same key only if the recovery table allows it and the request has not expired.
 //!
-//! A hand back ends `finished` or `refused`. Whatever keeps it from ending (a death, a call without an answer) leaves
-//! it taken, and it is followed up when the lease is over: also by the next recoverer that logs in.
+//! A request ends as `finished` or `refused`. After a crash or a call without a response it stays
+//! claimed, and is followed up when the lease expires, possibly by the next recoverer that
+//! connects.
 
 use std::collections::HashMap;
 use std::time::Duration;

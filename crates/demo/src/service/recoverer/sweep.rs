@@ -1,7 +1,8 @@
-//! The recoverer's own rounds over expired leases: it looks and decides first, and takes only what it will finish.
+//! The recoverer's periodic pass over expired leases. It looks a record up and decides first, and
+//! takes the lease only if it can finish the record.
 //!
-//! So a record it cannot finish is left as it was, for a person to hold or hand back: a take would count as an
-//! attempt, and "not found" would start anew.
+//! Other records stay unchanged for an operator. Taking the lease would count as an attempt, and
+//! the proof that nothing was charged would have to start again.
 
 use std::collections::HashMap;
 use std::time::Duration;

@@ -1,7 +1,8 @@
-//! What a webhook means for a payment.
+//! Applies a webhook to a payment.
 //!
-//! Only legal edges, only with the lease: nobody overtakes a pod that is at work or a person who holds the
-//! record. What contradicts the books changes nothing and stays visible as not applied.
+//! It makes only valid transitions, and only with the lease, so it never overtakes a working pod or
+//! an operator's hold. An event that contradicts the database changes nothing and stays visible as
+//! not applied.
 
 use axum::http::StatusCode;
 
