@@ -29,7 +29,7 @@ use demo::cluster::ClusterOptions;
 use demo::sql;
 use demo::world::{World, WorldOptions};
 use divan::Bencher;
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::Operator;
 use payments::policy::Context;

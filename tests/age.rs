@@ -2,7 +2,7 @@
 
 use console::screen::records::matches;
 use console::world::picture::{Freshness, LatestPoll};
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::time::{Now, Seconds};
 
 use crate::support::scenario::{incident, noon, stuck_records};

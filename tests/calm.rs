@@ -4,8 +4,8 @@
 mod real;
 
 use console::Acting;
-use console::signals::alarm::{self, Assessment, Level, Normals};
-use guard::snapshot::{Doubt, Signal, Snapshot};
+use monitor::alarm::{self, Assessment, Level, Normals};
+use monitor::snapshot::{Doubt, Signal, Snapshot};
 use payments::answer::Answer;
 use payments::money::AtRisk;
 use payments::rule::RuleState;

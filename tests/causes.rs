@@ -1,7 +1,7 @@
 //! Why payments wait: only what the evidence proves is called a cause.
 
-use console::signals::cause::{self, Group, changed_before};
-use guard::snapshot::{Signal, Snapshot, WhatChanged};
+use monitor::cause::{self, Group, changed_before};
+use monitor::snapshot::{Signal, Snapshot, WhatChanged};
 use payments::answer::Answer;
 use payments::ids::{Holder, ProviderName};
 use payments::live::{Status, Summary, UnfinishedWindow, rule_reports};

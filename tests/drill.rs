@@ -6,7 +6,7 @@ use console::place::ScreenId;
 use console::world::SecondOperator;
 use console::world::lesson::{Caught, Job, Lesson, Offer, Practice};
 use console::{Acting, Model};
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::evidence::{Absence, LookupOutcome};
 

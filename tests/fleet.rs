@@ -4,7 +4,7 @@ use console::fleet::Fleet;
 use console::keys::key::{Chord, Key};
 use console::msg::Polled;
 use console::{Acting, Effect, Msg};
-use guard::snapshot::{Attention, Doubt, Snapshot};
+use monitor::snapshot::{Attention, Doubt, Snapshot};
 use payments::money::{AtRisk, Count, Money};
 use payments::time::{Now, Seconds};
 use ratatui::Terminal;

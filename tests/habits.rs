@@ -6,7 +6,7 @@ use console::tab::{Name, Screen};
 use console::ui::{Canvas, Line};
 use console::world::team::{Seat, Team};
 use console::{Acting, Model, Msg, Setup, World};
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::evidence::{Evidence, LookupOutcome, Mode};
 use payments::ids::{RecordId, Version};

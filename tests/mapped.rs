@@ -13,8 +13,8 @@ mod waiting;
 
 use std::sync::Arc;
 
-use console::signals::alarm::Level;
-use guard::snapshot::{Attention, Signal, Snapshot};
+use monitor::alarm::Level;
+use monitor::snapshot::{Attention, Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::money::Money;
 use payments::rule::{Reach, RuleState};

@@ -2,7 +2,7 @@
 
 use console::Acting;
 use console::place::{Place, ScreenId};
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::ids::RecordId;
 use payments::money::Money;

@@ -3,7 +3,7 @@
 use chrono::TimeDelta;
 use console::place::{Place, ScreenId};
 use console::{Acting, Msg};
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::ids::RecordId;
 use payments::time::Now;

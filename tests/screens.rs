@@ -7,7 +7,7 @@ use console::world::team::{Seat, Team};
 use console::{Acting, Msg};
 use guard::approval::ApprovalState;
 use guard::log::Outcome;
-use guard::snapshot::{Doubt, Signal, Snapshot};
+use monitor::snapshot::{Doubt, Signal, Snapshot};
 use payments::answer::Answer;
 use payments::evidence::{Absence, LookupOutcome};
 use payments::ids::{Key, LogId, ProviderName, Scope, Version};

@@ -18,12 +18,12 @@ use crate::shell::live::Cadence;
 use crate::shell::open::Console;
 use crate::shell::{clock, poll};
 use console::Setup;
-use console::signals::alarm::{self, Assessment, Level};
-use console::signals::cause::{self, Group};
-use console::signals::together::{self, Part};
-use guard::approval::{waiting, waiting_for_service, waiting_sentence};
-use guard::snapshot::Snapshot;
-use guard::store_error::StoreError;
+use monitor::alarm::{self, Assessment, Level};
+use monitor::approvals::{waiting, waiting_for_service, waiting_sentence};
+use monitor::cause::{self, Group};
+use monitor::combined::{self, Part};
+use monitor::snapshot::Snapshot;
+use monitor::store_error::StoreError;
 use payments::money::{AtRisk, Totals};
 use payments::text::safe_text;
 use payments::time::{self};
@@ -221,8 +221,8 @@ impl Verdict {
 
 fn print(all: &[Verdict], args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
     let parts: Vec<Part<'_>> = all.iter().map(Verdict::part).collect();
-    let (level, sentence) = together::sentence(&parts);
-    let (code, causes) = (code_of(level), together::causes(&parts));
+    let (level, sentence) = combined::sentence(&parts);
+    let (code, causes) = (code_of(level), combined::causes(&parts));
     let line = causes
         .iter()
         .take(1)

@@ -14,10 +14,10 @@ mod team;
 
 use std::path::{Path, PathBuf};
 
-use console::signals::alarm::Normals;
 use console::ui::theme::Theme;
 use console::world::team::Team;
-use guard::snapshot::Signal;
+use monitor::alarm::Normals;
+use monitor::snapshot::Signal;
 use payments::environment::Environment;
 use payments::evidence::Mode;
 use payments::policy::Policy;

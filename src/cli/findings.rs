@@ -14,7 +14,7 @@ use console::world::Acting;
 use guard::acknowledgement::{self, Subject};
 use guard::log::Outcome;
 use guard::plan::Words;
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::live::{FindingKey, UnfinishedWindow, is_live_rule};
 use payments::policy::Context;
 use payments::rule::RuleState;

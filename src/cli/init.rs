@@ -20,7 +20,7 @@ use super::config::{self, ConfigInputs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::{Settings, connect};
 use ask::Answers;
-use guard::snapshot::Signal;
+use monitor::snapshot::Signal;
 use payments::environment::Environment;
 use payments::time::{age, words};
 use provider::Adapter;

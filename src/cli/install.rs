@@ -10,7 +10,7 @@ use super::args::{Common, InstallArgs};
 use super::config::{self, ConfigInputs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::Settings;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
 use store::address::{Address, AddressError, Variable};
 use store::install::{self, Script};

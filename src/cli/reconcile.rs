@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::args::ReconcileArgs;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::{Settings, connect};
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::ids::ProviderName;
 use provider::settlement::format::Format;
 use provider::settlement::line::{Line, Part};

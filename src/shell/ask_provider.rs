@@ -2,7 +2,7 @@
 
 use super::calibration::calibrate;
 use super::clock;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::links::{LinkColumn, Links};
 use payments::query::Query;

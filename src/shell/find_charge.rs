@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::calibration::calibrate;
 use super::clock;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::calibration::Calibration;
 use payments::evidence::Observed;
 use payments::ids::{ProviderName, ProviderRef};

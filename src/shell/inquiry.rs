@@ -3,7 +3,7 @@
 use super::ask_provider::ask_provider;
 use super::look_up::follow_up;
 use guard::record_facts::RecordFacts;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::evidence::LookupOutcome;
 use payments::ids::RecordId;

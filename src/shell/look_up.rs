@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::ask_provider::ask_about;
 use super::missed_event::add_missed_event;
 use guard::record_facts::RecordFacts;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{Operator, ProviderName};
 use payments::query::Query;

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 
 use super::live::Feed;
 use super::responses::ResponseFeed;
-use guard::snapshot::{Snapshot, WhatChanged};
+use monitor::snapshot::{Snapshot, WhatChanged};
 use payments::answer::Answer;
 use payments::live::UnfinishedWindow;
 

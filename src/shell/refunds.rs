@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::inquiry::{Inquiry, look_up};
 use console::effect::ExportFile;
 use console::sheet::{Sheet, cell};
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::policy::Context;
 use payments::time::{Instant, Now};

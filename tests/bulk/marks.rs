@@ -2,7 +2,7 @@
 
 use console::Acting;
 use console::dialog::Dialog;
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::ids::Version;
 use payments::record::RecoveryPoint;

@@ -1,7 +1,7 @@
 //! The same on a real server: row security, other schemas, rows from the future.
 
-use console::signals::alarm::Level;
-use guard::snapshot::Signal;
+use monitor::alarm::Level;
+use monitor::snapshot::Signal;
 use payments::money::Money;
 
 use super::{assess, line};

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use nix::sys::signal::kill;
 use nix::unistd::Pid;
 use payments::answer::Answer;

@@ -9,7 +9,7 @@ use demo::cluster::Cluster;
 use demo::sql;
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::snapshot::Signal;
+use monitor::snapshot::Signal;
 use payments::ids::RecordId;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, PgConnection};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use console::world::picture::Freshness;
 use console::{Acting, Model, Msg, update};
 use guard::action::Request;
-use guard::snapshot::Signal;
+use monitor::snapshot::Signal;
 use payments::time::Seconds;
 use sqlx::{Connection, Executor};
 use store::postgres::PgStore;

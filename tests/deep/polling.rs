@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use demo::cluster::{Cluster, ClusterOptions, SystemPrograms};
-use guard::snapshot::{Signal, Snapshot};
-use guard::store_error::StoreError;
+use monitor::snapshot::{Signal, Snapshot};
+use monitor::store_error::StoreError;
 use store::postgres::PgStore;
 use triage::search_term::SearchTerm;
 

@@ -9,7 +9,7 @@ use demo::cluster::Cluster;
 use guard::action::Request;
 use guard::log::Outcome;
 use guard::log::RefusedEvent;
-use guard::snapshot::Signal;
+use monitor::snapshot::Signal;
 use nix::sys::signal::Signal::{SIGUSR1, SIGUSR2};
 use payments::ids::{Operator, RecordId};
 use secrecy::SecretString;

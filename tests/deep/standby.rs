@@ -7,12 +7,12 @@ use std::process::{Command, Stdio};
 use std::str::FromStr;
 use std::time::Duration;
 
-use console::signals::alarm::{self, Level, Normals};
 use demo::cluster::{Cluster, ServerSource};
 use demo::world::{World, WorldOptions};
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::snapshot::{Signal, Snapshot};
+use monitor::alarm::{self, Level, Normals};
+use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::time::{Seconds, age};
 use sqlx::postgres::PgConnectOptions;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use demo::cluster::{Cluster, ClusterOptions};
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::snapshot::Signal;
+use monitor::snapshot::Signal;
 use payments::ids::RecordId;
 use sqlx::{ConnectOptions as _, Executor as _};
 use store::background::Background;

@@ -1,7 +1,7 @@
 //! Live reconciliation on the console's screens.
 
 use console::Acting;
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::calibration::Calibration;
 use payments::ids::{ProviderName, ProviderRef};
 use payments::live::{

@@ -1,6 +1,7 @@
 //! A team's logs and events beside its payments, described as the example configuration does it.
 
-use guard::snapshot::{Lack, Signal};
+use guard::server::Lack;
+use monitor::snapshot::Signal;
 use payments::evidence::told::{Says, Told};
 use payments::ids::RecordId;
 use payments::time::Seconds;

@@ -1,7 +1,7 @@
 //! A login that means harm, with every right an operator has; and one that means none and has other settings.
 
 use ::demo::sql;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use serde_json::json;
 use sqlx::{Connection, Executor};

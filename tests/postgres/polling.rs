@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guard::snapshot::{Attention, Signal, Snapshot};
-use guard::store_error::StoreError;
+use monitor::snapshot::{Attention, Signal, Snapshot};
+use monitor::store_error::StoreError;
 use payments::rule::{Reach, RuleState};
 use sqlx::Executor;
 use store::background::Background;

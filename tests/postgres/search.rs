@@ -1,6 +1,6 @@
 //! The searches of support on real tables: what a customer gave, and who else has it for the same cause.
 
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::money::Money;
 use payments::time::Seconds;

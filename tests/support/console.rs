@@ -8,14 +8,14 @@ use console::effect::Effect;
 use console::keys::key::{Chord, Key};
 use console::msg::{Acted, GuardMsg, Polled};
 use console::place::ScreenId;
-use console::signals::trend::History;
 use console::tab::Screen;
 use console::{Acting, Model, Msg, update};
 use guard::approval::ApprovalRequest;
 use guard::log::Outcome;
 use guard::record_facts::RecordFacts;
-use guard::snapshot::{Signal, Snapshot};
-use guard::store_error::StoreError;
+use monitor::snapshot::{Signal, Snapshot};
+use monitor::store_error::StoreError;
+use monitor::trend::History;
 use payments::answer::Answer;
 use payments::evidence::{Absence, Class, Evidence, LookupOutcome, LookupStep};
 use payments::ids::{

@@ -12,9 +12,9 @@ use console::world::lesson::Practice;
 use console::{Acting, Setup};
 use guard::log::LogEntry;
 use guard::record_facts::RecordFacts;
-use guard::snapshot::{
-    Cost, HandedOver, Offender, ProviderHealth, Pulse, Recoverer, ServerFacts, Signal, Snapshot,
-    WhatChanged,
+use guard::server::ServerFacts;
+use monitor::snapshot::{
+    Cost, HandedOver, Offender, ProviderHealth, Pulse, Recoverer, Signal, Snapshot, WhatChanged,
 };
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};

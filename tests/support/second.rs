@@ -8,7 +8,7 @@ use guard::approval::{ApprovalRequest, ApprovalState, Need, ResumeRequest, Resum
 use guard::plan::Command;
 use guard::plan_line::PlanLine;
 use guard::record_facts::RecordFacts;
-use guard::snapshot::ServerFacts;
+use guard::server::ServerFacts;
 use payments::ids::{ApprovalId, EvidenceId, Operator, PlanHash, RecordId, ResumeId};
 use payments::policy::ApprovalLimits;
 use payments::time::{Instant, Now, Seconds};

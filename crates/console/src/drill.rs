@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::signals::alarm::Level;
 use crate::world::World;
+use monitor::alarm::Level;
 use payments::ids::RecordId;
 use payments::record::Record;
 use payments::time::{Instant, Now, age};

@@ -14,7 +14,7 @@ use crate::model::Model;
 use crate::msg::Msg;
 use crate::place::{Place, ScreenId};
 use crate::update::update;
-use guard::snapshot::Attention;
+use monitor::snapshot::Attention;
 use payments::time::{Instant, Now, Seconds};
 
 mod page;

@@ -11,7 +11,7 @@ use crate::world::hand_backs::Seen;
 use guard::approval::{
     CameOf, ResumeRequest, ResumeState, WAITING_FOR_SERVICE, decision_result, hand_back_result,
 };
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::ids::{RecordId, ResumeId};
 use payments::time::{Now, Seconds, age, clock, until, words};
 

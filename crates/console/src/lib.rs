@@ -23,7 +23,6 @@ pub mod place;
 pub mod screen;
 pub mod sheet;
 pub mod sides;
-pub mod signals;
 pub mod tab;
 pub mod ui;
 pub mod update;

@@ -8,7 +8,7 @@ use crate::msg::{GuardMsg, Msg, Read, TicketMsg};
 use crate::out::Out;
 use crate::place::{Place, ScreenId};
 use crate::world::Acting;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::time::Now;
 use triage::candidates::Candidate;

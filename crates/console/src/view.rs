@@ -20,7 +20,7 @@ use crate::ui::{Canvas, Line, Role};
 use crate::update::line::completions;
 use crate::world::Acting;
 use crate::world::picture::Freshness;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::environment::EnvironmentKind;
 use payments::text::wide::{Keep, cut};
 use payments::time::{Now, clock, spoken, words};

@@ -1,7 +1,7 @@
 //! Acknowledging a finding: it leaves the alarm, and the log says who decided that and why. No payment changes.
 
 use super::plan::{Command, Refused, Words, hash_of, letters};
-use super::snapshot::ServerFacts;
+use super::server::ServerFacts;
 use payments::ids::RecordId;
 use payments::live::{Finding, FindingKey};
 use payments::money::Money;

@@ -10,17 +10,15 @@ mod hand_back_result;
 mod intact;
 mod progress;
 pub mod request;
-mod waiting;
 
 pub use action::{
     ApprovalAction, approvable, approve, dispute, refuse, withdraw, withdraw_hand_back,
 };
 pub(super) use asked::{act_until, answered, kept};
-pub use decision::{MOST_DECISIONS, WAITING_FOR_SERVICE, decision_result, waiting_for_service};
+pub use decision::{MOST_DECISIONS, WAITING_FOR_SERVICE, decision_result};
 pub use hand_back_result::{Line as CameOf, hand_back_result};
 pub use progress::{ApprovalProgress, newest_of};
 pub use request::{
     ApprovalRequest, ApprovalState, DecisionKind, Need, ResumeRequest, ResumeState, StoredPlan,
     approval_needed,
 };
-pub use waiting::{news, waiting, waiting_sentence};

@@ -1,13 +1,11 @@
 //! Everything between a wish and a change: the plan, its approval, the log of actions and its hash chain.
 //!
-//! Only [`plan`] makes an `Armed`, and the store changes a record for nothing else. What a poll returns is here too
-//! ([`snapshot`]), because plans are checked against it.
+//! Only [`plan`] makes an `Armed`, and the store changes a record for nothing else.
 
 pub mod acknowledgement;
 pub mod action;
 mod application;
 pub mod approval;
-pub mod backlog;
 pub mod chain;
 pub mod log;
 pub mod plan;
@@ -16,5 +14,4 @@ pub mod record_facts;
 #[cfg(any(test, feature = "samples"))]
 pub mod samples;
 pub mod saved_plan;
-pub mod snapshot;
-pub mod store_error;
+pub mod server;

@@ -14,7 +14,7 @@ pub mod prometheus;
 pub mod split;
 pub mod tally;
 
-use guard::snapshot::Offender;
+use monitor::snapshot::Offender;
 use payments::rates::Rates;
 use payments::time::Seconds;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use guard::snapshot::Offender;
+use monitor::snapshot::Offender;
 use payments::ids::{Key, Scope};
 use payments::rates::{LineCounts, Minute, Origin, Rates, minute_of};
 use payments::time::{self, Instant, Seconds};

@@ -21,7 +21,7 @@ use guard::action::Change;
 use guard::approval::ApprovalAction;
 use guard::log::{LogEntry, Outcome, RefusedEvent};
 use guard::plan::{Armed, Command, PendingCommand};
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::application::CommandEnd;
 use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::ids::LogId;

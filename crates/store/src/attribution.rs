@@ -7,7 +7,7 @@ use super::postgres::PgStore;
 use super::question::Question;
 use super::reading::Given;
 use super::rows::rows;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::calibration::probe::{self, PaidRow};
 use payments::environment::Environment;
 use payments::evidence::{Named, Observed, StoredBy};

@@ -12,8 +12,8 @@ use super::poll::rules;
 use super::postgres::PgStore;
 use super::reading::{Plans, Reading, only};
 use super::{clock, locked};
-use guard::snapshot::Attention;
-use guard::store_error::StoreError;
+use monitor::snapshot::Attention;
+use monitor::store_error::StoreError;
 
 /// On Citus even an empty slice takes longer than a slice should on one server, so slices would never grow. They may take this many
 /// times as long there.

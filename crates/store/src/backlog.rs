@@ -5,9 +5,9 @@ use super::postgres::PgStore;
 use super::question::Question;
 use super::reading::{Given, Reading};
 use guard::approval::ApprovalRequest;
-use guard::backlog::{Backlog, List, MOST_ROWS, has_unknown_outcome};
 use guard::log::LogEntry;
-use guard::store_error::StoreError;
+use monitor::backlog::{Backlog, List, MOST_ROWS, has_unknown_outcome};
+use monitor::store_error::StoreError;
 use payments::time::Seconds;
 
 /// The number of log rows that are searched for records with recent activity.

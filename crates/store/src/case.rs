@@ -11,7 +11,7 @@ use super::poll::doubt;
 use super::postgres::PgStore;
 use super::question::Question;
 use super::reading::{Given, Reading};
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{ProviderName, RecordId};
 use payments::query::Query;

@@ -5,7 +5,7 @@ use super::postgres::PgStore;
 use super::question::Question;
 use super::reading::Given;
 use guard::chain::ChainRow;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::ids::LogId;
 use payments::time::Instant;
 

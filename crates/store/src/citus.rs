@@ -2,7 +2,7 @@
 
 use super::profile::{Installed, Profile};
 use super::question::Question;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 pub(super) const CANNOT_RUN: &str = "Citus cannot run this query";
 

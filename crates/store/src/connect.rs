@@ -20,8 +20,8 @@ use super::statement::Checked;
 use super::version::{self, SchemaVersion, UPGRADE};
 use super::{calls, citus};
 use guard::action::Request;
-use guard::snapshot::{Lack, PanelOff, ServerFacts};
-use guard::store_error::StoreError;
+use guard::server::{Lack, PanelOff, ServerFacts};
+use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::Environment;
 

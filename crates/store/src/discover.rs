@@ -47,7 +47,7 @@ pub use sample::Orders;
 
 use super::mapping::Source;
 use super::postgres::PgStore;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 /// For the catalogue; one of 10,000 tables takes a few seconds.
 const CATALOGUE: Duration = Duration::from_secs(30);

@@ -7,7 +7,7 @@ use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgDatabaseError, PgSeverity};
 
 use super::citus;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 /// Converts an sqlx error. `what` names the operation, such as `get_stuck` or `connecting`.
 pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {

@@ -4,7 +4,7 @@
 use super::mapping;
 use super::postgres::PgStore;
 use super::reading::Reading;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Index {

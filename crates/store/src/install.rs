@@ -13,7 +13,7 @@ use super::options::{INSTALLER, StoreOptions};
 use super::reading::{Plans, Reading, only};
 use super::scripted;
 use super::version;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::environment::Environment;
 
 const NAME: &str = "SELECT unstuck.set_environment($1, $2)";

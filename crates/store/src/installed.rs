@@ -11,7 +11,7 @@ use super::mapping::install::Generated;
 use super::postgres::PgStore;
 use super::reading::{Given, Reading};
 use super::version::SchemaVersion;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 /// `what hash`, a line an object: written by `UNSTUCK_BLESS=1 cargo test installed` from a fresh installation.
 const LISTED: &str = include_str!("installed.txt");

@@ -13,7 +13,7 @@ use super::options::Server;
 use super::postgres::PgStore;
 use super::question::Question;
 use super::reading::Given;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::evidence::{Class, Observed};
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::live::{FindingKey, Matches, OpenPayments, PaymentRow, RowGroup, State};

@@ -21,7 +21,7 @@ mod vet;
 
 use std::collections::BTreeMap;
 
-use guard::snapshot::Doubt;
+use monitor::snapshot::Doubt;
 use payments::time::Seconds;
 use strum::VariantArray as _;
 use triage::case::OrderPaid;

@@ -8,7 +8,7 @@ use sqlx::postgres::PgConnectOptions;
 use super::address::{self, Address, Session};
 use super::mapping::Mapping;
 use super::own_rules::RuleSettings;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::environment::Environment;
 use payments::policy::Policy;
 

@@ -19,8 +19,9 @@ use super::question::Question;
 use super::reading::{Fit, Given, Plans, Reading};
 use super::rows::Field;
 use super::{clock, locked};
-use guard::snapshot::{Attention, ServerFacts, Snapshot};
-use guard::store_error::StoreError;
+use guard::server::ServerFacts;
+use monitor::snapshot::{Attention, Snapshot};
+use monitor::store_error::StoreError;
 
 /// PostgreSQL behind the query contract. Connects when it is first asked, and again when it lost the server.
 pub struct PgStore {

@@ -21,7 +21,7 @@ use super::options::{APPLICATION, Pooling, StoreOptions};
 use super::rows::{Field, Reader};
 use super::statement::Checked;
 use super::{clock, vouched};
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::fault::step;
 use payments::ids::RecordId;
 

@@ -10,7 +10,7 @@ use super::reading::{Given, Reading};
 use super::rows::{Field, Reader};
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::record_facts::RecordFacts;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::application::StepFacts;
 use payments::environment::Environment;
 use payments::evidence::Evidence;

@@ -3,7 +3,7 @@
 use super::postgres::PgStore;
 use super::question::Question;
 use super::reading::Given;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::time::Instant;
 use triage::candidates::{Candidate, MOST_CANDIDATES};
 use triage::others::{MOST_OTHERS, Other};

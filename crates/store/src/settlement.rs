@@ -15,7 +15,7 @@ use super::address::Session;
 use super::options::StoreOptions;
 use super::postgres::PgStore;
 use super::reading;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::ids::{Operator, ProviderName};
 use payments::money::Totals;
 use payments::settlement::{BreakKind, Report};

@@ -3,7 +3,7 @@
 use super::profile::Installed;
 use super::reading::{Reading, only};
 use super::rows::rows;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 /// The version that this program installs. Each one before it has a migration in `queries/install/migrations`.
 pub const CURRENT: i32 = 3;

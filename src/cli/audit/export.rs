@@ -10,7 +10,7 @@ use super::markdown::Sheet;
 use super::{Go, Log, stamp};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Hearing, Out};
 use guard::chain::{ChainRow, Walk, Walked};
-use guard::snapshot::ServerFacts;
+use guard::server::ServerFacts;
 use payments::time::Instant;
 
 /// The footer of an export, which shows a reader that the file is complete.

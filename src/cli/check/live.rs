@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::sums;
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::live::{Finding, SetAside, Status, Summary};
 use payments::time::{self, Instant};
 

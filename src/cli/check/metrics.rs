@@ -3,7 +3,7 @@
 //! What is not known has no sample: a graph shows a gap, never 0.
 
 use super::{Verdict, code_of, live, responses};
-use guard::snapshot::{Signal, Snapshot};
+use monitor::snapshot::{Signal, Snapshot};
 use payments::rule::RuleState;
 use payments::time;
 

@@ -1,6 +1,6 @@
 //! The counts of 409 and 422 in the output of `check`. What is not known is never reported as 0.
 
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::rates::{Origin, Recent};
 use serde_json::{Value, json};

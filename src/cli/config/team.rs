@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use console::keys::own::OwnKey;
 use console::world::team::{Link, Team};
-use guard::snapshot::Signal;
+use monitor::snapshot::Signal;
 use provider::declared::{Alias, Section};
 
 use super::aliases;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::{CheckState, Finding};
 use crate::cli::settings::{Settings, SettingsError};
-use guard::snapshot::{Lack, ServerFacts};
-use guard::store_error::StoreError;
+use guard::server::{Lack, ServerFacts};
+use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::EnvironmentKind;
 use payments::time::{self, Instant, Now, Seconds};

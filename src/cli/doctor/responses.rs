@@ -1,6 +1,7 @@
 //! Reads the source of `[responses]` once, and reports on it.
 
-use guard::snapshot::{Lack, ServerFacts, Snapshot};
+use guard::server::{Lack, ServerFacts};
+use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use responses::Counts;
 use store::address::Variable;

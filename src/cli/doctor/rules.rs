@@ -1,7 +1,7 @@
 //! The lines of `unstuck doctor` about a team's own rules.
 
 use super::Finding;
-use guard::snapshot::ServerFacts;
+use guard::server::ServerFacts;
 use payments::rule::{RuleReport, RuleState};
 use store::own_rules::RuleSettings;
 

@@ -3,7 +3,7 @@
 use super::gather::word;
 use crate::cli::out::Failure;
 use crate::shell::clock;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use store::postgres::PgStore;
 use triage::candidates::{Candidate, MOST_CANDIDATES, Matched};

@@ -8,7 +8,7 @@ use tokio::sync::SetOnce;
 use tokio::time::{Instant as Moment, sleep_until, timeout};
 
 use crate::shell::clock;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::evidence::Observed;
 use payments::links::LinkColumn;
 use payments::live::{FindingKey, Matches, Problem, RowMatch};

@@ -2,7 +2,7 @@
 
 use tokio::sync::watch;
 
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::ids::ProviderName;
 use payments::live::{Status, Summary, UnfinishedWindow, rule_reports};
 

@@ -1,6 +1,6 @@
 //! Puts the counts of a log or of Prometheus where those of a table of responses would be.
 
-use guard::snapshot::{Offender, Snapshot};
+use monitor::snapshot::{Offender, Snapshot};
 use payments::answer::Answer;
 use payments::rates::{Rates, Recent};
 use payments::record::Record;

@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use console::signals::alarm::{self, Assessment, Level, Normals};
 use demo::incident::{self, Ended, Story, Truth};
 use demo::traffic::TrafficRate;
 use demo::world::{World, WorldOptions};
-use guard::snapshot::{Signal, Snapshot};
+use monitor::alarm::{self, Assessment, Level, Normals};
+use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::rule::RuleState;
 use sqlx::{ConnectOptions, Connection};

@@ -10,7 +10,7 @@ use crate::msg::GuardMsg;
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
 use guard::record_facts::RecordFacts;
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 
 /// Masks the free text in a snapshot.

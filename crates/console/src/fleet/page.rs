@@ -6,9 +6,6 @@ use ratatui::Frame;
 use crate::keys::keymap::{self, Scope};
 use crate::model::Model;
 use crate::screen::overview::level_role;
-use crate::signals::alarm::{Assessment, Level};
-use crate::signals::cause::Group;
-use crate::signals::together::{self, Part};
 use crate::ui::layout::Page;
 use crate::ui::widgets::footer;
 use crate::ui::widgets::rows::{self, span};
@@ -16,6 +13,9 @@ use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
 use crate::view::{band_role, data_age};
 use crate::world::World;
+use monitor::alarm::{Assessment, Level};
+use monitor::cause::Group;
+use monitor::combined::{self, Part};
 use payments::time::{Now, clock};
 
 const COLUMNS: &[Column] = &[
@@ -107,12 +107,12 @@ impl<'w> Seen<'w> {
 
 fn head(all: &[Seen<'_>]) -> Vec<Line> {
     let parts: Vec<Part<'_>> = all.iter().map(Seen::part).collect();
-    let (level, sentence) = together::sentence(&parts);
+    let (level, sentence) = combined::sentence(&parts);
     let badge = Line::plain(" ").and(
         level_role(level).badge(),
         format!(" {} {} ", level.sign(), level.word()),
     );
-    let causes = together::causes(&parts)
+    let causes = combined::causes(&parts)
         .into_iter()
         .zip([" WHY  ", "      ", "      "]);
     let causes = causes.map(|(why, label)| Line::new(Role::Heading, label).then(why));

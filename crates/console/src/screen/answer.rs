@@ -12,7 +12,7 @@ use crate::ui::widgets::panel::{last_row, scrolled};
 use crate::ui::widgets::rows::not_known;
 use crate::ui::{Canvas, Line};
 use crate::world::World;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::ids::{RecordId, Target};
 use payments::time::{Instant, Now};
 use triage::case::Case;

@@ -24,8 +24,8 @@ use crate::ui::widgets::rows::{self, not_known, sentence};
 use crate::ui::widgets::table::Form;
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
-use ::guard::approval::waiting;
-use ::guard::snapshot::Snapshot;
+use monitor::approvals::waiting;
+use monitor::snapshot::Snapshot;
 use payments::ids::{ApprovalId, LogId, RecordId};
 use payments::time::{Now, age, words};
 

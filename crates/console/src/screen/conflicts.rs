@@ -16,7 +16,7 @@ use crate::ui::widgets::rows::{self, not_known, sentence, span};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
 use crate::world::World;
-use guard::snapshot::{Offender, Snapshot};
+use monitor::snapshot::{Offender, Snapshot};
 use payments::answer::Answer;
 use payments::ids::{Key, RecordId, Scope};
 use payments::rates::Origin;

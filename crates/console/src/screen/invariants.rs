@@ -22,7 +22,7 @@ use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
 use crate::world::World;
 use guard::acknowledgement::Subject;
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
 use payments::live::is_live_rule;
 use payments::rule::{Breach, Reach, RuleReport, RuleState, Severity};

@@ -29,7 +29,7 @@ use crate::ui::widgets::table::{Column, Form};
 use crate::ui::{Canvas, Line, Role, Span};
 use crate::world::World;
 use guard::acknowledgement::Subject;
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::ids::RecordId;
 use payments::settlement::{Break, BreakKind, Reconciliation, Report};

@@ -28,7 +28,7 @@ use crate::ui::widgets::rows::{not_known, sentence};
 use crate::ui::widgets::table::{self, Table};
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
-use guard::snapshot::{Signal, Snapshot};
+use monitor::snapshot::{Signal, Snapshot};
 use payments::answer::Answer;
 use payments::ids::RecordId;
 use payments::money::Count;
@@ -521,7 +521,7 @@ fn count(world: &World, signal: Signal) -> (String, Role) {
         }
         Some(pulse) if pulse.count.least() == 0 => ("0".into(), Role::Normal),
         Some(pulse) => {
-            let level = crate::signals::alarm::level_of(pulse, &world.setup.normals);
+            let level = monitor::alarm::level_of(pulse, &world.setup.normals);
             (pulse.count.short(), super::overview::level_role(level))
         }
     }

@@ -1,6 +1,6 @@
 //! Tab 7, Ticket: a search box for whatever the customer provided, and the matching records.
 
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use ratatui::layout::Rect;
 
 use crate::effect::{Effect, Question, TicketWish};

@@ -8,8 +8,8 @@ use crate::notice::Notice;
 use crate::out::Out;
 use crate::ui::Role;
 use crate::world::picture::{Freshness, PollAccepted};
-use guard::approval;
-use guard::snapshot::Signal;
+use monitor::approvals;
+use monitor::snapshot::Signal;
 use payments::ids::RecordId;
 use payments::time::{Now, Seconds, age};
 
@@ -47,7 +47,7 @@ pub fn take(
     let is_back = matches!(world.freshness(now), Freshness::Lost(_));
     let answered = world
         .snapshot()
-        .and_then(|before| approval::news(before, &snapshot, &world.setup.context));
+        .and_then(|before| approvals::news(before, &snapshot, &world.setup.context));
     let hand_backs = snapshot.resumes.clone();
     if world.picture.take(generation, snapshot, now) != PollAccepted::Shown {
         return Out::none();

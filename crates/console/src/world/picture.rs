@@ -6,10 +6,10 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
 
-use crate::signals::alarm::Assessment;
-use crate::signals::cause::{self, Group};
-use guard::snapshot::Snapshot;
-use guard::store_error::StoreError;
+use monitor::alarm::Assessment;
+use monitor::cause::{self, Group};
+use monitor::snapshot::Snapshot;
+use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::record::Record;
 use payments::time::{Instant, Now, Seconds, age, clock, words};

@@ -6,7 +6,6 @@ use super::hand_back_result::Line;
 use super::request::{DecisionKind, ResumeRequest};
 use crate::plan_line::ReadBack;
 use crate::record_facts::RecordFacts;
-use crate::snapshot::Snapshot;
 use payments::ids::ResumeId;
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
@@ -62,12 +61,6 @@ impl RecordFacts {
     pub fn newest_decision(&self) -> Option<ResumeId> {
         self.resumes.iter().map(|decision| decision.number).max()
     }
-}
-
-/// The decisions that the service has yet to carry out; `None` when that is not known.
-pub fn waiting_for_service(snapshot: &Snapshot) -> Option<Vec<&ResumeRequest>> {
-    let all = snapshot.resumes.value()?;
-    Some(all.iter().filter(|one| one.waits_for_service()).collect())
 }
 
 /// Compares what a decision asked for with the rows, as they were read after a worker ended it.

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use guard::snapshot::Offender;
+use monitor::snapshot::Offender;
 use payments::ids::Scope;
 use payments::rates::{Minute, Origin, Rates};
 use payments::time::{Instant, Seconds};

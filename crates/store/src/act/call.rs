@@ -11,7 +11,7 @@ use crate::postgres::PgStore;
 use crate::rows::Reader;
 use crate::statement::Checked;
 use crate::vouched;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::fault::step;
 use payments::ids::LogId;
 

@@ -9,7 +9,7 @@ use crate::reading::Given;
 use crate::{clock, locked};
 use guard::log::LogEntry;
 use guard::plan::Command;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::ids::PlanHash;
 use payments::time::Seconds;
 

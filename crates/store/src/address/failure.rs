@@ -8,7 +8,7 @@ use sqlx::postgres::PgConnectOptions;
 
 use super::Wanted;
 use super::password::Password;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 #[derive(Debug)]
 pub(super) enum Failure {

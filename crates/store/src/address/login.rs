@@ -15,7 +15,7 @@ use super::place::{Place, Way};
 use super::tunnel;
 use super::{Address, Wanted};
 use crate::options::Pooling;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::fault::step;
 
 /// Sent once on every new connection, as one message, so that a pooler cannot part it. Only a server that was given

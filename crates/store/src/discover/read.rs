@@ -9,7 +9,7 @@ use super::names::{comment_senses, senses, weigh};
 use super::proposal::Proposal;
 use crate::reading::{Given, Reading};
 use crate::rows::{Field, Reader, rows};
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 /// Every table's name and columns: quick on 10,000 tables.
 const NAMES: &str = include_str!("names.sql");

@@ -9,7 +9,7 @@ use super::proposal::Relation;
 use crate::reading::Reading;
 use crate::rows::rows;
 use crate::statement::Checked;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::time::Instant;
 
 /// Each word of a status, the most frequent first, and from when its rows are.

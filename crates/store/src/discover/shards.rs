@@ -3,7 +3,7 @@
 use super::catalogue::Table;
 use crate::install::CITUS;
 use crate::reading::{Given, Reading, only};
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 const SHARD_ROWS: &str = include_str!("shards.sql");
 

@@ -6,7 +6,7 @@ use super::catalog::{self, Catalog};
 use super::{Kind, Mapping, Schema, WriteSupport, file};
 use crate::library;
 use crate::reading::Reading;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 /// The name of the built-in mapping in the configuration.
 pub const NAME: &str = "reference";

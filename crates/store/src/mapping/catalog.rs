@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::sql::quoted;
 use crate::reading::{Given, Reading, only};
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 const TABLES: &str = include_str!("catalog.sql");
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::catalog::{self, WriteSupport};
 use super::sql::quoted;
 use crate::postgres::PgStore;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 impl PgStore {
     /// Returns the columns of those of these tables that the login's search path has. No mapping is needed.

@@ -8,7 +8,7 @@ use super::{Relation, Schema, Source, UNFINISHED};
 use crate::indexes::Index;
 use crate::reading::{Given, Reading};
 use crate::statement::Checked;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 /// The role that an index is over, the states of its rows (none: all rows), and who needs it.
 const NEEDS: &[(Relation, &str, &[&str], &str)] = &[

@@ -9,7 +9,7 @@ use super::vet::tables_read_by;
 use super::{Relation, Schema, Source, Table};
 use crate::locked;
 use crate::profile::{Installed, Profile, Proof, WriteTerms};
-use guard::snapshot::Signal;
+use monitor::snapshot::Signal;
 use payments::terms::{DirectWrites, Orders};
 use payments::time::Seconds;
 use triage::case::OrderPaid;

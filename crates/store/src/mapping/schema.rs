@@ -9,7 +9,7 @@ use super::vet::{tables_read_by, vetted, with_tables_replaced};
 use super::{Kind, Mapping, Placed, Relation, Source, Table, WriteSupport, built_in};
 use crate::reading::Reading;
 use crate::statement::Checked;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 /// The roles of a record that belong to the payment where one row is both.
 const SHARED_ROLES: &[&str] = &[

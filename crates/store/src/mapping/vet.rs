@@ -8,7 +8,7 @@ use sqlparser::tokenizer::{Token, Tokenizer};
 use super::{Mapping, SAME_ROW, Source, Table};
 use crate::gate::{self, Call, Form, Place};
 use crate::reading::{Given, Reading};
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 /// The first of the functions `$2`, in the schemas `$1` or on the search path, that the server calls volatile.
 const VOLATILE: &str = "SELECT c.nth - 1 AS nth \

@@ -4,7 +4,7 @@ use super::{OwnRule, line_of};
 use crate::gate::Call;
 use crate::reading::{Columns, Given, Reading};
 use crate::statement::Checked;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::rule::MOST_BREACHES;
 
 /// Surrounds a rule's query. `given` declares the types of the parameters that the query does not use. No relation of

@@ -11,8 +11,8 @@ use crate::locked;
 use crate::question::Question;
 use crate::reading::{Fit, Given, only};
 use crate::rows::rows;
-use guard::snapshot::Doubt;
-use guard::store_error::StoreError;
+use monitor::snapshot::Doubt;
+use monitor::store_error::StoreError;
 use payments::time::{Instant, Seconds, age, clock, words};
 
 /// The replication lag above which the data gets a warning.

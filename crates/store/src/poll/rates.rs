@@ -13,7 +13,7 @@ use crate::locked;
 use crate::question::Question;
 use crate::reading::{Given, only};
 use crate::rows::RatesLine;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::rates::Rates;
 use payments::time::{Instant, Seconds};
 

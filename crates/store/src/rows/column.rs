@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::Reader;
 use guard::approval::{ApprovalState, DecisionKind, ResumeState, StoredPlan};
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::environment::EnvironmentKind;
 use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash,

@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use super::Reader;
 use super::column::Field;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::evidence::{Absence, Evidence, LookupOutcome, LookupStep, Observed};
 use payments::ids::{Key, PaymentId, ProviderRef, Scope};
 use payments::money::Money;

@@ -2,8 +2,8 @@
 
 use super::Reader;
 use super::column::Field;
-use guard::snapshot::{Pulse, Signal};
-use guard::store_error::StoreError;
+use monitor::snapshot::{Pulse, Signal};
+use monitor::store_error::StoreError;
 use payments::live::SetAside;
 use payments::money::{AtRisk, Count, Money, Totals};
 use payments::rates::Minute;

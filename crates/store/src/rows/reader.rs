@@ -5,7 +5,7 @@ use sqlx::postgres::{PgRow, Postgres};
 use sqlx::{Column, Decode, Row, Type as SqlType, TypeInfo, ValueRef};
 
 use super::column::Field;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::money::Money;
 use payments::time::Instant;
 

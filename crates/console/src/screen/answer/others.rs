@@ -14,7 +14,7 @@ use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Role, Span};
 use crate::world::World;
 use crate::world::team::Seat;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::ids::{OrderId, ProviderRef, RecordId};
 use payments::mask::Masks;
 use payments::money::Totals;

@@ -5,7 +5,7 @@ use crate::ui::widgets::table::Column;
 use crate::ui::{Line, Role, Span};
 use crate::world::World;
 use guard::approval::{ApprovalRequest, ApprovalState};
-use guard::snapshot::Snapshot;
+use monitor::snapshot::Snapshot;
 use payments::ids::ApprovalId;
 use payments::time::{Now, Seconds, age, clock, words};
 

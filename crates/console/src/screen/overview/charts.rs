@@ -3,13 +3,13 @@
 
 use ratatui::layout::Rect;
 
-use crate::signals::axis::Axis;
-use crate::signals::cause;
+use super::axis::Axis;
 use crate::ui::layout::top;
 use crate::ui::widgets::chart::{Chart, SCALE};
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
-use guard::snapshot::{Signal, Snapshot, WhatChanged};
+use monitor::cause;
+use monitor::snapshot::{Signal, Snapshot, WhatChanged};
 use payments::record::Record;
 use payments::time::{clock, since};
 

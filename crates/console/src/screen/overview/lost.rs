@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use crate::ui::widgets::panel::wrapped;
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 use payments::time::{Now, clock, until, words};
 
 pub fn connection(world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {

@@ -3,14 +3,14 @@
 
 use ratatui::layout::Rect;
 
+use super::axis::Axis;
 use super::level_role;
-use crate::signals::alarm::{self, Level};
-use crate::signals::axis::Axis;
 use crate::ui::layout::{bottom, top};
 use crate::ui::widgets::spark::bars;
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
-use guard::snapshot::{Signal, Snapshot};
+use monitor::alarm::{self, Level};
+use monitor::snapshot::{Signal, Snapshot};
 use payments::answer::Answer;
 use payments::money::Count;
 use payments::rates::{Minute, Rates};

@@ -4,10 +4,10 @@ use std::cmp::Ordering;
 
 use super::summary::{key_left, lease};
 use crate::decision;
-use crate::signals::cause;
 use crate::ui::{Line, Role};
 use crate::world::World;
 use guard::approval::WAITING_FOR_SERVICE;
+use monitor::cause;
 use payments::ids::RecordId;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::text::safe_value;

@@ -1,9 +1,9 @@
 //! A record's history as a sequence diagram.
 
-use crate::signals::cause;
 use crate::ui::widgets::lanes;
 use crate::ui::{Line, Role};
 use crate::world::World;
+use monitor::cause;
 use payments::ids::RecordId;
 use payments::time::clock;
 use triage::sequence::Sequence;

@@ -11,7 +11,7 @@ use crate::ui::widgets::table::Column;
 use crate::ui::{Role, Span};
 use crate::world::World;
 use guard::action::next_word;
-use guard::snapshot::Signal;
+use monitor::snapshot::Signal;
 use payments::ids::RecordId;
 use payments::record::Record;
 use payments::time::stamp;

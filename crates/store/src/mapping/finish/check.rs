@@ -5,7 +5,7 @@ use strum::VariantArray as _;
 use super::statement::{Statement, Target, leased_relation, statements};
 use super::{Placeholder, Step, Value};
 use crate::mapping::{Relation, Schema, Source};
-use guard::store_error::StoreError;
+use monitor::store_error::StoreError;
 
 /// A mistake and its line.
 type Wrong = (usize, String);

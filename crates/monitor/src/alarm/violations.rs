@@ -1,7 +1,7 @@
 //! Broken rules, told as what happened: "2 orders were paid more than once", not as the rule.
 
 use super::{Alarm, Level};
-use guard::snapshot::Snapshot;
+use crate::snapshot::Snapshot;
 use payments::live::is_live_rule;
 use payments::rule::{RuleReport, RuleState, Severity};
 

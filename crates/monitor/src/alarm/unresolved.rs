@@ -1,8 +1,8 @@
 //! Everything that is stuck or has no answer, told in one sentence with all the money, each payment once.
 
-use super::{Alarm, Level, doubt};
-use crate::signals::cause::DAY;
-use guard::snapshot::{Signal, Snapshot};
+use super::{Alarm, Level, incomplete};
+use crate::cause::DAY;
+use crate::snapshot::{Signal, Snapshot};
 use payments::money::{AtRisk, Count};
 use payments::time::{Instant, Seconds};
 
@@ -104,7 +104,7 @@ fn counted(snapshot: &Snapshot, signal: Signal) -> (Count, Source) {
     match snapshot.pulse_of(signal) {
         Some(pulse) => (pulse.count, Source::Count),
         None => (
-            doubt::listed(snapshot, signal).map_or(Count::Exactly(0), |pulse| pulse.count),
+            incomplete::listed(snapshot, signal).map_or(Count::Exactly(0), |pulse| pulse.count),
             Source::List,
         ),
     }

@@ -1,7 +1,7 @@
 //! Requests that wait, as others are told of them: on the Overview, by `check`, and in a notice when one is answered.
 
-use super::super::approval::request::{ApprovalRequest, ApprovalState};
-use super::super::snapshot::Snapshot;
+use crate::snapshot::Snapshot;
+use guard::approval::{ApprovalRequest, ApprovalState, ResumeRequest};
 use payments::policy::Context;
 use payments::time::{Instant, age, words};
 
@@ -64,4 +64,10 @@ pub fn news(before: &Snapshot, after: &Snapshot, context: &Context) -> Option<St
         "{} asks for a second person: {} of {} ({}). 8 lists it.",
         asked.operator, asked.action, asked.id, asked.number
     ))
+}
+
+/// The decisions that the service has yet to carry out; `None` when that is not known.
+pub fn waiting_for_service(snapshot: &Snapshot) -> Option<Vec<&ResumeRequest>> {
+    let all = snapshot.resumes.value()?;
+    Some(all.iter().filter(|one| one.waits_for_service()).collect())
 }

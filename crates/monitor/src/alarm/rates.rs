@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::{Alarm, Level, Normals};
-use guard::snapshot::{Offender, Snapshot};
+use crate::snapshot::{Offender, Snapshot};
 use payments::ids::Scope;
 use payments::rates::{Minute, Rates};
 use payments::time::{Instant, Seconds};

@@ -6,8 +6,9 @@
 use std::collections::HashSet;
 
 use super::{Alarm, Assessment, Level};
-use guard::approval::{MOST_DECISIONS, ResumeRequest, WAITING_FOR_SERVICE, waiting_for_service};
-use guard::snapshot::{Signal, Snapshot};
+use crate::approvals::waiting_for_service;
+use crate::snapshot::{Signal, Snapshot};
+use guard::approval::{MOST_DECISIONS, ResumeRequest, WAITING_FOR_SERVICE};
 use payments::ids::RecordId;
 use payments::money::Count;
 use payments::payment::PaymentStatus;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use super::alarm::decided;
-use guard::snapshot::{Signal, Snapshot, WhatChanged};
+use crate::snapshot::{Signal, Snapshot, WhatChanged};
 use payments::ids::RecordId;
 use payments::money::Count;
 use payments::money::Totals;

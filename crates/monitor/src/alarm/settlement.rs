@@ -1,7 +1,7 @@
 //! The open mismatches of the settlement reports that were loaded.
 
 use super::{Alarm, Level};
-use guard::snapshot::Snapshot;
+use crate::snapshot::Snapshot;
 use payments::settlement::{Break, BreakKind};
 
 const KEY: &str = "settlement";

@@ -4,7 +4,7 @@
 //! an alarm, though nobody could count them.
 
 use super::{Alarm, Level};
-use guard::snapshot::{Pulse, Signal, Snapshot};
+use crate::snapshot::{Pulse, Signal, Snapshot};
 use payments::money::{AtRisk, Count};
 use payments::payment::PaymentStatus;
 use payments::record::Record;

@@ -5,20 +5,20 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::snapshot::{Pulse, Signal, Snapshot};
 use guard::approval::{ResumeRequest, ResumeState};
-use guard::snapshot::{Pulse, Signal, Snapshot};
 use payments::money::{AtRisk, Totals};
 use payments::rule::{RuleReport, RuleState};
 use payments::time::{self, Instant};
 
-mod broken;
 pub mod decided;
-mod doubt;
+mod incomplete;
+mod rates;
 mod settlement;
-mod waiting;
-mod wave;
+mod unresolved;
+mod violations;
 
-pub use broken::told;
+pub use violations::told;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -171,7 +171,7 @@ pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
         .filter_map(|signal| match snapshot.pulse_of(signal) {
             Some(pulse) => signal_alarm(pulse, &pulse.count.to_string(), normals),
             // Nobody counted, but a list shows some: there are at least these.
-            None => doubt::listed(snapshot, signal)
+            None => incomplete::listed(snapshot, signal)
                 .and_then(|pulse| signal_alarm(&pulse, &format!("{}+", pulse.count), normals)),
         })
         .collect();
@@ -180,11 +180,11 @@ pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
         .any(|alarm| alarm.signal == Some(Signal::Stuck));
     decided::replace_alarms(snapshot, &mut alarms);
     alarms.extend(unanswered(snapshot));
-    alarms.extend(wave::mismatches(snapshot, normals));
+    alarms.extend(rates::mismatches(snapshot, normals));
     // Whoever retries a stuck record gets 409: its own alarm says so, and once is enough.
-    alarms.extend(wave::conflicts(snapshot, normals).filter(|_| !stuck));
-    alarms.extend(doubt::alarms(snapshot));
-    alarms.extend(broken::alarms(snapshot));
+    alarms.extend(rates::conflicts(snapshot, normals).filter(|_| !stuck));
+    alarms.extend(incomplete::alarms(snapshot));
+    alarms.extend(violations::alarms(snapshot));
     alarms.extend(settlement::alarm(snapshot));
     alarms.sort_by_key(|alarm| std::cmp::Reverse(alarm.level));
     let level = alarms
@@ -192,8 +192,8 @@ pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
         .map(|alarm| alarm.level)
         .max()
         .unwrap_or(Level::Ok);
-    let at_risk = doubt::at_risk(snapshot);
-    let waiting = waiting::alarm(snapshot, &alarms, &at_risk);
+    let at_risk = incomplete::at_risk(snapshot);
+    let waiting = unresolved::alarm(snapshot, &alarms, &at_risk);
     Assessment {
         level,
         alarms,

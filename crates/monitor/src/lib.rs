@@ -1,0 +1,13 @@
+//! The state of a payment database as data, and the alarms and causes that follow from it.
+//!
+//! The console and `unstuck check` share this crate, so both report the same facts in the same
+//! words. It does no IO and reads no clock.
+
+pub mod alarm;
+pub mod approvals;
+pub mod backlog;
+pub mod cause;
+pub mod combined;
+pub mod snapshot;
+pub mod store_error;
+pub mod trend;
