@@ -5,27 +5,15 @@
 
 pub mod account;
 pub mod act;
-pub mod ask_provider;
-pub mod calibration;
-pub mod clock;
 pub mod export;
 #[cfg(debug_assertions)]
 mod fault;
 pub mod film;
-pub mod find_charge;
-mod finish_command;
-pub mod guarded;
 pub mod input;
-pub mod inquiry;
-pub mod live;
-pub mod look_up;
-mod missed_event;
 pub mod open;
-pub mod outside;
 pub mod poll;
-pub mod refunds;
+pub mod refund_sheet;
 pub mod replay;
-pub mod responses;
 pub mod run;
 pub mod signals;
 pub mod terminal;

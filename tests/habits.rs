@@ -448,7 +448,7 @@ fn a_new_screen_needs_a_name_a_view_and_one_line() {
 #[tokio::test]
 async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_said() {
     let seen = async |command: &str| {
-        let outside = unstuck::shell::outside::Outside {
+        let outside = engine::sources::Outside {
             changes: Some(command.to_owned()),
             ..Default::default()
         };

@@ -7,12 +7,12 @@ mod ownership;
 
 use std::sync::Arc;
 
+use engine::ask_provider::ask_about;
 use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::ids::{Operator, RecordId};
 use payments::query::Query;
 use provider::{HttpProvider, Limits};
 use store::postgres::PgStore;
-use unstuck::shell::ask_provider::ask_about;
 
 use crate::support::acting::described;
 use crate::support::command::Place;

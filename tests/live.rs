@@ -8,13 +8,13 @@ mod stripe;
 
 use std::sync::Arc;
 
+use engine::clock;
+use engine::live::{Cadence, Persistence, Reconciler, Setup};
 use payments::live::{Status, Summary};
 use payments::policy::Policy;
 use payments::time::Seconds;
 use provider::{HttpProvider, Limits};
 use store::postgres::PgStore;
-use unstuck::shell::clock;
-use unstuck::shell::live::{Cadence, Persistence, Reconciler, Setup};
 
 use crate::support::acting::described;
 use crate::support::store::{Ground, Tables};

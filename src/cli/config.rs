@@ -29,7 +29,7 @@ use store::mapping::Mapping;
 use store::own_rules::RuleSettings;
 
 use super::args::values::NO_QUERIES;
-use crate::shell::responses::ResponsesConfig;
+use engine::responses::ResponsesConfig;
 
 pub use environments::is_a_name as is_environment_name;
 pub use source::{ConfigInputs, find, load, text_of};

@@ -7,10 +7,10 @@ use super::check;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::{Settings, connect};
 use crate::shell::film::{CannotRecord, FilmFile};
-use crate::shell::live::Cadence;
 use crate::shell::{open, terminal};
 use console::world::Acting;
 use console::world::team::Seat;
+use engine::live::Cadence;
 use store::address::Variable;
 
 /// Opens the console and runs it until the user quits.

@@ -9,8 +9,8 @@ mod rules;
 
 use super::out::{ExitCode, Out};
 use super::settings::{OPERATOR, Settings, connect};
-use crate::shell::clock;
 use console::world::Acting;
+use engine::clock;
 use store::address::Variable;
 use store::postgres::PgStore;
 

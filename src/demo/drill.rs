@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 use super::program;
 use crate::cli::out::{ExitCode, Failure, Out};
-use crate::shell::clock;
 use console::drill::debrief;
 use console::model::Model;
 use console::world::lesson::{Lesson, Offer, Practice};
 use demo::incident::{self, Incident, StuckRecord};
 use demo::world::World;
+use engine::clock;
 use payments::ids::RecordId;
 use payments::money::Money;
 

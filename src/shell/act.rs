@@ -5,15 +5,17 @@ use std::sync::Arc;
 use tokio::sync::{Mutex, Notify, mpsc};
 use tokio::task::JoinSet;
 
-use super::export;
 #[cfg(debug_assertions)]
-use super::fault::{self, Fault};
-use super::find_charge::find_for_ticket;
-use super::guarded::{Executor, not_sent, stored_copy};
-use super::poll::StoreSlot;
-use super::{clock, refunds};
+use super::fault::Fault;
+use super::{export, refund_sheet};
 use console::effect::{Effect, Run, TicketWish};
 use console::msg::{Acted, GuardMsg, Msg, TicketMsg};
+use engine::executor::{Executor, not_sent, stored_copy};
+#[cfg(debug_assertions)]
+use engine::fault;
+use engine::find_charge::find_for_ticket;
+use engine::poller::StoreSlot;
+use engine::{clock, refunds};
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
 use guard::plan::Armed;
@@ -30,7 +32,7 @@ use triage::candidates::Candidate;
 use triage::search_term::SearchTerm;
 use triage::verdict::Cause;
 
-pub use super::guarded::Keeping;
+pub use engine::executor::Keeping;
 
 /// What carries effects out.
 pub struct EffectRunner {
@@ -307,8 +309,11 @@ impl Work {
             asked,
         )
         .await?;
-        let written = export::write(refunds::files(&found, clock::now())).await;
-        Ok(format!("{} {written}", refunds::sentence(&found, &reach)))
+        let written = export::write(refund_sheet::files(&found, clock::now())).await;
+        Ok(format!(
+            "{} {written}",
+            refund_sheet::sentence(&found, &reach)
+        ))
     }
 
     async fn act(self, armed: Armed, keeping: Keeping) -> (Outcome, Option<Evidence>) {

@@ -8,12 +8,12 @@ use tokio::sync::mpsc;
 
 use super::act::EffectRunner;
 use super::film::FilmFile;
-use super::outside::Outside;
 use super::poll;
 use super::run::Session;
 use super::terminal::Screen;
 use console::fleet::Fleet;
 use console::{Model, Msg, Setup};
+use engine::sources::Outside;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 

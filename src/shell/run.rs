@@ -7,7 +7,6 @@ use futures_util::{FutureExt as _, Stream, StreamExt as _};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::act::{EffectRunner, Keeping};
-use super::clock;
 use super::film::FilmWriter;
 use super::input::{self, Input};
 use super::signals::{self, Ending};
@@ -16,6 +15,7 @@ use console::fleet::Fleet;
 use console::model::Leave;
 use console::world::team::Seat;
 use console::{Acting, Effect, Model, Msg};
+use engine::clock;
 use payments::time::Now;
 
 /// The shortest time between two frames. What changes after a longer rest is drawn at once.

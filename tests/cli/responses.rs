@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use engine::clock;
+use engine::responses::Report;
 use monitor::snapshot::Snapshot;
 use nix::sys::signal::kill;
 use nix::unistd::Pid;
@@ -11,8 +13,6 @@ use responses::split::Splitter;
 use responses::tally::Tally;
 use serde_json::{Value, json};
 use unstuck::cli::config::{self, ConfigError};
-use unstuck::shell::clock;
-use unstuck::shell::responses::Report;
 
 use crate::support::command::Place;
 use crate::support::console::Console;

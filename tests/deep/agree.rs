@@ -8,12 +8,12 @@ use std::path::Path;
 use console::effect::Effect;
 use console::model::Model;
 use console::update;
+use engine::clock;
 use payments::ids::RecordId;
 use serde_json::{Value, json};
 use unstuck::cli::args::Common;
 use unstuck::cli::config;
 use unstuck::cli::settings::Settings;
-use unstuck::shell::clock;
 
 use crate::support::command;
 use crate::support::scene::{Console, Stuck};

@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use console::world::picture::Freshness;
 use console::{Acting, Model, Msg, update};
+use engine::clock;
 use guard::action::Request;
 use monitor::snapshot::Signal;
 use payments::time::Seconds;
 use sqlx::{Connection, Executor};
 use store::postgres::PgStore;
 use tokio::sync::mpsc;
-use unstuck::shell::{clock, poll};
+use unstuck::shell::poll;
 
 use crate::support::cluster::own;
 use crate::support::keys::Key;
@@ -32,12 +33,7 @@ impl Screen {
         let login = scene.login("kim").await;
         let store = Arc::new(PgStore::new(Scene::store_options(scene.options(&login))));
         let (said, answers) = mpsc::channel(64);
-        let polling = poll::start(
-            store,
-            Seconds(1),
-            unstuck::shell::outside::Outside::default(),
-            said,
-        );
+        let polling = poll::start(store, Seconds(1), engine::sources::Outside::default(), said);
         let mut setup = scenario::setup(scenario::look("dark"), Acting::On);
         setup.poll_every = Seconds(1);
         Self {

@@ -5,9 +5,9 @@ use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use engine::clock;
 use serde_json::Value;
 use tempfile::TempDir;
-use unstuck::shell::clock;
 
 use crate::support::command::Place;
 use crate::support::store::{Ground, Tables};

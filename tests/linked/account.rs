@@ -6,9 +6,9 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::routing::get;
 use axum::{Json, Router};
+use engine::clock;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
-use unstuck::shell::clock;
 
 /// Each route, and the prefix of the ids that it lists.
 const ROUTES: [(&str, &str); 7] = [

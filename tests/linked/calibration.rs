@@ -1,9 +1,9 @@
 //! An empty response counts only after the provider has found payments that are known to be paid.
 
+use engine::calibration::calibrate;
 use payments::calibration::Calibration;
 use payments::evidence::Absence;
 use serde_json::json;
-use unstuck::shell::calibration::calibrate;
 
 use super::{Shop, absence};
 

@@ -1,12 +1,12 @@
 //! Every id that a shop may store leads to the money.
 
+use engine::calibration::calibrate;
+use engine::clock;
 use payments::evidence::{Absence, Class, DisputeState, RefundState};
 use payments::ids::ProviderRef;
 use payments::query::Window;
 use payments::time::Seconds;
 use serde_json::json;
-use unstuck::shell::calibration::calibrate;
-use unstuck::shell::clock;
 
 use super::{Shop, absence, charges};
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use engine::live::{Feed, Reconciler};
 use payments::live::Status;
-use unstuck::shell::live::{Feed, Reconciler};
 
 use super::stripe::Stripe;
 use super::{HOUR, Shop, findings, reconciler, update};

@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::{Json, Router};
+use engine::clock;
 use serde_json::{Value, json};
-use unstuck::shell::clock;
 
 #[derive(Default)]
 pub struct Account {

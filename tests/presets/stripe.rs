@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex};
 use axum::extract::{Query, State};
 use axum::http::{StatusCode, Uri};
 use axum::{Json, Router};
+use engine::clock;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
-use unstuck::shell::clock;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Events {

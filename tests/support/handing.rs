@@ -6,6 +6,7 @@ use ::provider::{HttpProvider, Limits};
 use demo::provider::{Answer, ChargeScript};
 use demo::service::{PROVIDER, ServiceOptions};
 use demo::world::World;
+use engine::clock;
 use guard::action::{Change, Request};
 use guard::approval::{self, ApprovalState};
 use guard::log::Outcome;
@@ -14,7 +15,6 @@ use payments::ids::ProviderName;
 use payments::policy::{Policy, ProviderTerms};
 use payments::time::Seconds;
 use unstuck::demo::lab_policy;
-use unstuck::shell::clock;
 
 use super::scene::{Console, Scene, Stuck, by_hand, pause};
 

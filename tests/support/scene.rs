@@ -14,6 +14,7 @@ use ::demo::sql;
 use ::provider::{HttpProvider, Limits};
 use console::effect::{Effect, Run};
 use console::msg::{Acted, GuardMsg, Msg};
+use engine::clock;
 use guard::action::Request;
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
@@ -29,7 +30,6 @@ use store::postgres::PgStore;
 use tokio::sync::{Notify, OnceCell, mpsc, watch};
 use unstuck::demo::lab_policy;
 use unstuck::shell::act::{EffectRunner, Keeping};
-use unstuck::shell::clock;
 
 use super::PATIENCE;
 use super::cluster::{prepared, shared};

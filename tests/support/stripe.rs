@@ -10,11 +10,11 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{Response, StatusCode};
+use engine::clock;
 use payments::ids::ProviderName;
 use reqwest::Url;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
-use unstuck::shell::clock;
 
 /// Seconds by which its search index lags behind.
 const LAG: i64 = 60;

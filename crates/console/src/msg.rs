@@ -1,14 +1,13 @@
 //! The messages that update the model.
 
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
 
 use super::effect::{Question, Run};
 use crate::keys::key::Chord;
 use guard::log::{LogEntry, Outcome};
 use guard::record_facts::RecordFacts;
 use guard::server::ServerFacts;
-use monitor::snapshot::Snapshot;
+pub use monitor::snapshot::Polled;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
@@ -52,16 +51,6 @@ pub enum Msg {
     Said(String),
     /// The process was asked to end (SIGTERM, SIGHUP).
     Terminate,
-}
-
-/// The result of one poll.
-#[derive(Debug, Clone)]
-pub struct Polled {
-    /// The sequence number of the poll.
-    pub generation: u64,
-    pub result: Result<Arc<Snapshot>, StoreError>,
-    /// The time of the next attempt, after a failure.
-    pub next_try: Option<Instant>,
 }
 
 /// A response for the plan dialog.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::store_error::StoreError;
 use guard::approval::request::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
 use payments::answer::Answer;
@@ -281,4 +282,14 @@ impl Snapshot {
         }
         all
     }
+}
+
+/// The result of one poll.
+#[derive(Debug, Clone)]
+pub struct Polled {
+    /// Grows by one with every poll, so that a late result can be recognised.
+    pub generation: u64,
+    pub result: Result<Arc<Snapshot>, StoreError>,
+    /// The time of the next attempt, after a failure.
+    pub next_try: Option<Instant>,
 }

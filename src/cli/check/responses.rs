@@ -5,7 +5,7 @@ use payments::answer::Answer;
 use payments::rates::{Origin, Recent};
 use serde_json::{Value, json};
 
-use crate::shell::responses::describe;
+use engine::responses::describe;
 
 /// The names of the metrics without `unstuck_`, and their help texts.
 pub(super) const METRICS: [(&str, &str); 5] = [

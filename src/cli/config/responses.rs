@@ -11,7 +11,7 @@ use responses::tally::LogOptions;
 use toml::de::DeValue;
 
 use super::secrets;
-use crate::shell::responses::{DEFAULT_TIMEOUT, ResponsesConfig, Source};
+use engine::responses::{DEFAULT_TIMEOUT, ResponsesConfig, Source};
 
 /// Reads the section `responses` below `parent`. A relative `file` is found beside `config`.
 pub fn read(config: &Path, parent: &mut Section<'_>) -> Option<ResponsesConfig> {

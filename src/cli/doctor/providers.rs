@@ -3,7 +3,7 @@
 
 use super::super::settings::{Settings, connect};
 use super::{CheckState, Finding};
-use crate::shell::calibration::calibrate;
+use engine::calibration::calibrate;
 use payments::calibration::{Calibration, CalibrationReport};
 use payments::ids::ProviderName;
 use provider::{HttpProvider, OpenError, Right};

@@ -7,8 +7,8 @@ use responses::Counts;
 use store::address::Variable;
 
 use super::{CheckState, Finding};
-use crate::shell::clock;
-use crate::shell::responses::{Report, ResponseFeed, ResponsesConfig, Source, describe};
+use engine::clock;
+use engine::responses::{Report, ResponseFeed, ResponsesConfig, Source, describe};
 
 pub(super) async fn findings(config: &ResponsesConfig, variable: Variable<'_>) -> Vec<Finding> {
     let feed = ResponseFeed::start(config, variable);

@@ -10,7 +10,7 @@ use crate::cli::args::{Common, InitArgs};
 use crate::cli::config::{self, Config, ConfigInputs};
 use crate::cli::out::{Failure, Out};
 use crate::cli::settings::{Settings, connect};
-use crate::shell::calibration::calibrate;
+use engine::calibration::calibrate;
 use file::{Preset, Resemblance};
 use payments::calibration::{Calibration, CalibrationReport};
 use payments::evidence::Mode;

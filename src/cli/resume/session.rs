@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use crate::cli::out::{Failure, Out};
 use crate::cli::settings::{Settings, connect};
-use crate::shell::clock;
-use crate::shell::guarded::{Executor, Keeping, stored_copy};
+use engine::clock;
+use engine::executor::{Executor, Keeping, stored_copy};
 use guard::action::Request;
 use guard::log::Outcome;
 use guard::plan::{Refused, Words, draw};

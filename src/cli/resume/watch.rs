@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::session::Session;
-use crate::shell::clock;
+use engine::clock;
 use guard::record_facts::RecordFacts;
 use payments::ids::RecordId;
 use payments::time::Seconds;

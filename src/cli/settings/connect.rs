@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use super::{Settings, SettingsError};
 use crate::cli::config;
-use crate::shell::live::{self, Cadence, Persistence, Reconciler};
 use crate::shell::open::Console;
-use crate::shell::outside::Outside;
-use crate::shell::responses::ResponseFeed;
 use console::world::lesson::Practice;
 use console::world::{SecondOperator, Setup};
+use engine::live::{self, Cadence, Persistence, Reconciler};
+use engine::responses::ResponseFeed;
+use engine::sources::Outside;
 use payments::ids::ProviderName;
 use payments::live::{Status, Summary};
 use payments::policy::ProviderTerms;

@@ -8,7 +8,7 @@ use futures_util::stream::FuturesUnordered;
 
 use super::Settings;
 use crate::cli::out::{ExitCode, Out};
-use crate::shell::clock;
+use engine::clock;
 
 /// Returns the timeout for slow databases once another one has a result: twice what that took, and
 /// at least 2 s, counted from the start.

@@ -2,7 +2,7 @@
 
 use super::gather::word;
 use crate::cli::out::Failure;
-use crate::shell::clock;
+use engine::clock;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use store::postgres::PgStore;

@@ -7,7 +7,7 @@ use super::args::TriageArgs;
 use super::find::{Refused, choose_for_charge, find};
 use super::provider_id;
 use crate::cli::settings::{Settings, connect};
-use crate::shell::inquiry::{Inquiry, look_up};
+use engine::inquiry::{Inquiry, look_up};
 use payments::ids::RecordId;
 use payments::mask::Masks;
 use payments::policy::Context;

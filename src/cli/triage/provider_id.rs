@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::find::Refused;
-use crate::shell::find_charge::{FoundCharge, find_charge};
+use engine::find_charge::{FoundCharge, find_charge};
 use payments::evidence::Class;
 use provider::HttpProvider;
 use store::postgres::PgStore;

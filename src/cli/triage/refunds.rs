@@ -8,7 +8,8 @@ use super::others;
 use super::write_new;
 use crate::cli::args::TriageArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
-use crate::shell::refunds::{self, Reach};
+use crate::shell::refund_sheet;
+use engine::refunds::{self, Reach};
 use triage::refunds::LeftOut;
 use triage::verdict::Verdict;
 
@@ -66,8 +67,8 @@ pub(super) async fn write(
     let found = refunds::find(store, providers, context, others, id)
         .await
         .map_err(Failure::no_answer)?;
-    write_new(file, &refunds::sheet(&found).csv())?;
-    out.line(&refunds::sentence(&found, &reach));
+    write_new(file, &refund_sheet::sheet(&found).csv())?;
+    out.line(&refund_sheet::sentence(&found, &reach));
     let covers = match (cause, &reach) {
         (Some(cause), Reach::Searched(_)) => {
             format!(

@@ -11,6 +11,7 @@ use console::dialog::plan::Subject;
 use console::effect::Effect;
 use console::keys::key::{Chord, Key};
 use console::{Acting, Model, Msg, Setup, update};
+use engine::clock;
 use payments::ids::{Operator, ProviderName};
 use payments::policy::Context;
 use payments::time::Seconds;
@@ -20,7 +21,7 @@ use store::postgres::PgStore;
 use tokio::sync::mpsc;
 use unstuck::demo::lab_policy;
 use unstuck::shell::act::{EffectRunner, Keeping};
-use unstuck::shell::{clock, poll};
+use unstuck::shell::poll;
 
 use crate::support::PATIENCE;
 use crate::support::picture::{draw, words};
@@ -56,7 +57,7 @@ impl Desk {
         let polling = poll::start(
             store,
             Seconds(1),
-            unstuck::shell::outside::Outside::default(),
+            engine::sources::Outside::default(),
             said.clone(),
         );
         let provider: Arc<HttpProvider> = Arc::new(adapter);

@@ -11,10 +11,10 @@ use crate::support::source::{Source, line_of, read, rust_files};
 /// Where an action goes along, from the effect to the socket.
 const WAY: &[&str] = &[
     "src/shell/act.rs",
-    "src/shell/guarded.rs",
-    "src/shell/look_up.rs",
-    "src/shell/ask_provider.rs",
-    "src/shell/calibration.rs",
+    "crates/engine/src/executor.rs",
+    "crates/engine/src/look_up.rs",
+    "crates/engine/src/ask_provider.rs",
+    "crates/engine/src/calibration.rs",
     "crates/store/src/act.rs",
     "crates/store/src/act/",
     "crates/store/src/attribution.rs",
@@ -45,17 +45,17 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "the end of the console: it waits for tasks that are on the way themselves",
     ),
     (
-        "src/shell/guarded.rs",
+        "crates/engine/src/executor.rs",
         "pin",
         "a box around a call that leads on",
     ),
     (
-        "src/shell/guarded.rs",
+        "crates/engine/src/executor.rs",
         "run_process",
         "the team's own process; the calls that log its start and its end are steps",
     ),
     (
-        "src/shell/look_up.rs",
+        "crates/engine/src/look_up.rs",
         "add_missed_event",
         "one read and a few GETs that only give advice; both are on the way",
     ),
@@ -70,12 +70,12 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "a search, which is no action",
     ),
     (
-        "src/shell/ask_provider.rs",
+        "crates/engine/src/ask_provider.rs",
         "pin",
         "a box around a call that leads on",
     ),
     (
-        "src/shell/calibration.rs",
+        "crates/engine/src/calibration.rs",
         "pin",
         "a box around a call that leads on",
     ),

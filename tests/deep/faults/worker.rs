@@ -94,7 +94,7 @@ pub async fn open(seat: &Seat) -> Console {
     for database in ["", "demo"] {
         adapter.adopt_calibration(CalibrationReport {
             database: database.to_owned(),
-            at: unstuck::shell::clock::now().0,
+            at: engine::clock::now().0,
             calibration: Calibration::Confirmed,
             mode: None,
             sampled: 1,

@@ -156,7 +156,7 @@ async fn opened(name: &str) -> (Scene, Stripe, Shop, Two, Stuck) {
         .map(|other| intent(other, 4_250, "succeeded"))
         .collect();
     for other in &mut others {
-        other["created"] = unstuck::shell::clock::now().0.timestamp().into();
+        other["created"] = engine::clock::now().0.timestamp().into();
     }
     stripe.holds(others, Account::Usual);
     let shop = Shop::open(&mut scene, &stripe).await;

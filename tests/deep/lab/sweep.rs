@@ -7,6 +7,8 @@ use std::time::Duration;
 use demo::incident;
 use demo::traffic::TrafficRate;
 use demo::world::{World, WorldOptions};
+use engine::clock;
+use engine::live::{Cadence, Persistence, Reconciler, Setup};
 use futures_util::StreamExt as _;
 use payments::ids::ProviderName;
 use payments::live::{Finding, FindingKind, Status};
@@ -16,8 +18,6 @@ use payments::time::Seconds;
 use provider::{HttpProvider, Limits};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
-use unstuck::shell::clock;
-use unstuck::shell::live::{Cadence, Persistence, Reconciler, Setup};
 
 use crate::support::cluster::shared;
 use crate::support::proof::LogGuard;

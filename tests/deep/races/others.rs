@@ -1,10 +1,10 @@
 //! Holds, and plans that somebody overtook.
 
+use engine::clock;
 use guard::action::Request;
 use guard::log::Outcome;
 use guard::plan::{Words, draw};
 use serde_json::json;
-use unstuck::shell::clock;
 
 use super::{is_done, paid_once};
 use crate::support::scene::{Scene, by_hand, call, intended};

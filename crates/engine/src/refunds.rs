@@ -4,16 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::inquiry::{Inquiry, look_up};
-use console::effect::ExportFile;
-use console::sheet::{Sheet, cell};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::policy::Context;
-use payments::time::{Instant, Now};
+use payments::time::Instant;
 use provider::HttpProvider;
 use store::postgres::PgStore;
-use triage::others::{MOST_OTHERS, Other};
-use triage::refunds::{LeftOut, Refund, Refunds};
+use triage::others::Other;
+use triage::refunds::{LeftOut, Refunds};
 use triage::verdict::Cause;
 
 /// So many purchases are read and asked about at once: one list of the provider answers many.
@@ -94,75 +92,11 @@ pub async fn find(
             let (case, mut triage) = inquiry.answer(context);
             // A look-up that was stored earlier does not know of a refund since.
             for order in triage.orders.extract_if(.., |_| !inquiry.was_answered()) {
-                found.leave_out(LeftOut::InDoubt, &cell(order.order));
+                let name = order.order.as_ref().map_or("", |order| order.as_str());
+                found.leave_out(LeftOut::InDoubt, name);
             }
             found.add(&case, &triage);
         }
     }
     Ok(found)
-}
-
-pub fn sheet(found: &Refunds) -> Sheet {
-    let row = |row: &Refund| {
-        let Refund {
-            provider,
-            order,
-            back,
-        } = row.clone();
-        let (amount, currency) = (back.money.amount(), back.money.currency.to_string());
-        vec![
-            provider.to_string(),
-            back.charge.to_string(),
-            amount,
-            currency,
-            row.idempotency_key(),
-            cell(order),
-            back.why,
-        ]
-    };
-    Sheet::new(
-        "refunds",
-        "provider,charge,amount,currency,idempotency_key,order,why",
-        found.rows().map(row),
-    )
-}
-
-/// The sheet, and beside it the orders that a person has to look at.
-pub fn files(found: &Refunds, now: Now) -> Vec<ExportFile> {
-    let doubts = Sheet::new(
-        "in-doubt",
-        "order",
-        found
-            .left_out(LeftOut::InDoubt)
-            .iter()
-            .map(|order| vec![order.clone()]),
-    );
-    let doubts = doubts.files(now).into_iter().take(doubts.rows.len().min(1));
-    sheet(found)
-        .files(now)
-        .into_iter()
-        .take(1)
-        .chain(doubts)
-        .collect()
-}
-
-pub fn sentence(found: &Refunds, reach: &Reach) -> String {
-    let more = match reach {
-        Reach::Searched(others) if others.len() >= MOST_OTHERS => {
-            " The list was cut: there may be more.".to_owned()
-        }
-        Reach::Searched(_) => String::new(),
-        Reach::NotSearched(why) => format!(
-            " Only this order was checked. Whether others are affected is NOT KNOWN: {}.",
-            why.trim_end_matches('.')
-        ),
-    };
-    let (count, doubts) = (found.rows().len(), found.left_out(LeftOut::InDoubt).len());
-    let sum = if count == 0 {
-        String::new()
-    } else {
-        format!(", {}", found.sum())
-    };
-    let plural = if count == 1 { "" } else { "s" };
-    format!("{count} charge{plural} to give back{sum}; {doubts} in doubt are left out.{more}")
 }

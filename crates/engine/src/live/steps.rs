@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::databases::{Databases, matches_in_step};
-use crate::shell::calibration::calibrate;
+use crate::calibration::calibrate;
 use payments::calibration::Calibration;
 use payments::evidence::Observed;
 use payments::live::{ChargeId, ListedCharge, PaymentRow, Problem, Round, Scope, Step, Stretch};

@@ -7,7 +7,7 @@ use responses::follow::{Follower, Progress};
 use responses::tally::LogOptions;
 
 use super::Publisher;
-use crate::shell::clock;
+use crate::clock;
 
 const READ_EVERY: Duration = Duration::from_secs(1);
 

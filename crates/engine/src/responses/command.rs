@@ -19,7 +19,7 @@ use tokio::process::{Child, Command};
 use tokio::time::MissedTickBehavior;
 
 use super::{ASK_EVERY, Publisher, SourceError};
-use crate::shell::clock;
+use crate::clock;
 
 /// The history is complete when no old line has arrived for this long.
 const HISTORY_ENDS_AFTER: Duration = Duration::from_secs(2);

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use tokio::sync::SetOnce;
 use tokio::time::{Instant as Moment, sleep_until, timeout};
 
-use crate::shell::clock;
+use crate::clock;
 use monitor::store_error::StoreError;
 use payments::evidence::Observed;
 use payments::links::LinkColumn;

@@ -1,0 +1,21 @@
+//! Everything that reads from or writes to a database or a provider, without any user interface.
+//!
+//! The console and the commands are two front ends of this crate. It owns the clock, and it reports
+//! through its own result and event types.
+
+pub mod ask_provider;
+pub mod calibration;
+pub mod clock;
+pub mod executor;
+#[cfg(debug_assertions)]
+pub mod fault;
+pub mod find_charge;
+mod finish_command;
+pub mod inquiry;
+pub mod live;
+pub mod look_up;
+mod missed_event;
+pub mod poller;
+pub mod refunds;
+pub mod responses;
+pub mod sources;

@@ -1,0 +1,73 @@
+//! Writes the result of a search for refunds as files and as a summary.
+
+use console::effect::ExportFile;
+use console::sheet::{Sheet, cell};
+use engine::refunds::Reach;
+use payments::time::Now;
+use triage::others::MOST_OTHERS;
+use triage::refunds::{LeftOut, Refund, Refunds};
+
+pub fn sheet(found: &Refunds) -> Sheet {
+    let row = |row: &Refund| {
+        let Refund {
+            provider,
+            order,
+            back,
+        } = row.clone();
+        let (amount, currency) = (back.money.amount(), back.money.currency.to_string());
+        vec![
+            provider.to_string(),
+            back.charge.to_string(),
+            amount,
+            currency,
+            row.idempotency_key(),
+            cell(order),
+            back.why,
+        ]
+    };
+    Sheet::new(
+        "refunds",
+        "provider,charge,amount,currency,idempotency_key,order,why",
+        found.rows().map(row),
+    )
+}
+
+/// The sheet, and beside it the orders that a person has to look at.
+pub fn files(found: &Refunds, now: Now) -> Vec<ExportFile> {
+    let doubts = Sheet::new(
+        "in-doubt",
+        "order",
+        found
+            .left_out(LeftOut::InDoubt)
+            .iter()
+            .map(|order| vec![order.clone()]),
+    );
+    let doubts = doubts.files(now).into_iter().take(doubts.rows.len().min(1));
+    sheet(found)
+        .files(now)
+        .into_iter()
+        .take(1)
+        .chain(doubts)
+        .collect()
+}
+
+pub fn sentence(found: &Refunds, reach: &Reach) -> String {
+    let more = match reach {
+        Reach::Searched(others) if others.len() >= MOST_OTHERS => {
+            " The list was cut: there may be more.".to_owned()
+        }
+        Reach::Searched(_) => String::new(),
+        Reach::NotSearched(why) => format!(
+            " Only this order was checked. Whether others are affected is NOT KNOWN: {}.",
+            why.trim_end_matches('.')
+        ),
+    };
+    let (count, doubts) = (found.rows().len(), found.left_out(LeftOut::InDoubt).len());
+    let sum = if count == 0 {
+        String::new()
+    } else {
+        format!(", {}", found.sum())
+    };
+    let plural = if count == 1 { "" } else { "s" };
+    format!("{count} charge{plural} to give back{sum}; {doubts} in doubt are left out.{more}")
+}
