@@ -39,7 +39,7 @@ pub use options::{ClusterOptions, ServerSource, StatementLog, SynchronousCommit}
 
 use running::Running;
 
-/// A server to make throw-away databases on.
+/// A server for temporary databases.
 #[derive(Debug)]
 pub struct Cluster {
     source: ServerSource,

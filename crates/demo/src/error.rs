@@ -2,16 +2,16 @@
 
 use super::cluster::ClusterError;
 
-/// A part of the throw-away world is not there or did not do its part.
+/// A part of the demo is missing or has failed.
 #[derive(Debug, thiserror::Error)]
 pub enum LabError {
     /// No server, or not ours.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
-    /// The lab's database said no.
+    /// The demo's database returned an error.
     #[error("the demo's database failed: {0}")]
     Database(#[from] sqlx::Error),
-    /// A request between the lab's own parts failed.
+    /// An HTTP request between parts of the demo failed.
     #[error("an HTTP request inside the demo failed: {0}")]
     Http(#[from] reqwest::Error),
     /// A listener or a runtime could not be had.

@@ -133,9 +133,9 @@ pub struct StuckRecord {
 /// What the provider has for a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Truth {
-    /// One charge that succeeded: adopt it, if the books do not have it.
+    /// One charge succeeded. Mark the payment as paid if the database does not show it.
     Charged,
-    /// Two that succeeded: one has to be given back.
+    /// Two charges succeeded, and one has to be refunded.
     ChargedTwice,
     /// One charge that failed for good: finish as failed.
     Declined,

@@ -14,7 +14,7 @@ pub(super) const DATABASE_LIMITS: [(&str, i64); 3] = [
     ("settle_s", 2),
 ];
 
-/// The policy of the lab.
+/// The demo's policy.
 pub fn policy() -> Policy {
     Policy {
         stuck_after: Seconds(5),
@@ -35,7 +35,7 @@ pub fn policy() -> Policy {
     }
 }
 
-/// What the lab's provider promises, as its adapter file declares it to the console.
+/// The guarantees of the demo's provider, as its adapter file declares them.
 pub fn terms() -> ProviderTerms {
     ProviderTerms {
         key_retention: Some(Seconds(86_400)),

@@ -10,7 +10,7 @@ use payments::text::hex;
 
 /// The header that carries it.
 pub(super) const HEADER: &str = "lab-signature";
-/// The secret the lab's provider and service share. Nothing here is real money.
+/// The secret that the demo's provider and service share. It protects no real money.
 pub(super) const SECRET: &str = "whsec_lab_only_for_practice";
 /// How far the time in a signature may be from ours, seconds: an old message that is sent again is refused.
 pub(super) const TOLERANCE: i64 = 300;

@@ -21,7 +21,7 @@ pub enum System {
     Webhooks,
     /// Checkouts: reserve, capture, ship; and some of the traffic is checkouts.
     Checkouts,
-    /// The provider settles, the service holds its books against it.
+    /// The provider issues settlement reports, and the service reconciles against them.
     Settlement,
 }
 

@@ -82,7 +82,7 @@ pub struct Side {
 pub enum Which {
     /// The service most teams write first.
     Naive,
-    /// The service that keeps DOMAIN's rules.
+    /// The service without flaws.
     Correct,
 }
 
@@ -101,7 +101,7 @@ pub enum Ended {
     NotRun(String),
 }
 
-/// What all rows are run on: two databases on one throw-away server.
+/// Two databases on one temporary server, on which all rows run.
 #[derive(Debug)]
 pub struct TestServer {
     /// With the unique index on succeeded payments.

@@ -54,10 +54,10 @@ pub struct World {
 }
 
 impl World {
-    /// Starts a throw-away server and a world on it.
+    /// Starts a temporary server and a demo on it.
     ///
     /// # Errors
-    /// [`LabError::Cluster`] when there is no server to be had; its text is for the operator.
+    /// [`LabError::Cluster`] if no server is available. Its message is meant for the user.
     pub async fn start(options: WorldOptions) -> Result<Self, LabError> {
         let cluster = Cluster::start(options.cluster.clone()).await?;
         let mut world = Self::start_in(&cluster, options).await?;
@@ -194,7 +194,7 @@ impl World {
         self.login.url()
     }
 
-    /// How a second person's console connects: a login that is an approver and nothing else.
+    /// The connection options of the approver's console. Its database user is only an approver.
     pub fn approver_options(&self) -> PgConnectOptions {
         self.approver.options()
     }

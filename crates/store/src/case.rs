@@ -29,8 +29,8 @@ const KEYS: usize = 25;
 const EVIDENCE: i64 = 20;
 
 impl PgStore {
-    /// Returns what our own books and the stored evidence know about the order of a record: the case of a support
-    /// question. `None`: there is nothing about it.
+    /// Returns the support case of a record: what the database and the stored evidence hold about
+    /// its order. Returns `None` if there is nothing.
     pub async fn case(&self, id: &RecordId) -> Result<Option<Box<Case>>, StoreError> {
         let bound = self.bound().await?;
         let work = async |reading: &mut Reading| {

@@ -28,13 +28,13 @@ use payments::environment::Environment;
 /// How well a look around went.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Standing {
-    /// Every question can be asked, or is off.
+    /// Every query can run, or is turned off.
     Whole,
     /// A column or a right is missing: somebody may put it right.
     Unfit,
     /// A lock or a time limit came first.
     CutShort,
-    /// The questions were not compared with the tables yet. Nothing is changed.
+    /// The queries have not been checked against the tables yet, so changes are refused.
     Glanced,
 }
 
@@ -48,7 +48,7 @@ pub(super) struct Bound {
     server: Server,
 }
 
-/// A transaction in which the questions of one profile are asked.
+/// A transaction that runs the queries of one profile.
 pub(super) struct Asking<'a> {
     pub(super) bound: &'a Bound,
     pub(super) reading: &'a mut Reading,
@@ -65,7 +65,7 @@ impl Asking<'_> {
             .await
     }
 
-    /// A question that is off has no rows; any other failure stays one.
+    /// Runs a query. One that is turned off returns no rows, and any other failure is an error.
     pub(super) async fn any<T: Field>(
         &mut self,
         question: Question,
@@ -164,7 +164,7 @@ pub(super) async fn glance(
     })
 }
 
-/// Compares every question with the tables, and finds out whether anything may be changed.
+/// Checks every query against the tables, and finds out whether changes are allowed.
 pub(super) async fn look_around(
     options: &StoreOptions,
     reading: &mut Reading,
@@ -225,7 +225,7 @@ impl Bound {
         }
     }
 
-    /// Lists what is off besides questions.
+    /// Lists the features besides queries that are turned off.
     fn list_off(&mut self) {
         let off = |name: &str, why: &str| PanelOff {
             question: name.to_owned(),
@@ -256,7 +256,7 @@ impl Bound {
         );
     }
 
-    /// Lets the server plan every question and rule. A file's own fault takes only its panel away.
+    /// Lets the server plan every query and rule. An error in one file affects only its own panel.
     async fn plan(&mut self, options: &StoreOptions, reading: &mut Reading) {
         let sql = Arc::make_mut(&mut self.facts.sql);
         let is_older = matches!(self.version, SchemaVersion::Older(_));

@@ -58,7 +58,7 @@ fn trusted(text: Arc<str>) -> SqlStr {
     AssertSqlSafe(text).into_sql_str()
 }
 
-/// The clock of this room: time-outs need one.
+/// The crate's clock, which timeouts need.
 fn clock() -> Instant {
     Instant::now()
 }

@@ -35,7 +35,7 @@ pub(super) enum Server {
     Options(Box<PgConnectOptions>),
 }
 
-/// What a store is made with. Every time-out has a default fit for a poll every two seconds.
+/// The settings of a store. The default timeouts suit a poll every two seconds.
 #[derive(Clone)]
 pub struct StoreOptions {
     pub(super) server: Server,

@@ -72,10 +72,10 @@ impl PgStore {
         }
     }
 
-    /// Connects, recognises the tables, prepares every question.
+    /// Connects, recognises the tables and prepares every query.
     ///
     /// # Errors
-    /// No connection, no login, or tables that nobody described.
+    /// The connection or the login fails, or the tables have no mapping.
     pub async fn connect(&self) -> Result<ServerFacts, StoreError> {
         Ok(self.look_around().await?.facts.clone())
     }
@@ -162,8 +162,9 @@ impl PgStore {
         ))
     }
 
-    /// A connection to keep. After a statement that no longer fits the tables, everything is looked at anew with the
-    /// next question, and what then does not fit is named; not more often than every few seconds.
+    /// Returns the connection if it can be kept. After a statement no longer matches the tables,
+    /// the next query inspects the database again and reports what is wrong. This happens at most
+    /// every few seconds.
     fn kept(&self, line: Reading) -> Option<Reading> {
         let mut known = locked(&self.bound);
         let is_old =
@@ -294,7 +295,7 @@ impl PgStore {
             .await
     }
 
-    /// Asks one question for a person. Returns its rows and the database's time.
+    /// Runs one interactive query. Returns its rows and the database's time.
     pub(super) async fn ask<T: Field>(
         &self,
         question: Question,

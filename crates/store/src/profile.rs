@@ -106,7 +106,7 @@ pub(super) struct WriteTerms {
 #[derive(Debug, Clone)]
 pub struct Profile {
     pub name: String,
-    /// Every table the questions are known to read.
+    /// Every table that the queries are known to read.
     pub(super) tables: Vec<String>,
     pub rules: Vec<RuleFile>,
     /// Invariants that this schema cannot be judged by, and why.
@@ -118,7 +118,8 @@ pub struct Profile {
     pub(super) application: Option<Application>,
     /// Signals that `get_pulse` has no row for because there is no table for them, and why.
     pub(super) signals_off: BTreeMap<Signal, String>,
-    /// The statement of every question, or why it cannot be asked. `CannotAnswer` means that it is off.
+    /// The statement of every query, or why it cannot run. `CannotAnswer` means that it is turned
+    /// off.
     pub(super) questions: BTreeMap<Question, Result<Checked, StoreError>>,
 }
 
@@ -128,7 +129,7 @@ impl Profile {
         mapping::profile(schema, installed)
     }
 
-    /// Fills in every question and rule. `fill` gives the statement of a file, or says why there is none.
+    /// Fills in every query and rule. `fill` returns the statement of a file, or why there is none.
     pub(super) fn new(
         fill: impl Fn(&str) -> Result<Checked, String>,
         installed: Installed,

@@ -5,7 +5,7 @@ use strum::IntoEnumIterator as _;
 use super::profile::Installed;
 use triage::verdict::Cause;
 
-/// A question the console knows. `<word>.sql` asks it.
+/// A query of the console. Its SQL is in `<word>.sql`.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::EnumIter, strum::IntoStaticStr,
 )]
@@ -52,7 +52,7 @@ pub enum Question {
     Acknowledged,
     /// What live reconciliation stored after its last round.
     LiveState,
-    /// What our books know of an order, for a support case.
+    /// The rows about an order, for a support case.
     Case,
     /// Who else, for one cause of a double charge. There is none for [`Cause::Unknown`].
     #[strum(disabled)]
@@ -69,16 +69,16 @@ pub enum Question {
     Rights,
     HandedOver,
     Reports,
-    /// Where they and the books disagree.
+    /// The breaks between settlement reports and our database.
     Breaks,
-    /// Plans that wait, or waited, for a second person.
+    /// Pending and recent approval requests.
     Approvals,
     /// Decisions that were left to the service, and what became of them.
     Requests,
 }
 
 impl Question {
-    /// Every question the console asks.
+    /// Every query of the console.
     pub fn all() -> impl Iterator<Item = Self> {
         Self::iter().chain(Cause::shown().map(Self::Others))
     }

@@ -276,9 +276,9 @@ impl Reading {
         self.lost.clone().map_or(Ok(()), Err)
     }
 
-    /// Asks one question. A failure concerns this question only, unless the connection went away.
+    /// Runs one query. A failure affects only this query, unless the connection was lost.
     ///
-    /// One row that cannot be read fails all of them: a list with a hole looks like a list without.
+    /// One unreadable row fails the whole result, because an incomplete list would look complete.
     pub(super) async fn ask<T: Field>(
         &mut self,
         checked: &Checked,
@@ -332,7 +332,8 @@ impl Reading {
         .await
     }
 
-    /// Lets the server plan a question: then it looks up every name in it, and our right to read each table.
+    /// Lets the server plan a query, which resolves every name in it and checks our privileges on
+    /// each table.
     pub(super) async fn plan(&mut self, checked: &Checked) -> Result<Vec<String>, StoreError> {
         self.plan_with(checked, &[]).await
     }
@@ -346,7 +347,7 @@ impl Reading {
         self.fetch(&checked.explained(), given, Asked::Once).await
     }
 
-    /// What the server says about a question when it prepares it.
+    /// Returns the server's description of a prepared query.
     pub(super) async fn describe(&mut self, checked: &Checked) -> Result<Columns, StoreError> {
         let what = checked.file();
         let statement = loop {
@@ -446,7 +447,7 @@ impl Reading {
     }
 }
 
-/// The row of a question that always has one.
+/// Returns the row of a query that always has one.
 pub(super) fn only<T>(rows: Vec<T>) -> Result<T, StoreError> {
     let why = || StoreError::Unreachable {
         why: "a query that always returns one row returned none".to_owned(),

@@ -24,7 +24,7 @@ use payments::settlement::{BreakKind, Report};
 const PATIENCE: Duration = Duration::from_mins(10);
 
 impl PgStore {
-    /// The same store with the patience that a large report needs.
+    /// Returns the same store with timeouts that are long enough for a large report.
     #[must_use]
     pub fn for_reports(self) -> Self {
         Self::new(StoreOptions {
@@ -124,7 +124,7 @@ impl<'s> Settling<'s> {
             .map(|_| ())
     }
 
-    /// Compares the whole report with the books and makes it visible.
+    /// Compares the whole report with the payments, and makes it visible.
     pub async fn finish(
         &mut self,
         load: Load,

@@ -208,7 +208,8 @@ async fn take_away(
     Ok(())
 }
 
-/// Roles belong to the whole server: another lab changing its own at this moment is a conflict, not an answer.
+/// Drops a role. Roles belong to the whole server, so this retries if another demo changes its own
+/// at the same time.
 async fn drop_login(connection: &mut PgConnection, login: &str) -> Result<(), sqlx::Error> {
     let statement = format!("DROP ROLE IF EXISTS {}", sql::ident(login));
     for _ in 0..5 {
@@ -220,7 +221,7 @@ async fn drop_login(connection: &mut PgConnection, login: &str) -> Result<(), sq
     sql::run(connection, &statement).await
 }
 
-/// A login role of the lab.
+/// A database user of the demo.
 #[derive(Debug, Clone)]
 pub struct Login {
     pub name: String,

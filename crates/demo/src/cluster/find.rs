@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 
 use super::account::Account;
 
-/// Oldest major version the lab's schema and functions run on.
+/// The oldest major version that the demo's schema and functions run on.
 const OLDEST: u32 = 13;
 
 /// Which of the system's programs may be used.

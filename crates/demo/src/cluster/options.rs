@@ -28,7 +28,7 @@ pub enum StatementLog {
     All,
 }
 
-/// How to start a throw-away server. The default looks at nothing in the environment.
+/// The options of a temporary server. The default reads no environment variables.
 #[derive(Debug, Clone, Default)]
 pub struct ClusterOptions {
     /// A server to make databases on instead of starting one.

@@ -10,15 +10,15 @@ use crate::provider::ProviderControl;
 /// One thing that has to be true at the end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ending {
-    /// No record of the story is left behind an expired lease.
+    /// No record of the incident is still processing with an expired lease.
     NothingStuck,
     /// The provider kept the money of one charge per order at most.
     OneChargeEach,
     /// An order has a succeeded payment where the provider kept money for it, and none where it did not.
     BooksAgree,
-    /// Every payment of the story still has its record.
+    /// Every payment of the incident still has its record.
     RecordsKept,
-    /// Every checkout of the story was shipped, and none of it was undone.
+    /// Every checkout of the incident was shipped, and none was undone.
     Shipped,
     /// The provider keeps no money that no payment of ours accounts for.
     NoOrphan,
@@ -102,7 +102,7 @@ const NOT_SHIPPED: &str =
 const DONE: &str =
     "SELECT count(*) FROM unstuck.action_log WHERE entry = 'intent' AND $1::text[] IS NOT NULL";
 
-/// How many charges of an order moved money that was not given back.
+/// Counts the charges of an order that moved money and were not refunded.
 fn kept(provider: &ProviderControl, order: &str) -> i64 {
     let charges = provider.charges(order);
     let kept = charges

@@ -47,7 +47,7 @@ pub(super) static INCIDENT: Incident = Incident {
     tell: |stage| run(stage).boxed(),
 };
 
-/// Above the service's time-out of two seconds, below its lease of ten.
+/// Longer than the service's timeout of two seconds, and shorter than its lease of ten.
 const SLOW: Duration = Duration::from_millis(3500);
 
 async fn run(stage: &Stage) -> Result<Story, LabError> {

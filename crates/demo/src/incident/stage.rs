@@ -15,7 +15,7 @@ use crate::names::{self, Purchase, Shop};
 use crate::provider::{ChargeScript, ProviderControl};
 use crate::service::{Service, StallPoint};
 
-/// Nothing in a story takes this long, however slow the machine.
+/// No step of an incident takes this long, even on a slow machine.
 pub(super) const LIMIT: Duration = Duration::from_mins(2);
 /// The pod that dies, where one does, and the one that is left.
 pub(super) const DOOMED: usize = 1;
@@ -23,7 +23,7 @@ pub(super) const LEFT: usize = 0;
 /// The pause between two looks at the tables.
 const EVERY: Duration = Duration::from_millis(50);
 
-/// The service, the provider and the clients, as a story sees them.
+/// The service, the provider and the clients that an incident uses.
 #[derive(Debug, Clone)]
 pub(crate) struct Stage {
     pub(crate) seed: u64,
@@ -35,7 +35,7 @@ pub(crate) struct Stage {
     pub(crate) database: PgConnectOptions,
 }
 
-/// One purchase of a story and what is to become of it.
+/// One purchase of an incident, with its intended outcome.
 #[derive(Debug, Clone)]
 pub(super) struct Part {
     pub(super) purchase: Purchase,
@@ -96,7 +96,7 @@ impl Stage {
         tokio::spawn(async move { clients.pay(pod, &purchase).await })
     }
 
-    /// Sends it and insists on the answer the story needs.
+    /// Sends the purchase, and fails unless the response has the expected status.
     pub(super) async fn expect(&self, pod: usize, part: &Part, code: u16) -> Result<(), LabError> {
         let told = self.clients.pay(pod, &part.purchase).await;
         if told.code() == Some(code) {

@@ -41,7 +41,7 @@ pub(super) static INCIDENT: Incident = Incident {
     tell: |stage| run(stage).boxed(),
 };
 
-/// Above the time-out of two seconds.
+/// Longer than the timeout of two seconds.
 const SLOW: Duration = Duration::from_millis(3500);
 
 async fn run(stage: &Stage) -> Result<Story, LabError> {

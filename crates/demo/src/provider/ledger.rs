@@ -83,7 +83,7 @@ impl Ledger {
             .filter(|charge| charge.order_id == wanted.order_id)
             .count();
         let charge = Charge {
-            // The same story has the same ids, in whatever order its requests arrive.
+            // An incident always gets the same ids, in whatever order its requests arrive.
             id: format!("ch_{}", self.letters(&wanted.order_id, nth)),
             reference: wanted.reference.clone(),
             idempotency_key: key.map(str::to_owned),

@@ -146,7 +146,7 @@ fn told(code: StatusCode, checkout: &Checkout) -> Answer {
     Answer::new(code, body)
 }
 
-/// How long to wait before the next try: longer each time, never longer than a customer's patience.
+/// The delay before the next attempt. It grows each time, up to a limit.
 pub(super) fn backoff(tries: i32) -> Duration {
     const FIRST: Duration = Duration::from_millis(250);
     const LONGEST: Duration = Duration::from_secs(5);

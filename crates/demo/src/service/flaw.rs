@@ -50,10 +50,10 @@ pub enum Flaw {
 pub struct ServiceBehaviour(pub &'static [Flaw]);
 
 impl ServiceBehaviour {
-    /// The correct service: DOMAIN's answer table.
+    /// The correct service, without flaws.
     pub const CORRECT: Self = Self(&[]);
 
-    /// The middleware most teams write first: look, insert, charge, store. The seeds measured it.
+    /// The middleware that most teams write first: check, insert, charge, store.
     pub const NAIVE: Self = Self(&[
         Flaw::CheckThenAct,
         Flaw::NoLease,

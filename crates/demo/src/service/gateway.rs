@@ -49,7 +49,7 @@ pub(super) enum Called {
     },
     /// No such charge, from a listing that is consistent.
     Absent,
-    /// No answer within the time-out.
+    /// No response within the timeout.
     TimedOut,
     /// Reset, 5xx, or an answer that makes no sense.
     Broken {
@@ -88,7 +88,7 @@ impl Called {
     }
 }
 
-/// A client of the provider with the service's time-out.
+/// A provider client with the service's timeout.
 #[derive(Debug, Clone)]
 pub(super) struct Gateway {
     pub(super) client: reqwest::Client,

@@ -10,7 +10,7 @@ use super::flow::Flow;
 use super::gateway::Called;
 use super::records::{Intent, Outcome};
 
-/// Answers a request in the way of the service's flaws; the correct service has DOMAIN's table.
+/// Handles a request according to the service's flaws.
 pub(super) async fn answer(flow: &Flow, intent: &Intent) -> Result<Answer, sqlx::Error> {
     let conduct = flow.records.conduct;
     if conduct.has(Flaw::NoKey) {
@@ -42,7 +42,7 @@ fn told(outcome: Outcome, intent: &Intent) -> Answer {
     Answer::stored(outcome.code, outcome.body, &intent.payment)
 }
 
-/// Insert, charge, store. A time-out is thrown, and the record stays as it is.
+/// Inserts, charges and stores. A timeout is an error that leaves the record unchanged.
 async fn insert_and_charge(flow: &Flow, intent: &Intent) -> Result<Answer, sqlx::Error> {
     let Some(held) = flow.records.claim(intent).await? else {
         return Ok(Answer::in_progress(1));

@@ -15,20 +15,20 @@ use crate::{LabError, policy};
 use payments::policy::{Policy, ProviderTerms};
 use payments::time::Seconds;
 
-/// Name of the lab's provider in every table.
+/// The name of the demo's provider in every table.
 pub const PROVIDER: &str = "labpay";
 
 /// Whether stuck records are recovered without a person.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Recoverer {
-    /// Every five seconds it looks at expired leases, and it serves hand backs.
+    /// The recoverer checks expired leases every five seconds, and serves retry requests.
     On,
     /// Its own sweep is switched off, and `service_events` says by whom and why. Hand backs are served.
     Off {
         /// Why, in the words of who did it.
         why: &'static str,
     },
-    /// The recoverer does not run: no hand back is answered.
+    /// The recoverer is not running, so no retry request is served.
     Down {
         /// Why, in the words of who noticed.
         why: &'static str,
@@ -40,7 +40,7 @@ pub enum Recoverer {
 pub struct ServiceOptions {
     /// How many pods, named `pod-a`, `pod-b` …
     pub pods: usize,
-    /// How long a lease lives. Longer than the provider's time-out, always.
+    /// The duration of a lease. It is always longer than the provider timeout.
     pub lease: Duration,
     /// How long a pod waits for the provider.
     pub provider_timeout: Duration,

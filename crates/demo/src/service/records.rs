@@ -50,7 +50,8 @@ pub(super) struct Held {
     /// Empty for a service that sends none.
     pub(super) provider_key: String,
     pub(super) provider_ref: Option<String>,
-    /// A hand back allows a charge until then; `None`: only the lease and the key's age say when it is too late.
+    /// The time until which a retry request allows a charge. With `None`, only the lease and the
+    /// key's age set a limit.
     pub(super) not_after: Option<Instant>,
 }
 

@@ -57,7 +57,7 @@ impl Flow {
         self.charge(held).await
     }
 
-    /// Notes a question to the provider before it is asked, and its answer.
+    /// Looks a payment up, recording the call before it is sent and then its response.
     async fn look_up(
         &self,
         held: &Held,

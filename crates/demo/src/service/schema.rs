@@ -8,7 +8,8 @@ use crate::{LabError, sql};
 
 const TABLES: &str = include_str!("../../../../queries/reference/schema.sql");
 const INDEXES: &str = include_str!("../../../../queries/reference/indexes.sql");
-/// What the service has beside: tables no question of the console reads, each beside the code that owns it.
+/// The service's other tables, which the console does not read. Each is defined next to the code
+/// that owns it.
 const SYSTEMS: &[&str] = &[webhook::TABLES, checkout::TABLES, records::SWEEP_TURNS];
 
 pub(super) async fn create(

@@ -37,7 +37,7 @@ pub(super) static ROW: Row = Row {
 async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     stand.desk().hold(stand.order());
     let first = stand.pay(0).await;
-    // A call that never arrived would be another story.
+    // The call must reach the provider, or this would test another case.
     stand.held(1).await?;
     stand.let_go().await?;
     stand.an_hour_passes().await?;

@@ -17,7 +17,7 @@ use crate::provider::Keys;
 
 const FILE: &str = "second-seat.json";
 
-/// An open second seat. Dropping it takes the file away.
+/// An invitation for the approver's console. Dropping it deletes the file.
 #[derive(Debug)]
 pub struct SecondOperator {
     file: PathBuf,
@@ -27,13 +27,13 @@ pub struct SecondOperator {
 /// What somebody needs to sit down.
 #[derive(Debug)]
 pub struct JoinInfo {
-    /// The address of the database, with the second person's login.
+    /// The address of the database, with the approver's database user.
     pub database: SecretString,
     /// The provider's base URL.
     pub provider: String,
     /// Whether that provider reads keys: both consoles judge by the same promise.
     pub keys: Keys,
-    /// Who has the first seat: the second person is somebody else.
+    /// The name of the first operator. The approver must have another name.
     pub first: String,
 }
 

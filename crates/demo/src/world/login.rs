@@ -10,7 +10,7 @@ use crate::cluster::{Cluster, ClusterError, LabDatabase, Login};
 pub(super) enum Role {
     /// Who looks up, resumes, holds and asks.
     Operator,
-    /// The second person, who says yes or no to what an operator asked for.
+    /// Approves or refuses operators' requests.
     Approver,
 }
 

@@ -8,7 +8,7 @@ use crate::provider::ProviderFeatures;
 use crate::system::System;
 use crate::traffic::TrafficRate;
 
-/// What the lab's databases call themselves; a phrase begins with it.
+/// The environment name of the demo's databases. Confirmation phrases begin with it.
 pub const ENVIRONMENT: &str = "demo";
 /// The kind of environment that is.
 pub const ENVIRONMENT_KIND: &str = "demo";
@@ -16,18 +16,18 @@ pub const ENVIRONMENT_KIND: &str = "demo";
 /// How to start a world.
 #[derive(Debug, Clone)]
 pub struct WorldOptions {
-    /// The story that is told; none: an ordinary day.
+    /// The incident to produce, or `None` for an ordinary day.
     pub incident: Option<&'static Incident>,
-    /// The same seed tells the same story.
+    /// The same seed produces the same incident.
     pub seed: u64,
-    /// How many pods. A story needs two.
+    /// The number of pods. An incident needs two.
     pub pods: usize,
     pub traffic: TrafficRate,
     /// What kind of provider it has; the service knows.
     pub provider: ProviderFeatures,
     /// What there is beside payments; an incident adds what it needs.
     pub systems: Vec<System>,
-    /// How long all is well before the story begins.
+    /// The time before the incident begins.
     pub calm: Duration,
     /// How long a lease lives: what "stuck" counts from.
     pub lease: Duration,
@@ -37,7 +37,8 @@ pub struct WorldOptions {
 }
 
 impl WorldOptions {
-    /// The demo's world: the server the environment allows, traffic, and a moment of calm before the story.
+    /// The options of `unstuck demo`: a server chosen by the environment, traffic, and a short
+    /// delay before the incident.
     pub fn demo(incident: &'static Incident) -> Self {
         Self {
             incident: Some(incident),
@@ -46,7 +47,7 @@ impl WorldOptions {
         }
     }
 
-    /// A world for a test: the story at once, no traffic beside it.
+    /// The options for a test: the incident starts at once, without other traffic.
     pub fn quiet(incident: Option<&'static Incident>) -> Self {
         Self {
             incident,

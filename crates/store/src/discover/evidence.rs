@@ -19,7 +19,7 @@ pub struct Role {
     pub facts: &'static [(Fact, i32)],
     /// From this weight on it is sure, when nothing else comes near.
     pub sure: i32,
-    /// From this weight on it is worth a question; `None`: nobody is asked about it.
+    /// The weight at which the user is asked to confirm. With `None` the user is never asked.
     pub ask: Option<i32>,
 }
 
@@ -65,7 +65,7 @@ pub struct Bar {
     /// From this weight on it is sure, when the next one is that much lighter.
     pub sure: i32,
     pub lead: i32,
-    /// From this weight on it is worth a question; `None`: nobody is asked about it.
+    /// The weight at which the user is asked to confirm. With `None` the user is never asked.
     pub ask: Option<i32>,
 }
 

@@ -9,7 +9,7 @@ use payments::evidence::{Absence, Class, LookupOutcome, Mode, Observed, Observed
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
 
 impl Gateway {
-    /// Asks everything there is to ask about a record. One question without an answer and nothing is concluded.
+    /// Runs every look-up for a record. If one gets no response, nothing is concluded.
     pub(in crate::service) async fn sight(&self, record: &Held) -> LookupOutcome {
         match self.charges(record).await {
             Ok(charges) if charges.is_empty() => LookupOutcome::NotFound {

@@ -10,7 +10,7 @@ use crate::service::gateway::Called;
 /// Why a charge was not sent. Nothing reached the provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::service) enum NotSent {
-    /// The lease is over or somebody else's, or the hand back's time is up.
+    /// The lease has expired or belongs to another worker, or the retry request has expired.
     TooLate,
     /// The provider may have forgotten the key: with it, a charge could be a second one.
     KeyTooOld,
@@ -76,8 +76,9 @@ impl Records {
         Ok(Ok(call))
     }
 
-    /// How long a call may still leave, by the lease and the hand back; `None`: the record is not ours any more.
-    /// Asked right before sending: a worker that slept since it wrote `provider_called` must not send.
+    /// Returns the time left to send a call under the lease and the retry request, or `None` if the
+    /// lease is lost. It is checked right before sending, because the worker may have been
+    /// suspended since it wrote `provider_called`.
     pub(in crate::service) async fn time_left(&self, held: &Held) -> Sql<Option<Duration>> {
         let left = held.query(
             "SELECT extract(epoch FROM least(locked_until, $4) - clock_timestamp())::float8 FROM idempotency_keys

@@ -12,14 +12,14 @@ use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
 use payments::record::RecordDetail;
 use payments::time::Instant;
 
-/// A record that people handed back.
+/// An operator's request to retry a record.
 #[derive(Debug, Clone, sqlx::FromRow)]
 pub(in crate::service) struct HandBack {
     /// Its row in `unstuck.decision`.
     pub(in crate::service) id: i64,
     scope: String,
     key: String,
-    /// The attempt it was handed back with; the take makes it one more.
+    /// The record's attempt when the retry was requested. Claiming the request increments it.
     pub(in crate::service) attempt: i64,
     pub(in crate::service) not_after: Instant,
     /// Who took it; `None` while it waits.
@@ -32,7 +32,7 @@ impl HandBack {
     }
 }
 
-/// The result of claiming a hand back.
+/// The result of claiming a retry request.
 #[derive(Debug)]
 pub(in crate::service) enum Take {
     /// Ours: the record as it was before, and our lease.
@@ -43,7 +43,7 @@ pub(in crate::service) enum Take {
     Refused(String),
 }
 
-/// How a hand back ends.
+/// The outcome of a retry request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub(in crate::service) enum Ending {
@@ -60,7 +60,7 @@ impl Ending {
 }
 
 impl Records {
-    /// Whether schema `unstuck` is there and this login may serve hand backs.
+    /// Whether schema `unstuck` is installed and this database user may serve retry requests.
     pub(in crate::service) async fn may_serve(&self) -> Sql<bool> {
         sqlx::query_scalar(
             "SELECT coalesce((SELECT has_schema_privilege(n.oid, 'USAGE') AND has_function_privilege(p.oid, 'EXECUTE')
@@ -84,7 +84,7 @@ impl Records {
         sqlx::query_as(unfinished).fetch_all(&self.pool).await
     }
 
-    /// What the look-ups said that a hand back rests on.
+    /// Returns the results of the look-ups that a retry request is based on.
     pub(in crate::service) async fn looked_up(&self, id: i64) -> Sql<Vec<Evidence>> {
         let rows = sqlx::query(
             "SELECT id, operator, provider, started_at, outcome, definitive, observed FROM unstuck.recoverer_evidence($1)",
@@ -97,7 +97,7 @@ impl Records {
             .collect()
     }
 
-    /// Takes a hand back and the lease of its attempt in one transaction: both or neither.
+    /// Claims a retry request and takes the lease of its attempt, in one transaction.
     pub(in crate::service) async fn take_handed_back(&self, wanted: &HandBack) -> Sql<Take> {
         let mut tx = self.pool.begin().await?;
         let (outcome, why): (String, Option<String>) =

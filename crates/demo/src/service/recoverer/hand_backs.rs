@@ -15,13 +15,13 @@ use crate::service::records::{Ending, HandBack, Held, Take};
 use crate::service::stall::StallPoint;
 use payments::recovery::{Decision, Step};
 
-/// The channel on which a hand back is announced.
+/// The channel on which retry requests are announced.
 const CHANNEL: &str = "unstuck_resume";
 /// An announcement can get lost with its connection: what waits is asked for as well.
 const EVERY: Duration = Duration::from_secs(2);
 
 impl Worker {
-    /// Serves hand backs for ever.
+    /// Serves retry requests until the task is stopped.
     pub(in crate::service) async fn serve_hand_backs(self) {
         let mut known = HashMap::new();
         loop {

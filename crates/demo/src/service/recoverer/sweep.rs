@@ -46,7 +46,8 @@ impl Worker {
     ) -> Result<(), sqlx::Error> {
         let expired = self.flow.records.turns(sweeper).await?;
         known.retain(|id, _| expired.contains(id));
-        // What people handed back is served as a hand back: a take of ours would make another attempt of it.
+        // Skip records with a retry request, because taking their lease here would change their
+        // attempt.
         let waiting = if self.flow.records.may_serve().await? {
             self.flow.records.waiting().await?
         } else {

@@ -16,7 +16,7 @@ use crate::service::options::PROVIDER;
 pub(in crate::service) enum Applied {
     /// The payment is final now.
     Changed,
-    /// The books say so already, or it says nothing final.
+    /// The database already agrees, or the event is not final.
     Nothing,
     /// Not yet, or not without a person: why.
     Kept(&'static str),
