@@ -1,4 +1,4 @@
-//! Evidence bundles: a whole case in one file, TOML or JSON. They come from anywhere, so they may hold anything.
+//! Evidence bundles: a whole case in one TOML or JSON file. Their content is untrusted.
 
 use serde_json::{Number, Value};
 
@@ -10,11 +10,11 @@ mod strict;
 /// The largest bundle that is read, in bytes. Ten thousand rows of a kind need less than a tenth of it.
 pub const LARGEST: u64 = 64 * 1024 * 1024;
 
-/// How many values, rows and lists a bundle may have, in all. Counted before it is read into memory: a million empty
-/// rows are few bytes in a file and very many in memory.
+/// The maximum total number of values, rows and lists in a bundle. They are counted before parsing,
+/// because a million empty rows are small in a file and large in memory.
 pub const MOST_PIECES: usize = 1_000_000;
 
-/// The longest explanation of a mistake, in characters: a parser likes to show the whole line.
+/// The maximum length of a parse error in characters. Parsers often quote the whole line.
 const LONGEST_WHY: usize = 600;
 
 #[derive(Debug, thiserror::Error)]
@@ -22,22 +22,25 @@ pub enum NoBundle {
     /// The file cannot be opened or read.
     #[error("{file} cannot be read: {why}")]
     Unreadable { file: String, why: std::io::Error },
-    /// A folder, a pipe, a device.
-    #[error("{0} is not a file. To read from a pipe: unstuck triage --from -")]
+    /// The path is a folder, a pipe or a device.
+    #[error("{0} is not a regular file. To read from a pipe, run unstuck triage --from -")]
     NoFile(String),
     /// The file is larger than any case.
-    #[error("the bundle is larger than {} MiB: cut it to the rows of one question", LARGEST / 1024 / 1024)]
+    #[error("the bundle is larger than {} MiB. Reduce it to the rows of one support question", LARGEST / 1024 / 1024)]
     TooLarge,
-    #[error("the bundle is not text: byte {0} is not UTF-8")]
+    #[error("the bundle is not a text file: byte {0} is not valid UTF-8")]
     NoText(usize),
     /// The file is neither TOML nor JSON.
-    #[error("the bundle is not a case: {0}")]
+    #[error("the bundle is not valid TOML or JSON: {0}")]
     NoDocument(String),
-    /// A field holds something else than its name says, or there is too much of something.
+    /// A field has the wrong type or exceeds a size limit.
     #[error(transparent)]
     NoCase(#[from] NoCase),
-    /// There is more in it than in any case.
-    #[error("the bundle has more than {MOST_PIECES} values: cut it to the rows of one question")]
+    /// The bundle has too many values.
+    #[error(
+        "the bundle has more than {MOST_PIECES} values. Reduce it to the rows of one support \
+     question"
+    )]
     TooMuch,
 }
 
@@ -77,7 +80,8 @@ fn not(why: &dyn std::fmt::Display) -> NoBundle {
     NoBundle::NoDocument(short)
 }
 
-/// At least as many as there are values: every one but the first follows one of these.
+/// Returns an upper bound on the number of values: each but the first follows one of these
+/// characters.
 fn pieces(text: &str) -> usize {
     text.bytes()
         .filter(|byte| matches!(byte, b'{' | b'[' | b',' | b'='))
@@ -103,7 +107,7 @@ impl Form {
     }
 }
 
-/// The same document; times may stand without quotes in TOML, and lose nothing by getting them.
+/// Converts TOML to JSON. Unquoted TOML times become strings.
 fn from_toml(value: toml::Value) -> Result<Value, String> {
     Ok(match value {
         toml::Value::String(text) => Value::String(text),

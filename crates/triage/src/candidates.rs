@@ -1,4 +1,4 @@
-//! Records that an id, or an amount and a day, may mean.
+//! The records that may match a search term, such as an id or an amount and a day.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,7 +6,8 @@ use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::money::Money;
 use payments::time::Instant;
 
-/// As many candidates of one clue are listed. There may be more, of other scopes, too.
+/// The maximum number of candidates that are listed for one search term. There may be more, also in
+/// other scopes.
 pub const MOST_CANDIDATES: usize = 50;
 
 /// A candidate for an id a person typed.
@@ -15,12 +16,12 @@ pub struct Candidate {
     pub id: RecordId,
     pub order: Option<OrderId>,
     pub payment: Option<PaymentId>,
-    /// Which id matched, or that it was the amount.
+    /// The id that matched, or a note that the amount did.
     pub why: String,
     pub money: Option<Money>,
-    /// When it was paid, or the record made.
+    /// The time of the payment, or of the record's creation.
     pub at: Option<Instant>,
-    /// Whether it is what was named.
+    /// The kind of match.
     pub matched: Matched,
 }
 

@@ -1,8 +1,9 @@
-//! A case: what is on the table for one support question, source by source.
+//! A case: all the evidence for one support question, by source.
 //!
-//! The format is shared with other tools (`unstuck triage --from FILE`, TOML or JSON): names of tables and fields are
-//! part of it. A source that is absent is one we do not have, which is not the same as one that is empty. Amounts are
-//! minor units of the currency beside them; times are UTC; an absent field is not known.
+//! The format is shared with other tools (`unstuck triage --from FILE`, TOML or JSON), so table and
+//! field names must not change. An absent source is unavailable, which differs from an empty one.
+//! Amounts are in minor units of the currency beside them, times are UTC, and an absent field is
+//! not known.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +25,7 @@ pub mod file;
 mod masked;
 mod serde_names;
 
-/// How long keys are kept when nobody says: 24 hours.
+/// The default retention of keys.
 const RETENTION_HOURS: u32 = 24;
 
 /// Everything known about one support question.
@@ -33,16 +34,16 @@ const RETENTION_HOURS: u32 = 24;
 pub struct Case {
     pub about: Option<String>,
     pub asked: Option<String>,
-    /// The records that the question was found to be about; without them, what was typed says so.
+    /// The records that the search found. If this is empty, `asked` selects the purchases.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub found: Vec<RecordId>,
     pub now: Option<Instant>,
-    /// How long keys are kept; 24 when absent.
+    /// The retention of keys in hours. The default is 24.
     pub retention_hours: Option<u32>,
-    /// The same in seconds, where it is no whole number of hours; goes before the hours.
+    /// The retention in seconds. It takes precedence over the hours.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retention_s: Option<u64>,
-    /// How often one order may be paid; absent when nobody knows.
+    /// Whether an order may be paid more than once, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order_paid: Option<OrderPaid>,
     #[serde(rename = "request", skip_serializing_if = "Option::is_none")]
@@ -62,16 +63,18 @@ pub struct Case {
     /// Lines of the provider's report.
     #[serde(rename = "settlement", skip_serializing_if = "Option::is_none")]
     pub settlements: Option<Vec<SettlementLine>>,
-    /// What the recovery table says of its records, when somebody asked it.
+    /// The recovery table's step for each record, if it was evaluated.
     #[serde(rename = "step", skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<RecordStep>,
-    /// Keys of the case about which the provider was not asked, or did not answer: it may know of more charges.
+    /// The keys that were not looked up, or whose look-up failed. The provider may have more
+    /// charges for them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub not_asked: Vec<RecordId>,
     /// Sources of which not every row could be read, each with the reason.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub cut: Vec<String>,
-    /// What an empty response of the provider is worth. Bundles and look-ups of earlier releases have none.
+    /// Whether an empty response can be trusted. Bundles and look-ups of earlier releases have no
+    /// calibration.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub calibration: Option<Calibration>,
     /// Charges of about the same time that no id ties to any payment or order.
@@ -92,7 +95,7 @@ pub struct NearbyOrder {
     pub payment: PaymentRow,
     /// Absent while the provider has not been asked about it.
     pub verdict: Option<Verdict>,
-    /// The charges of that order that took money and were not refunded.
+    /// The charges of that order that were captured and not refunded.
     pub charges: Vec<ProviderRef>,
 }
 
@@ -112,17 +115,17 @@ pub enum LookupResult {
     Unreachable,
 }
 
-/// How often one order may be paid.
+/// Whether an order may be paid more than once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OrderPaid {
-    /// Once: a second payment is one too many.
+    /// A second payment is a double charge.
     Once,
     /// Several times: renewals, split tender.
     Several,
 }
 
-/// A request that reached the API, and its answer.
+/// A request that reached the API, and its response.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Request {
@@ -134,17 +137,17 @@ pub struct Request {
     pub method: Option<String>,
     pub path: Option<String>,
     pub order: Option<OrderId>,
-    /// How much, in minor units.
+    /// The amount in minor units.
     pub amount: Option<i64>,
     pub currency: Option<String>,
     pub fingerprint: Option<String>,
     pub status: Option<u16>,
-    /// Whether the answer was a stored one.
+    /// Whether the response was replayed from the record.
     pub replayed: Option<bool>,
-    /// The scope of the record the answer came from, where the service logs it.
+    /// The scope of the record that the response came from, if the service logs it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answered_scope: Option<Scope>,
-    /// The payment the answer spoke of, where the service logs it.
+    /// The payment that the response named, if the service logs it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answered_payment: Option<PaymentId>,
 }
@@ -160,16 +163,17 @@ pub struct KeyRecord {
     pub fingerprint: Option<String>,
     /// `processing` or `done`, as the service writes it.
     pub status: Option<String>,
-    /// How far the operation is known to have got.
+    /// The last step that the operation is known to have reached.
     pub recovery_point: Option<String>,
-    /// When the lease ends, or ended.
+    /// The expiry of the lease.
     pub locked_until: Option<Instant>,
-    /// How often the lease was taken.
+    /// The number of times that the lease was taken.
     pub attempt: Option<u32>,
-    /// The status of the stored answer.
+    /// The status of the stored response.
     pub response_code: Option<u16>,
     pub provider_ref: Option<ProviderRef>,
-    /// When it was stored. One that was removed and stored again has a later time than its first request.
+    /// The creation time. A record that was deleted and created again is younger than its first
+    /// request.
     pub created_at: Option<Instant>,
 }
 
@@ -186,14 +190,14 @@ pub struct PaymentRow {
     pub scope: Option<Scope>,
     /// The key it was made under.
     pub key: Option<Key>,
-    /// The customer; masked in everything that leaves the screen.
+    /// The customer, who is masked in every export.
     pub customer: Option<String>,
     #[serde(with = "serde_names::status")]
     pub status: Option<PaymentStatus>,
-    /// How much, in minor units.
+    /// The amount in minor units.
     pub amount: Option<i64>,
     pub currency: Option<String>,
-    /// Who was asked to charge it, where that is known.
+    /// The provider, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub provider: Option<ProviderName>,
     pub provider_ref: Option<ProviderRef>,
@@ -202,12 +206,12 @@ pub struct PaymentRow {
     /// Whether its failure reason or a logged call shows a timeout. Absent when nobody looked.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timed_out: Option<bool>,
-    /// Why its provider cannot be asked. Absent when it can.
+    /// The reason why its provider cannot be queried, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub coverage: Option<Coverage>,
 }
 
-/// Why no configured provider can tell about a payment.
+/// The reason why a payment cannot be looked up at any configured provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Coverage {
@@ -228,11 +232,11 @@ pub struct Transition {
     #[serde(with = "serde_names::status")]
     pub to: Option<PaymentStatus>,
     pub at: Option<Instant>,
-    /// By whom and why: `api: provider timeout`.
+    /// The author and the reason, such as `api: provider timeout`.
     pub by: Option<String>,
 }
 
-/// A charge as the provider tells it.
+/// A charge as the provider reports it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Charge {
@@ -249,20 +253,20 @@ pub struct Charge {
     pub order: Option<OrderId>,
     /// The key it was made with: empty when it was sent without one, absent when nobody knows.
     pub provider_key: Option<ProviderKey>,
-    /// What its state means for money.
+    /// Its provider-neutral state.
     #[serde(deserialize_with = "serde_names::class::deserialize")]
     pub class: Option<Class>,
-    /// What was asked for, in minor units.
+    /// The requested amount in minor units.
     pub amount: Option<i64>,
     pub captured: Option<i64>,
     pub refunded: Option<i64>,
     pub currency: Option<String>,
     /// When it was made, by the provider's clock.
     pub created_at: Option<Instant>,
-    /// What speaks against its being ours, where the recovery table found something.
+    /// The reason why it may not be ours, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub doubt: Option<String>,
-    /// When the provider was asked; absent when nobody wrote it down.
+    /// The time of the look-up, if it was recorded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub asked_at: Option<Instant>,
     /// The provider's reason for declining the last attempt.
@@ -304,10 +308,10 @@ pub struct Webhook {
     #[serde(rename = "ref")]
     pub provider_ref: Option<ProviderRef>,
     pub at: Option<Instant>,
-    /// When it was applied; absent when it was not, or nobody knows.
+    /// The time at which it was applied. Absent if it was not applied, or if that is not known.
     pub applied_at: Option<Instant>,
     pub times_applied: Option<u32>,
-    /// What it says was captured, in minor units, where the service keeps that.
+    /// The captured amount in minor units, if the service stores it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub amount: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -328,7 +332,7 @@ pub struct SettlementLine {
     /// The order, as the report writes it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order: Option<OrderId>,
-    /// The movement's own id: the same movement may stand in two reports.
+    /// The id of the movement, which can appear in two reports.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub movement: Option<String>,
     /// `charge`, `refund`, `chargeback` or `fee`.
@@ -336,33 +340,33 @@ pub struct SettlementLine {
     pub kind: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub part: Option<LinePart>,
-    /// How much, in minor units.
+    /// The amount in minor units.
     pub amount: Option<i64>,
     pub currency: Option<String>,
     pub at: Option<Instant>,
 }
 
-/// How a report line belongs to its charge, where it is neither the whole charge nor a real refund.
+/// The role of a report line that is neither a whole charge nor a real refund.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LinePart {
     /// One capture of an authorisation.
     Capture,
-    /// Takes back the part of a hold that was not captured, or a debit that bounced.
+    /// Reverses the uncaptured part of an authorisation hold, or a debit that bounced.
     Undone,
 }
 
-/// What may be done next with a record, by the recovery table.
+/// The next step for a record, according to the recovery table.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RecordStep {
     /// The namespace of its key.
     pub scope: Option<Scope>,
     pub key: Option<Key>,
-    /// What may be done next; absent when nothing is left to do.
+    /// The next step. Absent if nothing is left to do.
     pub next: Option<Next>,
     pub why: Option<String>,
-    /// From when a look-up can tell more.
+    /// The earliest time at which another look-up is useful.
     pub look_again: Option<Instant>,
     /// Whether it is proven that the provider made no charge for it.
     pub not_charged: Option<bool>,
@@ -375,7 +379,7 @@ pub struct RecordStep {
     /// A stored provider id that the provider does not know.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unknown_id: Option<ProviderRef>,
-    /// Why the latest look-up got no response, or only a part of one.
+    /// The reason why the latest look-up failed, wholly or in part.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unanswered: Option<String>,
 }
@@ -459,7 +463,8 @@ impl Case {
         rows().next().is_some() && rows().all(|row| row.coverage == Some(Coverage::OtherMethod))
     }
 
-    /// Takes in the rows of another order. A source that one of the two does not have is not had for both.
+    /// Adds the rows of another order. A source that is missing from either case is missing from
+    /// the result.
     pub fn extend(&mut self, other: Self) {
         fn both<T: PartialEq>(one: &mut Option<Vec<T>>, other: Option<Vec<T>>) {
             *one = one.take().zip(other).map(|(mut one, other)| {
@@ -484,7 +489,7 @@ impl Case {
         self.nearby.extend(other.nearby);
     }
 
-    /// How long keys are kept.
+    /// Returns the retention of keys.
     pub fn retention(&self) -> Seconds {
         let hours = u64::from(self.retention_hours.unwrap_or(RETENTION_HOURS));
         Seconds(self.retention_s.unwrap_or(hours.saturating_mul(3_600)))
@@ -501,6 +506,9 @@ pub(crate) fn is_keyless(id: &RecordId) -> bool {
     id.scope.as_str() == "payment"
 }
 
-/// The doubt about a charge beside which nothing can be said about its purchase.
+/// The note on a charge that may belong to another database. It prevents any verdict on the
+/// purchase.
+///
+/// Bundles store this text and the verdict compares it, so it must not change.
 pub const MAY_BE_FOREIGN: &str = "a charge names only the order, and another database of this provider may have an \
     order with that id. Look for the charge there; if no id is used twice, set unique_orders in [policy]";

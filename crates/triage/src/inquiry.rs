@@ -1,7 +1,8 @@
-//! One inquiry for record page, ticket, `triage` and `show`: find, read, ask, judge.
+//! Answers a support question for the record page, the ticket, `triage` and `show`.
 //!
-//! The recovery table says what may be done with each record; the judge of a case goes by that, and never decides it a
-//! second time. What is asked about the same payment in the same second has the same answer everywhere.
+//! The recovery table decides the step for each record, and the verdict uses that step without
+//! deciding it again. All callers therefore give the same answer for the same payment at the same
+//! time.
 
 use std::collections::BTreeMap;
 
@@ -25,17 +26,18 @@ use payments::record::RecordDetail;
 use payments::recovery::{self, NotFound, Refused, Step, not_found};
 use payments::time::{Instant, Seconds};
 
-/// What is known of one key of a case.
+/// The record and the look-ups of one key of a case.
 #[derive(Debug, Clone, Copy)]
 pub struct KeyFile<'a> {
     pub id: &'a RecordId,
     /// Its record; absent when it is gone.
     pub detail: Option<&'a RecordDetail>,
-    /// What the provider said of it, in any order.
+    /// Its look-ups, in any order.
     pub evidence: &'a [Evidence],
 }
 
-/// Takes into a case what the provider said of its keys and what may be done with each record, and judges it.
+/// Adds the look-ups and the next step of each record to a case, and returns the case with its
+/// verdict.
 pub fn answer(
     read: &Case,
     keys: &[KeyFile<'_>],
@@ -125,7 +127,7 @@ fn unanswered(evidence: &Evidence) -> Option<String> {
     }
 }
 
-/// Notes on a charge what speaks against its being ours, unless it is surely that of one of the records.
+/// Notes on each charge why it may not be ours, unless it clearly belongs to one of the records.
 fn mark_doubtful(case: &mut Case, keys: &[KeyFile<'_>]) {
     let mut doubts: BTreeMap<&ProviderRef, Option<String>> = BTreeMap::new();
     for key in keys {
@@ -136,10 +138,12 @@ fn mark_doubtful(case: &mut Case, keys: &[KeyFile<'_>]) {
                 ChargeOwner::Contested { ours, theirs } => {
                     Some(format!("the charge names {theirs} as well as {ours}"))
                 }
-                ChargeOwner::Unnamed => Some("nothing on the charge says whose it is".to_owned()),
+                ChargeOwner::Unnamed => {
+                    Some("the charge has no id that links it to a payment".to_owned())
+                }
                 ChargeOwner::ThisOrder | ChargeOwner::Another { .. } => continue,
             };
-            // No doubt comes before any doubt, whatever the order of the records.
+            // A clear match with any record wins, whatever the order of the records.
             doubts
                 .entry(&hit.provider_ref)
                 .and_modify(|known| *known = known.take().min(doubt.clone()))
@@ -256,7 +260,7 @@ fn missed_another(case: &Case, key: &KeyFile<'_>, context: &Context) -> bool {
         .is_none_or(|last| latest.started_at <= Seconds(settle).after(last))
 }
 
-/// What the provider's events and settlement reports say of the charges of a case.
+/// Returns the changes to the case's charges that events and settlement reports show.
 pub fn told(case: &Case) -> Vec<Told> {
     let events = case.webhooks.iter().flatten().filter_map(|event| {
         Some(Told {
@@ -279,10 +283,10 @@ pub fn told(case: &Case) -> Vec<Told> {
     events.chain(Told::in_report(lines)).collect()
 }
 
-/// The step of the recovery table as a support answer names it.
+/// Converts a step of the recovery table to the next step of a support answer.
 fn in_words(row: u8, step: Step) -> (Option<Next>, Option<String>, Option<Instant>) {
     match step {
-        // Row 1: somebody is working on it.
+        // Row 1: a worker may still be running.
         Step::Refuse(Refused { why, .. }) if row == 1 => (Some(Next::Wait), Some(why), None),
         Step::Refuse(Refused { why, .. }) => (Some(Next::HandOver), Some(why), None),
         Step::NothingToDo => (None, None, None),

@@ -10,11 +10,11 @@ use payments::time::{Instant, age, words};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Lane {
     Client,
-    /// The API, or a pod of it, answered.
+    /// A response of the API.
     Api,
     /// The record or the payment changed.
     Record,
-    /// The provider did something, by its own clock.
+    /// A charge, timed by the provider's clock.
     Provider,
     /// An event of the provider arrived or was applied.
     Webhook,
@@ -45,17 +45,17 @@ impl Lane {
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Entry {
-    /// When; absent for what has no time, which stands at the end.
+    /// The time, if known. Entries without one are listed last.
     pub at: Option<Instant>,
     pub lane: Lane,
     pub what: String,
     pub reference: Option<String>,
 }
 
-/// Why a lane is empty.
+/// The reason why a lane is empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Gap {
-    /// We have the source and it says nothing.
+    /// The source is available and has no entries.
     NotReached,
     NoSource,
 }
@@ -63,13 +63,14 @@ pub enum Gap {
 impl Gap {
     pub fn word(self) -> &'static str {
         match self {
-            Self::NotReached => "not reached",
-            Self::NoSource => "we do not have this source",
+            Self::NotReached => "no entries",
+            Self::NoSource => "this source is not available",
         }
     }
 }
 
-/// What follows what when one lane tells of one moment: nothing is applied before it was received.
+/// The order of entries that share a lane and a time. For example, an event is received before it
+/// is applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
     Asked,
@@ -90,7 +91,7 @@ type Found = Vec<(Step, Entry)>;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lanes {
-    /// In time order; what happened at once, in the order of the lanes, and in a lane as one thing follows another.
+    /// The entries, sorted by time, then by lane, then by step.
     pub entries: Vec<Entry>,
     /// The lanes without an entry, and why.
     pub gaps: Vec<(Lane, Gap)>,
@@ -148,7 +149,8 @@ impl Lanes {
         Self { entries, gaps }
     }
 
-    /// How much later than the first entry: `+11.2s`, `+1m05s`; nothing for what has no time.
+    /// Returns the time since the first entry, such as `+11.2s` or `+1m05s`. `None` for an entry
+    /// without a time.
     pub fn after_start(&self, entry: &Entry) -> Option<String> {
         let first = self.entries.first()?.at?;
         let passed = entry.at?.signed_duration_since(first);
@@ -174,7 +176,8 @@ fn with_money(what: &str, amount: Option<i64>, currency: Option<&String>) -> Str
     money(amount, currency).map_or_else(|| what.to_owned(), |money| format!("{what} {money}"))
 }
 
-/// A service may note a request when it answers. The first of a key was there when its record was stored.
+/// Returns the time of a request. A service may log a request only when it responds, so the first
+/// request of a key is dated no later than its record.
 fn asked_at(case: &Case, row: &Request) -> Option<Instant> {
     let mut of_key = case
         .requests
@@ -218,11 +221,11 @@ fn request(case: &Case, row: &Request, found: &mut Found) {
             reference: reference.clone(),
         },
     ));
-    // A request whose answer nobody noted is not one that was never answered.
+    // A response that was not logged may still have been sent.
     let what = match (row.status, row.replayed) {
-        (Some(status), Some(true)) => format!("answered {status}, the stored answer"),
-        (Some(status), Some(false) | None) => format!("answered {status}"),
-        (None, Some(_) | None) => "answer not known".to_owned(),
+        (Some(status), Some(true)) => format!("responded {status} (stored response)"),
+        (Some(status), Some(false) | None) => format!("responded {status}"),
+        (None, Some(_) | None) => "response not known".to_owned(),
     };
     found.push((
         Step::Answered,
@@ -255,7 +258,7 @@ fn records(case: &Case, found: &mut Found) {
             scope.map_or("", |scope| scope.as_str()),
             key.map_or("", |key| key.as_str()),
         );
-        // What a removed record leaves behind: a request that is older than it.
+        // A request that is older than its record suggests that an earlier record was deleted.
         let younger = row
             .created_at
             .zip(first.get(&id).copied())
@@ -288,7 +291,8 @@ fn records(case: &Case, found: &mut Found) {
         }
         used.remove(&id);
     }
-    // A key that was used and has no record left is a gap, and may be the cause: where we have the records.
+    // A key that was used but has no record may be the cause. This is known only if the records are
+    // available.
     for id in used.into_iter().filter(|_| case.records.is_some()) {
         let what = "no record of this key".to_owned();
         found.push((
@@ -303,14 +307,14 @@ fn records(case: &Case, found: &mut Found) {
     }
 }
 
-/// What is said of the lease of a record that may be at work.
+/// Describes the lease of a record that may still be in progress.
 fn not_done(row: &KeyRecord) -> Option<&'static str> {
     match (row.status.as_deref(), row.locked_until) {
         (Some("done"), Some(_) | None) => None,
-        (Some(_), Some(_)) => Some("lease ends, the record is not done"),
-        (Some(_), None) => Some("the record is not done, its lease is not known"),
-        (None, Some(_)) => Some("lease ends, whether the record is done is not known"),
-        (None, None) => Some("whether the record is done is not known"),
+        (Some(_), Some(_)) => Some("lease expires, record not done"),
+        (Some(_), None) => Some("record not done, lease not known"),
+        (None, Some(_)) => Some("lease expires, record status not known"),
+        (None, None) => Some("record status not known"),
     }
 }
 
@@ -327,7 +331,7 @@ fn payments(case: &Case, found: &mut Found) {
                 reference: name(row),
             },
         ));
-        // Without the changes, where it stands now is all there is.
+        // Without logged changes, only the current status can be shown.
         if case.transitions.is_none() {
             let status = row
                 .status
@@ -417,9 +421,9 @@ fn charge(case: &Case, row: &Charge) -> Entry {
     };
     let back = row.refunded.filter(|back| *back > 0);
     let back = back
-        .map(|back| with_money(", given back", Some(back), row.currency.as_ref()))
+        .map(|back| with_money(", refunded", Some(back), row.currency.as_ref()))
         .unwrap_or_default();
-    // What was taken counts, and it may be less than what was asked for.
+    // Show the captured amount, which may be less than the requested one.
     let moved = row
         .class
         .is_some_and(payments::evidence::Class::moved_money);

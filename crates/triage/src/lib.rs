@@ -1,6 +1,7 @@
-//! One support question: what the customer gave, the case, what it proves, the cause, the reply and the timeline.
+//! Answers one support question: the search term, the case, the verdict, the cause, the reply and
+//! the timeline.
 //!
-//! [`inquiry`] is the front door: it takes what was read and what the provider said, and returns the verdict.
+//! [`inquiry`] is the entry point. It takes the rows and the look-ups, and returns the verdict.
 
 pub mod bundle;
 pub mod candidates;

@@ -1,4 +1,4 @@
-//! What happened to other customers for the same cause.
+//! Other customers who were affected by the same cause.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,20 +6,21 @@ use payments::ids::{OrderId, ProviderRef, RecordId};
 use payments::money::Money;
 use payments::time::Instant;
 
-/// As many others are listed. There may be more.
+/// The maximum number of others that are listed. There may be more.
 pub const MOST_OTHERS: usize = 1_000;
 
-/// Something that happened to another customer for the same cause.
+/// Another purchase that was affected by the same cause.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Other {
-    /// The record, or the one a payment belongs to. None for a charge that our books know nothing of.
+    /// The record, or the record of the payment. `None` for a charge that our database does not
+    /// have.
     pub id: Option<RecordId>,
     pub order: Option<OrderId>,
-    /// The provider's ref of the charge it is about.
+    /// The provider id of the charge.
     pub provider_ref: Option<ProviderRef>,
     pub at: Instant,
-    /// What was taken too much, or may have been.
+    /// The amount that was, or may have been, overcharged.
     pub at_risk: Option<Money>,
-    /// What shows it, in a few words.
+    /// A short description of the evidence.
     pub what: String,
 }

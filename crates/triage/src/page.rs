@@ -1,6 +1,6 @@
-//! A case on one page: the timeline in lanes, as a picture and as text to paste.
+//! Renders a case as a page of text, and its timeline as a diagram.
 //!
-//! Everything in a case may be hostile: what leaves here is escaped for where it goes.
+//! A case is untrusted, so all output is escaped for its destination.
 
 mod answer;
 pub mod svg;
@@ -11,13 +11,13 @@ use crate::case::Case;
 use crate::lanes::{Entry, Lanes};
 use crate::verdict::{Triage, Verdict};
 
-/// How many entries a page shows; the others are counted.
+/// The maximum number of entries that a page shows. The rest are counted.
 pub const SHOWN: usize = 200;
 
-/// What stands for a time no clock shows.
-const FAR: &str = "far away";
+/// The label for a time whose year has more than four digits.
+const FAR: &str = "out of range";
 
-/// The time of an entry: `09:00:11.240Z`, or what stands for a time nobody knows.
+/// Formats the time of an entry, such as `09:00:11.240Z`, or returns a label if it has none.
 pub fn time(entry: &Entry) -> String {
     match entry.at {
         Some(at) if at.format("%Y").to_string().len() > 4 => FAR.to_owned(),
@@ -34,7 +34,7 @@ pub fn stamp(lanes: &Lanes, entry: &Entry) -> String {
     }
 }
 
-/// On which days a timeline lies: `2026-03-02`, or the first and the last.
+/// Returns the day of a timeline, such as `2026-03-02`, or its first and last day.
 pub fn days(lanes: &Lanes) -> Option<String> {
     let (first, last) = ends(lanes)?;
     Some(if first == last {
@@ -44,7 +44,8 @@ pub fn days(lanes: &Lanes) -> Option<String> {
     })
 }
 
-/// The charges that stand, and "not known" where nobody told us of any: that is not "none".
+/// Lists the charges that are not refunded. An empty list is "none" only if a source shows that,
+/// and otherwise "not known".
 pub fn standing(case: &Case, triage: &Triage) -> Vec<String> {
     let nobody_told = case.charges.is_none() && case.settlements.is_none();
     let sure = triage.verdict != Verdict::NotKnown && !nobody_told;

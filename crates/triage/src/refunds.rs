@@ -1,4 +1,4 @@
-//! The charges to give back to everybody with one cause: each once, and only where nothing is in doubt.
+//! The refund sheet for one cause. It lists each charge once, and only if the verdict is certain.
 
 use std::collections::BTreeMap;
 
@@ -8,16 +8,17 @@ use payments::money::Totals;
 use crate::case::Case;
 use crate::verdict::{Confidence, GiveBack, Next, OrderAnswer, Triage, Verdict};
 
-/// What a customer was answered, and why no charge of theirs is on the sheet.
+/// The reason why an order has no charge on the sheet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LeftOut {
     /// Not, or no longer, charged more than once.
     NotTwice,
-    /// A person has to look: a refund or dispute is on its way, a source is missing, or sources contradict each other.
+    /// Someone has to check it: a refund or dispute is in progress, a source is missing, or the
+    /// sources contradict each other.
     InDoubt,
 }
 
-/// One charge to give back, and the order that another charge pays.
+/// One charge to refund, and its order, which another charge pays.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refund {
     pub provider: ProviderName,
@@ -26,13 +27,14 @@ pub struct Refund {
 }
 
 impl Refund {
-    /// Made from the charge alone: a script that runs twice refunds once.
+    /// Returns a key that depends only on the charge, so that a script that runs twice refunds
+    /// once.
     pub fn idempotency_key(&self) -> String {
         format!("refund-of-{}", self.back.charge)
     }
 }
 
-/// A sheet that grows answer by answer.
+/// A refund sheet that is built up one verdict at a time.
 #[derive(Debug, Default)]
 pub struct Refunds {
     rows: BTreeMap<ProviderRef, Refund>,
@@ -40,7 +42,7 @@ pub struct Refunds {
 }
 
 impl Refunds {
-    /// Takes what was answered about some purchases, right after their providers were asked.
+    /// Adds the verdicts on some purchases. Call it right after their look-ups.
     pub fn add(&mut self, case: &Case, triage: &Triage) {
         for answer in &triage.orders {
             match rows(case, answer) {
@@ -58,7 +60,7 @@ impl Refunds {
         }
     }
 
-    /// Notes one that is not on the sheet.
+    /// Records an order that is left off the sheet.
     pub fn leave_out(&mut self, why: LeftOut, name: &str) {
         self.left_out.entry(why).or_default().push(name.to_owned());
     }
@@ -109,7 +111,8 @@ fn rows(case: &Case, answer: &OrderAnswer) -> Result<Vec<Refund>, LeftOut> {
     }
 }
 
-/// Who made a charge: the provider of its payment, or that of all payments of the case.
+/// Returns the provider of a charge: that of its payment, or the one that all payments of the case
+/// share.
 fn provider(case: &Case, charge: &ProviderRef) -> Option<ProviderName> {
     let payments = || case.payments.iter().flatten();
     let own = payments()

@@ -1,4 +1,5 @@
-//! What to say: to the customer, without internal ids and without promises; to engineering, with times and refs.
+//! The reply to the customer, which has no internal ids or promises, and the summary for
+//! engineering.
 
 use std::fmt::Write as _;
 
@@ -23,7 +24,7 @@ pub fn customer(case: &Case, triage: &Triage, language: &Language) -> String {
         .map(|name| row(case, name)?.created_at)
         .collect();
     let first = made.and_then(|made| made.into_iter().min());
-    // Whatever a team's file says, a text that promises nothing names no amount and no day.
+    // These texts never name an amount or a date, even if a team's own file has the placeholders.
     let names_money = !matches!(
         message,
         Message::Checking | Message::TwoOrders | Message::Refunding
@@ -35,14 +36,14 @@ pub fn customer(case: &Case, triage: &Triage, language: &Language) -> String {
     )
 }
 
-/// Whether an amount can be said to somebody who knows no minor units, and no currency but those of banks.
+/// Whether an amount can be shown to a customer, which needs a currency with known minor units.
 fn sayable(amount: &Money) -> bool {
     amount.currency.exponent().is_some()
 }
 
 fn message(case: &Case, triage: &Triage) -> Message {
-    // Nobody is told anything before the provider was asked, and lists what the answer rests on. Without our payments
-    // there may be keys that nobody asked it about.
+    // A definite reply needs a look-up that lists every charge of the verdict. Without our
+    // payments, there may be keys that were not looked up.
     let asked = case.payments.is_some() || triage.confidence == Confidence::High;
     let listed = asked
         && case.charges.is_some()
@@ -104,15 +105,15 @@ fn ever_taken(case: &Case) -> bool {
             .any(|line| line.kind.as_deref() == Some("charge"))
 }
 
-/// How much of a charge that stands was given back, as far as one source tells.
+/// The refunded part of a charge, according to one source.
 enum Back {
-    /// So much, says the provider.
+    /// The provider reports this amount.
     Of(i64),
-    /// The report has a line of it: what is left is not worked out for a customer.
+    /// A settlement report lists a refund. The remainder is not calculated for the customer.
     InReport,
 }
 
-/// The charges that stand, and of which a part was given back.
+/// Returns the refunds of the charges that were refunded in part.
 fn reduced(case: &Case, triage: &Triage) -> Vec<Back> {
     let of = |name: &ProviderRef| {
         let is_its = |id: &ProviderRef| id == name || row(case, name).is_some_and(|row| row.is(id));
@@ -144,7 +145,8 @@ fn row<'a>(case: &'a Case, name: &ProviderRef) -> Option<&'a Charge> {
         .find(|row| row.provider_ref.as_ref() == Some(name))
 }
 
-/// What stands of a customer who was charged once, in one piece or in parts; else what each charge took, if all took the same.
+/// Returns the net amount if the customer was charged once, possibly in parts. Otherwise returns
+/// the amount of each charge, if all are equal.
 fn paid(case: &Case, triage: &Triage) -> Option<Money> {
     let took = |name: &ProviderRef| {
         let charge = row(case, name)?;
@@ -172,11 +174,13 @@ fn paid(case: &Case, triage: &Triage) -> Option<Money> {
     })
 }
 
-/// The text for engineering: facts with UTC times, refs and the way back (`link`).
+/// Returns the summary for engineering, with UTC times, provider ids and the command that repeats
+/// the query (`link`).
 pub fn engineering(case: &Case, triage: &Triage, link: &str, now: Instant) -> String {
     let mut text = String::new();
     let mut line = |said: String| {
-        // One fact, one line: a line end inside an id must not begin a fact of its own. Writing to a String cannot fail.
+        // A newline inside an id must not start a new line of the summary. Writing to a `String`
+        // cannot fail.
         let said: String = said
             .chars()
             .map(|c| if c.is_control() { ' ' } else { c })
@@ -195,20 +199,23 @@ pub fn engineering(case: &Case, triage: &Triage, link: &str, now: Instant) -> St
         line(format!("Cause: {}.", cause.word()));
     }
     if let Some(note) = triage.note {
-        line(format!("Also: {}.", note.word()));
+        line(format!("Note: {}.", note.word()));
     }
     if let Some(story) = &triage.story {
         line(story.clone());
     }
     if !triage.charges.is_empty() {
         let refs: Vec<String> = triage.charges.iter().map(ToString::to_string).collect();
-        line(format!("Charges that stand: {}.", refs.join(", ")));
+        line(format!(
+            "Charges that are not refunded: {}.",
+            refs.join(", ")
+        ));
     }
     if !triage.too_much.is_empty() {
-        line(format!("Taken too much: {}.", triage.too_much));
+        line(format!("Overcharged: {}.", triage.too_much));
     }
     for charge in triage.give_back() {
-        line(format!("Give back {}.", charge.sentence()));
+        line(format!("Refund {}.", charge.sentence()));
     }
     for said in &triage.because {
         line(format!("- {said}"));
@@ -220,11 +227,11 @@ pub fn engineering(case: &Case, triage: &Triage, link: &str, now: Instant) -> St
     let asked = case
         .asked
         .as_deref()
-        .map(|asked| format!("Asked: {asked}. "))
+        .map(|asked| format!("Question: {asked}. "))
         .unwrap_or_default();
     let looked = case.now.unwrap_or(now);
     line(format!(
-        "{asked}As of {} {}. Look again: {link}",
+        "{asked}As of {} {}. Check again: {link}",
         looked.format("%Y-%m-%d"),
         clock(looked)
     ));

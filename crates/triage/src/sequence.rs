@@ -1,5 +1,8 @@
-//! What happened as a sequence diagram: one lane for each client, pod, record, provider and operator, arrows in the order
-//! of time. Every arrow is a row that exists; an answer that was lost is drawn as lost; nothing leaves a dead lane.
+//! Draws a timeline as a sequence diagram, with one lane for each client, pod, record, provider and
+//! operator.
+//!
+//! Every arrow represents a real row, in time order. A lost response is drawn as lost, and the lane
+//! of a dead worker ends.
 
 use crate::lanes::{Entry, Lane, Lanes};
 use crate::page::SHOWN;
@@ -10,7 +13,7 @@ use payments::time::Instant;
 use payments::timeline::TimelineEntry;
 use std::cmp::Ordering;
 
-/// What a part of the drawing means.
+/// The meaning of a part of the diagram, which decides its colour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tone {
     Line,
@@ -21,15 +24,15 @@ pub enum Tone {
     Bad,
     /// Not known.
     Unknown,
-    /// A person, and what a person asked for.
+    /// An operator's action.
     Person,
 }
 
-/// From whom to whom, or at whom.
+/// The lanes that a step connects, or the lane on which it happens.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Way {
     Arrow(String, String),
-    /// An answer that did not arrive.
+    /// A response that did not arrive.
     Lost(String, String),
     At(String),
     Dies(String),
@@ -48,7 +51,7 @@ struct Step {
 pub struct Sequence {
     lanes: Vec<String>,
     steps: Vec<Step>,
-    /// What has no place in time; it stands below the lanes.
+    /// Entries without a time, which are listed below the lanes.
     notes: Vec<String>,
 }
 
@@ -62,7 +65,8 @@ const SERVICE: &str = "service";
 const PROVIDER: &str = "provider";
 
 impl Sequence {
-    /// Reads the timeline of a record. `deaths`: when which worker ended, and how.
+    /// Builds the diagram from a record's timeline. `deaths` has the time, name and cause of each
+    /// worker that ended.
     pub fn from_timeline(
         entries: &[TimelineEntry],
         provider: &str,
@@ -155,7 +159,7 @@ impl Sequence {
         }
     }
 
-    /// When the first of it happened.
+    /// Returns the time of the first step.
     pub fn start(&self) -> Option<Instant> {
         self.steps.first().map(|step| step.at)
     }
@@ -231,7 +235,7 @@ impl Sequence {
     }
 
     fn row(&self, step: &Step, gap: usize, dead: &[usize], charset: Charset) -> Drawn {
-        // How often stays, however little of the words fits.
+        // The repeat count is kept even when the label is truncated.
         let times = if step.times > 1 {
             format!("  ×{}", step.times)
         } else {
@@ -264,7 +268,7 @@ impl Sequence {
             (_, Ordering::Less) => ("├──", "─", "▶│"),
             (_, Ordering::Greater) => ("│◀─", "─", "─┤"),
         };
-        // The words stand on the arrow where they fit, else behind it, else before it.
+        // The label goes on the arrow if it fits, otherwise after it, otherwise before it.
         let (on, behind, before) = (
             (right - left).saturating_sub(6),
             all.saturating_sub(right + 2),
@@ -318,7 +322,7 @@ fn lanes(steps: &[Step], provider: &str) -> Vec<String> {
     lanes
 }
 
-/// What one entry of the timeline is: from whom to whom.
+/// Converts one timeline entry to a step of the diagram.
 fn step(entry: &TimelineEntry, all: &[TimelineEntry], provider: &str) -> Step {
     let parts: Vec<&str> = entry
         .detail
@@ -435,8 +439,8 @@ fn step(entry: &TimelineEntry, all: &[TimelineEntry], provider: &str) -> Step {
     }
 }
 
-/// The pod that a request reached. Its answer is the same row: so many milliseconds later, by that pod. Without exactly
-/// one such answer nobody knows.
+/// Returns the pod that received a request, by finding the response whose duration matches. `None`
+/// unless exactly one pod matches.
 fn received(entry: &TimelineEntry, all: &[TimelineEntry]) -> Option<String> {
     let is_answer = |other: &&TimelineEntry| {
         let took = other
@@ -454,13 +458,13 @@ fn received(entry: &TimelineEntry, all: &[TimelineEntry]) -> Option<String> {
     pods.pop().filter(|_| pods.is_empty())
 }
 
-/// The pod that an answer names first.
+/// Returns the pod that a response names first.
 fn worker(entry: &TimelineEntry) -> Option<String> {
     let first = entry.detail.as_deref()?.split(", ").next()?;
     (!first.is_empty() && !first.contains(' ')).then(|| first.to_owned())
 }
 
-/// Repetitions of one or two steps become one, with how often.
+/// Collapses repeats of one or two steps, and counts them.
 fn folded(steps: Vec<Step>) -> Vec<Step> {
     let mut kept: Vec<Step> = Vec::new();
     let same = |a: &Step, b: &Step| a.way == b.way && a.words == b.words;

@@ -1,4 +1,5 @@
-//! Was this customer charged twice, and why? One pure function from evidence to a verdict.
+//! Decides whether a customer was charged twice, and why. The verdict is a pure function of the
+//! evidence.
 
 use serde::{Deserialize, Serialize};
 
@@ -42,47 +43,48 @@ pub use report_evidence::report_evidence;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
-    /// One charge moved money and stands.
+    /// One charge was captured and is not refunded.
     ChargedOnce,
-    /// Two or more charges moved money for one purchase and stand.
+    /// Two or more charges for one purchase were captured and are not refunded.
     ChargedTwice,
     NotCharged,
     /// An open payment exists and nothing else moved money.
     InDoubt,
-    /// One success and one unknown on the same order: a double charge if the unknown resolves to yes.
+    /// An order has one successful payment and one with unknown outcome, which would be a double
+    /// charge if it succeeded.
     LatentDouble,
-    /// The provider took it once, our books do not say so.
+    /// The provider charged once, and our database does not record it.
     PaidNotRecorded,
     /// Two purchases, not one charged twice.
     TwoOrders,
-    /// The evidence cannot tell: sources are missing or contradict each other.
+    /// Sources are missing or contradict each other.
     NotKnown,
 }
 
-/// What else is true of a customer who was charged once.
+/// An additional fact about a customer who was charged once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Note {
-    /// A retry got the stored answer.
+    /// A retry got the stored response.
     Replayed,
     /// The other line on the statement is a hold that was never captured.
     HoldOnly,
     DeclinedBefore,
-    /// Another charge was taken and given back.
+    /// Another charge was captured and refunded.
     Refunded,
     /// One provider event was applied more than once.
     EventAppliedTwice,
 }
 
-/// How far the evidence carries.
+/// The strength of the evidence for a verdict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Confidence {
-    /// Our books and the provider agree on every charge.
+    /// Our database and the provider agree on every charge.
     High,
     /// Nothing contradicts it, and a source that would prove it is missing.
     Medium,
-    /// No promise: hand over.
+    /// The evidence is too weak for an answer, so the case is escalated.
     Low,
 }
 
@@ -90,45 +92,45 @@ pub enum Confidence {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Triage {
     pub verdict: Verdict,
-    /// Why, when charged twice; a leak across scopes is named whatever the verdict.
+    /// The cause of a double charge. A leak across scopes is reported whatever the verdict.
     pub cause: Option<Cause>,
-    /// What else is true, when charged once.
+    /// An additional fact, if the customer was charged once.
     pub note: Option<Note>,
-    /// The charges that moved money and still stand, sorted.
+    /// The charges that were captured and are not refunded, sorted.
     pub charges: Vec<ProviderRef>,
     pub next: Next,
-    /// How far the evidence carries.
+    /// The strength of the evidence.
     pub confidence: Confidence,
-    /// The interleaving in one sentence, with times: what happened, in the order in which it did.
+    /// One sentence that describes the sequence of events, with times.
     pub story: Option<String>,
     /// Sentences that name the rows which prove it.
     pub because: Vec<String>,
-    /// Sources we do not have, and what each would tell.
+    /// The missing sources, and what each would show.
     pub missing: Vec<String>,
-    /// What was taken too much, per currency; empty unless charged twice.
+    /// The overcharged amount per currency. Empty unless the customer was charged twice.
     pub too_much: Totals,
-    /// The same for each order the question is about, the one that needs somebody most first.
+    /// The verdict on each order that the question is about, most urgent first.
     #[serde(default)]
     pub orders: Vec<OrderAnswer>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderAnswer {
-    /// Which order; absent for a charge or payment that names none.
+    /// The order. Absent for a charge or payment that names none.
     pub order: Option<OrderId>,
     /// The order number that customers quote, where the mapping has `orders.code`.
     #[serde(default)]
     pub order_code: Option<OrderId>,
     pub verdict: Verdict,
-    /// Its charges that moved money and still stand.
+    /// Its charges that were captured and are not refunded.
     pub charges: Vec<ProviderRef>,
-    /// What stands of them, per currency.
+    /// Their net amount per currency.
     pub taken: Totals,
     pub next: Next,
-    /// The charges to give back; empty unless that is what to do now and it is known which.
+    /// The charges to refund. Empty unless a refund is the next step and the charges are known.
     #[serde(default)]
     pub give_back: Vec<GiveBack>,
-    /// How far the evidence carries.
+    /// The strength of the evidence.
     pub confidence: Confidence,
 }
 
@@ -160,7 +162,7 @@ impl Triage {
         }
     }
 
-    /// The charges to give back, of every order.
+    /// Returns the charges to refund for all orders.
     pub fn give_back(&self) -> impl Iterator<Item = &GiveBack> {
         self.orders.iter().flat_map(|order| &order.give_back)
     }
@@ -174,7 +176,7 @@ impl Verdict {
             Self::NotCharged => "not charged",
             Self::InDoubt => "in doubt",
             Self::LatentDouble => "may become a double charge",
-            Self::PaidNotRecorded => "paid, and not in our books",
+            Self::PaidNotRecorded => "paid, but not recorded",
             Self::TwoOrders => "two purchases, each charged once",
             Self::NotKnown => "not known",
         }
@@ -184,11 +186,11 @@ impl Verdict {
 impl Note {
     pub fn word(self) -> &'static str {
         match self {
-            Self::Replayed => "a retry got the stored answer",
-            Self::HoldOnly => "the other line is a hold that was not captured",
-            Self::DeclinedBefore => "an attempt before it was declined",
-            Self::Refunded => "something was given back",
-            Self::EventAppliedTwice => "one event of the provider was applied more than once",
+            Self::Replayed => "a retry got the stored response",
+            Self::HoldOnly => "the other statement line is an uncaptured authorisation hold",
+            Self::DeclinedBefore => "an earlier attempt was declined",
+            Self::Refunded => "an amount was refunded or charged back, or a refund is in progress",
+            Self::EventAppliedTwice => "a provider event was applied more than once",
         }
     }
 }
@@ -203,7 +205,7 @@ impl Confidence {
     }
 }
 
-/// Judges a case. Cautious: what the evidence does not carry is not said.
+/// Returns the verdict on a case. It claims nothing that the evidence does not support.
 pub fn judge(case: &Case) -> Triage {
     let books = books::sort(case);
     let mut triage = combine::answer(&books);
@@ -215,7 +217,7 @@ pub fn judge(case: &Case) -> Triage {
             Some(story) => format!("{leak} {story}"),
             None => leak,
         });
-        // Another tenant saw what is not theirs: that is nobody's to answer alone.
+        // One tenant saw another tenant's data, which always needs escalation.
         triage.next = Next::HandOver;
     }
     if triage.confidence == Confidence::Low {

@@ -1,12 +1,12 @@
-//! JSON in which a name stands once. Of two tables with one name the later would silently take the place of the other,
-//! and evidence would be gone.
+//! A JSON parser that rejects duplicate keys. Otherwise a later table would silently replace an
+//! earlier one, and evidence would be lost.
 
 use std::fmt;
 
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
 
-/// A document without double names.
+/// A document without duplicate keys.
 pub(super) struct Strict(pub(super) Value);
 
 impl<'de> Deserialize<'de> for Strict {
@@ -64,7 +64,7 @@ impl<'de> Visitor<'de> for Reader {
             let Strict(value) = entries.next_value()?;
             if all.contains_key(&name) {
                 let name: String = name.chars().take(40).collect();
-                return Err(A::Error::custom(format!("the name {name:?} stands twice")));
+                return Err(A::Error::custom(format!("the key {name:?} appears twice")));
             }
             all.insert(name, value);
         }

@@ -1,4 +1,4 @@
-//! What a look-up said, taken into a case.
+//! Adds the results of look-ups to a case.
 
 use super::file::MOST_ITEMS;
 use super::{Case, Charge};
@@ -6,7 +6,7 @@ use payments::evidence::{Absence, Evidence, LookupOutcome, Observed};
 use payments::ids::RecordId;
 
 impl Case {
-    /// Takes in a look-up made for one of the case's keys; see [`Self::add_evidence`].
+    /// Adds a look-up that was made for one of the case's keys; see [`Self::add_evidence`].
     pub fn add_look_up(&mut self, id: &RecordId, evidence: &Evidence) {
         self.add_evidence(evidence);
         let answered = match &evidence.outcome {
@@ -32,8 +32,8 @@ impl Case {
         }
     }
 
-    /// Takes in what a provider said: the newest word on a charge wins. A provider that did not answer, or may have
-    /// missed a charge, leaves the source as it was: absent stays absent.
+    /// Adds the charges of a look-up, keeping the newest state of each. A look-up that failed or
+    /// may have missed a charge does not make an absent source present.
     pub fn add_evidence(&mut self, evidence: &Evidence) {
         match &evidence.outcome {
             LookupOutcome::Found { observed, .. } => {

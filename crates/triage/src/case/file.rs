@@ -1,5 +1,7 @@
-//! A case as a document. Documents come from anywhere: what is wrong is named with its table, row and field, and a name
-//! that no case has is told, because a misspelt source would count as one that is missing.
+//! Reads a case from an untrusted document.
+//!
+//! Errors name the table, row and field. Unknown names are reported, because a misspelt source
+//! would otherwise count as missing.
 
 use serde_ignored::Path;
 use serde_json::Value;
@@ -7,13 +9,13 @@ use serde_path_to_error::{Deserializer, Track};
 
 use super::Case;
 
-/// How many rows of one table are judged: five hundred is a customer nobody has seen yet.
+/// The maximum number of rows in one table.
 pub const MOST_ROWS: usize = 10_000;
-/// How long one text may be, in bytes. Ids, words and sentences are far below it.
+/// The maximum length of one text in bytes. Ids and sentences are far shorter.
 pub const LONGEST_TEXT: usize = 16 * 1024;
-/// How many items a list in a row may have, as the other ids of a charge.
+/// The maximum number of items in a list within a row, such as the aliases of a charge.
 pub(super) const MOST_ITEMS: usize = 20;
-/// How many unknown names are told one by one.
+/// The maximum number of unknown names that are reported individually.
 const TOLD: usize = 20;
 const EVIDENCE: [&str; 7] = [
     "request",
@@ -25,30 +27,31 @@ const EVIDENCE: [&str; 7] = [
     "settlement",
 ];
 
-/// A case, and which names of its document nobody knows.
+/// A case, and the unknown names in its document.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FromFile {
     pub case: Case,
-    /// What was passed over, in sentences.
+    /// A sentence for each name that was ignored.
     pub passed_over: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoCase {
     #[error(
-        "the bundle is empty: it has not one table of evidence ([[request]], [[payment]], [[charge]], …){0}",
+        "the bundle is empty: it has no evidence table ([[request]], [[payment]], \
+         [[charge]], …){0}",
         .passed_over.first().map(|said| format!(". {said}")).unwrap_or_default()
     )]
     Empty {
-        /// What was passed over: a misspelt table, perhaps.
+        /// The names that were ignored. One may be a misspelt table.
         passed_over: Vec<String>,
     },
-    /// Something holds something else than its name says.
+    /// A value has the wrong type or size.
     #[error("{place}: {why}")]
     Wrong {
         /// Table, row (counted from 1) and field.
         place: String,
-        /// What belongs there, and what stands there.
+        /// The expected and the actual value.
         why: String,
     },
 }
@@ -56,15 +59,15 @@ pub enum NoCase {
 /// Reads a case from a document.
 ///
 /// # Errors
-/// When it has no evidence, or a field holds something else than its name says.
+/// Fails if the document has no evidence, or if a value has the wrong type or size.
 pub fn from_value(mut document: Value) -> Result<FromFile, NoCase> {
     let Some(tables) = document.as_object_mut() else {
         return Err(NoCase::Wrong {
             place: place(&[]),
-            why: "expected tables by name".to_owned(),
+            why: "expected an object with named tables".to_owned(),
         });
     };
-    // The right answer of a test: not evidence.
+    // Test cases keep their expected result here. It is not evidence.
     tables.remove("expect");
     check_size(&document, &mut Vec::new())?;
     let has_evidence = EVIDENCE
@@ -79,7 +82,7 @@ pub fn from_value(mut document: Value) -> Result<FromFile, NoCase> {
                 let mut names: Vec<&str> = path.split('.').filter(|name| *name != "?").collect();
                 let name = short(names.pop().unwrap_or_default());
                 passed_over.push(format!(
-                    "Passed over: {} has {name}, which no case has.",
+                    "Ignored: {} has {name}, which is not a known name.",
                     place(&names)
                 ));
             } else {
@@ -92,7 +95,7 @@ pub fn from_value(mut document: Value) -> Result<FromFile, NoCase> {
         let mut why = short(&error.to_string());
         // Only times are parsed from a text.
         if why.contains("input") {
-            why.push_str(" (a time with its zone, as 2026-03-02T09:00:00Z)");
+            why.push_str(" (expected a time with its zone, such as 2026-03-02T09:00:00Z)");
         }
         NoCase::Wrong {
             place: place(&names),
@@ -100,7 +103,7 @@ pub fn from_value(mut document: Value) -> Result<FromFile, NoCase> {
         }
     })?;
     if more > 0 {
-        passed_over.push(format!("Passed over: {more} more names."));
+        passed_over.push(format!("Ignored: {more} more unknown names."));
     }
     if has_evidence {
         Ok(FromFile { case, passed_over })
@@ -109,7 +112,7 @@ pub fn from_value(mut document: Value) -> Result<FromFile, NoCase> {
     }
 }
 
-/// Refuses texts and lists that no question has.
+/// Rejects texts and lists that exceed the size limits.
 fn check_size<'v>(
     value: &'v Value,
     path: &mut Vec<std::borrow::Cow<'v, str>>,
@@ -125,7 +128,7 @@ fn check_size<'v>(
         Value::String(text) if text.len() > LONGEST_TEXT => refuse(
             path,
             format!(
-                "the text is {} bytes long, and at most {LONGEST_TEXT} are read",
+                "the text is {} bytes long, and the limit is {LONGEST_TEXT}",
                 text.len()
             ),
         ),
@@ -139,7 +142,8 @@ fn check_size<'v>(
                 return refuse(
                     path,
                     format!(
-                        "{} rows, and at most {most} are judged: cut it to one question",
+                        "{} rows, and the limit is {most}. Reduce the bundle to one support \
+                         question",
                         items.len()
                     ),
                 );
@@ -161,7 +165,7 @@ fn check_size<'v>(
     }
 }
 
-/// Returns where something stands, from the names and numbers that lead there.
+/// Describes a position in the document, given the names and indexes that lead to it.
 fn place(names: &[&str]) -> String {
     let row = |nth: &str| {
         nth.parse::<usize>()
@@ -180,7 +184,7 @@ fn place(names: &[&str]) -> String {
     }
 }
 
-/// The beginning of a text: whole documents do not belong into a sentence.
+/// Truncates a text so that it fits into a message.
 fn short(text: &str) -> String {
     let mut start: String = text.chars().take(160).collect();
     if start.len() < text.len() {

@@ -1,4 +1,4 @@
-//! A case that may leave: customers masked, and whatever else in its texts names a person or opens a door.
+//! Masks customers, other personal data and credentials in a case before it is exported.
 
 use std::borrow::Cow;
 
@@ -7,7 +7,7 @@ use payments::calibration::Calibration;
 use payments::ids::{Key, OrderId, PaymentId, ProviderKey, ProviderRef, RecordId, Scope};
 use payments::mask::Masks;
 
-/// An id without what names a person: the same id stays the same everywhere.
+/// Masks personal data in ids. Equal ids stay equal.
 macro_rules! hide_ids {
     ($masks:ident: $($type:ident $id:expr),* $(,)?) => {$(
         if let Some(id) = &mut $id
@@ -19,8 +19,8 @@ macro_rules! hide_ids {
 }
 
 impl Case {
-    /// The same case with its customers masked. One customer has one mask, so that two stay two; doing it twice
-    /// changes nothing.
+    /// Returns the case with its customers masked. Each customer gets a distinct mask, and masking
+    /// twice changes nothing.
     #[must_use]
     pub fn masked(mut self) -> Self {
         let mut masks = Masks::default();
@@ -41,7 +41,7 @@ impl Case {
         // The longest first: one may be part of another.
         customers.sort_by(|a, b| (b.0.len(), &a.0).cmp(&(a.0.len(), &b.0)));
         customers.dedup();
-        // What support typed may be the customer's id alone, which no pattern knows.
+        // The search term may be a bare customer id, which no pattern matches.
         for text in [&mut self.about, &mut self.asked].into_iter().flatten() {
             *text = masks.hide(&without(text, &customers)).into_owned();
         }
@@ -62,7 +62,7 @@ impl Case {
         self
     }
 
-    /// Every text a mask may already stand in.
+    /// Returns every text that may already contain a mask.
     fn texts(&self) -> impl Iterator<Item = &str> {
         let customers = self
             .payments
@@ -177,7 +177,8 @@ impl Case {
     }
 }
 
-/// The text without customers, whose masks are known. One of a letter or two is only meant where it stands alone.
+/// Replaces customer ids with their masks. An id of one or two characters is replaced only as a
+/// whole word.
 fn without(text: &str, customers: &[(String, String)]) -> String {
     let mut text = text.to_owned();
     for (customer, mask) in customers {

@@ -1,4 +1,5 @@
-//! Words of a case that a later or another system may write differently: kept, and never taken for a known one.
+//! Parses status names that other systems may spell differently. An unknown name is never mistaken
+//! for a known one.
 
 /// A payment's status, in lower case as services write it.
 pub(super) mod status {
@@ -25,7 +26,7 @@ pub(super) mod status {
     }
 }
 
-/// What the state of a charge means for money.
+/// The provider-neutral state of a charge.
 pub(super) mod class {
     use serde::de::IntoDeserializer;
     use serde::de::value::{Error, StrDeserializer};
@@ -40,7 +41,7 @@ pub(super) mod class {
         Ok(word.map(|word| {
             let word = word.to_ascii_lowercase();
             let word: StrDeserializer<'_, Error> = word.as_str().into_deserializer();
-            // A word nobody taught us is never final.
+            // An unknown state is never final.
             Class::deserialize(word).unwrap_or(Class::Unrecognised)
         }))
     }

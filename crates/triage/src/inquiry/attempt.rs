@@ -133,14 +133,14 @@ impl<'a> Unpaid<'a> {
                 .any(|hit| is_tied(hit, self.detail));
         if self.latest.started_at <= settles_at {
             if !self.is_failed() {
-                let why = "The provider shows no money for it so far, but the checkout is recent.";
+                let why = "The provider shows no payment so far, but the checkout is recent.";
                 replace(step, Some(Next::Wait), Some(why), Some(settles_at));
             }
         } else if knows_the_account {
             end(step);
         } else if step.not_charged != Some(true) {
-            let why = "The provider found no charge, but there is no paid payment to check the key and \
-                       account with. Look for the charge in the provider's dashboard.";
+            let why = "The provider found no charge, but there is no paid payment with which to test \
+             the API key and account. Look for the charge in the provider's dashboard.";
             replace(step, Some(Next::HandOver), Some(why), None);
         }
     }

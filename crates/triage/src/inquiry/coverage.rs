@@ -1,4 +1,4 @@
-//! Finds the payments that no configured provider can tell about.
+//! Finds the payments that cannot be looked up at any configured provider.
 
 use crate::case::{Case, Coverage};
 use payments::ids::ProviderName;

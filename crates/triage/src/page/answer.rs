@@ -1,4 +1,4 @@
-//! A case as a page: the answer first, then what proves it, and last what to say and do.
+//! A case as a page: the verdict, then the evidence, then the reply and the next step.
 
 use super::{SHOWN, days, stamp, standing};
 use crate::case::Case;
@@ -20,17 +20,17 @@ pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> 
     let mut page = Page::new(format!("ANSWER  {verdict}. Confidence {sure}."));
     let facts = [
         ("Order", triage.order_labels()),
-        ("Asked", case.asked.clone()),
+        ("Question", case.asked.clone()),
         (
             "As of",
             case.now
                 .map(|now| now.format("%Y-%m-%d %H:%M:%SZ").to_string()),
         ),
         ("Cause", triage.cause.map(|cause| cause.word().to_owned())),
-        ("Also", triage.note.map(|note| note.word().to_owned())),
-        ("Stands", Some(standing(case, triage).join(", "))),
+        ("Note", triage.note.map(|note| note.word().to_owned())),
+        ("Not refunded", Some(standing(case, triage).join(", "))),
         (
-            "Too much",
+            "Overcharged",
             Some(triage.too_much.to_string()).filter(|_| !triage.too_much.is_empty()),
         ),
     ];
@@ -48,20 +48,20 @@ pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> 
             &triage.orders.iter().map(one_order).collect::<Vec<_>>(),
         );
     }
-    page.list("Because", &triage.because);
+    page.list("Reasons", &triage.because);
     page.list("Not known", &triage.missing);
     timeline(case, &mut page);
     page.section("Tell the customer");
     page.quote(customer(case, triage, language));
     page.section("Next");
-    page.fact("Do", triage.next.word());
+    page.fact("Action", triage.next.word());
     for step in application_steps(case, triage) {
         page.fact("Your step", step);
     }
     triage
         .give_back()
-        .for_each(|charge| page.fact("Give back", charge.sentence()));
-    page.fact("Look again", link);
+        .for_each(|charge| page.fact("Refund", charge.sentence()));
+    page.fact("Check again", link);
     page
 }
 
@@ -73,7 +73,11 @@ fn one_order(one: &OrderAnswer) -> String {
     let stands = if refs.is_empty() {
         String::new()
     } else {
-        format!("; {} stands: {}", one.taken, refs.join(", "))
+        format!(
+            "; {} charged and not refunded: {}",
+            one.taken,
+            refs.join(", ")
+        )
     };
     format!(
         "{order}: {}{stands}. {}.",
@@ -125,8 +129,6 @@ fn timeline(case: &Case, page: &mut Page) {
         .iter()
         .any(|entry| entry.lane == Lane::Provider)
     {
-        page.text(
-            "The provider's times are by its own clock, which may be ahead of ours or behind it.",
-        );
+        page.text("The provider's times come from its own clock, which may differ from ours.");
     }
 }

@@ -1,4 +1,5 @@
-//! The sequence diagram as a picture, cell for cell what a terminal shows. It stands alone: no script, no style sheet.
+//! The sequence diagram as a standalone SVG image that matches the terminal cell for cell. It has
+//! no script or style sheet.
 
 use super::days;
 use crate::lanes::Lanes;
@@ -11,7 +12,7 @@ const COLUMNS: usize = 150;
 const WIDE: usize = 8;
 const HIGH: usize = 15;
 
-/// The whole picture. `title` and `subtitle` stand above it.
+/// Returns the image, with `title` and `subtitle` above the diagram.
 pub fn svg(lanes: &Lanes, title: &str, subtitle: &str) -> String {
     let day = days(lanes)
         .map(|days| format!("{days} UTC. "))
@@ -70,7 +71,7 @@ fn escaped(safe: &str) -> String {
             '>' => text.push_str("&gt;"),
             '"' => text.push_str("&quot;"),
             '\'' => text.push_str("&#39;"),
-            // What XML cannot hold, even escaped.
+            // XML cannot hold these characters, even escaped.
             '\u{fffe}' | '\u{ffff}' => text.push('\u{fffd}'),
             other => text.push(other),
         }

@@ -1,4 +1,5 @@
-//! The texts for customers: one file a language, which a team can replace. `replies/en.toml` explains the form.
+//! The replies to customers, with one file for each language. A team can replace them;
+//! `replies/en.toml` explains the format.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -17,7 +18,7 @@ const FILES: &[(&str, &str)] = &[
     ("vi", include_str!("../../replies/vi.toml")),
 ];
 
-/// What the customer is told, in the words of no language yet.
+/// The kind of reply, independent of language.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, VariantArray, strum::Display,
 )]
@@ -60,12 +61,15 @@ impl Language {
         };
         language
             .day(Instant::UNIX_EPOCH)
-            .ok_or("`date` is no format; write one like \"%-d %B %Y\"")?;
+            .ok_or("`date` is not a valid date format. Use one such as \"%-d %B %Y\"")?;
         if !language.amount.contains("{number}")
             || !language.amount.contains("{currency}")
             || language.decimal.is_empty()
         {
-            return Err("`amount` needs {number} and {currency}, and `decimal` a sign".to_owned());
+            return Err(
+                "`amount` must contain {number} and {currency}, and `decimal` must not be empty"
+                    .to_owned(),
+            );
         }
         for message in Message::VARIANTS {
             let full = language.say(
@@ -76,7 +80,8 @@ impl Language {
             let bare = language.say(*message, None, None);
             if bare.trim().is_empty() || (bare + &full).contains(['{', '}', '[', ']']) {
                 return Err(format!(
-                    "`texts.{message}` needs words, with {{amount}} and {{date}} only inside [ ]"
+                    "`texts.{message}` must have text outside [ ], and may use {{amount}} \
+                     and {{date}} only inside [ ]"
                 ));
             }
         }
@@ -159,13 +164,15 @@ impl Languages {
                 .collect::<Vec<_>>()
                 .join(", ")
         };
-        self.0
-            .iter()
-            .find(|one| one.code == code)
-            .ok_or_else(|| format!("there is no language {code}; choose one of: {}", codes()))
+        self.0.iter().find(|one| one.code == code).ok_or_else(|| {
+            format!(
+                "there are no replies in the language {code}. Choose one of: {}",
+                codes()
+            )
+        })
     }
 
-    /// After the last comes the first again.
+    /// Returns the language at this position, wrapping around after the last.
     pub fn nth(&self, place: usize) -> &Language {
         static NONE: LazyLock<Language> = LazyLock::new(Language::default);
         self.0.iter().cycle().nth(place).unwrap_or(&NONE)

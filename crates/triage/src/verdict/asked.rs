@@ -1,4 +1,4 @@
-//! Which purchases a question is about.
+//! Selects the purchases that a question is about.
 
 use super::books::{Books, Purchase};
 use crate::search_term::ids_in;
@@ -68,7 +68,7 @@ pub(super) fn about<'a, 'b>(books: &'b Books<'a>) -> About<'a, 'b> {
     }
 }
 
-/// The order that a question names: a single word, or what stands behind "order".
+/// Returns the order that a question names: its only word, or the word after "order".
 fn order_in(asked: &str) -> Option<&str> {
     const ORDER: [&str; 4] = ["order", "invoice", "đơn", "hàng"];
     let mut words = asked

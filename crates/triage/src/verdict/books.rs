@@ -1,4 +1,4 @@
-//! The rows of a case, sorted: each charge once, each with the key, payment and order it belongs to.
+//! Groups the rows of a case into purchases, and links each charge to its key, payment and order.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -14,7 +14,7 @@ use payments::ids::{OrderId, RecordId, Scope};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
 
-/// A purchase: what one client bought in one order. Without an order, what one key was for.
+/// A purchase: one order of one client, or one key if there is no order.
 #[derive(Debug, Default)]
 pub(super) struct Purchase<'a> {
     /// The name used in sentences: `order A1`.
@@ -32,20 +32,20 @@ pub(super) struct Purchase<'a> {
     pub records: Vec<&'a KeyRecord>,
     /// The requests of its keys, or for its order.
     pub requests: Vec<&'a Request>,
-    /// Payments of it that carry the ref of another purchase's charge, with that charge.
+    /// Its payments that store the provider id of another purchase's charge, each with that charge.
     pub claims: Vec<(&'a PaymentRow, String)>,
     /// Its charges by their names, and by their payments.
     by_name: HashMap<String, usize>,
     by_payment: HashMap<*const PaymentRow, usize>,
 }
 
-/// A charge, and what of ours it belongs to.
+/// A charge, with the key and payment that it belongs to.
 #[derive(Debug, Clone)]
 pub(super) struct Placed<'a> {
     pub seen: Seen<'a>,
     /// The key of ours it was made under, where that can be told.
     pub key: Option<RecordId>,
-    /// The payment of ours that stands for it.
+    /// The payment that records it.
     pub payment: Option<&'a PaymentRow>,
     /// Whether it is a hold whose capture is listed under another id.
     pub is_authorisation: bool,
@@ -62,13 +62,13 @@ impl Placed<'_> {
 pub(super) struct Books<'a> {
     pub case: &'a Case,
     pub purchases: Vec<Purchase<'a>>,
-    /// Which ids name the same charge.
+    /// The ids that name the same charge.
     pub names: Names<'a>,
     /// Changes by payment, in time order.
     pub transitions: BTreeMap<&'a str, Vec<&'a Transition>>,
-    /// What cannot be true at once.
+    /// The contradictions among the rows.
     pub contradictions: Vec<Contradiction>,
-    /// Events of refunds and disputes of which nothing tells the charge.
+    /// Refund and dispute events whose charge is not known.
     pub loose_events: Vec<&'a Webhook>,
 }
 
@@ -149,16 +149,16 @@ pub(super) fn sort(case: &Case) -> Books<'_> {
                 .into_iter()
                 .map(|payment| (index.payment(payment), payment, one.name.clone())),
         );
-        // What names nothing of ours belongs to what the case is about, if that is one thing.
+        // A charge with none of our ids is assigned to the case's purchase, if there is only one.
         if at.is_none() && one.source == Source::Told && case.charges.is_some() {
             one.doubt = one.doubt.or(Some(
-                "a charge of the report or of an event names nothing of ours",
+                "a charge in a settlement report or an event has none of our ids",
             ));
         }
         let at = at
             .or_else(|| only.clone())
             .unwrap_or_else(|| match one.name.as_str() {
-                "" => Place::Charge(format!("without a ref ({nth})")),
+                "" => Place::Charge(format!("without a provider id ({nth})")),
                 name => Place::Charge(name.to_owned()),
             });
         purchases.entry(at).or_default().charges.push(Placed {
@@ -222,14 +222,16 @@ pub(super) fn sort(case: &Case) -> Books<'_> {
 
 /// Gives a charge that names no key or payment of ours the one it must belong to, where there is only one choice.
 fn assign_payments(case: &Case, purchase: &mut Purchase<'_>, index: &Index<'_>) {
-    // Where the provider is told our keys, another text is another key, which we do not have.
+    // If the provider receives our keys, a different provider key belongs to a key that is not in
+    // this case.
     let told = purchase
         .charges
         .iter()
         .any(|charge| sent(charge).is_some_and(|sent| index.spelt(sent).is_some()));
     let foreign = |charge: &Placed<'_>| told && sent(charge).is_some_and(|sent| !sent.is_empty());
     if let (Some(only), 1) = (purchase.keys.first().cloned(), purchase.keys.len()) {
-        // Only who has every request knows every key; else the keys at the provider have to be made alike.
+        // All keys are known only if the requests are available. Otherwise the provider keys have
+        // to share a prefix.
         let stem =
             |charge: &Placed<'_>| sent(charge).and_then(|sent| words_of(sent).into_iter().next());
         let known: Vec<String> = purchase
@@ -262,7 +264,8 @@ fn assign_payments(case: &Case, purchase: &mut Purchase<'_>, index: &Index<'_>) 
     let mut unowned = purchase.charges.iter_mut().filter(|charge| {
         charge.payment.is_none() && !foreign(charge) && (charge.key.is_none() || charge.key == mine)
     });
-    // One payment without a charge and one charge without a payment, made after it: they are each other's.
+    // The only payment without a charge is paired with the only charge without a payment, if the
+    // charge is not older.
     if let (Some(charge), None) = (unowned.next(), unowned.next()) {
         let before = payment
             .created_at
@@ -298,8 +301,10 @@ fn pair_authorisation_with_capture(purchase: &mut Purchase<'_>) {
     });
     if let Some(hold) = hold {
         hold.is_authorisation = true;
-        hold.seen.doubt =
-            Some("a hold and a charge have different ids, and are most likely one payment");
+        hold.seen.doubt = Some(
+            "an authorisation hold and a charge have different ids, although they are most \
+             likely one payment",
+        );
         capture.payment = capture.payment.or(hold.payment);
     }
 }
@@ -317,7 +322,8 @@ fn changes(case: &Case) -> BTreeMap<&str, Vec<&Transition>> {
     all
 }
 
-/// Each payment once, as it was last. The same id with other contents at one time contradicts itself.
+/// Returns the latest version of each payment. Two different versions with the same time are a
+/// contradiction.
 fn distinct<'a>(
     rows: &'a [PaymentRow],
     contradictions: &mut Vec<Contradiction>,
@@ -349,7 +355,7 @@ fn distinct<'a>(
             if before != row && !later {
                 contradictions.push(Contradiction::about(
                     id.as_str(),
-                    format!("payment {id} is there twice and differs"),
+                    format!("payment {id} appears twice with different values"),
                 ));
             }
         }
@@ -359,7 +365,7 @@ fn distinct<'a>(
 }
 
 impl<'a> Purchase<'a> {
-    /// The charges that moved money and still stand.
+    /// Returns the charges that were captured and are not refunded.
     pub(super) fn standing(&self) -> impl Iterator<Item = &Placed<'a>> {
         self.charges
             .iter()
@@ -419,7 +425,7 @@ impl<'a> Purchase<'a> {
             })
     }
 
-    /// Whether somebody's lease on one of its records lives: they may be working on it.
+    /// Whether one of its records has an active lease, so that a worker may be processing it.
     pub(super) fn at_work(&self, now: Option<Instant>) -> bool {
         self.processing().any(|record| {
             record
@@ -450,7 +456,7 @@ impl<'a> Purchase<'a> {
         };
     }
 
-    /// Makes its charges easy to find: there may be a hundred thousand.
+    /// Indexes its charges, of which there may be a hundred thousand.
     fn number(&mut self) {
         for (nth, charge) in self.charges.iter().enumerate() {
             self.by_name.entry(charge.seen.name.clone()).or_insert(nth);
@@ -462,7 +468,8 @@ impl<'a> Purchase<'a> {
         }
     }
 
-    /// Our own earliest sign of a key: a request or a payment. The provider's clock is another.
+    /// Returns the earliest request or payment with this key. Charges are ignored, because the
+    /// provider has its own clock.
     pub(super) fn first_use(&self, id: &RecordId) -> Option<Instant> {
         let requests = self.requests.iter().filter(|row| row.is_of(id));
         let payments = self.payments.iter().filter(|row| row.is_of(id));
@@ -477,7 +484,7 @@ impl<'a> Purchase<'a> {
     }
 }
 
-/// What the provider was sent with a charge: `Some("")` when it was sent without a key.
+/// Returns the provider key of a charge, or `Some("")` if it was sent without one.
 pub(super) fn sent<'a>(charge: &Placed<'a>) -> Option<&'a str> {
     charge
         .seen

@@ -1,4 +1,5 @@
-//! Limits a verdict that rests on the provider's silence to what that silence is worth.
+//! Weakens a verdict that relies on an empty response, unless calibration shows that such a
+//! response can be trusted.
 
 use super::books::{Books, Purchase};
 use super::conclude::One;
@@ -12,22 +13,23 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
         Some(Calibration::NoPaidRows) => {
             one.at_most(Confidence::Medium);
             one.because.push(
-                "There is no paid payment to check the provider's key and account with, so an empty \
-                 response proves less."
+                "There is no paid payment with which to test the provider's API key and \
+                 account, so an empty response is weaker evidence."
                     .to_owned(),
             );
         }
         Some(Calibration::Failed { why }) => one.cannot_rule_out_a_charge(format!(
-            "An empty response of the provider proves nothing here. {}.",
+            "An empty response from the provider proves nothing here. {}.",
             why.trim_end_matches('.')
         )),
     }
     for step in purchase.steps(books.case) {
         if let Some(id) = &step.unknown_id {
             one.cannot_rule_out_a_charge(format!(
-                "The provider does not know {id}, which our database stores. That is no proof that \
-                 nothing was charged: the id may belong to another account or mode. Check the key under \
-                 [providers], and for a connected account map `provider_account` on the payments."
+                "The provider does not know {id}, which our database stores. This does not \
+                 prove that nothing was charged: the id may belong to another account or \
+                 mode. Check the API key under [providers], and for a connected account map \
+                 `provider_account` on the payments."
             ));
         }
         if let Some(why) = &step.unanswered
@@ -35,7 +37,8 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
             && step.why.is_none()
         {
             let sentence = format!(
-                "The provider did not answer: {}. `unstuck doctor` checks its key and address.",
+                "The provider did not respond: {}. Run `unstuck doctor` to check its API key \
+                 and address.",
                 why.trim_end_matches('.')
             );
             if !one.because.contains(&sentence) {

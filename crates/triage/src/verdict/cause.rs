@@ -1,4 +1,5 @@
-//! Why a customer was charged twice: one file a cause, in one list. The earliest broken link wins.
+//! The causes of a double charge, each in its own file. If several apply, the earliest failure is
+//! reported.
 
 use std::collections::HashMap;
 
@@ -17,26 +18,27 @@ mod record_deleted;
 mod timeout_marked_failed;
 mod unstable_provider_key;
 
-/// Why a customer was charged twice. The earliest broken link wins, in this order.
+/// The cause of a double charge. If several apply, the first in this order is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Cause {
-    /// The gap between the attempts reaches the time keys are kept.
+    /// The time between the attempts reached the retention of keys.
     KeyExpired,
     /// The record was removed and the retry charged again.
     RecordDeleted,
-    /// A time-out was taken for a failure and the customer tried again.
+    /// A timeout was treated as a failure, and the customer tried again.
     TimeoutMarkedFailed,
-    /// Two workers were on one charge: the lease was shorter than the provider's time-out.
+    /// Two workers charged at once, because the lease was shorter than the provider call.
     LeaseTooShort,
-    /// One key of ours, two provider keys.
+    /// One idempotency key was sent as two provider keys.
     UnstableProviderKey,
     NoProviderKey,
     NewKeyPerAttempt,
     ChargeWithoutPayment,
     /// None of the above can be shown.
     Unknown,
-    /// Not in that order: a key without a scope let one tenant's answer reach another, charged or not.
+    /// A key without a scope let one tenant receive another's response. This is reported whatever
+    /// the verdict.
     GlobalKey,
 }
 
@@ -51,38 +53,38 @@ impl Cause {
 
     pub fn word(self) -> &'static str {
         match self {
-            Self::KeyExpired => "the key had expired when the retry came",
-            Self::RecordDeleted => "the record was removed and the retry charged again",
-            Self::TimeoutMarkedFailed => "a time-out was taken for a failure",
-            Self::LeaseTooShort => "the lease was shorter than the provider's answer",
-            Self::UnstableProviderKey => "one key of ours became two at the provider",
+            Self::KeyExpired => "the key had expired before the retry",
+            Self::RecordDeleted => "the record was deleted and the retry charged again",
+            Self::TimeoutMarkedFailed => "a timeout was treated as a failure",
+            Self::LeaseTooShort => "the lease expired before the provider responded",
+            Self::UnstableProviderKey => "one idempotency key was sent as two provider keys",
             Self::NoProviderKey => "the provider was called without a key",
             Self::NewKeyPerAttempt => "new key per attempt",
-            Self::ChargeWithoutPayment => "a charge that no payment of ours stands for",
+            Self::ChargeWithoutPayment => "a charge has no payment in our database",
             Self::Unknown => "not known",
-            Self::GlobalKey => "keys without their scope: an answer reached another tenant",
+            Self::GlobalKey => "keys are not scoped, so a response reached another tenant",
         }
     }
 
-    /// Why, in a sentence without names.
+    /// Describes the cause in a sentence without ids.
     pub fn sentence(self) -> &'static str {
         match self {
-            Self::KeyExpired => "the retry came after the key was forgotten",
-            Self::RecordDeleted => "the record was removed, and the retry charged again",
+            Self::KeyExpired => "the retry arrived after the key had expired",
+            Self::RecordDeleted => "the record was deleted, and the retry charged again",
             Self::TimeoutMarkedFailed => {
-                "a time-out was taken for a failure, and the payment was tried again"
+                "a timeout was treated as a failure, and the payment was tried again"
             }
-            Self::LeaseTooShort => "two workers were on one charge",
+            Self::LeaseTooShort => "two workers charged the same payment at once",
             Self::UnstableProviderKey => "one payment was sent to the provider under two keys",
             Self::NoProviderKey => "the provider was called without a key",
-            Self::NewKeyPerAttempt => "the client made a new key for every attempt",
-            Self::ChargeWithoutPayment => "a charge no payment of ours stands for",
+            Self::NewKeyPerAttempt => "the client sent a new key with every attempt",
+            Self::ChargeWithoutPayment => "a charge has no payment in our database",
             Self::Unknown => "the evidence does not show why",
-            Self::GlobalKey => "a key without a scope let one client's answer reach another",
+            Self::GlobalKey => "a key without a scope let one client get another's response",
         }
     }
 
-    /// The question that finds others with it: a file of `queries/questions`.
+    /// Returns the query in `queries/questions` that finds other cases with this cause.
     pub fn question(self) -> &'static str {
         match self {
             Self::KeyExpired => "get_others_key_expired",
@@ -94,16 +96,16 @@ impl Cause {
             Self::NewKeyPerAttempt => "get_others_new_key_per_attempt",
             Self::ChargeWithoutPayment => "get_others_charge_without_payment",
             Self::GlobalKey => "get_others_global_key",
-            // Nothing can be looked for by it.
+            // An unknown cause cannot be searched for.
             Self::Unknown => "get_others",
         }
     }
 }
 
-/// What shows a cause, in one sentence.
+/// A function that describes the evidence for a cause in one sentence, if there is any.
 type Shows = fn(&Twice<'_, '_>) -> Option<String>;
 
-/// Every cause that can be shown, the earliest link of the chain first.
+/// Every detectable cause, in order of precedence.
 const KNOWN: &[(Cause, Shows)] = &[
     (Cause::KeyExpired, key_expired::shows),
     (Cause::RecordDeleted, record_deleted::shows),
@@ -115,19 +117,19 @@ const KNOWN: &[(Cause, Shows)] = &[
     (Cause::ChargeWithoutPayment, charge_without_payment::shows),
 ];
 
-/// How far our own clocks may differ from one another.
+/// The maximum difference between our own clocks.
 pub(super) const OWN_SKEW: Seconds = Seconds(5);
 
-/// A purchase with several charges that stand.
+/// A purchase with several charges that are not refunded.
 pub(super) struct Twice<'a, 'b> {
     pub books: &'b Books<'a>,
     pub purchase: &'b Purchase<'a>,
-    /// Its charges that stand, the earliest first.
+    /// Those charges, earliest first.
     pub standing: Vec<&'b Placed<'a>>,
 }
 
 impl<'a> Twice<'a, '_> {
-    /// Keys of ours that made more than one of the charges, each with the first two.
+    /// Returns a key that made more than one of the charges, with its first two charges.
     pub(super) fn same_key(&self) -> Option<(&RecordId, [&Placed<'a>; 2])> {
         let mut first: HashMap<&RecordId, &Placed<'a>> = HashMap::new();
         self.standing.iter().find_map(|charge| {
@@ -139,7 +141,7 @@ impl<'a> Twice<'a, '_> {
     }
 }
 
-/// The cause of several charges, and the interleaving in one sentence.
+/// Returns the cause of a double charge, and a sentence that describes the sequence of events.
 pub(super) fn find(twice: &Twice<'_, '_>) -> (Cause, Option<String>) {
     let shown = KNOWN
         .iter()
@@ -147,12 +149,12 @@ pub(super) fn find(twice: &Twice<'_, '_>) -> (Cause, Option<String>) {
     shown.unwrap_or((Cause::Unknown, None))
 }
 
-/// A time in a sentence; what is not known says so.
+/// Formats a time for a sentence, even if it is not known.
 pub(super) fn at(instant: Option<Instant>) -> String {
-    instant.map_or_else(|| "a time we do not know".to_owned(), clock)
+    instant.map_or_else(|| "an unknown time".to_owned(), clock)
 }
 
-/// How much later the second is, when both are known: ` (31m later)`.
+/// Formats the delay between two times, such as ` (31m later)`, if both are known.
 pub(super) fn later(first: Option<Instant>, second: Option<Instant>) -> String {
     match (first, second) {
         (Some(first), Some(second)) if second > first => {

@@ -1,7 +1,8 @@
-//! What became of the money of each charge, from every source that tells of it.
+//! Determines the state of each charge from all sources.
 //!
-//! A charge stands while more was captured than given back. The newest source that can know wins: a report or an event
-//! that came after the look-up counts. Sources that cannot both be true are a contradiction, and both are named.
+//! A charge counts while more was captured than refunded. The newest source wins, so a report or an
+//! event that is later than the look-up takes precedence. Sources that cannot both be true are
+//! reported as a contradiction.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -14,7 +15,7 @@ use payments::evidence::{Class, DisputeState, RefundState};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
 
-/// What cannot be true at once.
+/// Facts that cannot all be true.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Contradiction {
     /// The charge or payment it is about; absent when it touches all.
@@ -40,23 +41,23 @@ impl Contradiction {
     }
 }
 
-/// What became of the money of a charge.
+/// The state of a charge's money.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ChargeState {
-    /// Taken, and not all of it given back.
+    /// Captured, and not fully refunded.
     Taken,
-    /// Taken, and a refund is on its way.
+    /// Captured, with a refund in progress.
     Refunding,
-    /// Taken, and the customer disputes it.
+    /// Captured, and disputed by the customer.
     Disputed,
-    /// The bank gave it back to the customer.
+    /// Charged back by the bank.
     ChargedBack,
-    /// Taken, and given back by us.
+    /// Captured and refunded.
     GivenBack,
-    /// Set aside and not taken.
+    /// Authorised but not captured.
     Held,
     Open,
-    /// Refused: nothing was taken.
+    /// Declined or failed. No money moved.
     Refused,
 }
 
@@ -72,35 +73,36 @@ impl ChargeState {
     }
 }
 
-/// Who says what became of a charge.
+/// The source of a charge's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Source {
     Provider,
     /// The provider's report or an event, which nobody has confirmed by asking since.
     Told,
-    /// Only our own books: a payment or record that names it.
+    /// Only our database: a payment or record that stores its id.
     Books,
 }
 
-/// One charge, seen once.
+/// One charge, merged from all sources.
 #[derive(Debug, Clone)]
 pub(super) struct Seen<'a> {
     /// The provider's id for it; empty when it has none.
     pub name: String,
-    /// The provider's row, when there is one; of several about one charge, the one that says most.
+    /// The provider's row, if there is one. Of several rows for one charge, this is the most
+    /// complete.
     pub charge: Option<&'a Charge>,
     /// The report's line, when there is one.
     pub line: Option<&'a SettlementLine>,
     pub source: Source,
     pub state: ChargeState,
-    /// What stands of it, in minor units, where that is known.
+    /// The captured amount minus refunds, in minor units, if known.
     pub kept: Option<i64>,
-    /// What was given back of it, in minor units.
+    /// The refunded amount in minor units.
     pub returned: i64,
     pub currency: Option<&'a String>,
     pub at: Option<Instant>,
     pub asked_at: Option<Instant>,
-    /// What is not certain about it, without being a contradiction.
+    /// An uncertainty about it that is not a contradiction.
     pub doubt: Option<&'a str>,
 }
 
@@ -156,7 +158,7 @@ impl Seen<'_> {
     }
 }
 
-/// Every charge of a case once, with what stands of it.
+/// Returns each charge of a case once, with its state.
 pub(super) fn all<'a>(
     case: &'a Case,
     names: &mut Names<'a>,
@@ -185,9 +187,9 @@ pub(super) fn all<'a>(
     let mut all: Vec<Seen<'a>> = all.into_values().collect();
     if !nameless.is_empty() {
         contradictions.push(Contradiction::of_all(
-            "a charge has no ref: it cannot be told from the others",
+            "a charge has no provider id, so it cannot be distinguished from the others",
         ));
-        // Two without a name may be one.
+        // Two charges without an id may be the same one.
         all.extend(nameless.into_iter().map(|charge| Seen {
             charge: Some(charge),
             state: ChargeState::Open,
@@ -197,7 +199,7 @@ pub(super) fn all<'a>(
     all
 }
 
-/// What our own books say when nobody asked the provider.
+/// Adds the charges that our database stores, for a case without a look-up.
 fn from_our_books<'a>(case: &'a Case, names: &Names<'a>, all: &mut BTreeMap<&'a str, Seen<'a>>) {
     let mut paid: Vec<_> = case
         .payments
@@ -230,7 +232,7 @@ fn from_our_books<'a>(case: &'a Case, names: &Names<'a>, all: &mut BTreeMap<&'a 
     }
 }
 
-/// Takes in the settlement report: it came after the money moved.
+/// Applies the settlement report, which is written after the money has moved.
 fn add_report<'a>(
     case: &'a Case,
     names: &mut Names<'a>,
@@ -263,8 +265,10 @@ fn add_report<'a>(
         lines.get(name).is_some_and(Lines::is_reduced)
     });
     for (_, seen) in all.iter_mut().filter(|(name, _)| unsure.contains(*name)) {
-        seen.doubt =
-            Some("the report calls a charge of this amount otherwise: most likely this one");
+        seen.doubt = Some(
+            "the settlement report has a charge of this amount under another id, which is \
+             most likely the same charge",
+        );
     }
     for (name, lines) in &settled(case, names) {
         match all.get_mut(name) {
@@ -293,7 +297,7 @@ fn add_report<'a>(
     }
 }
 
-/// Takes the lines of a charge into what the provider's answer said. Returns what cannot be true at once.
+/// Applies a charge's report lines to its state. Returns a contradiction, if there is one.
 fn with_lines<'a>(seen: &mut Seen<'a>, lines: &Lines<'a>) -> Option<String> {
     seen.line = lines.charge;
     let name = seen.name.clone();
@@ -301,7 +305,8 @@ fn with_lines<'a>(seen: &mut Seen<'a>, lines: &Lines<'a>) -> Option<String> {
         if seen.state.stands() && seen.source == Source::Provider && is_newer(seen, lines) {
             seen.state = ChargeState::Open;
             return Some(format!(
-                "the provider says that charge {name} was taken, and its report says that it failed"
+                "the provider says that charge {name} was captured, but its settlement \
+                 report says that it failed"
             ));
         }
         if seen.state.stands() {
@@ -316,7 +321,8 @@ fn with_lines<'a>(seen: &mut Seen<'a>, lines: &Lines<'a>) -> Option<String> {
             ChargeState::Refused => {
                 seen.state = ChargeState::Open;
                 return Some(format!(
-                    "the provider says that charge {name} was refused, and its report has it as taken"
+                    "the provider says that charge {name} failed, but its settlement report \
+                     lists it as captured"
                 ));
             }
             ChargeState::Held | ChargeState::Open
@@ -332,7 +338,8 @@ fn with_lines<'a>(seen: &mut Seen<'a>, lines: &Lines<'a>) -> Option<String> {
             ChargeState::Held | ChargeState::Open => {
                 seen.state = ChargeState::Open;
                 return Some(format!(
-                    "the provider says that charge {name} is not taken, and its report has it as taken"
+                    "the provider says that charge {name} is not captured, but its \
+                     settlement report lists it as captured"
                 ));
             }
             ChargeState::Taken
@@ -353,7 +360,7 @@ fn with_lines<'a>(seen: &mut Seen<'a>, lines: &Lines<'a>) -> Option<String> {
     None
 }
 
-/// Whether the report takes the whole charge back as failed, as it does for a debit that bounced.
+/// Whether the report reverses the whole charge as failed, as it does for a debit that bounced.
 fn is_undone(seen: &Seen<'_>, lines: &Lines<'_>) -> bool {
     let asked_for = seen.charge.and_then(|row| row.amount);
     let whole = lines.gross().or(asked_for).or(seen.kept);
@@ -385,7 +392,8 @@ fn subtract_returns(seen: &mut Seen<'_>, lines: &Lines<'_>) {
             charged_back = 0;
         }
     }
-    // The provider and the report may both tell of the same refund, so the larger figure has them all.
+    // The provider and the report may list the same refund, so use the larger figure and not the
+    // sum.
     let returned = refunded.max(seen.returned).saturating_add(charged_back);
     if seen.state.was_taken() && returned > seen.returned {
         give_back(seen, taken, returned, charged_back > 0);
@@ -393,7 +401,7 @@ fn subtract_returns(seen: &mut Seen<'_>, lines: &Lines<'_>) {
 }
 
 fn give_back(seen: &mut Seen<'_>, taken: Option<i64>, returned: i64, charged_back: bool) {
-    // Refunded and charged back is more than was taken: then nothing stands.
+    // Refunds and chargebacks together can exceed the captured amount. Nothing is left then.
     let returned = taken.map_or(returned, |taken| returned.min(taken));
     seen.returned = returned;
     seen.kept = taken.map(|taken| taken.saturating_sub(returned));
@@ -406,8 +414,8 @@ fn give_back(seen: &mut Seen<'_>, taken: Option<i64>, returned: i64, charged_bac
     }
 }
 
-/// Takes in the events. One may name the charge by an id of its own, as that of a refund: where there is only one charge,
-/// it is about that.
+/// Applies the events. An event may use an id of its own, such as a refund's. If there is only one
+/// charge, it applies to that.
 fn add_events<'a>(
     case: &'a Case,
     names: &Names<'a>,
@@ -435,7 +443,7 @@ fn add_events<'a>(
         .flatten()
         .map(|event| (event.kind.as_deref().and_then(says), event))
         .collect();
-    // Which charges there are is known before what became of them.
+    // Process captures first, so that later events find their charge.
     told.sort_by_key(|(says, event)| (*says != Some(Says::Taken), event.at, &event.event));
     for (says, event) in told {
         let Some(mut name) = name(event.provider_ref.as_ref()).map(|name| names.main(name)) else {
@@ -450,7 +458,7 @@ fn add_events<'a>(
                     all.insert(name, Seen::new(name, Source::Told, event.at));
                 }
                 (Some(Says::Taken) | None, _) => continue,
-                // Ids of one kind are of two charges.
+                // Two ids with the same prefix are different charges.
                 (Some(_), _)
                     if !all.is_empty()
                         && all.keys().all(|known| kinds(known, name) == Kinds::Same) =>
@@ -460,8 +468,10 @@ fn add_events<'a>(
                 (Some(_), Some(only)) => {
                     name = only;
                     if let Some(seen) = all.get_mut(name) {
-                        seen.doubt =
-                            Some("an event calls a charge otherwise: most likely this one");
+                        seen.doubt = Some(
+                            "an event names a charge by another id, which is most likely the \
+                             same charge",
+                        );
                     }
                 }
                 (Some(_), None) => {

@@ -1,4 +1,4 @@
-//! From the verdicts on single purchases to one answer.
+//! Combines the verdicts on single purchases into one answer.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,14 +18,14 @@ const WITHIN_SECONDS: Seconds = Seconds(60);
 
 const SENTENCES: usize = 24;
 
-/// The answer to a question: the verdict of the purchase that needs somebody most, with all others that have the same.
+/// Returns the verdict of the most urgent purchase, merged with all others that have the same
+/// verdict.
 pub(super) fn answer(books: &Books<'_>) -> Triage {
     let purchases = match about(books) {
         About::Purchases(purchases) => purchases,
         About::Absent(order) => {
-            let why = format!(
-                "Order {order} is not in the evidence. What is there belongs to other orders."
-            );
+            let why =
+                format!("Order {order} is not in the evidence, which covers only other orders.");
             return triage(One::not_known(why), Vec::new(), Totals::default());
         }
     };
@@ -56,7 +56,8 @@ pub(super) fn answer(books: &Books<'_>) -> Triage {
     let several = verdict == Verdict::ChargedOnce && charges.len() > 1 && paid.len() > 1;
     let mut one = together(same);
     if several && !apart(&paid) {
-        let why = "Several charges stand, and nothing tells whether they are for one purchase: an order is missing.";
+        let why = "There are several unrefunded charges. An order id is missing, so it is not known \
+         whether they are for one purchase.";
         one = One {
             charges: one.charges,
             ..One::not_known(why.to_owned())
@@ -114,7 +115,7 @@ fn order_answer(purchase: &Purchase<'_>, one: &One) -> OrderAnswer {
     }
 }
 
-/// Purchases with one verdict, told together.
+/// Merges purchases that have the same verdict.
 fn together(all: Vec<(&Purchase<'_>, One)>) -> One {
     let mut all = all.into_iter().map(|(_, one)| one);
     let Some(mut first) = all.next() else {
@@ -140,7 +141,7 @@ fn together(all: Vec<(&Purchase<'_>, One)>) -> One {
     first
 }
 
-/// Nothing was bought, as far as we can see.
+/// Returns the verdict for a case that has no purchase.
 fn nothing(books: &Books<'_>) -> One {
     let case = books.case;
     if let Some(Calibration::Failed { why }) = &case.calibration {
@@ -153,17 +154,17 @@ fn nothing(books: &Books<'_>) -> One {
         }
     } else if case.charges.is_some() && case.payments.is_some() {
         let because =
-            vec!["Neither the provider nor our books know of a charge or a payment.".to_owned()];
+            vec!["Neither the provider nor our database has a charge or a payment.".to_owned()];
         One {
             because,
             ..One::new(Verdict::NotCharged, Confidence::Medium, [])
         }
     } else {
-        One::not_known("There is no charge and no payment to judge by.".to_owned())
+        One::not_known("There is no charge or payment on which to base a verdict.".to_owned())
     }
 }
 
-/// Which verdict stands for a case with several purchases.
+/// Ranks verdicts. The most urgent one represents a case with several purchases.
 fn urgency(verdict: Verdict) -> u8 {
     match verdict {
         Verdict::ChargedTwice => 0,
@@ -191,7 +192,8 @@ fn apart(paid: &[&Purchase<'_>]) -> bool {
         .iter()
         .map(|purchase| (purchase.order.as_deref(), purchase.scope))
         .collect();
-    // One order of two scopes is two; one order of a scope and of nobody may be one.
+    // The same order id in two scopes is two orders. If one of them has no scope, it may be one
+    // order.
     orders.len() == paid.len()
         || (both.len() == paid.len()
             && paid
@@ -199,7 +201,8 @@ fn apart(paid: &[&Purchase<'_>]) -> bool {
                 .all(|purchase| purchase.order.is_some() && purchase.scope.is_some()))
 }
 
-/// Why two orders may be one purchase: the same amount within seconds, or after the first one was answered with an error.
+/// Explains why two orders may be one purchase: they have the same amount, and are seconds apart or
+/// the first got an error.
 fn may_be_one(paid: &[&Purchase<'_>]) -> Option<String> {
     let mut paid: Vec<(&Purchase<'_>, &Placed<'_>)> = paid
         .iter()
@@ -207,18 +210,27 @@ fn may_be_one(paid: &[&Purchase<'_>]) -> Option<String> {
         .collect();
     paid.sort_by_key(|(purchase, charge)| (charge.seen.at, &purchase.name));
     paid.windows(2).find_map(|pair| {
-        let [(first, one), (second, other)] = pair else { return None };
-        let same = price(one).is_some_and(|money| Some(money) == price(other)) && customer(first) == customer(second);
-        let soon = one.seen.at.zip(other.seen.at).is_some_and(|(one, other)| age(one, other) <= WITHIN_SECONDS);
-        let failed = first.requests.iter().copied().any(was_an_error) && !first.requests.iter().copied().any(was_good);
+        let [(first, one), (second, other)] = pair else {
+            return None;
+        };
+        let same = price(one).is_some_and(|money| Some(money) == price(other))
+            && customer(first) == customer(second);
+        let soon = one
+            .seen
+            .at
+            .zip(other.seen.at)
+            .is_some_and(|(one, other)| age(one, other) <= WITHIN_SECONDS);
+        let failed = first.requests.iter().copied().any(was_an_error)
+            && !first.requests.iter().copied().any(was_good);
         let why = match (same, soon, failed) {
             (true, _, true) => "the customer was shown an error for the first one",
-            (true, true, false) => "they are for the same amount within seconds",
+            (true, true, false) => "they have the same amount and were paid within seconds",
             (true, false, false) | (false, ..) => return None,
         };
         let (first, second) = (&first.name, &second.name);
         Some(format!(
-            "{first} and {second} may be one purchase: {why}. Whether the customer wanted both would decide it."
+            "{first} and {second} may be one purchase, because {why}. Ask whether the \
+             customer wanted both."
         ))
     })
 }
@@ -242,7 +254,7 @@ fn customer<'a>(purchase: &Purchase<'a>) -> Option<&'a str> {
         .find_map(|row| row.customer.as_deref())
 }
 
-/// What was asked for with a charge, whatever was captured of it and given back since.
+/// Returns the requested amount of a charge, regardless of captures and refunds.
 fn price(charge: &Placed<'_>) -> Option<Money> {
     let taken = || Some(charge.seen.kept?.saturating_add(charge.seen.returned));
     let asked = charge.seen.charge.and_then(|row| row.amount);
@@ -253,7 +265,8 @@ fn amount(charge: &Placed<'_>) -> Option<Money> {
     Some(Money::new(charge.seen.kept?, charge.seen.currency?))
 }
 
-/// What is to be given back. Where nobody can say which charge that is: what stands beyond the largest charge of a currency.
+/// Returns the amounts to refund. If the charges to refund are not known, returns all but the
+/// largest charge.
 fn too_much(purchase: &Purchase<'_>) -> Vec<Money> {
     let surplus = surplus(purchase);
     if !surplus.is_empty() {
@@ -269,7 +282,8 @@ fn too_much(purchase: &Purchase<'_>) -> Vec<Money> {
             *known = (nth, amount.minor);
         }
     }
-    // In several currencies one of the charges was owed: the earliest, and nobody can say which is larger.
+    // Amounts in different currencies cannot be compared, so the earliest charge's currency is the
+    // one that was owed.
     let owed = match standing.first() {
         Some(first) => largest.get(&first.currency).map(|(nth, _)| *nth),
         None => None,

@@ -1,4 +1,4 @@
-//! From sorted rows to a verdict on each purchase.
+//! Decides the verdict on each purchase.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use payments::ids::ProviderRef;
 use payments::payment::PaymentStatus;
 use payments::time::{Seconds, age, clock};
 
-/// What a provider said longer ago than this may have changed since: a refund, a dispute.
+/// A look-up that is older than this may have missed a refund or a dispute.
 const FRESH: Seconds = Seconds(300);
 
 /// A charge that has waited for the customer for longer than this is not about to be paid.
@@ -32,7 +32,7 @@ pub(super) struct One {
     pub note: Option<Note>,
     pub story: Option<String>,
     pub because: Vec<String>,
-    /// The charges that moved money and still stand.
+    /// The charges that were captured and are not refunded.
     pub charges: Vec<ProviderRef>,
 }
 
@@ -54,7 +54,7 @@ impl One {
         }
     }
 
-    /// The evidence cannot tell.
+    /// Creates a NOT KNOWN verdict.
     pub(super) fn not_known(why: String) -> Self {
         Self {
             because: vec![why],
@@ -94,7 +94,9 @@ pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
         .iter()
         .any(|charge| charge.seen.doubt == Some(MAY_BE_FOREIGN))
     {
-        return One::not_known(format!("Not certain: {MAY_BE_FOREIGN}."));
+        return One::not_known(format!(
+            "The verdict is not certain, because {MAY_BE_FOREIGN}."
+        ));
     }
     let standing: Vec<&Placed<'_>> = purchase.standing().collect();
     let largest = standing
@@ -118,7 +120,8 @@ pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
     more_ends_than_paid(purchase, &mut one);
     let odd = contradictions::find(books, purchase);
     if !odd.is_empty() {
-        // Two charges that stand are two, whatever else does not fit; but nobody gives money back on it unseen.
+        // Two unrefunded charges remain a double charge despite a contradiction, but someone has to
+        // check before refunding.
         if one.verdict != Verdict::ChargedTwice {
             one = One {
                 because: one.because,
@@ -135,7 +138,8 @@ pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
     }
     if let Some(small) = verifications.first() {
         one.because.push(format!(
-            "Charge {} is so small that it most likely verified the card. It is no double charge, but it was not refunded.",
+            "Charge {} is so small that it was most likely a card verification. It is not a \
+             double charge, but it was not refunded.",
             small.seen.name
         ));
         one.at_most(Confidence::Medium);
@@ -144,7 +148,8 @@ pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
     if let (Some(event), false) = (books.loose_events.first(), standing.is_empty()) {
         let kind = event.kind.as_deref().unwrap_or("an event");
         one.because.push(format!(
-            "The provider reported {kind}, and nothing tells for which charge: ask it first."
+            "The provider reported {kind}, but it is not known for which charge. Check with \
+             the provider first."
         ));
         one.at_most(Confidence::Medium);
         one.needs.remove(&Need::RefundOne);
@@ -171,7 +176,7 @@ pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
     one
 }
 
-/// What is not certain about its charges, each reason said once.
+/// Adds each uncertainty about the purchase's charges once.
 fn doubts(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
     let doubts: BTreeSet<&str> = purchase
         .charges
@@ -179,7 +184,8 @@ fn doubts(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
         .filter_map(|charge| charge.seen.doubt)
         .collect();
     for doubt in doubts {
-        one.because.push(format!("Not certain: {doubt}."));
+        one.because
+            .push(format!("The verdict is not certain, because {doubt}."));
         one.at_most(Confidence::Medium);
     }
     let oldest = purchase
@@ -190,10 +196,10 @@ fn doubts(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
     if let (Some(asked), Some(now)) = (oldest, books.case.now)
         && age(asked, now) > FRESH
     {
-        // One of them may have been given back since.
+        // One of the charges may have been refunded since.
         one.needs.remove(&Need::RefundOne);
         one.because.push(format!(
-            "The provider was last asked at {}: ask again to be sure.",
+            "The last look-up was at {}. Look the payment up again to be sure.",
             clock(asked)
         ));
         one.at_most(Confidence::Medium);
@@ -201,7 +207,7 @@ fn doubts(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
     }
 }
 
-/// What the recovery table says of its records goes before what the rows suggest.
+/// Applies the recovery table's steps, which take precedence over what the rows suggest.
 fn recovery_steps(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
     let is_paid = purchase.standing().next().is_some();
     // An abandoned attempt beside a charge needs a cancellation, which is said, and does not hold up the answer.
@@ -223,7 +229,7 @@ fn recovery_steps(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
             Some(super::Next::TellCustomer) | None => continue,
         };
         one.needs.insert(need);
-        // Somebody is at it, or the provider has to be asked: what is true now may not be in a minute.
+        // A worker is running or a look-up is needed, so the state may change at any moment.
         if matches!(need, Need::Lookup | Need::Time) {
             one.at_most(Confidence::Medium);
         }
@@ -232,13 +238,13 @@ fn recovery_steps(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
                 |at: &_| need == Need::Time && books.case.now.is_some_and(|now| *at > now);
             one.because.push(match step.look_again.filter(is_ahead) {
                 Some(at) if !why.contains(&clock(at)) => {
-                    format!("{why} Look again at {}.", clock(at))
+                    format!("{why} Check again at {}.", clock(at))
                 }
                 Some(_) | None => why.clone(),
             });
         }
     }
-    // "Not found" is no proof of absence before the rules say so.
+    // "Not found" is not proof until the recovery table accepts it.
     let open = steps
         .iter()
         .filter(|step| step.not_charged == Some(false) && step.unknown_id.is_none())
@@ -257,12 +263,13 @@ fn recovery_steps(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
             .map(|again| format!(" before {}", clock(again)))
             .unwrap_or_default();
         one.because.push(format!(
-            "The provider found no charge, which is no proof{until}: one may still appear."
+            "The provider found no charge, but that is not proof{until}, because one may \
+             still appear."
         ));
     }
 }
 
-/// Refunds on their way, disputes and chargebacks have next steps of their own, whatever the verdict.
+/// Adds the next steps for refunds in progress, disputes and chargebacks, whatever the verdict.
 fn more_ends_than_paid(purchase: &Purchase<'_>, one: &mut One) {
     for charge in &purchase.charges {
         match charge.seen.state {
@@ -303,7 +310,7 @@ fn none(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
         .find(|charge| charge.seen.state == ChargeState::GivenBack);
     if let Some(charge) = given_back.filter(|_| books.case.charges.is_some()) {
         let mut one = One::new(Verdict::NotCharged, certain(books), []);
-        // Only the report's lines of refunds are in our own books.
+        // Our database knows about a refund only through the lines of a loaded report.
         let paid = purchase
             .payments
             .iter()
@@ -317,7 +324,8 @@ fn none(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
         if open || (paid && !known) {
             one.because = labels::rows(purchase);
             one.because.push(format!(
-                "Charge {} was given back, and our books do not say so: somebody has to decide what becomes of the order.",
+                "Charge {} was refunded, but our database does not show that. Someone has to \
+                 decide what happens to the order.",
                 charge.seen.name
             ));
             one.needs.insert(Need::Person);
@@ -326,7 +334,7 @@ fn none(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
         return one;
     }
     if open {
-        // Every call has a final no: only our books are behind.
+        // Every charge was declined, and only our database is out of date.
         let refused = |charge: &Placed<'_>| charge.seen.state == ChargeState::Refused;
         let answered = !purchase.charges.is_empty() && purchase.charges.iter().all(refused);
         let need = if answered {
@@ -340,8 +348,8 @@ fn none(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
         return shared(books, purchase, payment, charge);
     }
     if purchase.charges.is_empty() && purchase.may_be_lost() {
-        let why =
-            "A request for it reached us, and our books have neither a payment nor a record of it.";
+        let why = "The service received a request for this purchase, but our database has no \
+             payment and no record for it.";
         return One::not_known(why.to_owned());
     }
     if books.case.charges.is_none() {
@@ -370,7 +378,8 @@ fn is_over(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
         && attempts().all(|attempt| attempt != AttemptState::Payable)
 }
 
-/// A payment carries the charge of another order. Of one customer, both orders were paid by it; else nobody can tell.
+/// Handles a payment that stores another order's charge. If the customer is the same, that charge
+/// paid both orders. Otherwise the verdict is not known.
 fn shared(books: &Books<'_>, purchase: &Purchase<'_>, payment: &PaymentRow, charge: &str) -> One {
     let owner = books
         .purchases
@@ -385,7 +394,7 @@ fn shared(books: &Books<'_>, purchase: &Purchase<'_>, payment: &PaymentRow, char
         .filter(|customer| theirs.and_then(|row| row.customer.as_ref()) == Some(customer));
     let other = owner.map_or("another order", |other| other.name.as_str());
     let why = format!(
-        "Payment {} of {} carries charge {charge}, which is that of {other}.",
+        "Payment {} of {} stores charge {charge}, which belongs to {other}.",
         payment.name(),
         purchase.name
     );
@@ -402,7 +411,7 @@ fn single(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_>) -> On
     if let Some(one) = may_become_two(books, purchase, charge) {
         return one;
     }
-    // What only our own books say may hide a second charge.
+    // Our database alone cannot rule out a second charge.
     if books.case.charges.is_none() && charge.seen.source == Source::Books {
         return One::new(Verdict::NotKnown, Confidence::Medium, [Need::Lookup]);
     }
@@ -439,13 +448,16 @@ fn single(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_>) -> On
             one.needs.insert(Need::Lookup);
         }
         one.because = labels::rows(purchase);
-        one.because
-            .push("Another attempt was marked failed after a time-out; the provider lists no charge of it.".to_owned());
+        one.because.push(
+            "Another attempt was marked failed after a timeout. The provider lists no charge \
+             for it."
+                .to_owned(),
+        );
     }
     one
 }
 
-/// One charge stands, and another attempt has no known outcome.
+/// Returns a verdict if one charge succeeded and another attempt has no known outcome.
 fn may_become_two(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_>) -> Option<One> {
     // Providers keep a checkout that the customer left open for ever.
     let is_abandoned = |other: &Placed<'_>| {
@@ -456,7 +468,7 @@ fn may_become_two(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_
                 || times.is_some_and(|(at, now)| age(at, now) > IN_CHECKOUT))
     };
     let own = |row: &&&PaymentRow| charge.payment.is_some_and(|of| std::ptr::eq(of, **row));
-    // A payment whose own charge has a final no, or was given back, is not a second one on its way.
+    // A payment whose charge was declined or refunded cannot become a second charge.
     let ended = |row: &PaymentRow| {
         purchase.attempt(row.record_id()).is_some()
             || purchase.charge_of(row).is_some_and(|placed| {
@@ -488,29 +500,31 @@ fn may_become_two(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_
         let need = if pending { Need::Time } else { Need::Lookup };
         let mut one = One::new(Verdict::LatentDouble, Confidence::Medium, [need]);
         one.story = Some(format!(
-            "{} was paid once, and another attempt on it has no known outcome: if it succeeded, it is a double charge.",
+            "{} was paid once, and another attempt has no known outcome. If that attempt \
+             succeeded, this is a double charge.",
             upper(&purchase.name)
         ));
         one
     })
 }
 
-/// The provider took the money, and our books do not say so.
+/// Returns the verdict for a charge that our database does not record.
 fn not_recorded(books: &Books<'_>, charge: &Placed<'_>, status: Option<&PaymentStatus>) -> One {
     let need = match status {
         _ if charge.seen.source != Source::Provider && books.case.charges.is_some() => Need::Lookup,
         Some(PaymentStatus::Created | PaymentStatus::Pending | PaymentStatus::Unknown) => {
             Need::Recovery
         }
-        // A word nobody taught us may say the same as `succeeded`: a person has to read it.
+        // An unrecognised status may mean `succeeded`, so someone has to check it.
         Some(PaymentStatus::Succeeded | PaymentStatus::Failed | PaymentStatus::Unrecognised(_))
         | None => Need::Person,
     };
     let mut one = One::new(Verdict::PaidNotRecorded, surely(books, charge), [need]);
-    let said = status.map_or_else(|| "no payment of it".to_owned(), ToString::to_string);
+    let said = status.map_or_else(|| "nothing about it".to_owned(), ToString::to_string);
     let (name, at) = (&charge.seen.name, cause::at(charge.seen.at));
     one.story = Some(format!(
-        "The provider took {name} once, at {at}; our books say: {said}."
+        "The provider charged the customer once ({name}, at {at}), but our database says \
+         {said}."
     ));
     if let Some(what) = contradictions::other_amount(charge) {
         one.because.push(what);
@@ -525,7 +539,8 @@ fn several(books: &Books<'_>, purchase: &Purchase<'_>, standing: &[&Placed<'_>])
     match relation(books, purchase, standing) {
         Relation::Parts(price) => {
             because.push(format!(
-                "Together they are not more than the price, {price}: it was taken in parts."
+                "Together the charges do not exceed the price of {price}, so it was paid in \
+                 parts."
             ));
             let note = note::find(books, purchase);
             One {
@@ -537,7 +552,10 @@ fn several(books: &Books<'_>, purchase: &Purchase<'_>, standing: &[&Placed<'_>])
         Relation::NotKnown(decides) => {
             because.insert(
                 0,
-                format!("This may be one purchase charged twice, or several. What would decide it: {decides}."),
+                format!(
+                    "This may be one purchase charged twice, or several purchases. To decide, \
+                 check {decides}."
+                ),
             );
             One {
                 because,
@@ -545,7 +563,7 @@ fn several(books: &Books<'_>, purchase: &Purchase<'_>, standing: &[&Placed<'_>])
             }
         }
         Relation::Separate(why) => {
-            because.insert(0, format!("{why}: each charge is a purchase of its own."));
+            because.insert(0, format!("{why}, so each charge is a separate purchase."));
             One {
                 because,
                 ..One::new(Verdict::TwoOrders, Confidence::Medium, [])
@@ -564,11 +582,14 @@ fn twice(
     let mut one = One::new(Verdict::ChargedTwice, certain(books), [Need::RefundOne]);
     if proof == Proof::Likely {
         one.because = labels::rows(purchase);
-        one.because
-            .push("Equal amounts on one order are no proof: its total would decide it.".to_owned());
+        one.because.push(
+            "Equal amounts on one order do not prove a double charge. Check the order's \
+             total."
+                .to_owned(),
+        );
         one.at_most(Confidence::Medium);
     }
-    // The provider has to agree before anything is given back.
+    // The provider has to confirm the charges before anything is refunded.
     if standing
         .iter()
         .any(|charge| charge.seen.source != Source::Provider)
@@ -590,7 +611,8 @@ fn twice(
     one
 }
 
-/// As certain as the sources, and less when the provider itself does not list the charge.
+/// Returns the confidence that the sources allow, or medium if the provider does not list the
+/// charge.
 fn surely(books: &Books<'_>, charge: &Placed<'_>) -> Confidence {
     if charge.seen.source == Source::Provider {
         certain(books)
@@ -599,7 +621,7 @@ fn surely(books: &Books<'_>, charge: &Placed<'_>) -> Confidence {
     }
 }
 
-/// High when both our books and the provider were read.
+/// Returns high confidence if both our database and the provider were read.
 fn certain(books: &Books<'_>) -> Confidence {
     if books.case.charges.is_some() && books.case.payments.is_some() {
         Confidence::High

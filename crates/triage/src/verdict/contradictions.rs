@@ -1,4 +1,4 @@
-//! What cannot be true at once: what our books say of a charge against what the provider says.
+//! Finds contradictions between our database and the provider.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use super::findings;
 use payments::money::Money as Amount;
 use payments::payment::PaymentStatus;
 
-/// What our books and the provider say of one charge that cannot both be true.
+/// Returns the contradictions that affect a purchase.
 pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
     let paid = purchase
         .payments
@@ -22,7 +22,8 @@ pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
             .filter(|(row, _)| row.status == Some(PaymentStatus::Succeeded))
         {
             all.push(format!(
-                "payment {} is succeeded with charge {of}, which belongs to something else",
+                "payment {} is marked as paid with charge {of}, which belongs to another \
+                 purchase",
                 row.name()
             ));
         }
@@ -40,7 +41,8 @@ pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
                     .all(|(claim, _)| !std::ptr::eq(*claim, *row)) =>
             {
                 all.push(format!(
-                    "payment {id} is succeeded with charge {of}, which the provider does not list"
+                    "payment {id} is marked as paid with charge {of}, which the provider \
+                     does not list"
                 ));
             }
             Some(charge) if charge.is_authorisation => {}
@@ -52,13 +54,14 @@ pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
                 | ChargeState::ChargedBack
                 | ChargeState::GivenBack => {}
                 ChargeState::Held => all.push(format!(
-                    "payment {id} is succeeded, and charge {of} is only a hold"
+                    "payment {id} is marked as paid, but charge {of} is only an \
+                     authorisation hold"
                 )),
                 ChargeState::Open => all.push(format!(
-                    "payment {id} is succeeded, and charge {of} has no final state"
+                    "payment {id} is marked as paid, but charge {of} has no final state"
                 )),
                 ChargeState::Refused => all.push(format!(
-                    "payment {id} is succeeded, and charge {of} was refused"
+                    "payment {id} is marked as paid, but charge {of} failed"
                 )),
             },
             None => {}
@@ -85,7 +88,7 @@ fn said_of(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
     all.map(|one| one.what.clone()).take(12).collect()
 }
 
-/// Money was taken, but another amount or currency than our books say.
+/// Describes a charge whose amount or currency differs from its payment's.
 pub(super) fn other_amount(charge: &Placed<'_>) -> Option<String> {
     let (row, paid) = (charge.seen.charge?, charge.payment?);
     let ours = crate::case::money(paid.amount, paid.currency.as_ref())?;
@@ -96,6 +99,6 @@ pub(super) fn other_amount(charge: &Placed<'_>) -> Option<String> {
     let theirs: Vec<Amount> = theirs.collect();
     (!theirs.is_empty() && !theirs.contains(&ours)).then(|| {
         let said = theirs.first().map(ToString::to_string).unwrap_or_default();
-        format!("Our books say {ours}, the provider says {said}: the amounts differ.")
+        format!("The amounts differ: our database says {ours}, and the provider says {said}.")
     })
 }

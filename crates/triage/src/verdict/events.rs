@@ -1,11 +1,11 @@
-//! What the provider's events say of a charge, and whether a look-up could have known it already.
+//! Applies the provider's events to a charge, unless a later look-up already covers them.
 
 use super::charge_state::{ChargeState, Seen, Source};
 use crate::case::Webhook;
 use payments::evidence::told::{Says, says};
 use payments::time::clock;
 
-/// Takes the events of a charge into what is known of it, the earliest first. Returns what cannot be true at once.
+/// Applies the events of a charge, earliest first. Returns a contradiction, if there is one.
 pub(super) fn apply(seen: &mut Seen<'_>, events: &[&Webhook]) -> Option<String> {
     let mut odd = None;
     let (state, source) = (seen.state, seen.source);
@@ -13,7 +13,7 @@ pub(super) fn apply(seen: &mut Seen<'_>, events: &[&Webhook]) -> Option<String> 
         let Some(says) = event.kind.as_deref().and_then(says) else {
             continue;
         };
-        // A look-up that began later has seen what the event tells of.
+        // A look-up that began after the event already reflects it.
         let older = seen
             .asked_at
             .zip(event.at)
@@ -68,7 +68,7 @@ pub(super) fn apply(seen: &mut Seen<'_>, events: &[&Webhook]) -> Option<String> 
         seen.state = next;
         seen.source = Source::Told;
     }
-    // A dispute that was won, a refund that failed: the answer to the look-up stands.
+    // After a won dispute or a failed refund, the look-up's result is valid again.
     if seen.state == state && odd.is_none() {
         seen.source = source;
     }
@@ -78,10 +78,11 @@ pub(super) fn apply(seen: &mut Seen<'_>, events: &[&Webhook]) -> Option<String> 
 fn contradicts(seen: &Seen<'_>, event: &Webhook) -> String {
     let (name, kind) = (&seen.name, event.kind.as_deref().unwrap_or("event"));
     let at = event.at.map_or_else(
-        || "at a time we do not know".to_owned(),
+        || "at an unknown time".to_owned(),
         |at| format!("at {}", clock(at)),
     );
     format!(
-        "the provider's event {kind} {at} and its answer to a look-up say different things of charge {name}"
+        "the provider's event {kind} {at} and its response to a look-up disagree about \
+         charge {name}"
     )
 }

@@ -61,17 +61,18 @@ fn add_unpaid_row(charge: &Placed<'_>, row: &PaymentRow, one: &mut One) {
     let reason = reason.unwrap_or_default();
     let (finding, need) = if charge.seen.state == ChargeState::Held {
         (
-            format!("{name} is only a hold. Nothing was captured"),
+            format!("{name} is only an authorisation hold. Nothing was captured"),
             Need::Person,
         )
     } else if charge.seen.is_declined() {
         let finding = format!(
-            "no money came: {name} failed, bounced or expired{reason}. The order is not paid"
+            "no money was received: {name} failed, bounced or expired{reason}. The order is \
+             not paid"
         );
         (finding, Need::Person)
     } else if charge.seen.awaits_customer() {
         (
-            format!("the customer never completed {name}. No money came"),
+            format!("the customer never completed {name}. No money was received"),
             Need::Person,
         )
     } else {
@@ -88,7 +89,7 @@ fn add_unpaid_row(charge: &Placed<'_>, row: &PaymentRow, one: &mut One) {
 
 fn payable(charge: &Placed<'_>) -> String {
     let state = charge.seen.decline_reason().map_or_else(
-        || "has taken no money so far".to_owned(),
+        || "has not been paid so far".to_owned(),
         |why| format!("was declined ({why})"),
     );
     format!(
@@ -97,7 +98,7 @@ fn payable(charge: &Placed<'_>) -> String {
     )
 }
 
-/// A row that says refunded, while nothing of its charge went back.
+/// Reports a payment that is marked as refunded although its charge has no refund.
 fn add_refunded_row(charge: &Placed<'_>, one: &mut One) {
     let seen = &charge.seen;
     let has_all = seen.state == ChargeState::Taken && seen.returned == 0;
@@ -116,13 +117,13 @@ fn add_details(charge: &Placed<'_>, row: &Charge, one: &mut One) {
     let name = &charge.seen.name;
     if let (ChargeState::Held, Some(expiry)) = (charge.seen.state, row.hold_expires_at) {
         one.because.push(format!(
-            "The hold {name} expires at {}. After that it cannot be captured.",
+            "The authorisation hold {name} expires at {}. After that it cannot be captured.",
             stamp(expiry)
         ));
     }
     if row.dispute == Some(DisputeState::Won) {
         one.because.push(format!(
-            "The customer disputed {name}, and the dispute was won: the money stays with us."
+            "The customer disputed {name}, and the dispute was won, so we keep the money."
         ));
     }
     one.because.extend(
@@ -150,12 +151,12 @@ fn describe_refund(charge: &str, row: &Charge, refund: &Refund) -> String {
     let id = refund.provider_ref.as_ref().map(|id| format!(" {id}"));
     let amount = money(refund.amount, row.currency.as_ref()).map(|amount| format!(" of {amount}"));
     let state = match refund.state {
-        RefundState::Succeeded => "was made",
+        RefundState::Succeeded => "succeeded",
         RefundState::Pending => "is not final yet",
-        RefundState::Failed => "failed: the customer did not get this money",
+        RefundState::Failed => "failed, so the customer did not get this money",
     };
     format!(
-        "Refund{}{} for {charge}, from {}, {state}.",
+        "Refund{}{} for {charge}, created at {}, {state}.",
         id.unwrap_or_default(),
         amount.unwrap_or_default(),
         at(refund.created_at)

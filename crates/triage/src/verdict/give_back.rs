@@ -1,4 +1,4 @@
-//! Which charge pays the order, and which ones have to be given back.
+//! Decides which charge pays the order and which charges have to be refunded.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,25 +8,26 @@ use crate::case::money;
 use payments::ids::ProviderRef;
 use payments::money::Money;
 
-/// A charge that the customer gets back.
+/// A charge to refund.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GiveBack {
     pub charge: ProviderRef,
-    /// What stands of it.
+    /// The amount that has not been refunded yet.
     pub money: Money,
-    /// Why this one and not another.
+    /// The reason for refunding this charge and not another.
     pub why: String,
 }
 
 impl GiveBack {
-    /// Which charge, how much, and why.
+    /// Describes the charge, the amount and the reason.
     pub fn sentence(&self) -> String {
         format!("{}, {}: {}", self.charge, self.money, self.why)
     }
 }
 
-/// Names every charge beside the one that pays the order: the earliest that our books count as its payment, and of which
-/// the whole amount is still with us. Names none when there is no such charge, or when one of the amounts is not known.
+/// Returns every charge except the one that pays the order, which is the earliest that our database
+/// records as paid and that has no refund. Returns none if there is no such charge, or if an amount
+/// is not known.
 pub(super) fn surplus(purchase: &Purchase<'_>) -> Vec<GiveBack> {
     let whole =
         |charge: &&Placed<'_>| charge.seen.kept == charge.payment.and_then(|row| row.amount);

@@ -1,4 +1,4 @@
-//! The sentences that name the rows.
+//! Sentences that describe the rows of a purchase.
 
 use super::books::{Placed, Purchase};
 use super::cause::at;
@@ -6,10 +6,10 @@ use super::charge_state::{ChargeState, Source};
 use crate::case::{PaymentRow, money};
 use payments::money::Money as Amount;
 
-/// How many rows of a kind are named; the rest is counted.
+/// The maximum number of rows that are described. The rest are counted.
 const NAMED: usize = 12;
 
-/// A charge, what became of it, and what of ours it belongs to.
+/// Describes a charge, its state, and the payment or key that it belongs to.
 pub(super) fn charge(one: &Placed<'_>) -> String {
     let seen = &one.seen;
     let amount = match (seen.kept, seen.currency) {
@@ -18,35 +18,37 @@ pub(super) fn charge(one: &Placed<'_>) -> String {
         }
         (None, _) | (_, None) => money(seen.charge.and_then(|row| row.amount), seen.currency)
             .map_or_else(
-                || "an amount we do not know".to_owned(),
+                || "an unknown amount".to_owned(),
                 |amount| amount.to_string(),
             ),
     };
     let became = match seen.state {
-        ChargeState::Taken if seen.returned > 0 => "was taken, and given back in part",
-        ChargeState::Taken => "was taken and stands",
-        ChargeState::Refunding => "was taken, and a refund is on its way",
-        ChargeState::Disputed => "was taken, and the customer disputes it with the bank",
-        ChargeState::ChargedBack => "was taken, and the bank gave it back",
-        ChargeState::GivenBack => "was taken and given back",
-        ChargeState::Held => "is a hold that was not captured",
-        ChargeState::Open if seen.awaits_customer() => "is not paid and waits for the customer",
+        ChargeState::Taken if seen.returned > 0 => "was captured and partly refunded",
+        ChargeState::Taken => "was captured and is not refunded",
+        ChargeState::Refunding => "was captured, and a refund is in progress",
+        ChargeState::Disputed => "was captured, and the customer disputes it with the bank",
+        ChargeState::ChargedBack => "was captured and then charged back by the bank",
+        ChargeState::GivenBack => "was captured and refunded",
+        ChargeState::Held => "is an authorisation hold that was not captured",
+        ChargeState::Open if seen.awaits_customer() => {
+            "is not paid and is waiting for the customer"
+        }
         ChargeState::Open => "has no final state yet",
-        ChargeState::Refused => "was refused: no money moved",
+        ChargeState::Refused => "failed, and no money moved",
     };
     let says = match seen.source {
         Source::Provider => "the provider",
         Source::Told => "the provider's report or event",
-        Source::Books => "our books, without the provider",
+        Source::Books => "our database only",
     };
     let belongs = one
         .payment
         .and_then(|payment| payment.id.as_ref())
-        .map(|id| format!(", payment {id}"))
-        .or_else(|| one.key.as_ref().map(|key| format!(", key {key}")))
+        .map(|id| format!("payment {id}; "))
+        .or_else(|| one.key.as_ref().map(|key| format!("key {key}; ")))
         .unwrap_or_default();
     format!(
-        "Charge {} of {amount} at {} {became}{belongs} (says {says}).",
+        "Charge {} of {amount} at {} {became} ({belongs}source: {says}).",
         seen.name,
         at(seen.at)
     )
@@ -54,17 +56,17 @@ pub(super) fn charge(one: &Placed<'_>) -> String {
 
 /// A payment and its status.
 pub(super) fn payment(row: &PaymentRow) -> String {
-    let status = row.status.as_ref().map_or_else(
-        || "of a status we do not know".to_owned(),
-        ToString::to_string,
-    );
+    let status = row
+        .status
+        .as_ref()
+        .map_or_else(|| "in an unknown state".to_owned(), ToString::to_string);
     let of = row
         .provider_ref
         .as_ref()
-        .map(|of| format!(", charge {of}"))
+        .map(|of| format!(" (charge {of})"))
         .unwrap_or_default();
     format!(
-        "Payment {} is {status} since {}{of}.",
+        "Payment {} has been {status} since {}{of}.",
         row.name(),
         at(row.updated_at.or(row.created_at))
     )

@@ -1,4 +1,5 @@
-//! A key without a scope: an answer that belongs to one tenant reached another. Charged or not, it is a data leak.
+//! Detects keys that are not scoped, where one tenant receives another tenant's response. This is a
+//! data leak whether or not anyone was charged.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -7,10 +8,10 @@ use super::cause::at;
 use crate::case::Request;
 use payments::ids::{Key, PaymentId, Scope};
 
-/// Who used each key, by what shows it.
+/// The scopes that used each key or own each payment.
 struct Users<'a> {
     payments: HashMap<&'a PaymentId, &'a Scope>,
-    /// In whose scope something of a key is stored: a record, a payment, or an answer that was made and not replayed.
+    /// The scopes in which a key has a record, a payment, or a response that was not a replay.
     stored: HashMap<&'a Key, BTreeSet<&'a Scope>>,
 }
 
@@ -22,13 +23,19 @@ pub(super) fn find(books: &Books<'_>) -> Option<String> {
     let sources = books.case.records.is_some() || books.case.payments.is_some();
     requests.into_iter().find_map(|request| {
         let scope = request.scope.as_ref()?;
-        let from = users.logged(request).or_else(|| users.unlogged(request).filter(|_| sources))?;
+        let from = users
+            .logged(request)
+            .or_else(|| users.unlogged(request).filter(|_| sources))?;
         (from != scope).then(|| {
             format!(
-                "The request of {scope} at {}{} was answered with what belongs to {from}: keys were looked up without \
-                 their scope.",
+                "The request from {scope} at {}{} got a response that belongs to {from}, \
+                 because keys were looked up without their scope.",
                 at(request.at),
-                request.key.as_ref().map(|key| format!(" with key {key}")).unwrap_or_default(),
+                request
+                    .key
+                    .as_ref()
+                    .map(|key| format!(" with key {key}"))
+                    .unwrap_or_default(),
             )
         })
     })
@@ -56,7 +63,7 @@ impl<'a> Users<'a> {
             .iter()
             .flatten()
             .map(|row| (row.key.as_ref(), row.scope.as_ref()));
-        // Its record may have expired since: an answer made for it shows that there was one.
+        // The record may have expired since, but an original response shows that it existed.
         let made = |row: &&Request| {
             row.replayed != Some(true) && row.status.is_some_and(|code| (200..300).contains(&code))
         };
@@ -74,7 +81,7 @@ impl<'a> Users<'a> {
         users
     }
 
-    /// Whose the answer was, where the service logs it.
+    /// Returns the scope that the response belonged to, if the service logs it.
     fn logged(&self, request: &'a Request) -> Option<&'a Scope> {
         let of_payment = || {
             request
@@ -85,7 +92,8 @@ impl<'a> Users<'a> {
         request.answered_scope.as_ref().or_else(of_payment)
     }
 
-    /// Nobody logged it: a stored answer, and nothing stored under this scope.
+    /// Infers the owner of a replayed response when nothing is stored under the request's own
+    /// scope.
     fn unlogged(&self, request: &'a Request) -> Option<&'a Scope> {
         let stored = self.stored.get(request.key.as_ref()?)?;
         let mine = request

@@ -1,5 +1,7 @@
-//! One charge from all rows about it. Two looks at one charge differ by what happened in between, which is no
-//! contradiction: it became final, more was captured, more was given back. Two final states are one.
+//! Merges all rows about one charge.
+//!
+//! Two look-ups of a charge can differ without contradiction: it may have become final, or more may
+//! have been captured or refunded. Two different final states are a contradiction.
 
 use std::collections::BTreeSet;
 
@@ -7,13 +9,13 @@ use super::super::case::Charge;
 use super::charge_state::{ChargeState, Contradiction, Seen, Source};
 use payments::evidence::Class;
 
-/// What became of a charge, by its class, what was taken of it and what was given back.
+/// Returns the state of a charge from its class and its captured and refunded amounts.
 fn state(class: Class, taken: Option<i64>, returned: i64) -> ChargeState {
     let rest = taken.is_some_and(|taken| taken > returned);
     match class {
         Class::Succeeded if taken == Some(0) => ChargeState::Held,
         Class::Succeeded if rest || taken.is_none() => ChargeState::Taken,
-        // Given back in part, as the figures say.
+        // The amounts show a partial refund.
         Class::Reversed if rest && returned > 0 => ChargeState::Taken,
         Class::Succeeded | Class::Reversed => ChargeState::GivenBack,
         Class::Refunding => ChargeState::Refunding,
@@ -28,7 +30,7 @@ fn state(class: Class, taken: Option<i64>, returned: i64) -> ChargeState {
     }
 }
 
-/// What all rows about one charge say together.
+/// Merges the rows about one charge, and records their contradictions.
 pub(super) fn merge<'a>(
     name: &str,
     rows: &[&'a Charge],
@@ -51,7 +53,7 @@ pub(super) fn merge<'a>(
         );
     if unclear {
         odd(format!(
-            "charge {name} is there more than once, and what is said of it cannot all be true"
+            "charge {name} appears more than once with conflicting values"
         ));
     }
     let most = |of: fn(&Charge) -> Option<i64>| rows.iter().filter_map(|row| of(row)).max();
@@ -67,7 +69,9 @@ pub(super) fn merge<'a>(
             ("refunded", row.refunded),
         ] {
             if let Some(amount) = amount.filter(|amount| *amount < 0) {
-                odd(format!("charge {name}: {what} is {amount}, below zero"));
+                odd(format!(
+                    "charge {name} has a negative value: {what} is {amount}"
+                ));
             }
         }
     }
@@ -77,19 +81,19 @@ pub(super) fn merge<'a>(
         captured
     };
     let returned = refunded.unwrap_or(0).max(0);
-    // Some providers count what was set aside and never captured as refunded.
+    // Some providers count the uncaptured part of an authorisation as refunded.
     let released = amount.zip(taken).is_some_and(|(amount, taken)| {
         returned > taken && taken.saturating_add(returned) == amount
     });
     let returned = if released { 0 } else { returned };
     if let Some(taken) = taken.filter(|taken| *taken >= 0 && returned > *taken) {
         odd(format!(
-            "charge {name}: {returned} was refunded of {taken} taken"
+            "charge {name} has {returned} refunded but only {taken} captured (in minor units)"
         ));
     }
     if class == Class::Failed && captured.is_some_and(|taken| taken > 0) {
         odd(format!(
-            "charge {name} is {} and yet something was captured of it",
+            "charge {name} is {} but has a captured amount",
             class.word()
         ));
     }
@@ -117,7 +121,8 @@ pub(super) fn merge<'a>(
     })
 }
 
-/// How much a row says of where its charge belongs; what comes after only makes the choice the same every time.
+/// Ranks rows by how many of our ids they carry. The other fields only make the choice
+/// deterministic.
 fn says(row: &Charge) -> impl Ord + use<> {
     (
         (
@@ -137,7 +142,7 @@ fn says(row: &Charge) -> impl Ord + use<> {
     )
 }
 
-/// Of two states of one charge, which came later.
+/// Ranks the states of a charge in the order in which they can occur.
 fn finality(class: Class) -> u8 {
     match class {
         Class::Unrecognised => 0,

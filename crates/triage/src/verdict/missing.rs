@@ -1,37 +1,42 @@
-//! The sources that a case does not have, and what each would tell.
+//! Lists the sources that a case lacks, and what each would show.
 
 use crate::case::Case;
 
-/// What we do not have, in sentences. An empty source is one we have.
+/// Returns a sentence for each missing source. An empty source is not missing.
 pub(super) fn sources(case: &Case) -> Vec<String> {
     let table = [
         (
             case.charges.is_none(),
-            "the provider's charges: a look-up tells whether money moved, and how often",
+            "the provider's charges. A look-up would show whether the customer was charged, \
+             and how often",
         ),
         (
             case.payments.is_none(),
-            "our payments: they tell what our books say of each charge",
+            "our payment rows. They would show what our database says about each charge",
         ),
         (
             case.records.is_none(),
-            "the records of the keys: they tell whether a key was lost or taken twice",
+            "the idempotency records. They would show whether a record was lost or its lease \
+             was taken twice",
         ),
         (
             case.requests.is_none(),
-            "the requests: they tell whether the client used a new key, and what it was answered",
+            "the client's requests. They would show whether it used a new key, and which \
+             responses it got",
         ),
         (
             case.transitions.is_none(),
-            "the changes of the payments: they tell who marked a payment failed, and when",
+            "the payments' status history. It would show who marked a payment failed, and \
+             when",
         ),
         (
             case.webhooks.is_none(),
-            "the provider's events: they tell what it reported by itself",
+            "the provider's events. They would show what it reported by webhook",
         ),
         (
             case.settlements.is_none(),
-            "the settlement report: it tells what was paid out, refunded and charged back",
+            "the settlement report. It would show what was paid out, refunded and charged \
+             back",
         ),
     ];
     table

@@ -7,20 +7,20 @@ use payments::evidence::Class;
 use payments::ids::ProviderRef;
 use payments::time::{Instant, Seconds, age};
 
-/// How long after a charge its line may stand in a report.
+/// The longest time between a charge and its line in a report.
 const REPORTED_WITHIN: Seconds = Seconds(14 * 24 * 3_600);
 
-/// How far the provider's clock may differ from ours.
+/// The maximum difference between the provider's clock and ours.
 pub(super) const PROVIDER_SKEW: Seconds = Seconds(120);
 
-/// Which ids name the same charge.
+/// The ids that name the same charge.
 #[derive(Debug, Default)]
 pub(super) struct Names<'a> {
-    /// An id to the one it was joined with; the last of such a chain stands for all.
+    /// Maps an id to the id that it was joined with. The last id of a chain represents them all.
     joined: HashMap<&'a str, &'a str>,
 }
 
-/// Whether two ids can be of one charge, by how they are made.
+/// Whether two ids can name the same charge, judging by their prefixes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kinds {
     /// `ch_1` and `ch_2`: two charges.
@@ -42,7 +42,7 @@ pub(super) struct Known<'a> {
 }
 
 impl Known<'_> {
-    /// Whether a line of the report may tell of this charge by another id.
+    /// Whether a report line may describe this charge under another id.
     fn may_be(&self, name: &str, line: &SettlementLine) -> bool {
         let soon = self.at.zip(line.at).is_none_or(|(made, at)| {
             crate::verdict::names::PROVIDER_SKEW.before(made) <= at
@@ -60,7 +60,7 @@ impl Known<'_> {
     }
 }
 
-/// The ids by which a charge is best called.
+/// The ids that are preferred as a charge's main id.
 struct Preferred<'a> {
     listed: BTreeSet<&'a str>,
     stored: BTreeSet<&'a str>,
@@ -125,7 +125,7 @@ impl<'a> Names<'a> {
         names
     }
 
-    /// The id that stands for all ids of a charge.
+    /// Returns the main id of the charge that `name` belongs to.
     pub(super) fn main<'b>(&self, mut name: &'b str) -> &'b str
     where
         'a: 'b,
@@ -188,7 +188,7 @@ impl<'a> Names<'a> {
             let Some(nearest) = fitting.iter().copied().min_by_key(apart) else {
                 continue;
             };
-            // Nobody can be sure of which of them a refund was, or whose of several lines.
+            // With several candidates, it is not certain which charge a refund belongs to.
             let rivals = || {
                 strange.iter().filter(|(other, line)| {
                     free.get(nearest).is_some_and(|one| one.may_be(other, line))
@@ -219,7 +219,7 @@ pub(super) fn name(of: Option<&ProviderRef>) -> Option<&str> {
     of.map(ProviderRef::as_str).filter(|name| !name.is_empty())
 }
 
-/// How two ids are made: providers put the kind of a thing before the first underscore.
+/// Compares the prefixes of two ids. Providers put the object type before the first underscore.
 pub(super) fn kinds(one: &str, other: &str) -> Kinds {
     let kind = |name: &str| {
         let (kind, _) = name.split_once('_')?;

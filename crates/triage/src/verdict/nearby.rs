@@ -22,37 +22,38 @@ pub(super) fn weigh(case: &Case, one: &mut One) {
         let row = &nearby.payment;
         let order = row.order_code.as_ref().or(row.order.as_ref());
         let opening = format!(
-            "The same customer also has order {} of the same amount, from {}.",
+            "The same customer also has order {} for the same amount, created at {}.",
             order.map_or("without a number", |order| order.as_str()),
             at(row.created_at)
         );
         let charges: Vec<&str> = nearby.charges.iter().map(ProviderRef::as_str).collect();
         let (finding, need) = match nearby.verdict {
-            Some(Verdict::NotCharged) => ("It was not charged.".to_owned(), None),
+            Some(Verdict::NotCharged) => ("That order was not charged.".to_owned(), None),
             Some(Verdict::InDoubt) => (
-                "It has taken no money so far, and is still open.".to_owned(),
+                "That order has not been charged so far, and is still open.".to_owned(),
                 None,
             ),
             Some(verdict) if verdict != Verdict::NotKnown => (
                 format!(
-                    "It took money with {} ({}). Ask whether the customer wanted both orders.",
+                    "That order was charged with {} ({}). Ask whether the customer wanted \
+                     both orders.",
                     charges.join(", "),
                     verdict.word()
                 ),
                 Some(Need::Person),
             ),
             Some(_) => (
-                "Whether it was charged is not known.".to_owned(),
+                "It is not known whether that order was charged.".to_owned(),
                 Some(Need::Person),
             ),
             None => (
-                "The provider was not asked about it.".to_owned(),
+                "That order was not looked up at the provider.".to_owned(),
                 Some(Need::Lookup),
             ),
         };
         let sentence = format!("{opening} {finding}");
         match need {
-            // What is proven about this order does not wait for another one.
+            // A verdict that already needs action is not delayed by another order.
             Some(need) if matches!(one.verdict, Verdict::ChargedOnce | Verdict::NotCharged) => {
                 one.because.insert(0, sentence);
                 one.needs.insert(need);

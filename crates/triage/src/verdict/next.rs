@@ -1,13 +1,13 @@
-//! What to do about a support question: the first need that the evidence shows.
+//! Chooses the next step for a support question from the needs that the evidence shows.
 
 use std::collections::BTreeSet;
 
 use super::Next;
 
-/// What the evidence asks for. The first in this order decides.
+/// A need that the evidence shows. The first in this order decides the next step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Need {
-    /// A refund is on its way: another one would pay the customer twice.
+    /// A refund is in progress. Another one would pay the customer twice.
     RefundOnItsWay,
     /// A charge is disputed or was charged back: the bank decides, and a refund on top would pay twice.
     Disputed,
@@ -15,7 +15,7 @@ pub(super) enum Need {
     RefundOne,
     /// The recovery table refuses, or sources contradict each other.
     Person,
-    /// The provider was not asked, or what it said is too old.
+    /// There is no look-up, or it is too old.
     Lookup,
     /// Something is not final yet.
     Time,

@@ -1,4 +1,4 @@
-//! What a verdict is worth when the provider was not asked about every key, or not every row was read.
+//! Weakens a verdict when some keys were not looked up or some rows were not read.
 
 use super::books::{Books, Purchase};
 use super::conclude::One;
@@ -9,7 +9,8 @@ use payments::ids::RecordId;
 
 const NAMED: usize = 6;
 
-/// Takes back what the evidence of one purchase does not carry. Two charges that stand are two, whatever else there is.
+/// Withdraws the claims that incomplete evidence cannot support. Two unrefunded charges remain a
+/// double charge.
 pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
     let case = books.case;
     // A key that no row names may be anybody's.
@@ -44,7 +45,7 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
     }
 }
 
-/// What was not asked or not read, in sentences.
+/// Returns sentences about the keys that were not looked up and the rows that were not read.
 pub(super) fn sentences(case: &Case) -> Vec<String> {
     let mut keys: Vec<String> = case
         .not_asked
@@ -58,7 +59,10 @@ pub(super) fn sentences(case: &Case) -> Vec<String> {
     }
     let not_asked = (!keys.is_empty()).then(|| {
         let keys = keys.join(", ");
-        format!("The provider was not asked about {keys}, or did not answer: it may know of another charge.")
+        format!(
+            "The provider was not asked about {keys}, or did not answer, so it may have another \
+         charge."
+        )
     });
     let cut = case
         .cut

@@ -1,4 +1,4 @@
-//! What else is true of a customer who was charged once: what the second line on the statement may be.
+//! Explains what the second line on the statement of a customer who was charged once may be.
 
 use super::Note;
 use super::books::{Books, Purchase};
@@ -52,7 +52,7 @@ fn event_applied_twice(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
         let Some(event) = hook.event.as_deref() else {
             continue;
         };
-        // A row a delivery: two rows that were applied are one event applied twice.
+        // Each delivery has its own row, so two applied rows mean that one event was applied twice.
         let times = hook
             .times_applied
             .unwrap_or(u32::from(hook.applied_at.is_some()));

@@ -1,4 +1,4 @@
-//! Payments that no configured provider can tell about: bank transfers, cash, and providers without an adapter.
+//! Payments that cannot be looked up: bank transfers, cash, and providers without an adapter.
 
 use std::collections::BTreeSet;
 
@@ -12,8 +12,9 @@ use payments::payment::PaymentStatus;
 pub(super) fn weigh(purchase: &Purchase<'_>, one: &mut One) {
     for row in &purchase.other_methods {
         let sentence = format!(
-            "Payment {} uses the method {}, and our database says {}. The configured provider cannot \
-             tell about it: check the bank statement, or wherever that method is recorded.",
+            "Payment {} uses the method {}, and our database says {}. It cannot be looked up \
+             at the configured provider. Check the bank statement, or wherever that method \
+             is recorded.",
             row.name(),
             row.provider
                 .as_ref()
@@ -40,8 +41,9 @@ pub(super) fn weigh(purchase: &Purchase<'_>, one: &mut One) {
             .collect();
         one.because.extend(providers.into_iter().map(|name| {
             format!(
-                "It was paid through {name}, which no configured provider can tell about. Add \
-                 [providers.{name}] to unstuck.toml, or load its report with `unstuck reconcile`."
+                "The payment uses the provider {name}, which is not configured. Add \
+                 [providers.{name}] to unstuck.toml, or load its settlement report with \
+                 `unstuck reconcile`."
             )
         }));
     }

@@ -1,4 +1,4 @@
-//! Where a row belongs: to which order of which scope, and a charge also to which key and payment of ours.
+//! Assigns each row to an order and scope, and each charge to a key and payment.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -9,7 +9,7 @@ use payments::ids::{Key, OrderId, RecordId, Scope};
 use payments::payment::PaymentStatus;
 use payments::spelling::{Spelling, same_order};
 
-/// The order of a purchase in the books, or what stands in for one that has none.
+/// The identity of a purchase: its order, or a substitute if it has none.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Place {
     /// An order of a scope, where that is known.
@@ -40,12 +40,12 @@ pub(super) struct Owner<'a> {
     /// The key of ours it was made under, where that was seen.
     pub key: Option<RecordId>,
     pub payment: Option<&'a PaymentRow>,
-    /// Payments elsewhere that carry its ref, too.
+    /// The payments of other purchases that also store its provider id.
     pub claimed_by: Vec<&'a PaymentRow>,
     pub doubt: Option<&'static str>,
 }
 
-/// How sure the ids on a charge name a place of ours.
+/// The strength of the link between a charge's ids and our rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Named {
     /// A payment or key of ours.
@@ -56,14 +56,15 @@ enum Named {
     Text,
 }
 
-/// Rows by what they are found by.
+/// The rows of a case, indexed by their ids.
 #[derive(Default)]
 pub(super) struct Index<'a> {
     by_ref: HashMap<&'a str, Vec<&'a PaymentRow>>,
     by_id: HashMap<&'a str, &'a PaymentRow>,
     by_key: HashMap<RecordId, &'a PaymentRow>,
     orders: HashMap<RecordId, &'a OrderId>,
-    /// Whose an order is, by the scope a row names: one customer's order is one order, through whichever scope.
+    /// The scope that each order belongs to. One customer's order is one order even if it was paid
+    /// through several scopes.
     homes: HashMap<(&'a str, Option<&'a str>), Option<&'a str>>,
     keys: HashMap<&'a str, BTreeSet<RecordId>>,
     places: HashMap<&'a str, BTreeSet<Place>>,
@@ -143,7 +144,7 @@ impl<'a> Index<'a> {
         }
     }
 
-    /// Where our books do not say for which order a key was, the charges made with it may.
+    /// Learns a key's order from its charges, if our database does not have it.
     fn learn_orders(&mut self, case: &'a Case) {
         let mut told: BTreeMap<RecordId, &'a OrderId> = BTreeMap::new();
         for charge in case.charges.iter().flatten() {
@@ -175,7 +176,7 @@ impl<'a> Index<'a> {
         Place::Order(home.map(str::to_owned), order.to_string())
     }
 
-    /// Where a key stands: with its order, when that is known.
+    /// Returns the purchase of a key, which is its order if that is known.
     pub(super) fn key(&self, id: &RecordId) -> Place {
         match self.orders.get(id) {
             Some(order) => self.order(order, Some(&id.scope)),
@@ -199,16 +200,16 @@ impl<'a> Index<'a> {
             .map_or_else(|| Place::Payment(id()), |id| self.key(&id))
     }
 
-    /// What of ours a charge belongs to. Its own ids go before a ref that a payment of ours carries: a charge that names
-    /// another payment or order is that one's, whoever claims it.
+    /// Returns the owner of a charge. The ids on the charge take precedence over a payment that
+    /// merely stores its provider id.
     pub(super) fn charge(&self, seen: &Seen<'a>) -> Owner<'a> {
         let claims = self
             .by_ref
             .get(seen.name.as_str())
             .map_or(&[][..], Vec::as_slice);
         let (sure, named) = self.named(seen);
-        // Of several that claim one charge, the one that it names stands for it; then one of the same order; then one
-        // that calls itself paid.
+        // If several payments store the charge, prefer the one that it names, then one of the same
+        // order, then one that is marked as paid.
         let fits = |payment: &&&PaymentRow| {
             let of_key = named.key.is_some() && payment.record_id() == named.key;
             let of_order = named.place.as_ref() == Some(&self.payment(payment));
@@ -237,9 +238,9 @@ impl<'a> Index<'a> {
         owner
     }
 
-    /// What the ids on a charge name, and how surely.
+    /// Returns the owner that the ids on a charge name, and the strength of that link.
     fn named(&self, seen: &Seen<'a>) -> (Named, Owner<'a>) {
-        // A payment whose charge is another one does not stand for this one.
+        // A payment that stores another charge does not record this one.
         let free = |payment: &&PaymentRow| payment.provider_ref.is_none();
         let reference = seen
             .charge
@@ -306,17 +307,19 @@ impl<'a> Index<'a> {
         if let (Some((_, places)), None) = (similar.next(), similar.next())
             && let Some(place) = only(places)
         {
-            let doubt = Some("the provider writes the order in another way than we do");
+            let doubt = Some("the provider spells the order id differently from our database");
             return (Named::Text, Owner { doubt, ..at(place) });
         }
         (sure, at(unknown()))
     }
 
-    /// The key of ours that a provider key spells: `pay:{scope}:{key}`, the key itself, or any other text with it.
+    /// Returns the idempotency key that a provider key contains: `pay:{scope}:{key}`, the key
+    /// itself, or any other text with it.
     pub(super) fn spelt(&self, sent: &str) -> Option<RecordId> {
         let whole = |part: &str| {
             let ids = self.keys.get(part)?;
-            // The same text in two scopes tells nothing, unless the scope is spelt as well.
+            // A key that exists in two scopes is ambiguous, unless the provider key contains the
+            // scope too.
             let mut told = ids.iter().filter(|id| {
                 ids.len() == 1 || pieces(sent).any(|(_, piece)| piece == id.scope.as_str())
             });
@@ -327,7 +330,7 @@ impl<'a> Index<'a> {
         };
         let mut parts: Vec<(bool, &str)> = pieces(sent).collect();
         parts.sort_by_key(|(_, part)| std::cmp::Reverse(part.len()));
-        // A key as short as `1` is in everything: it has to stand at the end, behind a colon.
+        // A key as short as `1` matches too easily, so it has to be at the end, after a colon.
         parts
             .into_iter()
             .filter(|(last, part)| *last || part.len() >= 3)
@@ -342,7 +345,7 @@ pub(crate) fn spells_a_key(case: &Case, sent: &str) -> bool {
     index.spelt(sent).is_some_and(|id| !is_keyless(&id))
 }
 
-/// What a provider was sent with a charge, when it was sent something.
+/// Returns the provider key of a charge, if it is not empty.
 fn sent<'a>(seen: &Seen<'a>) -> Option<&'a str> {
     seen.charge?
         .provider_key
@@ -351,11 +354,11 @@ fn sent<'a>(seen: &Seen<'a>) -> Option<&'a str> {
         .filter(|sent| !sent.is_empty())
 }
 
-/// The most pieces a provider key is cut into at either side: a key of ours stands near an end.
+/// The maximum number of cuts at each end of a provider key. Our key is always near an end.
 const CUTS: usize = 8;
 
-/// Every piece of a text between two signs that are neither letter nor digit; and whether it is all that follows a
-/// colon, or the whole.
+/// Returns each substring between two non-alphanumeric characters, and whether it is the whole text
+/// or all that follows a colon.
 fn pieces(text: &str) -> impl Iterator<Item = (bool, &str)> {
     let signs = || {
         text.char_indices()
@@ -376,8 +379,8 @@ fn pieces(text: &str) -> impl Iterator<Item = (bool, &str)> {
     })
 }
 
-/// Whose each order is. A row without a scope is of the only scope its order has; and one customer's order is one,
-/// through whichever scopes it was paid.
+/// Returns the scope that each order belongs to. A row without a scope gets its order's only scope,
+/// and one customer's order is one order even if it was paid through several scopes.
 fn homes<'a>(
     case: &'a Case,
     payments: &[&'a PaymentRow],

@@ -1,4 +1,4 @@
-//! What the settlement report says about a charge.
+//! Sums up the settlement report lines of each charge.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,12 +33,12 @@ impl Lines<'_> {
         self.undone.saturating_abs()
     }
 
-    /// What the charge really took, in minor units.
+    /// Returns the amount that was really captured, in minor units.
     pub(super) fn taken(&self) -> Option<i64> {
         Some(self.gross()?.saturating_sub(self.undone()).max(0))
     }
 
-    /// What the customer got back by refunds alone, in minor units.
+    /// Returns the refunded amount without chargebacks, in minor units.
     pub(super) fn refunded(&self) -> i64 {
         self.refunds.saturating_abs()
     }
@@ -49,7 +49,7 @@ impl Lines<'_> {
         self.refunds > 0
     }
 
-    /// What the bank took back, in minor units.
+    /// Returns the amount that was charged back, in minor units.
     pub(super) fn charged_back(&self) -> i64 {
         self.chargebacks.saturating_abs()
     }

@@ -119,7 +119,8 @@ fn in_events(events: &[&Webhook], query: &Query, mode: Option<Mode>) -> Option<V
         .collect()
 }
 
-/// What another event makes of a captured charge. Events come in any order, so only its whole name makes one harmless.
+/// Returns the state that another event gives a captured charge. Events arrive in any order, so
+/// only an exact name counts as harmless.
 fn besides(kind: &str) -> Option<Class> {
     const HARMLESS: &[&str] = &[
         "authorisation",

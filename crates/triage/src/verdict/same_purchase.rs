@@ -1,6 +1,8 @@
-//! Several charges that stand for one order: one purchase paid more than once, its parts, or purchases of their own.
+//! Decides whether several charges of one order are a double charge, parts of one payment, or
+//! separate purchases.
 //!
-//! Equal amounts are no proof: renewals, a deposit and a balance, or two cards at the till look alike.
+//! Equal amounts are not proof: renewals, a deposit and a balance, or two cards at the till look
+//! alike.
 
 use std::collections::BTreeSet;
 
@@ -17,28 +19,29 @@ const ONE_VISIT: Seconds = Seconds(24 * 3_600);
 /// Charges further apart than this are most likely two periods of one subscription.
 const A_PERIOD: Seconds = Seconds(6 * 24 * 3_600);
 
-/// What several standing charges of one order are to each other.
+/// The relation between several unrefunded charges of one order.
 pub(super) enum Relation {
-    /// Together they are at most the price: it was taken in parts.
+    /// Together they do not exceed the price, which was paid in parts.
     Parts(Money),
     /// One purchase, charged more than once.
     Same(Proof),
-    /// Each is a purchase of its own, and why.
+    /// They are separate purchases, for this reason.
     Separate(&'static str),
-    /// Nothing tells; what would decide it.
+    /// The relation is not known. The text says what to check.
     NotKnown(&'static str),
 }
 
-/// How it is known that several charges are for one purchase.
+/// The strength of the evidence that several charges are for one purchase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Proof {
-    /// One key was charged twice, our books stand for fewer payments, or an order is only ever paid once.
+    /// One key was charged twice, our database has fewer payments than charges, or an order is only
+    /// ever paid once.
     Sure,
     /// The same amount for the same order within a day: the order's total would prove it.
     Likely,
 }
 
-/// What the standing charges of a purchase are to each other.
+/// Returns the relation between the unrefunded charges of a purchase.
 pub(super) fn relation(
     books: &Books<'_>,
     purchase: &Purchase<'_>,
@@ -63,16 +66,18 @@ pub(super) fn relation(
         all_different(standing, |charge| charge.key.clone()),
     );
     if !ours || !keys {
-        // A charge that our books do not count as a payment of its own was not meant.
+        // A charge that our database does not record as a separate payment was not intended.
         let same_key = !keys && standing.iter().all(|charge| charge.key.is_some());
         if several && !one_key {
             return Relation::NotKnown(
-                "what each charge was for: this order may be paid several times, and our books do not have them all",
+                "what each charge was for. This order may be paid several times, and our \
+                 database does not have all the charges",
             );
         }
         return if apart >= A_PERIOD && !same_key && books.case.order_paid != Some(OrderPaid::Once) {
             Relation::NotKnown(
-                "the invoices of the order: days lie between the charges, and our books do not have both",
+                "the order's invoices. The charges are days apart, and our database does not \
+                 have both",
             )
         } else {
             Relation::Same(Proof::Sure)
@@ -80,7 +85,8 @@ pub(super) fn relation(
     }
     if all_different(standing, asked_for) {
         return Relation::NotKnown(
-            "the order's total: the amounts differ, and each is paid in our books under a key of its own",
+            "the order's total. The amounts differ, and our database shows each as paid \
+             under its own key",
         );
     }
     match books.case.order_paid {
@@ -92,18 +98,16 @@ pub(super) fn relation(
     }
     if keys_name_parts(purchase, standing) {
         return Relation::NotKnown(
-            "the order's total: the keys name parts or periods of the order",
+            "the order's total. The keys name parts or periods of the order",
         );
     }
     if apart >= A_PERIOD {
         return Relation::Separate(
-            "Days lie between the charges, as between the periods of a subscription",
+            "The charges are days apart, like the periods of a subscription",
         );
     }
     if apart >= ONE_VISIT {
-        return Relation::NotKnown(
-            "the invoices of the order: more than a day lies between the charges",
-        );
+        return Relation::NotKnown("the order's invoices. The charges are more than a day apart");
     }
     Relation::Same(Proof::Likely)
 }
@@ -138,7 +142,7 @@ fn asked_for(charge: &Placed<'_>) -> Option<(i64, String)> {
     Some((row.amount.or(row.captured)?, row.currency.clone()?))
 }
 
-/// The payment that calls itself paid for this charge, and with its amount.
+/// Returns the payment that is marked as paid with this charge and its amount.
 pub(super) fn paid_for(charge: &Placed<'_>) -> Option<PaymentId> {
     let payment = charge
         .payment

@@ -9,7 +9,7 @@ use payments::evidence::Class;
 /// This many are named. The rest are counted.
 const NAMED: usize = 5;
 
-/// Why an unattributed charge does not change the answer.
+/// The reason why an unattributed charge does not change the verdict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum RuledOut {
     OtherPayer,
@@ -33,18 +33,19 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
             format!("{possible} charges at the provider")
         };
         one.cannot_rule_out_a_charge(format!(
-            "{subject} may be for {}, but no id says so. Compare in the provider's dashboard. If your \
-             application sends its order number, name that field in `links` under [providers].",
+            "{subject} may be for {}, but no id confirms that. Check in the provider's \
+             dashboard. If your application sends its order number, name that field in \
+             `links` under [providers].",
             purchase.name
         ));
     }
     let named = charges.iter().take(NAMED);
     one.because.extend(named.map(|(why, charge)| {
         let conclusion = match why {
-            None => "It may be this customer's, or anybody's.",
+            None => "It may belong to this customer or to anyone else.",
             Some(RuledOut::OtherPayer) => "Another customer or card made it.",
-            Some(RuledOut::OtherAmount) => "Its amount is not that of this order.",
-            Some(RuledOut::NoMoney) => "It took no money.",
+            Some(RuledOut::OtherAmount) => "Its amount differs from this order's.",
+            Some(RuledOut::NoMoney) => "No money was charged.",
         };
         format!("{} {conclusion}", describe(charge))
     }));

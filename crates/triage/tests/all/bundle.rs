@@ -37,21 +37,21 @@ fn what_is_wrong_is_named() {
             "{nan}"
         );
     }
-    assert!(said(r#"{"charge": [{"amount": NaN}]}"#).contains("not a case"));
+    assert!(said(r#"{"charge": [{"amount": NaN}]}"#).contains("not valid TOML or JSON"));
     assert!(said("[{}]").contains("the whole document"));
     assert!(said("{}").contains("empty"));
     assert!(
-        said(r#"{"charge": [{"ref": "a"}], "charge": []}"#).contains("\"charge\" stands twice")
+        said(r#"{"charge": [{"ref": "a"}], "charge": []}"#).contains("\"charge\" appears twice")
     );
-    assert!(said("charge = []\n[[charge]]\n").contains("not a case"));
+    assert!(said("charge = []\n[[charge]]\n").contains("not valid TOML or JSON"));
     let deep = "[".repeat(100_000);
     for start in ["", "{\"charge\": ", "charge = ", "{\"unknown\": "] {
         assert!(
-            said(&format!("{start}{deep}")).contains("not a case"),
+            said(&format!("{start}{deep}")).contains("not valid TOML or JSON"),
             "{start}"
         );
     }
-    assert!(said("[[charge]]\namount = 99999999999999999999\n").contains("not a case"));
+    assert!(said("[[charge]]\namount = 99999999999999999999\n").contains("not valid TOML or JSON"));
     let many = "[[charge]]\n".repeat(file::MOST_ROWS + 1);
     assert!(said(&many).contains("field charge: 10001 rows"));
     assert!(said(&"[[charge]]\n".repeat(MOST_PIECES)).contains("more than 1000000 values"));

@@ -58,7 +58,10 @@ fn a_case_comes_back_whole_from_its_document() {
 fn what_is_wrong_is_named_with_table_row_and_field() {
     let said = |document: Value| from_value(document).unwrap_err().to_string();
     for (document, words) in [
-        (json!([{}]), "the whole document: expected tables by name"),
+        (
+            json!([{}]),
+            "the whole document: expected an object with named tables",
+        ),
         (
             json!({"charge": 7}),
             "field charge: invalid type: integer `7`, expected a sequence",
@@ -121,11 +124,11 @@ fn what_is_wrong_is_named_with_table_row_and_field() {
         ),
         (
             json!({"about": "x", "charges": []}),
-            "empty: it has not one table",
+            "empty: it has no evidence table",
         ),
         (
             json!({"about": "x", "charges": []}),
-            "the whole document has charges, which no case has",
+            "the whole document has charges, which is not a known name",
         ),
         (json!({"charge": null}), "is empty"),
         (

@@ -69,7 +69,7 @@ fn what_happened_in_one_moment_is_told_as_one_thing_follows_another() {
     };
     let expected = [
         "client: request",
-        "API: answered 201",
+        "API: responded 201",
         "record: record stored",
         "record: payment created",
         "record: payment is SUCCEEDED",
@@ -110,11 +110,11 @@ fn what_a_row_does_not_say_is_not_known() {
     };
     let told = told(&case);
     assert!(
-        told.contains(&"API: answer not known".to_owned()),
+        told.contains(&"API: response not known".to_owned()),
         "{told:?}"
     );
     assert!(
-        told.contains(&"record: whether the record is done is not known".to_owned()),
+        told.contains(&"record: record status not known".to_owned()),
         "{told:?}"
     );
     assert!(

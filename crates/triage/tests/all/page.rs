@@ -48,7 +48,7 @@ fn the_end_of_time_is_no_day() {
             .last()
             .map(|entry| stamp(&never, entry))
             .as_deref(),
-        Some("far away")
+        Some("out of range")
     );
 }
 

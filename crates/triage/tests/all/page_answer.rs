@@ -40,5 +40,5 @@ fn the_answer_stands_first_and_nothing_of_others_is_read_as_markdown() {
             .all(|row| row.replace("\\|", "").matches('|').count() == 6),
         "{rows:#?}"
     );
-    assert!(page.contains("we do not have this source"));
+    assert!(page.contains("this source is not available"));
 }

@@ -92,7 +92,7 @@ fn the_picture_has_the_words_of_the_drawing_and_no_row_leaves_it() {
 fn a_lane_without_a_source_says_so_and_a_long_timeline_is_counted() {
     let picture = svg(&lanes("charge", 500), "t", "s");
     well_formed(&picture);
-    assert!(picture.contains("we do not have this source") && picture.contains("not reached"));
+    assert!(picture.contains("this source is not available") && picture.contains("no entries"));
     assert!(picture.contains("and 300 more entries"));
     assert!(picture.contains("×200"));
 }

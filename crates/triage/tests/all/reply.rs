@@ -220,7 +220,7 @@ fn money_that_was_taken_and_given_back_is_not_denied() {
         Some(vec![line("charge", 5_000), line("refund", -5_000)]),
     );
     assert!(
-        back.contains("given back") && !back.contains("no charge"),
+        back.contains("refunded") && !back.contains("no charge"),
         "{back}"
     );
     // While our books do not say so, or the bank decides, a person writes the answer.

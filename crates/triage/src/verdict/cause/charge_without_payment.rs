@@ -1,4 +1,4 @@
-//! A charge that no payment of ours stands for.
+//! A charge has no payment in our database.
 
 use super::{Twice, at};
 
@@ -9,7 +9,8 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
         .iter()
         .find(|charge| charge.payment.is_none())?;
     Some(format!(
-        "Charge {} of {} stands at the provider, and no payment of ours accounts for it.",
+        "The provider has charge {}, made at {} and not refunded, but no payment in our \
+         database accounts for it.",
         orphan.seen.name,
         at(orphan.seen.at),
     ))

@@ -1,4 +1,4 @@
-//! The record was no longer kept when the retry came: to the service it was a new request.
+//! The record had expired before the retry, so the service treated the retry as a new request.
 
 use super::{Twice, at, later};
 use crate::verdict::books::Placed;
@@ -13,7 +13,8 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
         .into_iter()
         .find(|(began, again)| age(*began, *again) >= kept)?;
     Some(format!(
-        "Key {key} charged at {}, and again at {}{}: keys are kept for {}, so the retry was a new request.",
+        "Key {key} was charged at {} and again at {}{}. Keys are kept for {}, so the service \
+         treated the retry as a new request.",
         dated(began),
         dated(again),
         later(Some(began), Some(again)),

@@ -1,10 +1,12 @@
-//! Two workers were on one charge: the second took the record while the first still waited for the provider.
+//! Two workers charged at once: the second took the lease while the first was still waiting for the
+//! provider.
 
 use super::{Twice, at, later};
 use payments::time::{Seconds, age};
 
-/// Two charges of one key closer than this were made by workers at the same time: a dead worker is followed later,
-/// when its lease has ended (DESIGN: leases are longer than the provider's time-out, which is tens of seconds).
+/// Two charges of one key that are closer than this were made concurrently. A dead worker is
+/// replaced only after its lease expires, and leases are meant to outlast the provider timeout of
+/// tens of seconds.
 const AT_ONCE: Seconds = Seconds(30);
 
 pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
@@ -14,7 +16,7 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
         return None;
     }
     let (began, again) = (first.seen.at?, second.seen.at?);
-    // A request that went on, and not one that was told to wait, before the first charge was there.
+    // Look for a second request that did not get a 409 and arrived before the first charge.
     let mut workers = twice.purchase.requests.iter().filter(|request| {
         request.key.as_ref() == Some(&key.key)
             && request.status != Some(409)
@@ -23,8 +25,9 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
     let both_at_work = workers.nth(1).is_some();
     (both_at_work || age(began, again) <= AT_ONCE).then(|| {
         format!(
-            "Record {key} was taken {taken} times, and two workers charged at once: at {} and at {}{}; the lease ended \
-             while the first still waited for the provider.",
+            "The lease on record {key} was taken {taken} times, and two workers charged at \
+             once, at {} and at {}{}. The lease expired while the first worker was still \
+             waiting for the provider.",
             at(Some(began)),
             at(Some(again)),
             later(Some(began), Some(again)),

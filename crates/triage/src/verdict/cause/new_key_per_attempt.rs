@@ -1,4 +1,4 @@
-//! The client made a new key for each attempt: to everybody behind it, two purchases.
+//! The client sent a new key with each attempt, so the service and the provider saw two purchases.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +23,8 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
     both.sort();
     let [(began, first), (again, second)] = both;
     Some(format!(
-        "The client asked for {} with key {first} at {} and with key {second} at {}{}: a new key for the same purchase.",
+        "The client sent {} with key {first} at {} and with key {second} at {}{}, so it used \
+         a new key for the same purchase.",
         twice.purchase.name,
         at(began),
         at(again),

@@ -1,4 +1,5 @@
-//! A time-out was taken for a failure: the payment was marked failed while its charge was on its way.
+//! A timeout was treated as a failure: the payment was marked failed while its charge was still in
+//! progress.
 
 use super::super::super::case::{PaymentRow, Transition};
 use super::{OWN_SKEW, Twice, at};
@@ -8,14 +9,14 @@ use crate::verdict::note::mentions_timeout;
 use payments::payment::PaymentStatus;
 use payments::time::{Instant, age, words};
 
-/// How many charges of one order are looked at.
+/// The maximum number of charges of one order that are examined.
 const MOST: usize = 50;
 
 pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
-    // Each is held against each: of a hundred thousand, the earliest tell.
+    // The comparison is quadratic, so only the earliest charges are used.
     let standing = twice.standing.get(..MOST).unwrap_or(&twice.standing);
     standing.iter().find_map(|charge| {
-        // The charge of a payment, or of the payment of its key where nobody stored the ref.
+        // Use the charge's payment, or else a payment with the same key that stores no provider id.
         let payment = charge.payment.or_else(|| {
             let key = charge.key.as_ref()?;
             let mut payments = twice.purchase.payments.iter().copied();
@@ -29,27 +30,28 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
         let after = match (failed_at, charged) {
             (Some(failed), Some(charged)) if charged > failed => {
                 format!(
-                    ", {} after we marked it failed",
+                    ", {} after we marked the payment failed",
                     words(age(failed, charged))
                 )
             }
-            _ => ", and we had marked it failed".to_owned(),
+            _ => ", and we marked the payment failed".to_owned(),
         };
-        // The customer tried again because of the mark: a charge begun before it has another cause.
+        // Only a charge that began after the payment was marked failed can have been caused by
+        // that.
         let retry = standing.iter().find(|other| {
             other.seen.name != charge.seen.name
                 && failed_at.is_none_or(|failed| begun_after(twice, charge, other, failed))
         })?;
         let new_key = retry.idempotency_key().is_some() && retry.key != charge.key;
         Some(format!(
-            "The first call reached the provider at {}{after}{}; the retry at {} carried {}.",
+            "The first call reached the provider at {}{after}{}. The retry at {} carried {}.",
             at(charged),
             by.map(|by| format!(" ({by})")).unwrap_or_default(),
             at(retry.seen.at),
             if new_key {
                 "a new key"
             } else {
-                "no sign of the first"
+                "nothing that linked it to the first call"
             },
         ))
     })
@@ -84,7 +86,7 @@ fn begun_after(
     }
 }
 
-/// When a payment whose charge stands was marked failed, and by whom; not when a success was overwritten.
+/// Returns when and by whom a payment was marked failed. `None` if that overwrote a success.
 fn failed<'a>(
     twice: &Twice<'a, '_>,
     payment: &'a PaymentRow,

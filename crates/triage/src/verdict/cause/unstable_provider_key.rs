@@ -1,4 +1,5 @@
-//! One key of ours became two keys at the provider, which then could not tell that it was one charge.
+//! One idempotency key was sent as two provider keys, so the provider could not recognise the
+//! retry.
 
 use std::collections::HashMap;
 
@@ -15,7 +16,8 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
         let first = *known.entry(key).or_insert(other);
         let mine = sent(first).filter(|mine| *mine != theirs)?;
         Some(format!(
-            "Key {key} was sent to the provider as {mine} at {} and as {} at {}{}: two provider keys, two charges.",
+            "Key {key} was sent to the provider as {mine} at {} and as {} at {}{}. The \
+             provider saw two different keys and charged twice.",
             at(first.seen.at),
             theirs,
             at(other.seen.at),

@@ -33,20 +33,18 @@ const CLAIMS: &[Claim] = &[
         "The other line on your statement is a reservation",
         |truth| truth.has(&[Class::Authorised]),
     ),
-    ("Another attempt came to nothing", |truth| {
+    ("Another attempt did not go through", |truth| {
         truth.has_idle_attempt()
     }),
     ("A refund for this purchase was started", |truth| {
         truth.refund_was_started()
     }),
-    ("amount was already given back", |truth| {
-        truth.is_given_back()
-    }),
-    ("beyond that was already given back", |truth| {
+    ("amount was already refunded", |truth| truth.is_given_back()),
+    ("beyond that was already refunded", |truth| {
         truth.is_given_back()
     }),
     (
-        "was taken for this purchase was already given back",
+        "was taken for this purchase was already refunded",
         |truth| truth.is_given_back(),
     ),
     ("Nothing is charged for this purchase now", |truth| {

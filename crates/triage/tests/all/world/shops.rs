@@ -42,7 +42,7 @@ fn falsehood(shop: &Shop, case: &Case, triage: &Triage) -> Option<String> {
             "We found no charge",
             paid.is_empty() && shop.fate != Fate::Refunded,
         ),
-        ("given back", shop.fate == Fate::Refunded),
+        ("refunded", shop.fate == Fate::Refunded),
     ];
     let is_the_customers = |id: &ProviderRef| paid.iter().any(|paid| shop.is_id_of(id, paid));
     let refunds = triage.give_back().count();

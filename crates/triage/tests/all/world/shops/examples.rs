@@ -124,7 +124,7 @@ fn an_abandoned_intent_is_to_be_cancelled_and_a_recent_one_is_waited_for() {
             &recent.answer().1,
             Verdict::InDoubt,
             Next::Wait,
-            "Look again at",
+            "Check again at",
         );
     }
 }
@@ -136,7 +136,7 @@ fn a_paid_row_without_money_is_stated_plainly() {
         &bounced,
         Verdict::NotCharged,
         Next::HandOver,
-        "is paid, but no money came",
+        "is paid, but no money was received",
     );
     assert_eq!(bounced.confidence, Confidence::High);
 
@@ -152,7 +152,7 @@ fn a_paid_row_without_money_is_stated_plainly() {
         &without_money(Class::Failed),
         Verdict::NotCharged,
         Next::HandOver,
-        "no money came",
+        "no money was received",
     );
     assert_says(
         &without_money(Class::Authorised),
@@ -238,7 +238,7 @@ fn the_customers_other_order_of_the_same_minutes_comes_up() {
         &answer(Fate::Declined).1,
         Verdict::ChargedOnce,
         Next::TellCustomer,
-        "It was not charged",
+        "That order was not charged",
     );
 }
 
