@@ -1,4 +1,5 @@
-//! Acknowledging a finding: it leaves the alarm, and the log says who decided that and why. No payment changes.
+//! Acknowledges a finding. The finding no longer raises an alarm, and the audit log records who
+//! decided that and why. No payment changes.
 
 use super::plan::{Command, Refused, Words, hash_of, letters};
 use super::server::ServerFacts;
@@ -66,7 +67,8 @@ impl Acknowledgement {
     }
 }
 
-/// Checks the place, the reason and the ticket. The database checks the login's role, the environment and the intent again.
+/// Checks the environment, the reason and the ticket. The database checks the user's role, the
+/// environment and the intent again.
 pub fn acknowledge(
     subject: &Subject,
     words: &Words,
@@ -74,14 +76,17 @@ pub fn acknowledge(
     context: &Context,
 ) -> Result<Acknowledgement, Refused> {
     if let Some(why) = &facts.read_only {
-        let way_out = "An acknowledgement has to be written to the log.";
+        let way_out = "An acknowledgement has to be written to the audit log.";
         return Err(Refused::new(why.clone(), way_out));
     }
     let named = facts.environment.as_ref().map(|place| &place.name);
     if named != Some(&context.environment.name) {
         return Err(Refused::new(
-            format!("This database is not {}.", context.environment),
-            "Nothing was sent. Check where you are.",
+            format!(
+                "This database does not belong to the environment {}.",
+                context.environment
+            ),
+            "Nothing was sent. Check the environment and the database address.",
         ));
     }
     let policy = &context.policy;
@@ -89,16 +94,16 @@ pub fn acknowledge(
     if given < policy.reason_min.max(1) {
         return Err(Refused::new(
             format!(
-                "The reason has {given} letters; at least {} are needed.",
+                "The reason has {given} letters, and at least {} are needed.",
                 policy.reason_min.max(1)
             ),
-            "Say why this needs no further action.",
+            "Explain why this needs no further action.",
         ));
     }
     if !policy.ticket_pattern.accepts(words.ticket.trim()) {
         return Err(Refused::new(
-            "The ticket is not an incident or ticket id.",
-            "Type it like INC-2291.",
+            "The ticket is not a valid incident or ticket id.",
+            "Enter an id such as INC-2291.",
         ));
     }
     let id = RecordId::new(SCOPE, subject.key.as_str());

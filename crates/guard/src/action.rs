@@ -1,4 +1,5 @@
-//! The closed list of guarded actions. Nothing outside this list can be done; a removal is not in it.
+//! The complete list of guarded actions. Nothing else can be done, and none of them deletes
+//! anything.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +8,7 @@ use payments::money::Money;
 use payments::recovery::Step;
 use payments::time::Seconds;
 
-/// What a person can ask for from the action menu.
+/// An action that an operator can choose from the menu.
 #[derive(
     Debug,
     Clone,
@@ -25,16 +26,16 @@ use payments::time::Seconds;
 pub enum Request {
     /// Ask the provider what happened.
     LookUp,
-    /// Go on from the recovery point, by the recovery table.
+    /// Continue from the recovery point, as the recovery table decides.
     Resume,
-    /// Take an expired lease for a while, so that no sweeper or retry does.
+    /// Take an expired lease for a while, so that no background job or retry takes it.
     Hold,
-    /// Give the lease back.
+    /// Release a hold.
     Release,
-    /// Take a hand back back, before a recoverer takes it up.
+    /// Withdraw a retry request or decision before a recoverer claims it.
     Withdraw,
     Note,
-    /// Name an owner and put the record on the list of handed-over ones.
+    /// Assign an owner and put the record on the list of escalated records.
     HandOver,
 }
 
@@ -47,12 +48,12 @@ impl Request {
         self.words().0
     }
 
-    /// What the menu says beside it.
+    /// Returns the description that the menu shows beside the title.
     pub fn does(self) -> &'static str {
         self.words().1
     }
 
-    /// A function of the database without which it cannot succeed.
+    /// Returns the database function that the action needs.
     pub fn function(self) -> Option<&'static str> {
         self.words().2
     }
@@ -61,27 +62,23 @@ impl Request {
         match self {
             Self::LookUp => (
                 "Provider look-up",
-                "asks what happened. No charge, no change of state.",
+                "asks the provider. Charges and changes nothing.",
                 None,
             ),
             Self::Resume => (
                 "Resume",
-                "goes on from the last safe point.",
+                "continues from the last safe point.",
                 Some("do_adopt"),
             ),
             Self::Hold => (
                 "Hold",
-                "keeps sweepers and retries off for a while.",
+                "pauses background jobs and retries for a while.",
                 Some("do_hold"),
             ),
-            Self::Release => (
-                "Release the hold",
-                "gives the lease back.",
-                Some("do_release"),
-            ),
+            Self::Release => ("Release the hold", "frees the lease.", Some("do_release")),
             Self::Withdraw => (
-                "Withdraw the service retry",
-                "no recoverer takes it up any more.",
+                "Withdraw the retry request",
+                "no recoverer can claim it any more.",
                 Some("do_withdraw"),
             ),
             Self::Note => (
@@ -105,14 +102,14 @@ pub struct Proof {
     pub latest: EvidenceId,
 }
 
-/// How long a key is relied on, as the database function is told.
+/// The limits on using a provider key, as passed to the database function.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyTerms {
-    /// How long the provider remembers a key.
+    /// The time for which the provider remembers a key.
     pub retention: Seconds,
-    /// How close to its end it is not relied on any more.
+    /// The time before the key's expiry in which it is no longer used.
     pub margin: Seconds,
-    /// How long a charge may take to show up, clocks that differ included.
+    /// The longest time that a charge may take to appear, including clock skew.
     pub settle: Seconds,
 }
 
@@ -121,10 +118,10 @@ pub struct KeyTerms {
 #[serde(rename_all = "snake_case", tag = "change")]
 #[strum(serialize_all = "snake_case")]
 pub enum Change {
-    /// GET at the provider; one row of evidence, no state.
+    /// Look the payment up with GET requests, and store one row of evidence.
     #[strum(serialize = "lookup")]
     LookUp,
-    /// Finish as SUCCEEDED with a charge the provider reports.
+    /// Mark the payment as paid with a charge that the provider reports.
     Adopt {
         evidence: EvidenceId,
         payment: Option<PaymentId>,
@@ -132,29 +129,30 @@ pub enum Change {
         /// The amount on both sides.
         money: Money,
     },
-    /// Finish as FAILED with the provider's final no.
+    /// Mark the payment as failed, because the provider declined it.
     Fail {
         evidence: EvidenceId,
         payment: Option<PaymentId>,
         provider_ref: ProviderRef,
         reason: String,
     },
-    /// Finish as FAILED: the charge was given back, and another payment paid the order.
+    /// Mark the payment as failed, because its charge was refunded and another payment paid the
+    /// order.
     Reverse {
         evidence: EvidenceId,
         payment: Option<PaymentId>,
-        /// The charge that was given back; it stays stored.
+        /// The refunded charge, whose id stays stored.
         provider_ref: ProviderRef,
         money: Money,
     },
-    /// Finish as FAILED: nothing was charged, and the provider has forgotten the key.
+    /// Mark the payment as failed, because nothing was charged and the provider key has expired.
     NotCharged {
         proof: Proof,
         payment: Option<PaymentId>,
         money: Option<Money>,
         terms: KeyTerms,
     },
-    /// Give the record back to the service's recoverer, which may charge with the same provider key.
+    /// Let the service's recoverer retry, which may charge with the same provider key.
     HandBack {
         /// The stored proof that nothing was charged yet.
         proof: Proof,
@@ -163,19 +161,19 @@ pub enum Change {
         money: Option<Money>,
         terms: KeyTerms,
     },
-    /// Take an expired lease as a person.
+    /// Take an expired lease as an operator.
     Hold { length: Seconds },
-    /// Give the lease back.
+    /// Release a hold.
     Release,
-    /// Take a hand back back that no recoverer took up.
+    /// Withdraw a retry request or decision that no recoverer has claimed.
     Withdraw { resume: ResumeId },
-    /// Append a note to the log.
+    /// Append a note to the audit log.
     Note,
-    /// Append an owner and a note: the record stands on the handed-over list until someone takes it.
+    /// Append an owner and a note. The record is listed as escalated until someone claims it.
     HandOver,
 }
 
-/// What a change decides about a payment, and on which word of the provider.
+/// The payment and amount that a change decides about, and the evidence for it.
 #[derive(Debug, Clone, Copy)]
 pub struct Claim<'c> {
     /// `None`: the operation has no payment row.
@@ -191,13 +189,13 @@ pub enum Basis<'c> {
     NoCharge(Proof, KeyTerms),
 }
 
-/// When a second person has to agree.
+/// The conditions under which a change needs approval.
 #[derive(Debug, Clone, Copy)]
 pub enum SecondPerson {
     Never,
     /// For a large amount in production, and where the evidence is in doubt.
     ByRisk,
-    /// With the reason.
+    /// Always, for this reason.
     Always(&'static str),
 }
 
@@ -206,7 +204,7 @@ impl Change {
         self.into()
     }
 
-    /// `None`: it decides nothing about money.
+    /// Returns what the change decides about a payment, or `None` if it does not affect money.
     pub fn claim(&self) -> Option<Claim<'_>> {
         match self {
             Self::Adopt {
@@ -260,7 +258,7 @@ impl Change {
         }
     }
 
-    /// The charge that it ends a payment with.
+    /// Returns the charge with which the change finishes the payment.
     pub fn charge(&self) -> Option<&ProviderRef> {
         if let Basis::Charge(_, charge) = self.claim()?.basis {
             Some(charge)
@@ -271,9 +269,9 @@ impl Change {
 
     pub fn second_person(&self) -> SecondPerson {
         match self {
-            Self::HandBack { .. } => SecondPerson::Always("A charge may be made"),
+            Self::HandBack { .. } => SecondPerson::Always("This may charge the customer"),
             Self::Reverse { .. } | Self::NotCharged { .. } => {
-                SecondPerson::Always("It ends a payment without the provider's no")
+                SecondPerson::Always("This fails a payment that the provider did not decline")
             }
             Self::Adopt { .. } | Self::Fail { .. } => SecondPerson::ByRisk,
             Self::LookUp
@@ -285,11 +283,11 @@ impl Change {
         }
     }
 
-    /// How much a person has to do before it runs.
+    /// Returns the confirmation that the change needs.
     pub fn ladder(&self) -> ConfirmLevel {
         match self {
             Self::LookUp => ConfirmLevel::PlanLine,
-            // Withdrawing can only prevent a charge: it must be quick.
+            // Withdrawing can only prevent a charge, so it has to be quick.
             Self::Note | Self::HandOver | Self::Withdraw { .. } => ConfirmLevel::Reason,
             Self::Adopt { .. }
             | Self::Fail { .. }
@@ -301,8 +299,9 @@ impl Change {
         }
     }
 
-    /// What is approved: everything about the change but which row of evidence it rests on, so that a look-up
-    /// made again, saying the same, leads to the same plan.
+    /// Returns the parts of the change that go into the plan's hash. The ids of look-ups are left
+    /// out, so that a repeated look-up with the same result gives the same plan. The texts must not
+    /// change.
     pub fn parts(&self) -> Vec<String> {
         let key = |terms: &KeyTerms| {
             format!(
@@ -366,7 +365,7 @@ impl Change {
     }
 }
 
-/// The rungs of the guard ladder.
+/// The levels of confirmation, from the lightest to the strictest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ConfirmLevel {
     /// A plan line and Enter.
@@ -377,13 +376,13 @@ pub enum ConfirmLevel {
     Phrase,
 }
 
-/// The name of a step in menus, what a resume would come to; and its short word.
+/// Returns the title of a step for menus, and its short name.
 fn names(step: &Step) -> (&'static str, &'static str) {
     match step {
-        Step::Adopt { .. } => ("adopt the charge, no new charge", "adopt"),
-        Step::FinishAsFailed { .. } => ("finish as failed", "fail"),
-        Step::FinishAsReversed { .. } => ("finish as reversed", "reversed"),
-        Step::FinishAsNotCharged => ("finish as not charged", "not charged"),
+        Step::Adopt { .. } => ("mark as paid (adopt), no new charge", "adopt"),
+        Step::FinishAsFailed { .. } => ("mark as failed", "fail"),
+        Step::FinishAsReversed { .. } => ("mark as reversed", "reversed"),
+        Step::FinishAsNotCharged => ("mark as not charged", "not charged"),
         Step::HandBack => ("let the service retry (may charge)", "retry"),
         Step::LookUpFirst { .. } => ("look up first", "lookup"),
         Step::Wait { .. } => ("wait", "wait"),
@@ -392,7 +391,7 @@ fn names(step: &Step) -> (&'static str, &'static str) {
     }
 }
 
-/// The name of a step in menus: what a resume would come to.
+/// Returns the title of the step that a resume would take.
 pub fn resume_title(step: &Step) -> &'static str {
     names(step).0
 }

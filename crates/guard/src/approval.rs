@@ -1,7 +1,7 @@
-//! The second person: when one is needed, what they are shown, and what came of it.
+//! Approvals: when a plan needs one, what the approver sees, and the result.
 //!
-//! The database enforces all of this again with the logins it knows. What is here makes the console say
-//! it beforehand, in words. [`ApprovalAction`] is to this room what `Armed` is to changes: only its own checks make one.
+//! The database enforces the same rules with its own users. The checks here let the console explain
+//! a refusal beforehand. Like `Armed`, an [`ApprovalAction`] can only be created by its checks.
 
 mod action;
 mod asked;

@@ -1,7 +1,7 @@
-//! The hash chain of the action log: what one row says, and how a whole log is walked.
+//! The hash chain of the audit log: the hashed text of a row, and the verification of a whole log.
 //!
-//! Owns the writing that is hashed, and what counts as a break. It trusts no verdict of the database: the
-//! text is made here from the columns, hashed here, and compared with what was stored. Knows no SQL.
+//! The database's own checks are not trusted. The text is rebuilt from the columns, hashed here,
+//! and compared with the stored hash.
 
 mod walk;
 
@@ -14,27 +14,28 @@ use payments::text::hex;
 use payments::time::Instant;
 pub use walk::{Broken, Fault, Noted, Open, Walk, Walked};
 
-/// The hash of a log's last row: noted somewhere else, it finds a tail that was cut off later.
+/// The latest hash of an audit log. If it is kept elsewhere, it reveals rows that are later removed
+/// from the end.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Head(String);
 
-/// What is wrong with a typed head.
+/// The error for a malformed hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a head is 64 hexadecimal digits, as `unstuck audit verify` prints it")]
+#[error("the latest hash must be 64 hexadecimal digits, as `unstuck audit verify` prints it")]
 pub struct NoHead;
 
 impl Head {
-    /// Reads what a person noted.
+    /// Parses a hash that an operator saved.
     ///
     /// # Errors
-    /// Anything but 64 hexadecimal digits.
+    /// Fails unless the text is 64 hexadecimal digits.
     pub fn parse(text: &str) -> Result<Self, NoHead> {
         let text = text.trim().to_ascii_lowercase();
         let fits = text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         if fits { Ok(Self(text)) } else { Err(NoHead) }
     }
 
-    /// Where every log begins: the hash of nothing.
+    /// Returns the start of every chain, which is the hash of the empty string.
     pub fn start() -> Self {
         Self(hex(&Sha256::digest(b"")))
     }
@@ -51,23 +52,23 @@ impl fmt::Display for Head {
     }
 }
 
-/// One row of the log, every column of it. A column that must not be absent may be: somebody may have
-/// taken the constraint away, and then the row has to be named, not the reading to end.
+/// All columns of one audit log row. Required columns are optional here, because someone may have
+/// dropped the constraint. Such a row has to be reported, and must not stop the verification.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChainRow {
     pub id: LogId,
-    /// The database's clock; `None` when what stands there is no instant.
+    /// The time by the database's clock. `None` if the stored value is not a valid time.
     pub at: Option<Instant>,
     /// `intent`, `outcome` or `event`.
     pub entry: Option<String>,
     pub action: Option<String>,
     pub scope: Option<String>,
     pub key: Option<String>,
-    /// Who, as the console named them.
+    /// The operator's name, as the console reported it.
     pub operator: Option<String>,
-    /// Who, as the database knows them.
+    /// The database user.
     pub session_user: Option<String>,
-    /// What the connection called itself.
+    /// The application name of the connection.
     pub application: Option<String>,
     pub environment: Option<String>,
     pub plan_hash: Option<String>,
@@ -77,18 +78,19 @@ pub struct ChainRow {
     pub detail: Option<String>,
     pub intent: Option<LogId>,
     pub evidence: Option<i64>,
-    /// More of it, as the database writes the document: the hash is over this very writing.
+    /// Additional data, exactly as the database formats it. The hash covers this text.
     pub data: Option<String>,
     /// The hash of the row before, in hexadecimal.
     pub prev_hash: Option<String>,
     /// Its own hash, in hexadecimal.
     pub hash: Option<String>,
-    /// Of a row too long to be carried whole: the hash over all of it, made where it stands. Its texts are beginnings then.
+    /// For a row too long to transfer, the hash of the whole row as computed by the database. Its
+    /// texts are truncated then.
     pub whole: Option<String>,
 }
 
 impl ChainRow {
-    /// The text that is hashed: the same writing as `unstuck.log_text` in the database.
+    /// Returns the text that is hashed. It must equal `unstuck.log_text` in the database.
     pub fn text(&self) -> String {
         let text = |value: &Option<String>| value.as_ref().map_or_else(null, |text| quoted(text));
         let number = |value: Option<i64>| value.map_or_else(null, |number| number.to_string());
@@ -115,7 +117,8 @@ impl ChainRow {
         format!("[{}]", parts.join(", "))
     }
 
-    /// SHA-256 over the hash before and the text, in hexadecimal; `None` when the hash before is none.
+    /// Returns the SHA-256 of the previous hash and the text, in hexadecimal. `None` if the
+    /// previous hash is missing or malformed.
     pub fn computed(&self) -> Option<String> {
         if self.whole.is_some() {
             return self.whole.clone();
@@ -133,7 +136,7 @@ impl ChainRow {
         Some(RecordId::new(scope.as_str(), key.as_str()))
     }
 
-    /// When it was written, as it is hashed: in UTC, to the microsecond.
+    /// Returns the row's time as it is hashed: in UTC, to the microsecond.
     pub fn at_text(&self) -> Option<String> {
         self.at
             .map(|at| at.format("%Y-%m-%dT%H:%M:%S%.6fZ").to_string())

@@ -1,6 +1,7 @@
-//! Everything between a wish and a change: the plan, its approval, the log of actions and its hash chain.
+//! The safeguards between a request and a change: the plan, its approval, and the audit log with
+//! its hash chain.
 //!
-//! Only [`plan`] makes an `Armed`, and the store changes a record for nothing else.
+//! Only [`plan`] creates an `Armed`, and the store changes no record without one.
 
 pub mod acknowledgement;
 pub mod action;

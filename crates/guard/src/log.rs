@@ -1,4 +1,4 @@
-//! The action log as it is read: who did, tried or was refused what.
+//! The audit log as it is read: who did or tried what, and what was refused.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,15 +10,15 @@ use payments::time::Instant;
 pub struct LogEntry {
     /// Its number in the chain.
     pub id: LogId,
-    /// When, by the database's clock.
+    /// The time by the database's clock.
     pub at: Instant,
     /// `intent`, `outcome` or `event`.
     pub entry: String,
     pub action: String,
     pub target: Option<RecordId>,
-    /// Who, as the console named them.
+    /// The operator's name, as the console reported it.
     pub operator: Option<Operator>,
-    /// Who, as the database knows them.
+    /// The database user.
     pub session_user: String,
     pub environment: String,
     pub plan_hash: Option<String>,
@@ -35,23 +35,24 @@ pub enum Outcome {
     /// Done, in one transaction with its log row.
     Done {
         log: Option<LogId>,
-        /// What the database function says it did.
+        /// The database function's description of what it did.
         detail: Option<String>,
     },
-    /// The database said no, as a value; nothing changed.
+    /// The database refused, and nothing changed.
     Refused {
-        /// A sentence with a way out.
+        /// The reason, and what to do instead.
         why: String,
     },
     /// Another worker was first, or held a lock. Nothing changed.
     Conflict {
-        /// What was found instead.
+        /// The state that was found instead.
         why: String,
     },
-    /// The connection was lost after sending: it may or may not have been done. Read back, never repeat blindly.
+    /// The connection was lost after sending, so the change may or may not have been made. It has
+    /// to be verified before it is repeated.
     Unknown {
         why: String,
-        /// The intent to read back by.
+        /// The intent whose outcome shows the result.
         intent: Option<LogId>,
     },
 }
@@ -67,7 +68,7 @@ impl Outcome {
     }
 }
 
-/// Something a person tried that does not exist.
+/// An operator's attempt at an action that unstuck does not offer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefusedEvent {
     pub operator: Operator,

@@ -1,6 +1,8 @@
-//! The one guard. A [`Plan`] says what will happen; [`Plan::arm`] checks everything again on facts
-//! re-read just now and is the only way to an [`Armed`]; the store takes `Armed` by value. An unguarded
-//! change is therefore a type error, and a plan can be used once.
+//! The guard for every change. A [`Plan`] says what will happen, and [`Plan::arm`] checks it again
+//! on freshly read facts.
+//!
+//! That is the only way to get an [`Armed`], which the store takes by value. An unguarded change is
+//! therefore a type error, and a plan can be used only once.
 
 use sha2::{Digest, Sha256};
 
@@ -53,15 +55,16 @@ pub struct Plan {
     phrase: Phrase,
 }
 
-/// What a person typed on the way.
+/// The operator's input to a plan.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Words {
     pub reason: String,
     pub ticket: String,
     pub phrase: String,
-    /// To whom a record is handed over; empty = to whoever takes it.
+    /// The person to escalate to. If it is empty, anyone can claim the record.
     pub owner: String,
-    /// The incident for which nobody could be waited for; empty = wait (break-glass, adopt only).
+    /// The incident that justifies continuing without approval (break-glass, `adopt` only). Empty
+    /// otherwise.
     pub incident: String,
 }
 
@@ -70,12 +73,12 @@ pub struct Words {
 pub struct Armed {
     order: Command,
     change: Change,
-    /// What the provider had said when the plan was made.
+    /// The look-up that the plan was based on.
     rests_on: Option<Box<Evidence>>,
 }
 
 impl Armed {
-    /// What the database function is told.
+    /// Returns the arguments of the database function.
     pub fn order(&self) -> &Command {
         &self.order
     }
@@ -103,27 +106,28 @@ impl Plan {
         &self.record
     }
 
-    /// What will happen, in order.
+    /// Returns the plan's effects, in order.
     pub fn promises(&self) -> &[super::plan_line::PlanLine] {
         &self.promises
     }
 
-    /// What will not happen, and what it rests on.
+    /// Returns the plan's assumptions and guarantees.
     pub fn wording(&self) -> &Wording {
         &self.wording
     }
 
-    /// The hash over everything it rests on.
+    /// Returns the hash of everything that the plan depends on.
     pub fn hash(&self) -> &PlanHash {
         &self.hash
     }
 
-    /// Whether a second person is needed, and why.
+    /// Returns whether approval is needed, and why.
     pub fn need(&self) -> &Need {
         &self.need
     }
 
-    /// The request for approval of this very plan that counts: approved, or the newest that waits.
+    /// Returns this operator's approval request for this plan: an approved one, or else the newest
+    /// that is waiting.
     pub fn approval<'f>(
         &self,
         facts: &'f RecordFacts,
@@ -144,7 +148,7 @@ impl Plan {
         of(ApprovalState::Approved).or_else(|| of(ApprovalState::Waiting))
     }
 
-    /// The plan as a second person gets it: whole.
+    /// Returns the complete plan, as it is stored for the approver.
     pub fn stored(&self) -> StoredPlan {
         let (expect, failure_reason) = self.expected();
         StoredPlan {
@@ -162,7 +166,7 @@ impl Plan {
         }
     }
 
-    /// When it stops being usable.
+    /// Returns the time at which the plan expires.
     pub fn expires_at(&self) -> Instant {
         self.expires_at
     }
@@ -180,18 +184,18 @@ impl Plan {
         if letters < policy.reason_min {
             return Err(Refused::new(
                 format!(
-                    "The reason has {letters} letters; at least {} are needed.",
+                    "The reason has {letters} letters, and at least {} are needed.",
                     policy.reason_min
                 ),
-                "Say what you saw, not what you do.",
+                "Describe what you observed, not the action.",
             ));
         }
         if self.change.ladder() == ConfirmLevel::Phrase
             && !policy.ticket_pattern.accepts(words.ticket.trim())
         {
             return Err(Refused::new(
-                "The ticket is not an incident or ticket id.",
-                "Type it like INC-2291.",
+                "The ticket is not a valid incident or ticket id.",
+                "Enter an id such as INC-2291.",
             ));
         }
         Ok(())
@@ -209,7 +213,7 @@ pub fn hash_of(parts: &[&str]) -> PlanHash {
     PlanHash::new(hex(&digest.finalize()))
 }
 
-/// How many letters and digits a reason has: what `reason_min` counts.
+/// Counts the letters and digits of a reason, as `reason_min` does.
 pub fn letters(reason: &str) -> usize {
     reason
         .chars()

@@ -1,7 +1,7 @@
-//! What a plan promises, line by line, and how each line is read back afterwards.
+//! The effects of a plan, line by line, and their verification after the change.
 //!
-//! One list serves both: the plan shows the promises, the result page shows the same lines with what
-//! the re-read record says about each. So nothing can be claimed that was not asked, or asked and not checked.
+//! The plan and the result page show the same list, so every planned effect is verified and nothing
+//! else is claimed.
 
 use serde::{Deserialize, Serialize};
 
@@ -21,17 +21,17 @@ mod read_back;
 pub enum PlanLine {
     /// The provider is asked with GET, nothing else.
     AskProvider {
-        /// By which name the screen calls it.
+        /// The provider's name, as shown.
         provider: String,
     },
-    /// One more piece of evidence than the newest there was.
+    /// A new look-up is stored.
     EvidenceKept { newest: Option<EvidenceId> },
     /// The lease is taken: the fencing token grows by one.
     LeaseTaken { from: Attempt },
-    /// No charge is made; the one that exists is adopted.
+    /// No charge is made, and the existing one is used.
     NoCharge {
         provider_ref: ProviderRef,
-        /// What the provider said about it, and when.
+        /// The provider's report about it, with its time.
         said: String,
     },
     /// The payment ends in this state.
@@ -77,26 +77,27 @@ pub enum PlanLine {
     LeaseFree,
     /// An advisory hold ends. The service's lease is not touched.
     AdvisoryHoldEnds,
-    /// Text was appended to the log.
+    /// Text is appended to the audit log.
     Written {
         what: String,
         /// The action's word in the log.
         action: String,
-        /// When the record was read for the plan, by the database's clock: what is older is not this text.
+        /// The database time at which the record was read for the plan. Older entries are not this
+        /// text.
         after: Instant,
     },
     /// The payment ends as FAILED, with no charge.
     EndsUncharged,
-    /// The service's recoverer gets it.
+    /// The service's recoverer may retry.
     HandedBack {
-        /// The newest hand back before.
+        /// The newest retry request or decision before this one.
         newest: Option<ResumeId>,
     },
-    /// No recoverer takes it up any more.
+    /// No recoverer can claim the retry request any more.
     Withdrawn { resume: ResumeId },
     /// A decision that ends the operation is no longer offered to the service.
     DecisionWithdrawn { resume: ResumeId },
-    /// A plan is kept for a second person.
+    /// A plan is stored for approval.
     Asked {
         plan: PlanHash,
         /// The newest request before.
@@ -104,7 +105,7 @@ pub enum PlanLine {
     },
     /// Record and payment stay as they are.
     Untouched { version: Version },
-    /// A request for approval is answered, or taken back.
+    /// An approval request is answered or withdrawn.
     Answered {
         request: ApprovalId,
         state: ApprovalState,
@@ -116,23 +117,23 @@ pub enum PlanLine {
     },
 }
 
-/// What the re-read record says about a promise.
+/// The result of verifying one effect after the change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReadBack {
     Yes(String),
     No(String),
-    /// The record does not tell.
+    /// The record does not show whether it happened.
     NotKnown(String),
 }
 
 impl PlanLine {
-    /// The line in the plan, and in the "asked" column.
+    /// Returns the text of the line, for the plan and for the result page.
     pub fn asked(&self) -> String {
         match self {
             Self::AskProvider { provider } => {
                 format!("ask {provider} what happened: GET only, no charge, no state change")
             }
-            Self::EvidenceKept { .. } => "keep the answer as one line of evidence".to_owned(),
+            Self::EvidenceKept { .. } => "store the response as evidence".to_owned(),
             Self::LeaseTaken { from } => {
                 format!(
                     "take the lease (attempt {} -> {})",
@@ -146,7 +147,7 @@ impl PlanLine {
             Self::PaymentEnds {
                 status,
                 provider_ref,
-            } => format!("payment {status} with {provider_ref}"),
+            } => format!("payment becomes {status} with {provider_ref}"),
             Self::PaymentInserted {
                 status,
                 provider_ref,
@@ -171,11 +172,11 @@ impl PlanLine {
                 "record done: client retries stop getting 409".to_owned()
             }
             Self::RecordDone { code: Some(code) } => {
-                format!("record done, stored answer {code}: client retries stop getting 409")
+                format!("record done, stored response {code}: client retries stop getting 409")
             }
             Self::HeldBy { holder, length } => {
                 format!(
-                    "{holder} holds the lease for {}: no sweeper or retry takes it",
+                    "{holder} holds the lease for {}: no worker or retry takes it",
                     time::words(*length)
                 )
             }
@@ -193,40 +194,38 @@ impl PlanLine {
                     time::words(*length)
                 )
             }
-            Self::LeaseFree => "nobody holds the lease: your service may take it again".to_owned(),
+            Self::LeaseFree => "free the lease: your service may take it again".to_owned(),
             Self::AdvisoryHoldEnds => {
                 "the advisory hold ends: other operators may act again".to_owned()
             }
             Self::DecisionWithdrawn { resume } => {
-                format!("withdraw decision {resume}: your service can no longer take it")
+                format!("withdraw decision {resume}: your service can no longer claim it")
             }
-            Self::Written { what, .. } => format!("append the {what} to the log"),
-            Self::EndsUncharged => "payment FAILED with no charge: nothing was charged".to_owned(),
+            Self::Written { what, .. } => format!("append the {what} to the audit log"),
+            Self::EndsUncharged => "payment becomes FAILED: nothing was charged".to_owned(),
             Self::HandedBack { .. } => {
                 "the service's recoverer looks up again and may CHARGE with the SAME provider key"
                     .to_owned()
             }
             Self::Withdrawn { resume } => {
-                format!(
-                    "{resume} ends: no recoverer takes it up any more, nothing is charged for it"
-                )
+                format!("withdraw {resume}: no recoverer can claim it, so it causes no charge")
             }
             Self::Asked { plan, .. } => {
-                format!("plan {}, whole, goes to a second person", plan.short())
+                format!("submit the complete plan {} for approval", plan.short())
             }
             Self::Untouched { version } => format!(
-                "record and payment stay as they are (version {})",
+                "the record and payment are unchanged (version {})",
                 version.short()
             ),
             Self::Answered {
                 request,
                 state: ApprovalState::Withdrawn,
             } => {
-                format!("take {request} back: nobody can approve it then")
+                format!("withdraw {request}: it can no longer be approved")
             }
             Self::Answered { request, state } => format!("{request} is {}", state.word()),
             Self::MayAct { asker, .. } => {
-                format!("{asker} may carry the plan out, for a short while")
+                format!("{asker} may carry out the plan for a short time")
             }
         }
     }

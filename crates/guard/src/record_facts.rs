@@ -10,7 +10,8 @@ use payments::record::RecordDetail;
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
 
-/// One record with its evidence, re-read in one transaction: what plans are made from and checked against.
+/// One record with its evidence, read in one transaction. Plans are made from it and checked
+/// against it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordFacts {
     pub detail: RecordDetail,
@@ -20,7 +21,7 @@ pub struct RecordFacts {
     pub timeline: Answer<Vec<TimelineEntry>>,
     /// Requests for approval of it, newest first.
     pub approvals: Vec<ApprovalRequest>,
-    /// What was handed back of it, newest first.
+    /// Its retry requests and decisions, newest first.
     pub resumes: Vec<ResumeRequest>,
     /// The environment's name as the database knows it; `None` without schema `unstuck`.
     pub environment: Option<String>,
@@ -29,7 +30,7 @@ pub struct RecordFacts {
 }
 
 impl RecordFacts {
-    /// What the provider told of its charges without being asked.
+    /// Returns the changes to its charges that events and settlement reports show.
     pub fn told(&self) -> Vec<Told> {
         self.timeline
             .value()
@@ -45,7 +46,7 @@ impl RecordFacts {
             .max_by_key(|evidence| (evidence.started_at, evidence.id))
     }
 
-    /// The newest hand back of it that something can still come of.
+    /// Returns its newest open retry request or decision.
     pub fn handed_back(&self) -> Option<&ResumeRequest> {
         self.resumes
             .iter()

@@ -31,7 +31,7 @@ const ID_DIGITS: usize = 16;
 pub struct PlanId(String);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a plan's id has {ID_DIGITS} hexadecimal digits, as printed by unstuck resume")]
+#[error("a plan id must be {ID_DIGITS} hexadecimal digits, as printed by unstuck resume")]
 pub struct BadPlanId;
 
 impl FromStr for PlanId {
@@ -64,7 +64,8 @@ impl PlanId {
     }
 }
 
-/// Where a plan was made, and by whom. It can be applied only there, and only by them.
+/// The database, environment and operator of a plan. It can be applied only there, and only by that
+/// operator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
     database: String,
@@ -88,7 +89,7 @@ impl fmt::Display for Origin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{} (login {}) in database {} of environment {}",
+            "{} (database user {}) in database {} of environment {}",
             self.operator, self.login, self.database, self.environment
         )
     }
@@ -119,7 +120,7 @@ pub struct SavedPlan {
     steps: Vec<SavedStep>,
 }
 
-/// Why a file is not the plan that was asked for.
+/// The reason why a file is not the requested plan.
 #[derive(Debug, thiserror::Error)]
 pub enum PlanFileError {
     #[error("it is damaged ({0})")]
@@ -185,7 +186,7 @@ impl SavedPlan {
         }
         Err(Refused::new(
             format!("The plan was made by {}, but you are {here}.", self.origin),
-            "Nothing was changed. Make a plan of your own here.",
+            "Nothing was changed. Make your own plan in this environment.",
         ))
     }
 }

@@ -1,4 +1,5 @@
-//! Asking, answering and taking back: each checked here first, each re-checked by the database.
+//! Requesting, approving, refusing and withdrawing. Each is checked here first and again by the
+//! database.
 
 use super::request::{ApprovalRequest, ApprovalState, ResumeRequest};
 use crate::plan::{Command, Phrase, Refused, Words, change_for};
@@ -8,19 +9,19 @@ use payments::ids::{EvidenceId, Holder, RecordId};
 use payments::policy::Context;
 use payments::time::{self, Instant};
 
-/// A step of an approval that passed its checks: a question, an answer, or a withdrawal. The store uses it up.
+/// A request, response or withdrawal that passed its checks. The store consumes it.
 #[derive(Debug)]
 pub struct ApprovalAction {
     order: Command,
 }
 
 impl ApprovalAction {
-    /// Only the guard's own checks come here.
+    /// Only the guard's own checks call this.
     pub(crate) fn new(order: Command) -> Self {
         Self { order }
     }
 
-    /// What the database function is told.
+    /// Returns the arguments of the database function.
     pub fn order(&self) -> &Command {
         &self.order
     }
@@ -30,10 +31,10 @@ impl ApprovalAction {
     }
 }
 
-const AGAIN: &str = "Nothing was sent. Read it again.";
+const AGAIN: &str = "Nothing was sent. Check its current state.";
 
-/// A yes: by somebody else, to a plan that is intact, on a look-up of one's own that leads to the very same plan,
-/// with the phrase typed.
+/// Approves a request. The approver must be another person, the plan must be intact, the approver's
+/// own look-up must lead to the same plan, and the phrase must match.
 pub fn approve(
     request: &ApprovalRequest,
     facts: &RecordFacts,
@@ -43,8 +44,8 @@ pub fn approve(
     let (phrase, evidence) = ready(request, facts, context)?;
     if !phrase.is(&words.phrase) {
         return Err(Refused::new(
-            "The phrase is not the same.",
-            "Nothing was sent. Type it as it is shown.",
+            "The confirmation phrase does not match.",
+            "Nothing was sent. Type it exactly as shown.",
         ));
     }
     let mut order = answer(request, "approve", &words.reason, context);
@@ -53,7 +54,7 @@ pub fn approve(
     Ok(ApprovalAction::new(order))
 }
 
-/// What has to be typed to approve; or what stands in the way.
+/// Returns the phrase that approves the request, or the reason why it cannot be approved.
 pub fn approvable(
     request: &ApprovalRequest,
     facts: &RecordFacts,
@@ -62,7 +63,7 @@ pub fn approvable(
     ready(request, facts, context).map(|(phrase, _)| phrase)
 }
 
-/// Every check of a yes but the phrase.
+/// Runs every check of an approval except that of the phrase.
 fn ready(
     request: &ApprovalRequest,
     facts: &RecordFacts,
@@ -77,7 +78,7 @@ fn ready(
     {
         return Err(Refused::new(
             "The record changed since the plan was made.",
-            "Whoever asked must make a new plan.",
+            "The requester has to make a new plan.",
         ));
     }
     let Some(plan) = request
@@ -86,14 +87,15 @@ fn ready(
         .filter(|plan| plan.is_intact(request, &facts.detail.terms))
     else {
         return Err(Refused::new(
-            "The plan does not fit its hash: what you read may not be what would be done.",
+            "The plan does not match its hash, so it may do something other than what it \
+             says.",
             "Refuse it, and tell the payments lead.",
         ));
     };
     if record.payment.is_none() && record.order != plan.record.order {
         return Err(Refused::new(
-            "Your own look-up names another order than the plan.",
-            "Refuse it, or look again (a l).",
+            "Your own look-up shows a different order from the plan.",
+            "Refuse the request, or look the payment up again.",
         ));
     }
     let asker = Holder::of_operator(&request.operator);
@@ -101,11 +103,11 @@ fn ready(
     if own.word() != plan.change.word() || own.parts() != plan.change.parts() {
         return Err(Refused::new(
             format!(
-                "Your own look-up leads to another step ({}) than the plan ({}).",
+                "Your own look-up leads to a different step ({}) from the plan ({}).",
                 own.word(),
                 plan.change.word()
             ),
-            "Refuse it, or look again (a l).",
+            "Refuse the request, or look the payment up again.",
         ));
     }
     Ok((
@@ -114,7 +116,7 @@ fn ready(
     ))
 }
 
-/// A no. It needs no look-up and no reason.
+/// Refuses a request. This needs no look-up and no reason.
 pub fn refuse(
     request: &ApprovalRequest,
     reason: &str,
@@ -127,7 +129,7 @@ pub fn refuse(
     Ok(ApprovalAction::new(order))
 }
 
-/// The asker takes a question back that nobody answered.
+/// Withdraws the operator's own request while it is still waiting.
 pub fn withdraw(
     request: &ApprovalRequest,
     reason: &str,
@@ -135,14 +137,14 @@ pub fn withdraw(
 ) -> Result<ApprovalAction, Refused> {
     if request.state != ApprovalState::Waiting {
         return Err(Refused::new(
-            format!("The request is {} already.", request.state.word()),
+            format!("The request is already {}.", request.state.word()),
             AGAIN,
         ));
     }
     if request.operator != context.operator {
         return Err(Refused::new(
-            format!("Only {} may take it back.", request.operator),
-            "An approver refuses it instead.",
+            format!("Only {} can withdraw this request.", request.operator),
+            "An approver can refuse it instead.",
         ));
     }
     Ok(ApprovalAction::new(answer(
@@ -150,7 +152,8 @@ pub fn withdraw(
     )))
 }
 
-/// Cancels a hand back that no recoverer has claimed. Any operator may call it: cancelling cannot cause a charge.
+/// Withdraws a retry request that no recoverer has claimed. Any operator may do this, because it
+/// cannot cause a charge.
 pub fn withdraw_hand_back(
     resume: &ResumeRequest,
     reason: &str,
@@ -158,7 +161,7 @@ pub fn withdraw_hand_back(
 ) -> Result<ApprovalAction, Refused> {
     if !resume.state.is_untaken() {
         return Err(Refused::new(
-            format!("{} is {} already.", resume.number, resume.state.word()),
+            format!("{} is already {}.", resume.number, resume.state.word()),
             AGAIN,
         ));
     }
@@ -172,7 +175,7 @@ pub fn withdraw_hand_back(
     }))
 }
 
-/// Says that a stored look-up is not to be believed. It stays and is never proof again; the record goes to a person.
+/// Disputes a stored look-up. It is kept but is never proof again, and the record is escalated.
 pub fn dispute(
     look_up: EvidenceId,
     facts: &RecordFacts,
@@ -188,12 +191,12 @@ pub fn dispute(
     else {
         return Err(Refused::new(
             format!("This record has no look-up {look_up}."),
-            "unstuck show lists those it has.",
+            "Run unstuck show to list its look-ups.",
         ));
     };
     if let Some(disputed) = &evidence.disputed {
         return Err(Refused::new(
-            format!("{look_up} is disputed already, by {disputed}."),
+            format!("{look_up} is already disputed by {disputed}."),
             "Nothing was sent.",
         ));
     }
@@ -204,14 +207,14 @@ pub fn dispute(
         .eq_ignore_ascii_case(context.operator.as_str().trim())
     {
         return Err(Refused::new(
-            "Nobody disputes their own look-up.",
+            "You cannot dispute your own look-up.",
             "Look the payment up again.",
         ));
     }
     if reason.trim().is_empty() || ticket.trim().is_empty() {
         return Err(Refused::new(
-            "A dispute has a reason and a ticket.",
-            "Somebody will have to decide on them.",
+            "A dispute needs a reason and a ticket.",
+            "Give both, because someone will have to review the dispute.",
         ));
     }
     let record = &facts.detail.record;
@@ -224,37 +227,37 @@ pub fn dispute(
     }))
 }
 
-/// What stands in the way of any answer of this person.
+/// Checks that this operator may approve or refuse the request.
 fn answerable(request: &ApprovalRequest, context: &Context, now: Instant) -> Result<(), Refused> {
     let same = |a: &str, b: &str| a.trim().eq_ignore_ascii_case(b.trim());
     if request.state != ApprovalState::Waiting {
         return Err(Refused::new(
-            format!("The request is {} already.", request.state.word()),
+            format!("The request is already {}.", request.state.word()),
             AGAIN,
         ));
     }
     if now > request.expires_at {
         return Err(Refused::new(
             format!(
-                "The request was open until {}.",
+                "The request expired at {}.",
                 time::clock(request.expires_at)
             ),
-            "Whoever asked may ask again.",
+            "The requester can ask for approval again.",
         ));
     }
     if same(request.operator.as_str(), context.operator.as_str()) {
         return Err(Refused::new(
-            "Nobody decides about their own plan.",
-            "Ask a second person.",
+            "You cannot approve or refuse your own plan.",
+            "Ask another approver.",
         ));
     }
     if request.session_user == context.role {
         return Err(Refused::new(
             format!(
-                "The request was made with this very login ({}).",
+                "The request was made by the same database user ({}).",
                 context.role
             ),
-            "A second person decides, with a login of their own.",
+            "An approver has to connect as a different database user.",
         ));
     }
     Ok(())
@@ -264,10 +267,12 @@ fn here(environment: &Environment, facts: &RecordFacts) -> Result<(), Refused> {
     if facts.environment.as_ref() == Some(&environment.name) {
         return Ok(());
     }
-    let name = facts.environment.as_deref().unwrap_or("nothing");
+    let name = facts.environment.as_deref().unwrap_or("not named");
     Err(Refused::new(
-        format!("The database says it is {name}, the console {environment}."),
-        "Nothing was sent. Check where you are.",
+        format!(
+            "The database's environment is {name}, but unstuck is configured for {environment}."
+        ),
+        "Nothing was sent. Check the environment and the database address.",
     ))
 }
 

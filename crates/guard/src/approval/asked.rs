@@ -1,4 +1,4 @@
-//! What an asked, answered or withdrawn request promises, and how it is read back: the lines of these result pages.
+//! Verifies that an approval request was stored, answered or withdrawn, for the result pages.
 
 use super::super::approval::request::{ApprovalRequest, ApprovalState};
 use super::super::plan_line::ReadBack;
@@ -6,7 +6,7 @@ use super::super::record_facts::RecordFacts;
 use payments::ids::{ApprovalId, PlanHash};
 use payments::time::clock;
 
-/// The newest request for a plan, when it is newer than what there was.
+/// Verifies that a request for the plan was stored after `newest`.
 pub(crate) fn kept(hash: &PlanHash, newest: Option<ApprovalId>, after: &RecordFacts) -> ReadBack {
     let mine =
         |request: &&ApprovalRequest| request.plan_hash == *hash && Some(request.number) > newest;
@@ -21,18 +21,16 @@ pub(crate) fn kept(hash: &PlanHash, newest: Option<ApprovalId>, after: &RecordFa
     }
 }
 
-/// Where a request stands that was answered or taken back.
+/// Verifies the state of a request that was answered or withdrawn.
 pub(crate) fn answered(number: ApprovalId, wanted: ApprovalState, after: &RecordFacts) -> ReadBack {
     let Some(request) = after
         .approvals
         .iter()
         .find(|request| request.number == number)
     else {
-        return ReadBack::NotKnown(format!(
-            "{number} is not on the list any more; see screen 8"
-        ));
+        return ReadBack::NotKnown(format!("{number} is no longer listed; see the audit log"));
     };
-    // Whoever asked may have been quicker than the read-back.
+    // The requester may have carried out the plan before this check.
     let used = wanted == ApprovalState::Approved && request.state == ApprovalState::Used;
     let said = request.outcome_text();
     if request.state == wanted || used {
@@ -42,7 +40,7 @@ pub(crate) fn answered(number: ApprovalId, wanted: ApprovalState, after: &Record
     }
 }
 
-/// Until when an approved plan may be carried out.
+/// Returns the deadline for carrying out an approved plan.
 pub(crate) fn act_until(number: ApprovalId, after: &RecordFacts) -> ReadBack {
     match after
         .approvals

@@ -27,7 +27,7 @@ impl ResumeRequest {
         !self.is_retry() && self.state.is_open()
     }
 
-    /// What the service is asked to do, such as `record ch_15 as paid`.
+    /// Describes the service's task, such as `record ch_15 as paid`.
     pub fn task(&self) -> String {
         let charge = self
             .provider_ref
@@ -63,7 +63,7 @@ impl RecordFacts {
     }
 }
 
-/// Compares what a decision asked for with the rows, as they were read after a worker ended it.
+/// Compares a decision with the rows as they were read after a worker finished it.
 pub fn decision_result(decision: &ResumeRequest, after: &RecordFacts) -> Vec<Line> {
     let record = &after.detail.record;
     let wanted = if decision.action == DecisionKind::Adopt {

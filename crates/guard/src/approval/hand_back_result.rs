@@ -1,6 +1,8 @@
-//! The result of a hand back: what was asked of the recoverer, beside what the record says now.
+//! The result of a retry request: what the recoverer was asked to do, beside the current state of
+//! the record.
 //!
-//! "Finished" is a word of the recoverer's; whether it is so is read from the record and the provider.
+//! The recoverer's own report is not trusted. The result is verified against the record and the
+//! provider.
 
 use super::super::approval::request::ResumeRequest;
 use super::super::plan_line::{PlanLine, ReadBack};
@@ -10,14 +12,14 @@ use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::time;
 
-/// One line: what was asked, and what the record says about it.
+/// One expected effect, and whether the record confirms it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
     pub asked: String,
     pub said: ReadBack,
 }
 
-/// What was asked with a hand back, each line with what the record, read after its end, says.
+/// Compares the expected effects of a retry request with the record as it was read afterwards.
 pub fn hand_back_result(resume: &ResumeRequest, after: &RecordFacts) -> Vec<Line> {
     let key = after
         .detail
@@ -44,7 +46,7 @@ pub fn hand_back_result(resume: &ResumeRequest, after: &RecordFacts) -> Vec<Line
             charges(resume, after),
         ),
         line(
-            "the payment ends as the provider says".to_owned(),
+            "the payment gets the provider's outcome".to_owned(),
             payment(after),
         ),
         line(
@@ -55,7 +57,7 @@ pub fn hand_back_result(resume: &ResumeRequest, after: &RecordFacts) -> Vec<Line
     lease.into_iter().chain(outcome).collect()
 }
 
-/// How many charges there are only the provider can say, in a look-up made after the end.
+/// Verifies the number of charges, which needs a look-up made after the retry ended.
 fn charges(resume: &ResumeRequest, after: &RecordFacts) -> ReadBack {
     let record = &after.detail.record;
     let stored = record.provider_ref.as_ref();
@@ -69,35 +71,34 @@ fn charges(resume: &ResumeRequest, after: &RecordFacts) -> ReadBack {
             |one| format!("{one} is stored"),
         );
         return ReadBack::NotKnown(format!(
-            "{stored}; how many there are the provider tells (a l)"
+            "{stored}; look the payment up to count its charges"
         ));
     };
     let at = time::clock(latest.started_at);
     match moved(latest, after).as_deref() {
-        None => ReadBack::NotKnown(format!(
-            "the provider's answer at {at} says nothing about it"
-        )),
+        None => ReadBack::NotKnown(format!("the look-up at {at} was not conclusive")),
         Some([]) if record.payment_status == Some(PaymentStatus::Succeeded) => ReadBack::No(
-            format!("our books have a success, the provider at {at} no charge"),
+            format!("our database says SUCCEEDED, but the provider showed no charge at {at}"),
         ),
-        Some([]) => ReadBack::Yes(format!("none moved money, says the provider at {at}")),
+        Some([]) => ReadBack::Yes(format!("no charge moved money (look-up at {at})")),
         Some([one]) if stored.is_some_and(|stored| one.is(stored)) => ReadBack::Yes(format!(
-            "one: {}, {}, says the provider at {at}",
+            "one charge: {}, {} (look-up at {at})",
             one.provider_ref,
             one.money()
         )),
         Some([one]) => ReadBack::No(format!(
-            "the provider at {at} has {}, which is not the stored one",
+            "the look-up at {at} found {}, which is not the stored charge",
             one.provider_ref
         )),
         Some([first, second, ..]) => ReadBack::No(format!(
-            "more than one: {} and {}",
+            "more than one charge: {} and {}",
             first.provider_ref, second.provider_ref
         )),
     }
 }
 
-/// The charges of this record or its order that moved money, by one look-up; `None` when it does not tell.
+/// Returns the charges of this record or its order that moved money. `None` if the look-up is not
+/// conclusive.
 fn moved<'e>(evidence: &'e Evidence, after: &RecordFacts) -> Option<Vec<&'e Observed>> {
     match &evidence.outcome {
         LookupOutcome::Found {
@@ -108,7 +109,7 @@ fn moved<'e>(evidence: &'e Evidence, after: &RecordFacts) -> Option<Vec<&'e Obse
             let ours =
                 |hit: &&Observed| !matches!(hit.owner(&after.detail), ChargeOwner::Another { .. });
             let all: Vec<&Observed> = observed.iter().filter(ours).collect();
-            // A charge that is on its way is no answer yet.
+            // A charge that is not final makes the look-up inconclusive.
             let open = |hit: &&&Observed| {
                 matches!(
                     hit.class,
@@ -124,7 +125,7 @@ fn moved<'e>(evidence: &'e Evidence, after: &RecordFacts) -> Option<Vec<&'e Obse
                     .collect(),
             )
         }
-        // With a question unanswered there may be more.
+        // If part of the look-up failed, there may be more charges.
         LookupOutcome::Found { .. }
         | LookupOutcome::NotFound { .. }
         | LookupOutcome::Unreachable { .. } => None,
@@ -147,15 +148,15 @@ fn payment(after: &RecordFacts) -> ReadBack {
         (Some(PaymentStatus::Failed), _) => ReadBack::Yes(format!("payment FAILED{money}")),
         (Some(PaymentStatus::Unknown), _) => ReadBack::NotKnown("payment is UNKNOWN".to_owned()),
         (Some(other), _) => ReadBack::No(format!("payment is {other}")),
-        (None, _) => ReadBack::NotKnown("no payment is readable".to_owned()),
+        (None, _) => ReadBack::NotKnown("the payment could not be read".to_owned()),
     }
 }
 
 fn done(after: &RecordFacts) -> ReadBack {
     match (&after.detail.record.status, after.detail.response_code) {
-        (RecordStatus::Done, Some(code)) => ReadBack::Yes(format!("done, stored answer {code}")),
+        (RecordStatus::Done, Some(code)) => ReadBack::Yes(format!("done, stored response {code}")),
         (RecordStatus::Done, None) => {
-            ReadBack::NotKnown("done; the stored code is not readable".to_owned())
+            ReadBack::NotKnown("done, but the stored response could not be read".to_owned())
         }
         (other @ (RecordStatus::Processing | RecordStatus::Unrecognised(_)), _) => {
             ReadBack::No(format!("record is {other}"))

@@ -1,7 +1,7 @@
-//! Whether a stored plan is what its hash says, word for word.
+//! Checks that a stored plan matches its hash, word for word.
 //!
-//! Any operator can store any plan: what an approver reads must follow from what is hashed, or the words could
-//! promise one thing and the change do another.
+//! Any operator can store any plan. The text that an approver reads must therefore follow from the
+//! hashed parts, or it could describe one change and carry out another.
 
 use super::request::{ApprovalRequest, StoredPlan};
 use crate::action::Change;
@@ -17,8 +17,8 @@ use payments::terms::OperationTerms;
 const FIXED_PARTS: usize = 10;
 
 impl StoredPlan {
-    /// Whether the hash is over what stands in the plan, the plan is for this record, amount and action, and its
-    /// words are those of its change.
+    /// Whether the hash covers the plan's content, the plan is for this record, amount and action,
+    /// and its text is that of its change.
     pub(super) fn is_intact(&self, request: &ApprovalRequest, terms: &OperationTerms) -> bool {
         let parts: Vec<&str> = self.hashed.iter().map(String::as_str).collect();
         let attempt = request
@@ -54,7 +54,7 @@ impl StoredPlan {
         commands.eq(&command_part(&self.promises))
     }
 
-    /// Whether the words a person reads are the words of the change.
+    /// Whether the text that the approver reads belongs to the change.
     fn words_fit(&self, terms: &OperationTerms) -> bool {
         let wording = &self.wording;
         let said = [

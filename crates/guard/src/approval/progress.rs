@@ -1,4 +1,4 @@
-//! Where the second person stands with a plan of one's own, and what can be said about a request.
+//! The approval status of an operator's own plan, and descriptions of a request.
 
 use super::super::action::Change;
 use super::super::approval::request::{ApprovalRequest, ApprovalState, Need};
@@ -8,26 +8,26 @@ use crate::plan::{Plan, Refused};
 use payments::policy::Context;
 use payments::time::{Instant, clock};
 
-/// Where the second person stands with a plan.
+/// The approval status of a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ApprovalProgress {
-    /// One person is enough.
+    /// The plan needs no approval.
     NotNeeded,
-    /// No request exists for this plan, or the request ended without a yes.
+    /// No request exists for this plan, or the request ended without approval.
     ToAsk {
-        /// Why a second person is needed.
+        /// The reason why approval is needed.
         why: String,
-        /// The newest request of this person for the record, for this plan or another, that came to nothing.
+        /// This operator's newest earlier request for the record, for any plan.
         last: Option<Box<ApprovalRequest>>,
     },
-    /// This very plan waits.
+    /// This plan is waiting for approval.
     Waits(Box<ApprovalRequest>),
-    /// This very plan is approved, and may be acted on until `act_until`.
+    /// This plan is approved, and may be carried out until `act_until`.
     Approved(Box<ApprovalRequest>),
 }
 
 impl Plan {
-    /// Where the second person stands with this plan, by facts re-read just now.
+    /// Returns the approval status of this plan, given freshly read facts.
     pub fn standing(&self, facts: &RecordFacts, context: &Context) -> ApprovalProgress {
         let Need::Yes(why) = self.need() else {
             return ApprovalProgress::NotNeeded;
@@ -47,7 +47,7 @@ impl Plan {
 }
 
 impl Plan {
-    /// What asking for this plan promises, by facts re-read just now.
+    /// Returns the expected effects of requesting approval for this plan.
     pub fn questions(&self, facts: &RecordFacts) -> Vec<PlanLine> {
         let newest = facts.approvals.iter().map(|request| request.number).max();
         vec![
@@ -61,32 +61,34 @@ impl Plan {
         ]
     }
 
-    /// Whether this plan, that waits, may be carried out without an answer at this moment of the database's clock.
+    /// Checks whether this waiting plan may be carried out without approval (break-glass) at `at`,
+    /// by the database's clock.
     pub fn may_break_glass(&self, waits: &ApprovalRequest, at: Instant) -> Result<(), Refused> {
         let Change::Adopt { .. } = self.change() else {
             return Err(Refused::new(
-                "Nobody goes on alone here: only a charge that was already made may be adopted without an answer.",
-                "Wait for the answer, or escalate the record (a h).",
+                "This step cannot skip approval. Break-glass can only mark a payment as paid \
+                 with an existing charge.",
+                "Wait for the approver, or escalate the record.",
             ));
         };
         match waits.break_glass_from {
             Some(from) if at >= from => Ok(()),
             Some(from) => Err(Refused::new(
-                format!("{} may still be answered in time.", waits.number),
+                format!("An approver may still respond to {} in time.", waits.number),
                 format!(
-                    "From {} on you may go on alone, with an incident id.",
+                    "From {} you can continue without approval by giving an incident id.",
                     clock(from)
                 ),
             )),
             None => Err(Refused::new(
-                "This request can only be answered.",
-                "Wait for the answer, or escalate the record (a h).",
+                "This request cannot skip approval.",
+                "Wait for the approver, or escalate the record.",
             )),
         }
     }
 }
 
-/// The newest request this person made for a record, whatever became of it.
+/// Returns this operator's newest request for a record, in any state.
 pub fn newest_of<'f>(facts: &'f RecordFacts, context: &Context) -> Option<&'f ApprovalRequest> {
     facts
         .approvals
@@ -96,12 +98,12 @@ pub fn newest_of<'f>(facts: &'f RecordFacts, context: &Context) -> Option<&'f Ap
 }
 
 impl ApprovalRequest {
-    /// Whether this person asked it, at a console with this login.
+    /// Whether this operator made the request, as the same database user.
     pub fn is_of(&self, context: &Context) -> bool {
         self.operator == context.operator && self.session_user == context.role
     }
 
-    /// What became of it, in words: who, when, until when, and in which words it was refused.
+    /// Describes the state of the request: who decided, when, the deadline, and the reason given.
     pub fn outcome_text(&self) -> String {
         let who = self
             .decided_by
@@ -117,44 +119,50 @@ impl ApprovalRequest {
             .map_or_else(String::new, |reason| format!(": {reason}"));
         match self.state {
             ApprovalState::Waiting => format!(
-                "waits since {}, until {}",
+                "waiting since {}, expires at {}",
                 clock(self.at),
                 clock(self.expires_at)
             ),
             ApprovalState::Approved => {
                 format!(
-                    "approved by {who} at {at}, act until {}{words}",
+                    "approved by {who} at {at}, valid until {}{words}",
                     until(self.act_until)
                 )
             }
             ApprovalState::Refused => format!("refused by {who} at {at}{words}"),
-            ApprovalState::Withdrawn => format!("taken back by {who} at {at}{words}"),
-            ApprovalState::Expired => format!("nobody answered until {}", clock(self.expires_at)),
+            ApprovalState::Withdrawn => format!("withdrawn by {who} at {at}{words}"),
+            ApprovalState::Expired => {
+                format!("expired at {} without a response", clock(self.expires_at))
+            }
             ApprovalState::Lapsed => {
                 format!(
-                    "approved by {who} at {at}, but not acted on until {}",
+                    "approved by {who} at {at}, but not carried out before {}",
                     until(self.act_until)
                 )
             }
             ApprovalState::Used if self.decided_by.is_some() => {
                 format!("approved by {who} at {at}, and carried out")
             }
-            ApprovalState::Used => "carried out without waiting (break-glass)".to_owned(),
+            ApprovalState::Used => "carried out without approval (break-glass)".to_owned(),
         }
     }
 
-    /// What whoever asked does next.
+    /// Describes what the requester should do next.
     pub fn next_step_text(&self) -> &'static str {
         match self.state {
-            ApprovalState::Waiting => "Go on with other work; a notice says when it is answered.",
+            ApprovalState::Waiting => {
+                "You can do other work. A notice appears when an approver responds."
+            }
             ApprovalState::Approved => {
-                "Look up again (a l), then resume (a r): the same answer is the same plan."
+                "Look up again, then resume. The approval applies if the result is the same."
             }
-            ApprovalState::Refused => "Ask who refused it, or escalate the record (a h).",
+            ApprovalState::Refused => {
+                "Talk to the approver who refused it, or escalate the record."
+            }
             ApprovalState::Withdrawn | ApprovalState::Expired | ApprovalState::Lapsed => {
-                "Ask again (a r)."
+                "Resume again to make a new request."
             }
-            ApprovalState::Used => "There is nothing more to do with it.",
+            ApprovalState::Used => "There is nothing more to do.",
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What is asked of a second person and of the recoverer, as it is stored.
+//! Approval requests and retry requests, as they are stored.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,24 +18,24 @@ use payments::policy::Policy;
 use payments::record::Record;
 use payments::time::Instant;
 
-/// Whether a change needs a second person.
+/// Whether a change needs approval.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "need", content = "why")]
 pub enum Need {
-    /// One person is enough.
+    /// No approval is needed.
     No,
-    /// A second person is needed; the sentence says why.
+    /// Approval is needed, for the reason in this sentence.
     Yes(String),
 }
 
-/// Whether `change` of this payment needs a second person in this environment.
+/// Decides whether `change` needs approval for this payment in this environment.
 pub fn approval_needed(
     change: &Change,
     facts: &RecordFacts,
     environment: &Environment,
     policy: &Policy,
 ) -> Need {
-    let always = |why: &str| Need::Yes(format!("{why}: a second person approves, always."));
+    let always = |why: &str| Need::Yes(format!("{why}, so it always needs approval."));
     let calibration = facts.newest_evidence().and_then(Evidence::calibration);
     let rests_on_absence = matches!(change, Change::HandBack { .. } | Change::NotCharged { .. });
     match change.second_person() {
@@ -44,38 +44,42 @@ pub fn approval_needed(
             if rests_on_absence && calibration == Some(Calibration::NoPaidRows) =>
         {
             Need::Yes(format!(
-                "{why}: a second person approves, always. No paid payment has tested the provider's key, \
-                 so the approver also confirms its account and the links."
+                "{why}, so it always needs approval. There is no paid payment with which to \
+                 test the provider's API key, so the approver also has to confirm the \
+                 account and the links."
             ))
         }
         SecondPerson::ByRisk if adopts_charge_of_the_order(change, facts) => {
-            always("The charge names the order, but not this payment")
+            always("This uses a charge that names the order but not this payment")
         }
         SecondPerson::Always(why) => always(why),
         SecondPerson::ByRisk if facts.evidence.iter().any(|one| one.disputed.is_some()) => {
-            always("A look-up of this payment is disputed")
+            always("This payment has a disputed look-up")
         }
         SecondPerson::ByRisk
             if facts
                 .newest_evidence()
                 .is_some_and(Evidence::is_from_reports) =>
         {
-            always("The provider was not asked, its reports or events say it")
+            always("The provider was not asked and this relies on its reports or events")
         }
         SecondPerson::ByRisk if environment.kind != EnvironmentKind::Production => Need::No,
         SecondPerson::ByRisk => {
             let Some(money) = &facts.detail.record.money else {
                 return Need::Yes(format!(
-                    "The amount is not known, and {environment} is production."
+                    "This needs approval, because {environment} is production and the amount \
+                     is not known."
                 ));
             };
             match policy.approval_limits.get(&money.currency) {
                 Some(limit) if money.minor < limit.minor => Need::No,
                 Some(limit) => Need::Yes(format!(
-                    "{environment} is production and {money} is {limit} or more."
+                    "This needs approval, because {environment} is production and {money} is \
+                     {limit} or more."
                 )),
                 None => Need::Yes(format!(
-                    "{environment} is production and {} has no approval limit.",
+                    "This needs approval, because {environment} is production and {} has no \
+                     approval limit.",
                     money.currency
                 )),
             }
@@ -94,30 +98,30 @@ fn adopts_charge_of_the_order(change: &Change, facts: &RecordFacts) -> bool {
     charges.any(|hit| hit.is(provider_ref) && hit.owner(&facts.detail) == ChargeOwner::ThisOrder)
 }
 
-/// A plan as it is kept for a second person: whole, not a summary.
+/// The complete plan, as it is stored for the approver.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredPlan {
     pub hash: PlanHash,
-    /// What the hash is over, in order; the database computes it again.
+    /// The hashed parts, in order. The database computes the hash again.
     pub hashed: Vec<String>,
     pub action: String,
     pub change: Change,
-    /// The record as the asker saw it.
+    /// The record as the requester saw it.
     pub record: Record,
     pub promises: Vec<PlanLine>,
-    /// What will not happen, and what it rests on.
+    /// The plan's assumptions and guarantees.
     pub wording: Wording,
-    /// What must be true of payment and charge.
+    /// The values that the payment and the charge must have.
     pub expect: Expect,
     /// The reason a failed payment is given.
     pub failure_reason: Option<String>,
-    /// Why a second person is needed.
+    /// The reason why approval is needed.
     pub need: Need,
-    /// When it was drawn up, by the asker's clock.
+    /// The time of the plan, by the requester's clock.
     pub made_at: Instant,
 }
 
-/// Where a request for approval stands.
+/// The state of an approval request.
 #[derive(
     Debug,
     Clone,
@@ -134,12 +138,12 @@ pub struct StoredPlan {
 #[strum(serialize_all = "snake_case")]
 pub enum ApprovalState {
     Waiting,
-    /// Yes; it may be acted on until `act_until`.
+    /// Approved. The plan may be carried out until `act_until`.
     Approved,
     Refused,
-    /// The asker took it back.
+    /// The requester withdrew it.
     Withdrawn,
-    /// No answer came in time.
+    /// No approver responded in time.
     Expired,
     /// Approved, and not carried out in time.
     Lapsed,
@@ -148,13 +152,13 @@ pub enum ApprovalState {
 }
 
 impl ApprovalState {
-    /// The word of `get_approvals`, and on the screen.
+    /// Returns the name that `get_approvals` and the screens use.
     pub fn word(self) -> &'static str {
         self.into()
     }
 }
 
-/// One request for approval, with its answer when there is one.
+/// An approval request, with the approver's response if there is one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApprovalRequest {
     pub number: ApprovalId,
@@ -167,29 +171,29 @@ pub struct ApprovalRequest {
     pub session_user: String,
     pub reason: String,
     pub ticket: Option<String>,
-    /// The plan that is approved or not.
+    /// The hash of the plan to approve.
     pub plan_hash: PlanHash,
-    /// For which version of the record.
+    /// The version of the record that the plan is for.
     pub version: Version,
     pub attempt: Option<Attempt>,
-    /// The asker's look-up.
+    /// The requester's look-up.
     pub evidence: EvidenceId,
-    /// Until when it can be answered.
+    /// The deadline for the approver's response.
     pub expires_at: Instant,
     pub state: ApprovalState,
     pub decided_by: Option<Operator>,
     pub decided_session: Option<String>,
     pub decided_at: Option<Instant>,
     pub decided_reason: Option<String>,
-    /// Until when an approval may be acted on.
+    /// The deadline for carrying out the approved plan.
     pub act_until: Option<Instant>,
-    /// From when the asker may go on without an answer (adopt only).
+    /// The time from which the requester may continue without approval (`adopt` only).
     pub break_glass_from: Option<Instant>,
-    /// The plan, whole; absent when it cannot be read, and then it cannot be approved.
+    /// The complete plan. If it cannot be read, it is absent and cannot be approved.
     pub plan: Option<StoredPlan>,
 }
 
-/// Where a hand back stands.
+/// The state of a retry request or decision.
 #[derive(
     Debug,
     Clone,
@@ -205,44 +209,44 @@ pub struct ApprovalRequest {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum ResumeState {
-    /// The recoverer has not answered yet.
+    /// No recoverer has claimed it yet.
     Waiting,
     /// No recoverer claimed the request within a minute.
     Unanswered,
-    /// A recoverer is at work.
+    /// A recoverer has claimed it.
     Taken,
     Finished,
     Refused,
     /// Withdrawn in time.
     Withdrawn,
-    /// Past its end, without a word.
+    /// Its deadline passed without a reported result.
     Expired,
 }
 
 impl ResumeState {
-    /// The word of `get_requests`.
+    /// Returns the name that `get_requests` uses.
     pub fn word(self) -> &'static str {
         self.into()
     }
 
-    /// Whether something can still come of it.
+    /// Whether it can still have an effect.
     pub fn is_open(self) -> bool {
         matches!(self, Self::Waiting | Self::Unanswered | Self::Taken)
     }
 
-    /// Whether somebody said how it ended. A hand back past its end is not ended so: a recoverer that took it
-    /// in time may still say.
+    /// Whether its result was reported. An expired request has none yet, because a recoverer that
+    /// claimed it in time may still report one.
     pub fn is_said(self) -> bool {
         matches!(self, Self::Finished | Self::Refused | Self::Withdrawn)
     }
 
-    /// Whether a recoverer may still take it up, and a person take it back.
+    /// Whether a recoverer can still claim it, and an operator can still withdraw it.
     pub fn is_untaken(self) -> bool {
         matches!(self, Self::Waiting | Self::Unanswered)
     }
 }
 
-/// What people decided about an operation.
+/// The kind of decision about an operation.
 #[derive(
     Debug,
     Clone,
@@ -287,11 +291,11 @@ pub struct ResumeRequest {
     pub operator: Operator,
     pub reason: String,
     pub ticket: Option<String>,
-    /// When it can no longer be taken up.
+    /// The deadline for claiming it.
     pub not_after: Instant,
     pub state: ResumeState,
     pub state_at: Instant,
-    /// Which worker took or ended it.
+    /// The worker that claimed or finished it.
     pub worker: Option<String>,
     pub detail: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! A walk along the chain, row by row, in the order of the numbers.
+//! Verifies the hash chain row by row, in the order of the ids.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -23,7 +23,7 @@ pub enum Fault {
         /// The row before; `None` for the first.
         before: Option<LogId>,
     },
-    /// Its fields do not give its hash.
+    /// Its content does not match its hash.
     Altered,
 }
 
@@ -50,26 +50,28 @@ fn sentence(id: LogId, fault: &Fault) -> String {
         Fault::Missing { up_to } if *up_to == id => format!("{id} is missing: a row was removed"),
         Fault::Missing { up_to } => format!("{id} to {up_to} are missing: rows were removed"),
         Fault::Emptied => format!(
-            "{id} is missing: the log is empty, and naming the environment wrote its first row"
+            "{id} is missing: the audit log is empty, although naming the environment wrote \
+             a first row"
         ),
         Fault::OutOfOrder => {
-            format!("{id} is no number that can stand here: a row was put in or numbered anew")
+            format!("{id} is out of sequence: a row was inserted or renumbered")
         }
         Fault::Unlinked { before: None } => {
-            format!("{id} does not begin the chain: it was rewritten")
+            format!("{id} is not a valid start of the hash chain: it was rewritten")
         }
         Fault::Unlinked {
             before: Some(before),
         } => {
             format!(
-                "{id} does not carry the hash of {before}: one of the two was rewritten or moved"
+                "{id} does not have the hash of {before}: one of the two was rewritten or \
+                 moved"
             )
         }
-        Fault::Altered => format!("{id} was altered: its fields do not give its hash"),
+        Fault::Altered => format!("{id} was altered: its content does not match its hash"),
     }
 }
 
-/// An intent without an outcome: what came of it is Unknown until it is read back.
+/// An intent without an outcome. Its result is not known until it is verified.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Open {
     pub id: LogId,
@@ -79,13 +81,13 @@ pub struct Open {
     pub operator: String,
 }
 
-/// Whether a head that was noted earlier is in the log.
+/// Whether a hash that was saved earlier is still in the audit log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Noted {
     NotAsked,
-    /// The head is the hash of this row; `None`: of the empty log.
+    /// It is the hash of this row, or of the empty log for `None`.
     At(Option<LogId>),
-    /// No row has it: the tail was cut off, or the log was written anew.
+    /// No row has it, so rows were removed from the end or the log was rewritten.
     Missing,
 }
 
@@ -95,16 +97,16 @@ pub struct Walked {
     pub last: Option<LogId>,
     /// The hash the last row carries.
     pub head: String,
-    /// Where the chain breaks; rows after it were read and not judged.
+    /// The first break in the chain. Later rows were read but not verified.
     pub broken: Option<Broken>,
-    /// The head that was noted earlier.
+    /// Whether the saved hash was found.
     pub noted: Noted,
     /// Intents without an outcome, oldest first.
     pub open: Vec<Open>,
 }
 
 impl Walked {
-    /// The same for a log that cannot be empty, because something is there that wrote a row when it was made.
+    /// Treats an empty log as broken, for a database whose setup must have written a row.
     #[must_use]
     pub fn never_empty(mut self) -> Self {
         if self.rows == 0 {
@@ -116,13 +118,13 @@ impl Walked {
         self
     }
 
-    /// Nothing was altered, removed, put in, moved or cut off, as far as the chain can tell.
+    /// Whether the chain shows no altered, removed, inserted or moved row.
     pub fn is_intact(&self) -> bool {
         self.broken.is_none() && self.noted != Noted::Missing
     }
 }
 
-/// A walk that goes on.
+/// A verification in progress.
 #[derive(Debug, Clone)]
 pub struct Walk {
     noted: Option<Head>,
@@ -135,7 +137,7 @@ pub struct Walk {
 }
 
 impl Walk {
-    /// Begins at the start of a log; `noted` is a head that must be met on the way.
+    /// Starts at the beginning of a log. `noted` is a saved hash that has to occur in it.
     pub fn new(noted: Option<Head>) -> Self {
         let start = Head::start();
         let seen = match &noted {
@@ -161,7 +163,7 @@ impl Walk {
         }
         self.rows = self.rows.saturating_add(1);
         self.last = Some(row.id);
-        // A hash that is absent is told by `judge`; no later row can carry it.
+        // `judge` reports a missing hash, and no later row can link to it.
         self.head = row.hash.clone().unwrap_or_default();
         if self
             .noted

@@ -1,4 +1,5 @@
-//! Arming and asking: every check again, on facts re-read just now. A plan is used up by either.
+//! Arms a plan or requests approval for it. Both repeat every check on freshly read facts, and
+//! consume the plan.
 
 use super::super::action::{Change, ConfirmLevel};
 use super::super::approval::request::{ApprovalRequest, ApprovalState, Need};
@@ -10,7 +11,7 @@ use payments::policy::Context;
 use payments::record::Record;
 use payments::time::{self, Now};
 
-/// What to do when what a plan rests on is gone.
+/// The advice when a plan is no longer valid.
 const AGAIN: &str = "Nothing was sent. Make a new plan.";
 
 impl Plan {
@@ -27,8 +28,8 @@ impl Plan {
         self.accepts_reason(words, &context.policy)?;
         if self.change.ladder() == ConfirmLevel::Phrase && !self.phrase.is(&words.phrase) {
             return Err(Refused::new(
-                "The phrase is not the same.",
-                "Nothing was sent. Type it as it is shown.",
+                "The confirmation phrase does not match.",
+                "Nothing was sent. Type it exactly as shown.",
             ));
         }
         let mut order = self.order(words, context);
@@ -42,7 +43,8 @@ impl Plan {
         })
     }
 
-    /// Asks a second person for this plan. Every check of [`Plan::arm`] but the approval and the phrase.
+    /// Requests approval for this plan. Runs every check of [`Plan::arm`] except those of the
+    /// approval and the phrase.
     pub fn ask(
         self,
         facts: &RecordFacts,
@@ -52,18 +54,18 @@ impl Plan {
     ) -> Result<ApprovalAction, Refused> {
         if self.need == Need::No {
             return Err(Refused::new(
-                "One person is enough for this.",
-                "Go on without asking.",
+                "This plan needs no approval.",
+                "Continue without requesting it.",
             ));
         }
         if let Some(waits) = self.approval(facts, context) {
             return Err(Refused::new(
                 format!(
-                    "{} for this very plan is {} already.",
+                    "Request {} for this plan is already {}.",
                     waits.number,
                     waits.state.word()
                 ),
-                "Wait for the answer, act on it, or take it back.",
+                "Wait for the approver, carry out the approved plan, or withdraw the request.",
             ));
         }
         self.still_true(facts, context, now)?;
@@ -77,7 +79,8 @@ impl Plan {
         }))
     }
 
-    /// Cancels a hand back. Makes every check of [`Plan::arm`] but that of the phrase: there is none.
+    /// Withdraws a retry request. Runs every check of [`Plan::arm`] except that of the phrase,
+    /// which a withdrawal does not have.
     pub fn take_back(
         self,
         facts: &RecordFacts,
@@ -87,7 +90,7 @@ impl Plan {
     ) -> Result<ApprovalAction, Refused> {
         let Change::Withdraw { resume } = &self.change else {
             return Err(Refused::new(
-                "This plan takes nothing back.",
+                "This plan is not a withdrawal.",
                 "Nothing was sent. Make a new plan.",
             ));
         };
@@ -99,14 +102,15 @@ impl Plan {
             .find(|seen| seen.number == *resume)
             .ok_or_else(|| {
                 Refused::new(
-                    format!("{resume} is not there any more."),
-                    "Nothing was sent. Look at the record again.",
+                    format!("{resume} is no longer listed."),
+                    "Nothing was sent. Check the record again.",
                 )
             })?;
         withdraw_hand_back(resume, &words.reason, context)
     }
 
-    /// The second person's yes to this very plan, where one is needed; or the glass that may be broken instead.
+    /// Returns the approval of this plan if it needs one, or the waiting request if break-glass
+    /// applies.
     fn approved<'f>(
         &self,
         facts: &'f RecordFacts,
@@ -133,28 +137,30 @@ impl Plan {
                 Ok(Some(request))
             }
             Some(opens) => Err(Refused::new(
-                format!("{} waits for a second person.", request.number),
+                format!("{} is waiting for approval.", request.number),
                 format!(
-                    "Wait; from {} on you may go on alone, with an incident id.",
+                    "Wait. From {} you can continue without approval by giving an incident \
+                     id.",
                     time::clock(opens)
                 ),
             )),
             None => Err(Refused::new(
-                format!("{} waits for a second person.", request.number),
-                "Wait for the answer.",
+                format!("{} is waiting for approval.", request.number),
+                "Wait for the approver.",
             )),
         }
     }
 
-    /// Whether what the plan rests on is still so, by facts re-read just now.
+    /// Checks on freshly read facts that the plan is still valid.
     fn still_true(&self, facts: &RecordFacts, context: &Context, now: Now) -> Result<(), Refused> {
         if now.0 > self.expires_at || now.0 < self.made_at {
-            return Err(Refused::new("The plan is too old.", AGAIN));
+            return Err(Refused::new("The plan has expired.", AGAIN));
         }
         self.unchanged(facts, context, now)
     }
 
-    /// The same without the plan's own age: a list that was started in time may take longer than its plans live.
+    /// Runs the same checks except for the plan's age, because a batch that started in time may
+    /// outlast its plans.
     pub(super) fn unchanged(
         &self,
         facts: &RecordFacts,
@@ -165,16 +171,18 @@ impl Plan {
             Some(name) if *name != context.environment.name => {
                 return Err(Refused::new(
                     format!(
-                        "The database says it is {name}, the console {}.",
+                        "The database's environment is {name}, but unstuck is configured for \
+                         {}.",
                         context.environment.name
                     ),
-                    "Nothing was sent. Check where you are.",
+                    "Nothing was sent. Check the environment and the database address.",
                 ));
             }
             None if self.change != Change::LookUp => {
                 return Err(Refused::new(
-                    "This database has no schema unstuck: nothing can be logged.",
-                    "See: unstuck install --print",
+                    "The schema `unstuck` is not installed in this database, so there is no \
+                     audit log to write to.",
+                    "Run unstuck install --print to see the install script.",
                 ));
             }
             Some(_) | None => {}
@@ -183,7 +191,7 @@ impl Plan {
         if seen.target() != self.record.target() {
             return Err(Refused::new(
                 format!(
-                    "The record changed while you read ({} -> {}): {}.",
+                    "The record changed after the plan was made ({} -> {}): {}.",
                     self.record.version.short(),
                     seen.version.short(),
                     difference(&self.record, seen)
@@ -194,7 +202,7 @@ impl Plan {
         let again = draw(self.request, facts, context, now)?;
         if again.change != self.change || again.hash != self.hash {
             return Err(Refused::new(
-                "What the plan rests on is no longer the same.",
+                "The facts that the plan relies on have changed.",
                 AGAIN,
             ));
         }
@@ -202,7 +210,7 @@ impl Plan {
     }
 }
 
-/// What changed between two sightings of a record, in words.
+/// Describes the difference between two versions of a record.
 fn difference(before: &Record, after: &Record) -> String {
     let mut changes = Vec::new();
     if before.status != after.status {
@@ -229,7 +237,7 @@ fn difference(before: &Record, after: &Record) -> String {
     }
     if before.lease != after.lease {
         let holder = after.lease.holder.as_ref().map_or("nobody", Holder::as_str);
-        changes.push(format!("lease: {holder}"));
+        changes.push(format!("lease holder: {holder}"));
     }
     if changes.is_empty() {
         "another field".to_owned()

@@ -1,9 +1,10 @@
-//! Several records at once: a list of plans that is confirmed as a list, never as a query.
+//! Actions on several records: a batch of plans that is confirmed as an explicit list, never as a
+//! query.
 //!
-//! A [`BulkPlan`] is made of plans that were each drawn up alone, and says which marked records are left out
-//! and why. [`BulkPlan::start`] checks what a person typed, once; what comes of it, [`BulkArmed`], gives out one
-//! [`Armed`] at a time, each checked again on facts re-read just now. A record that is not on the list has no plan
-//! here, so nothing can arm it.
+//! A [`BulkPlan`] consists of plans that were each made separately, and says which marked records
+//! are left out and why. [`BulkPlan::start`] checks the operator's input once. The resulting
+//! [`BulkArmed`] yields one [`Armed`] at a time, each checked again on freshly read facts. A record
+//! that is not on the list has no plan, so it cannot be armed.
 
 use std::collections::BTreeMap;
 
@@ -24,17 +25,18 @@ mod run;
 pub use baseline::Baseline;
 pub use run::{BulkArmed, Progress};
 
-/// What can be done to several records at once.
+/// An action that can be applied to several records at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum BulkRequest {
     /// Ask the provider about each.
     LookUp,
-    /// Finish each as SUCCEEDED with the charge a look-up found. Every other end of a resume is done alone.
+    /// Mark each as paid with the charge that a look-up found. Every other step of a resume is done
+    /// one record at a time.
     Adopt,
 }
 
 impl BulkRequest {
-    /// What a request of the menu comes to for several records; `None`: it is done one record at a time.
+    /// Returns the batch form of a menu action, or `None` if it has none.
     pub fn from_request(request: Request) -> Option<Self> {
         [Self::LookUp, Self::Adopt]
             .into_iter()
@@ -53,11 +55,12 @@ impl BulkRequest {
     pub fn title(self) -> &'static str {
         match self {
             Self::LookUp => "Look up every marked record",
-            Self::Adopt => "Resume the marked records, adopt only",
+            Self::Adopt => "Resume marked records (mark as paid)",
         }
     }
 
-    /// The most records of one list: all that two lists show, or what a person can check.
+    /// Returns the maximum size of a batch: all that two lists show, or as many as an operator can
+    /// check.
     pub fn most(self) -> usize {
         match self {
             Self::LookUp => 400,
@@ -81,7 +84,7 @@ impl BulkRequest {
     }
 }
 
-/// A marked record and what reading it brought.
+/// A marked record and the result of reading it.
 #[derive(Debug)]
 pub struct Marked {
     /// The record at the version that was marked.
@@ -133,8 +136,8 @@ impl BulkPlan {
             let why = match shared.get(&plan.record.id) {
                 Some(why) => Err(why.clone()),
                 None if plans.len() >= request.most() => Err(Refused::new(
-                    format!("At most {} are done in one go.", request.most()),
-                    "Mark it again afterwards.",
+                    format!("A batch can have at most {} records.", request.most()),
+                    "Mark it again for the next batch.",
                 )),
                 None => add(&mut sums, plan.record.money.as_ref()),
             };
@@ -171,7 +174,7 @@ impl BulkPlan {
         &self.plans
     }
 
-    /// What was marked and is not on the list.
+    /// Returns the marked records that are not on the list.
     pub fn left_out(&self) -> &[LeftOut] {
         &self.left_out
     }
@@ -181,7 +184,7 @@ impl BulkPlan {
         &self.totals
     }
 
-    /// How many on the list have an amount that is not known.
+    /// Returns the number of listed records whose amount is not known.
     pub fn unpriced(&self) -> usize {
         self.plans
             .iter()
@@ -194,7 +197,7 @@ impl BulkPlan {
         &self.hash
     }
 
-    /// What has to be typed before records change. Look-ups only read: they need no typing.
+    /// Returns the phrase that confirms the changes. Look-ups only read, so they need none.
     pub fn phrase(&self) -> &Phrase {
         &self.phrase
     }
@@ -210,7 +213,8 @@ impl BulkPlan {
             .try_for_each(|plan| plan.accepts_reason(words, &context.policy))
     }
 
-    /// Checks what was typed. `rules` is what the canary is judged by. The plan is used up either way.
+    /// Checks the operator's input and consumes the plan. `rules` is the baseline against which the
+    /// canary is checked.
     pub fn start(
         self,
         words: &Words,
@@ -220,33 +224,34 @@ impl BulkPlan {
     ) -> Result<BulkArmed, Refused> {
         if self.plans.is_empty() {
             return Err(Refused::new(
-                "There is nothing on the list.",
+                "The batch has no records.",
                 "Close this page.",
             ));
         }
         if now.0 > self.expires_at || now.0 < self.made_at {
             return Err(Refused::new(
-                "The plan is too old.",
+                "The plan has expired.",
                 "Nothing was sent. Make a new plan.",
             ));
         }
         if hash_over(self.request, &self.plans, context) != self.hash {
             return Err(Refused::new(
-                "Environment, role or person are no longer the same.",
+                "The environment, role or operator has changed since the plan was made.",
                 "Nothing was sent. Make a new plan.",
             ));
         }
         if self.request == BulkRequest::Adopt && rules.is_empty() {
             return Err(Refused::new(
-                "No rule is known to hold or not: nothing would show that the canary went wrong.",
+                "No rule has a known result, so a problem with the first record (the canary) \
+                 would go unnoticed.",
                 "Nothing was sent. Resume the records one by one.",
             ));
         }
         self.accepts_reason(words, context)?;
         if self.request == BulkRequest::Adopt && !self.phrase.is(&words.phrase) {
             return Err(Refused::new(
-                "The text is not the same.",
-                "Nothing was sent. Type it as it is shown.",
+                "The confirmation phrase does not match.",
+                "Nothing was sent. Type it exactly as shown.",
             ));
         }
         let grace = Seconds(context.policy.rules.grace_s.unwrap_or(0));
@@ -266,16 +271,19 @@ fn one(
     let facts = read?;
     let seen = &facts.detail.record;
     if before.iter().any(|plan| plan.record.id == target.id) || seen.id != target.id {
-        return Err(Refused::new("It is on the list already.", "Nothing to do."));
+        return Err(Refused::new(
+            "The record is already on the list.",
+            "Nothing to do.",
+        ));
     }
     if seen.version != target.version {
         return Err(Refused::new(
             format!(
-                "It changed since it was marked ({} -> {}).",
+                "It changed after it was marked ({} -> {}).",
                 target.version.short(),
                 seen.version.short()
             ),
-            "Look at it, then mark it again.",
+            "Review it, then mark it again.",
         ));
     }
     let plan = draw(request.request(), &facts, context, now)?;
@@ -284,22 +292,19 @@ fn one(
         _ => {
             let step = resume_title(&step_of(&facts, context).step);
             return Err(Refused::new(
-                format!("Its resume is: {step}."),
-                "Do it alone.",
+                format!("Its next step is: {step}."),
+                "Resume it separately.",
             ));
         }
     }
     match &plan.need {
         Need::No => Ok(plan),
-        Need::Yes(why) => Err(Refused::new(
-            why.clone(),
-            "Do it alone: a second person sees one plan.",
-        )),
+        Need::Yes(why) => Err(Refused::new(why.clone(), "Resume it separately.")),
     }
 }
 
-/// Records that share an order or a charge with another of the list. Which of the two is right is a person's
-/// decision about these two, not a line of a list: both are left out.
+/// Returns the records that share an order or a charge with another in the batch. An operator has
+/// to decide which is right, so both are left out.
 fn shared(plans: &[Plan]) -> BTreeMap<RecordId, Refused> {
     let charge = |plan: &Plan| plan.change.charge().map(ToString::to_string);
     let order = |plan: &Plan| plan.record.order.as_ref().map(OrderId::to_string);
@@ -316,18 +321,20 @@ fn shared(plans: &[Plan]) -> BTreeMap<RecordId, Refused> {
         };
         let what = match (twice(&order), twice(&charge)) {
             (Some(order), _) => format!("Another marked record is for order {order}, too."),
-            (None, Some(charge)) => format!("Another marked record would adopt {charge}, too."),
+            (None, Some(charge)) => {
+                format!("Another marked record would also be paid by {charge}.")
+            }
             (None, None) => continue,
         };
         shared.insert(
             plan.record.id.clone(),
-            Refused::new(what, "Look at both, one at a time."),
+            Refused::new(what, "Review both, one at a time."),
         );
     }
     shared
 }
 
-/// Adds an amount to the sum of its currency, if the sum is still money.
+/// Adds an amount to the total of its currency, unless the total would be out of range.
 fn add(
     sums: &mut BTreeMap<payments::money::Currency, Money>,
     money: Option<&Money>,
@@ -337,8 +344,12 @@ fn add(
         Some(sum) => sum.checked_add(money),
         None => Ok(money.clone()),
     };
-    let sum =
-        sum.map_err(|error| Refused::new(format!("With it {error}."), "Look at its amount."))?;
+    let sum = sum.map_err(|error| {
+        Refused::new(
+            format!("With this record added, {error}."),
+            "Check its amount.",
+        )
+    })?;
     sums.insert(money.currency.clone(), sum);
     Ok(())
 }

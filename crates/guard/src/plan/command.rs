@@ -1,4 +1,4 @@
-//! What the database is told: a plan, or a step of its approval, in the words of the contract.
+//! The arguments that a plan or an approval step passes to the database.
 
 use serde::Serialize;
 
@@ -12,7 +12,7 @@ use payments::ids::{
 };
 use payments::policy::Context;
 
-/// What a guarded function of the database is told. It re-checks all of it under lock.
+/// The arguments of a guarded database function, which checks all of them again under a lock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Command {
     /// The word of a change; or `ask`, `approve`, `refuse`, `withdraw`, `dispute` or `acknowledge`.
@@ -28,34 +28,34 @@ pub struct Command {
     pub plan_hash: PlanHash,
     pub reason: String,
     pub ticket: String,
-    /// The look-up it rests on; of a dispute, the one that is not believed.
+    /// The look-up that the change relies on, or the one that is disputed.
     pub evidence_id: Option<EvidenceId>,
-    /// How old that look-up may be, in seconds.
+    /// The maximum age of that look-up, in seconds.
     pub max_evidence_age_s: u64,
-    /// What must be true of payment and charge.
+    /// The values that the payment and the charge must have.
     pub expect: Expect,
     /// The provider's reason, for a failed payment.
     pub failure_reason: Option<String>,
     pub approval: Option<ApprovalId>,
-    /// The incident for which nobody was waited for.
+    /// The incident that justifies continuing without approval.
     pub incident: Option<String>,
-    /// The earlier look-up that agrees, for what rests on absence.
+    /// The earlier of the two look-ups that prove that there is no charge.
     pub proof_id: Option<EvidenceId>,
-    /// How long the provider remembers the key, in seconds.
+    /// The time for which the provider remembers the key, in seconds.
     pub key_retention_s: Option<u64>,
-    /// How close to its end it is not relied on, in seconds.
+    /// The time before the key's expiry in which it is no longer used, in seconds.
     pub key_margin_s: Option<u64>,
-    /// How long a charge may take to show up, in seconds.
+    /// The longest time that a charge may take to appear, in seconds.
     pub settle_s: Option<u64>,
     pub hold_seconds: Option<u64>,
     pub owner: Option<String>,
-    /// Which action a second person is asked for.
+    /// The action for which approval is requested.
     pub for_action: Option<&'static str>,
-    /// The plan a second person is asked about, whole.
+    /// The complete plan for which approval is requested.
     pub plan: Option<Box<StoredPlan>>,
     /// The request for approval that is answered or withdrawn.
     pub request: Option<ApprovalId>,
-    /// The hand back that is withdrawn.
+    /// The retry request or decision that is withdrawn.
     pub resume: Option<ResumeId>,
     /// The finding that is acknowledged, in words.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -68,7 +68,7 @@ pub struct Command {
 }
 
 impl Command {
-    /// One that says who does what to which record and why, and nothing else yet.
+    /// Creates a command with only the operator, the action, the record and the reason.
     pub(crate) fn new(
         action: &'static str,
         id: &RecordId,
@@ -152,7 +152,8 @@ impl Plan {
         order
     }
 
-    /// What must be true of payment and charge, and the reason a failed payment is given.
+    /// Returns the values that the payment and the charge must have, and the failure reason to
+    /// store.
     pub(super) fn expected(&self) -> (Expect, Option<String>) {
         let Some(claim) = self.change.claim() else {
             return (Expect::default(), None);

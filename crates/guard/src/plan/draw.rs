@@ -1,4 +1,4 @@
-//! Drawing up a plan: from a request and a re-read record to a change with its words.
+//! Makes a plan from a request and a freshly read record.
 
 use super::super::action::{Change, KeyTerms, Proof, Request};
 use super::super::approval::request::approval_needed;
@@ -20,7 +20,7 @@ use payments::recovery::{self, Decision, Step};
 use payments::terms::{HoldKind, PaymentRow};
 use payments::time::{self, Instant, Now};
 
-/// What the recovery table says about a record, for the person at the console.
+/// Returns the recovery table's decision about a record for the current operator.
 pub fn step_of(dossier: &RecordFacts, context: &Context) -> Decision {
     step_for(dossier, context, &context.holder(), dossier.at)
 }
@@ -44,7 +44,8 @@ pub fn step_for(
     )
 }
 
-/// What a resume would come to on this person's own look-up, seen as `holder`; with that look-up.
+/// Returns the change that a resume by `holder` would make, based on this operator's own look-up,
+/// and the id of that look-up.
 pub(crate) fn change_for(
     dossier: &RecordFacts,
     context: &Context,
@@ -53,7 +54,7 @@ pub(crate) fn change_for(
     let (change, _) = resume(dossier, context, holder)?;
     let evidence = dossier.newest_evidence().and_then(|evidence| evidence.id);
     let evidence = evidence
-        .ok_or_else(|| Refused::new("Your look-up is not stored.", "Look up again (a l)."))?;
+        .ok_or_else(|| Refused::new("Your look-up is not stored.", "Look the payment up again."))?;
     Ok((change, evidence))
 }
 
@@ -82,8 +83,9 @@ pub fn draw(
     };
     let record = dossier.detail.record.clone();
     let latest = dossier.newest_evidence();
-    // The first seven are checked by the database against the order; the change's own parts stand last. What the
-    // look-up said counts, not which row says so: looked up again with the same answer, it is the same plan.
+    // The database checks the first seven parts against the command, and the change's own parts
+    // come last. The hash covers the result of the look-up and not its id, so a repeated look-up
+    // with the same result gives the same plan.
     let mut hashed = vec![
         record.id.scope.to_string(),
         record.id.key.to_string(),
@@ -138,7 +140,8 @@ fn written(what: &str, change: &Change, dossier: &RecordFacts) -> PlanLine {
 
 type Drawn = Result<(Change, Vec<PlanLine>), Refused>;
 
-/// What a look-up said, without what may differ between two that say the same.
+/// Returns the result of a look-up as it goes into a plan's hash, without details that vary between
+/// equal results. The texts must not change.
 pub(super) fn said(evidence: &Evidence) -> String {
     match &evidence.outcome {
         LookupOutcome::Found { .. } => {
@@ -175,8 +178,8 @@ pub(super) fn said(evidence: &Evidence) -> String {
 fn look_up(dossier: &RecordFacts) -> Drawn {
     let Some(provider) = &dossier.detail.record.provider else {
         return Err(Refused::new(
-            "Which provider was asked is not known.",
-            "Name it in unstuck.toml (docs/your-provider.md), or escalate it (a h).",
+            "The provider of this payment is not known.",
+            "Set it in unstuck.toml (see docs/your-provider.md), or escalate the record.",
         ));
     };
     let promises = vec![
@@ -194,7 +197,8 @@ fn look_up(dossier: &RecordFacts) -> Drawn {
     Ok((Change::LookUp, promises))
 }
 
-/// A recoverer may take an open hand back up at any moment: whoever else goes on first takes it back.
+/// Refuses while a retry request or decision is unclaimed, because a recoverer may claim it at any
+/// moment.
 fn not_handed_back(dossier: &RecordFacts) -> Result<(), Refused> {
     let Some(resume) = dossier
         .handed_back()
@@ -210,19 +214,19 @@ fn not_handed_back(dossier: &RecordFacts) -> Result<(), Refused> {
                 resume.task()
             ),
             format!(
-                "Wait for it until {}, or withdraw it first (a w).",
+                "Wait until {}, or withdraw the decision first.",
                 time::clock(resume.not_after)
             ),
         ));
     }
     Err(Refused::new(
         format!(
-            "Left to the service at {} ({}): the recoverer may be charging.",
+            "The record was released for retry at {} ({}), so the recoverer may be charging.",
             time::clock(resume.at),
             resume.number
         ),
         format!(
-            "Wait for it until {}, or withdraw it first (a w).",
+            "Wait until {}, or withdraw the retry request first.",
             time::clock(resume.not_after)
         ),
     ))
@@ -234,12 +238,13 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
     let terms = &dossier.detail.terms;
     let payment = || match (&record.payment, terms.payment_row) {
         (None, PaymentRow::First) => Err(Refused::new(
-            "The record's payment is not known.",
-            "Escalate it (a h).",
+            "The payment of this record is not known.",
+            "Escalate the record.",
         )),
         (payment, _) => Ok(payment.clone()),
     };
-    // Ends the payment with a charge; `what` the look-up found comes before the charge's name.
+    // Builds the lines that finish the payment with a charge. `what` is shown before the charge's
+    // id.
     let ends = |charge: &Observed, what: &str, status: PaymentStatus| {
         let (evidence, asked_at) = own_look_up(dossier, context)?;
         let said = format!("look-up at {} found {what}", time::clock(asked_at));
@@ -260,7 +265,8 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
             ),
         ))
     };
-    // The database refuses the other mode whatever the policy says: better here than after the phrase.
+    // The database rejects the wrong mode whatever the policy says, so refuse before the operator
+    // types the phrase.
     let other_mode = if context.environment.kind == EnvironmentKind::Production {
         Mode::Test
     } else {
@@ -273,12 +279,13 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
             if charge.mode == Some(other_mode) =>
         {
             let why = format!(
-                "The provider answered in the wrong mode (test or live) for {}.",
+                "The provider responded in the wrong mode (test or live) for {}.",
                 context.environment.badge()
             );
             Err(Refused::new(
                 why,
-                "Production needs a live key, and any other kind a test key: check the key and `kind`.",
+                "Production needs a live key, and other environments need a test key. Check \
+                 the API key and `kind`.",
             ))
         }
         Step::Adopt { charge } => {
@@ -301,7 +308,7 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
             ))
         }
         Step::FinishAsFailed { charge, reason } => {
-            let what = format!("a final no ({}) as", charge.raw);
+            let what = format!("a final failure ({}) of", charge.raw);
             let (evidence, payment, promises) = ends(&charge, &what, PaymentStatus::Failed)?;
             Ok((
                 Change::Fail {
@@ -315,7 +322,7 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
         }
         Step::FinishAsReversed { charge } => {
             let (evidence, payment, promises) =
-                ends(&charge, "all the money given back,", PaymentStatus::Failed)?;
+                ends(&charge, "a full refund of", PaymentStatus::Failed)?;
             Ok((
                 Change::Reverse {
                     evidence,
@@ -355,64 +362,69 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
                 finished_uncharged(record, &dossier.detail.terms, dossier.newest_decision()),
             ))
         }
-        Step::LookUpFirst { why } => Err(Refused::new(why, "Do l first.")),
+        Step::LookUpFirst { why } => Err(Refused::new(why, "Look the payment up first.")),
         Step::Wait { why, look_again } if look_again <= dossier.at => {
-            Err(Refused::new(why, "Look again now (a l)."))
+            Err(Refused::new(why, "Look the payment up again now."))
         }
         Step::Wait { why, look_again } => Err(Refused::new(
             why,
-            format!("Look again (a l) after {}.", time::clock(look_again)),
+            format!(
+                "Look the payment up again after {}.",
+                time::clock(look_again)
+            ),
         )),
         Step::NothingToDo => Err(Refused::new(
-            "The record is done: its answer is stored and replayed.",
+            "The record is done, and retries get its stored response.",
             "There is nothing to do.",
         )),
         Step::Refuse(refused) => Err(refused),
     }
 }
 
-/// The stored look-up that this person made last, and when: whoever acts goes by what they saw themselves.
+/// Returns the id and time of the latest look-up, which must be stored and be this operator's own.
 fn own_look_up(dossier: &RecordFacts, context: &Context) -> Result<(EvidenceId, Instant), Refused> {
     let latest = dossier.newest_evidence();
     if let Some(theirs) = latest.filter(|evidence| evidence.operator != context.operator) {
         return Err(Refused::new(
-            format!("The latest look-up is {}'s.", theirs.operator),
-            "Look the payment up yourself (a l): you act on what you saw.",
+            format!("The latest look-up was made by {}.", theirs.operator),
+            "Look the payment up yourself. You can act only on your own look-up.",
         ));
     }
     latest
         .and_then(|evidence| Some((evidence.id?, evidence.started_at)))
         .ok_or_else(|| {
             Refused::new(
-                "The look-up it rests on is not stored.",
-                "Start with --act and look up again (a l).",
+                "The look-up that this step relies on is not stored.",
+                "Restart with --act and look the payment up again.",
             )
         })
 }
 
-/// The recoverer gets a record only once, and only when nobody holds it.
+/// Refuses a retry while a recoverer has claimed an earlier one, or while the record is held.
 fn not_taken_up(dossier: &RecordFacts) -> Result<(), Refused> {
     if let Some(resume) = dossier.handed_back() {
         let worker = resume.worker.as_deref().unwrap_or("a recoverer");
         let (state, end) = (resume.state.word(), time::clock(resume.not_after));
         return Err(Refused::new(
             format!(
-                "{} is {state} by {worker}, who has not said how it ended and may have charged.",
+                "{} is {state} by {worker}, which has not reported a result and may have \
+                 charged the customer.",
                 resume.number
             ),
-            format!("Look again (a l). The service may retry again after {end}."),
+            format!("Look the payment up again. Another retry is possible after {end}."),
         ));
     }
     if dossier.detail.record.lease.is_live(dossier.at) {
         return Err(Refused::new(
-            "You hold this record, so the recoverer could not take it.",
-            "Release it (a u), look up again, then go on.",
+            "You have a hold on this record, so the recoverer could not claim it.",
+            "Release the hold, look the payment up again, then resume.",
         ));
     }
     Ok(())
 }
 
-/// The two stored look-ups that prove absence, and what the database function is told about the key.
+/// Returns the two stored look-ups that prove that there is no charge, and the limits on the
+/// provider key.
 fn absence(dossier: &RecordFacts, context: &Context) -> Result<(Proof, KeyTerms), Refused> {
     own_look_up(dossier, context)?;
     let terms = context.terms_of(&dossier.detail.record);
@@ -431,14 +443,14 @@ fn absence(dossier: &RecordFacts, context: &Context) -> Result<(Proof, KeyTerms)
     })
     .ok_or_else(|| {
         Refused::new(
-            "The look-ups it rests on are not both stored.",
-            "Start with --act and look up again (a l).",
+            "The two look-ups that this step relies on are not both stored.",
+            "Restart with --act and look the payment up again.",
         )
     })?;
     let retention = terms.key_retention.ok_or_else(|| {
         Refused::new(
-            "How long the provider remembers the key is not known.",
-            "Escalate it (a h).",
+            "It is not known how long the provider remembers the key.",
+            "Escalate the record.",
         )
     })?;
     let settle = time::Seconds(terms.settle.0.saturating_add(context.policy.skew.0));
@@ -459,7 +471,10 @@ fn hold(dossier: &RecordFacts, context: &Context) -> Drawn {
     let me = context.holder();
     if record.status != RecordStatus::Processing {
         return Err(Refused::new(
-            format!("The record is {}: there is nothing to hold.", record.status),
+            format!(
+                "The record is {}, so there is nothing to hold.",
+                record.status
+            ),
             "Close this menu.",
         ));
     }
@@ -492,8 +507,8 @@ fn hold(dossier: &RecordFacts, context: &Context) -> Drawn {
     Ok((Change::Hold { length }, promises))
 }
 
-/// A hold must not carry a record over the end of its provider key: whoever charges after it would charge anew.
-/// Once the key is over there is nothing left to lose.
+/// Refuses a hold that would outlast the provider key, because a retry after that would be a new
+/// charge. A key that has already expired is no obstacle.
 fn outlives_the_key(
     dossier: &RecordFacts,
     context: &Context,
@@ -512,11 +527,11 @@ fn outlives_the_key(
     }
     Err(Refused::new(
         format!(
-            "The provider may forget the key at {}; a hold must end before {}.",
+            "The provider may forget the key at {}, so a hold must end before {}.",
             time::clock(end),
             time::clock(edge)
         ),
-        "Resume it now (a r), or escalate it (a h).",
+        "Resume the payment now, or escalate it.",
     ))
 }
 
@@ -529,7 +544,7 @@ fn release(dossier: &RecordFacts) -> Drawn {
             .is_some_and(payments::ids::Holder::is_person);
     if !held {
         return Err(Refused::new(
-            "No person holds this record.",
+            "No operator has a hold on this record.",
             "There is nothing to release.",
         ));
     }
@@ -543,7 +558,7 @@ fn release(dossier: &RecordFacts) -> Drawn {
 fn withdraw(dossier: &RecordFacts) -> Drawn {
     let Some(resume) = dossier.handed_back() else {
         return Err(Refused::new(
-            "It is not left to the service, or that has ended.",
+            "This record has no open retry request or decision.",
             "There is nothing to withdraw.",
         ));
     };
@@ -556,11 +571,11 @@ fn withdraw(dossier: &RecordFacts) -> Drawn {
         };
         return Err(Refused::new(
             format!(
-                "{worker} took {} at {} and {doing}.",
+                "{worker} claimed {} at {} and {doing}.",
                 resume.number,
                 time::clock(resume.state_at)
             ),
-            "It cannot be withdrawn any more. Wait for what it says.",
+            "It can no longer be withdrawn. Wait for the result.",
         ));
     }
     let number = resume.number;
@@ -586,9 +601,9 @@ fn wording(change: &Change, promises: &[PlanLine], dossier: &RecordFacts) -> Wor
     let said = if matches!(change, Change::Withdraw { .. }) && dossier.waiting_decision().is_some()
     {
         [
-            "no charge, no refund, no change of record or payment",
+            "no charge, no refund, no change to the record or payment",
             "deciding again needs a new look-up and a new plan",
-            "the decision stays as it is; read its state again",
+            "the decision is unchanged; check its state again",
         ]
     } else {
         said_of(change, promises)
@@ -602,7 +617,10 @@ fn wording(change: &Change, promises: &[PlanLine], dossier: &RecordFacts) -> Wor
     }
 }
 
-/// What will not happen, what cannot be undone, and what is true when a step fails.
+/// Returns what will not happen, what cannot be undone, and what holds if a step fails.
+///
+/// An approver's console compares a stored plan with these texts. Changing one for a step that can
+/// need approval makes the stored requests for that step fail the check.
 pub(crate) fn said_of(change: &Change, promises: &[PlanLine]) -> [&'static str; 3] {
     if promised_command(promises).is_some() {
         return [
@@ -613,9 +631,9 @@ pub(crate) fn said_of(change: &Change, promises: &[PlanLine]) -> [&'static str; 
     }
     match change {
         Change::LookUp => [
-            "no charge, no refund, no change of record or payment",
+            "no charge, no refund, no change to the record or payment",
             "nothing to undo",
-            "nothing is concluded; look again",
+            "nothing is concluded; look up again",
         ],
         Change::Adopt { .. }
         | Change::Fail { .. }
@@ -631,18 +649,18 @@ pub(crate) fn said_of(change: &Change, promises: &[PlanLine]) -> [&'static str; 
             "the record stays as it is",
         ],
         Change::Withdraw { .. } => [
-            "no charge, no refund, no change of record or payment",
-            "handing it back again needs a new plan and a second person",
-            "the service retry stays as it is; read its state again",
+            "no charge, no refund, no change to the record or payment",
+            "another retry request needs a new plan and approval",
+            "the retry request is unchanged; check its state again",
         ],
         Change::Hold { .. } | Change::Release => [
-            "no charge, no change of the payment, no record removed",
-            "nothing: a hold ends by itself and can be released",
-            "the lease stays as it is",
+            "no charge, no change to the payment, no record removed",
+            "nothing: a hold expires by itself and can be released",
+            "the lease is unchanged",
         ],
         Change::Note | Change::HandOver => [
-            "nothing is sent to the provider; record and payment stay as they are",
-            "the text stays in the log for ever",
+            "nothing is sent to the provider; the record and payment are unchanged",
+            "the text stays in the audit log permanently",
             "nothing is written",
         ],
     }

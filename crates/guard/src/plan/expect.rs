@@ -1,22 +1,22 @@
-//! What a plan relies on, in words for people and in values for the database.
+//! The assumptions of a plan, as text for the operator and as values for the database.
 
 use serde::{Deserialize, Serialize};
 
 use payments::ids::{OrderId, PaymentId, ProviderRef};
 
-/// What will and will not happen, in words.
+/// The assumptions and guarantees of a plan, as the operator reads them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wording {
-    /// What the plan relies on: version, evidence, lease.
+    /// The record version and look-up that the plan relies on.
     pub relies_on: Vec<String>,
     pub will_not: String,
-    /// What cannot be undone.
+    /// The effects that cannot be undone.
     pub cannot_undo: String,
-    /// What is true when a step fails.
+    /// The state that remains if a step fails.
     pub if_it_fails: String,
 }
 
-/// What must be true of payment and charge when the change is made.
+/// The values that the payment and the charge must have when the change is made.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expect {
     pub payment_id: Option<PaymentId>,

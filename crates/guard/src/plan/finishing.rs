@@ -6,8 +6,8 @@ use payments::payment::PaymentStatus;
 use payments::record::Record;
 use payments::terms::{Finisher, OperationTerms, PaymentWrite, RecordWrite, Writes};
 
-/// How an operation ends with a charge. `charge` is the line that says what the provider reported, and `newest` is the
-/// operation's newest decision so far.
+/// Returns the lines that finish an operation with a charge. `charge` is the line that says what
+/// the provider reported, and `newest` is the operation's newest decision so far.
 pub(crate) fn finished(
     record: &Record,
     terms: &OperationTerms,
@@ -48,7 +48,8 @@ pub(crate) fn finished(
     .collect()
 }
 
-/// How an operation ends for which nothing was charged. No payment row is inserted for it.
+/// Returns the lines that finish an operation that was never charged. No payment row is inserted
+/// for it.
 pub(crate) fn finished_uncharged(
     record: &Record,
     terms: &OperationTerms,

@@ -1,4 +1,5 @@
-//! The look-up between phrase and change: no lock of the database sees a refund or a late charge.
+//! The final check with the provider, between the confirmation and the change. No database lock can
+//! detect a refund or a late charge.
 
 use super::draw::said;
 use super::{Armed, Command};
@@ -7,7 +8,8 @@ use payments::evidence::{Absence, Evidence, LookupOutcome, Observed};
 use payments::policy::Context;
 
 impl Armed {
-    /// Whether the provider still says what the plan rests on: the same charges, of the same owners, as completely.
+    /// Whether the final check matches the plan's look-up: the same charges, the same owners, and
+    /// the same completeness.
     pub fn is_confirmed_by(&self, last_look: &Evidence) -> bool {
         self.rests_on.as_ref().is_some_and(|before| {
             let is_known = |now| {
@@ -22,7 +24,8 @@ impl Armed {
         })
     }
 
-    /// Gives the change up. What is left stores the look-up that spoke against it, and what was tried.
+    /// Abandons the change. The result stores only the look-up that contradicted it, and what was
+    /// attempted.
     #[must_use]
     pub fn into_look_up(self, context: &Context) -> Self {
         let id = self.id();
@@ -75,7 +78,8 @@ fn has_same_owner(then: &Observed, now: &Observed) -> bool {
     )
 }
 
-/// What may hide another charge beside those that were found: a question without an answer, a search that lags.
+/// Returns the reasons why a look-up may have missed another charge: a failed request, or a search
+/// index that lags.
 fn gaps(evidence: &Evidence) -> Option<(bool, Absence)> {
     let LookupOutcome::Found {
         unanswered, others, ..

@@ -1,11 +1,13 @@
-//! The phrase: made of what a person must have read, never a constant.
+//! The confirmation phrase. It consists of facts that the operator must have read, and is never a
+//! constant.
 
 use payments::environment::Environment;
 use payments::ids::PlanHash;
 use payments::money::Totals;
 use payments::record::Record;
 
-/// What has to be typed before a change runs: environment, scope, the tail of the key, the amount.
+/// The text to type before a change runs: the environment, the scope, the end of the key and the
+/// amount.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Phrase(String);
 
@@ -28,7 +30,8 @@ impl Phrase {
         Self(words.join(" "))
     }
 
-    /// For a list: environment, how many, and the sum of each currency.
+    /// Returns the phrase for a batch: the environment, the number of records and the total of each
+    /// currency.
     pub(super) fn of_bulk(environment: &Environment, count: usize, totals: &Totals) -> Self {
         let mut words = vec![typeable(&environment.name), count.to_string()];
         words.extend(
@@ -40,8 +43,7 @@ impl Phrase {
         Self(words.join(" "))
     }
 
-    /// What a second person types: the same words behind one of their own, so that the hand that approves is not
-    /// the hand that acts.
+    /// Returns the approver's phrase. Its prefix keeps it different from the requester's.
     pub(crate) fn of_approval(environment: &Environment, record: &Record, hash: &PlanHash) -> Self {
         Self(format!(
             "approve {}",
@@ -53,19 +55,20 @@ impl Phrase {
         &self.0
     }
 
-    /// Whether `typed` is it, to the letter; white space at the ends does not count.
+    /// Whether `typed` matches exactly, apart from surrounding whitespace.
     pub fn is(&self, typed: &str) -> bool {
         typed.trim() == self.0
     }
 
-    /// How many letters are still missing when `typed` is a beginning of it; `None` when it went astray.
+    /// Returns the number of characters still to type, or `None` if `typed` is not a prefix of the
+    /// phrase.
     pub fn left(&self, typed: &str) -> Option<usize> {
         self.0.strip_prefix(typed).map(|rest| rest.chars().count())
     }
 }
 
-/// What of a name can be typed on any keyboard: hostile or foreign characters are left out of the phrase
-/// (the plan shows them, made visible), and a name is cut where typing it would prove nothing more.
+/// Reduces a name to at most 24 characters that any keyboard can type. The plan still shows the
+/// full name, escaped.
 fn typeable(name: &str) -> String {
     name.chars()
         .filter(char::is_ascii_graphic)

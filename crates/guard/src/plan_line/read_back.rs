@@ -1,4 +1,4 @@
-//! Whether what was promised has come true, read from the record afterwards.
+//! Verifies the effects of a plan against the record after the change.
 
 use super::super::approval::request::{ResumeRequest, ResumeState};
 use super::super::approval::{self, WAITING_FOR_SERVICE};
@@ -11,17 +11,17 @@ use payments::record::RecordStatus;
 use payments::time::{self, Instant};
 
 impl PlanLine {
-    /// What the record, re-read after the action, says about it.
+    /// Verifies this effect against the record as it was read after the action.
     pub fn read_back(&self, after: &RecordFacts) -> ReadBack {
         let record = &after.detail.record;
         match self {
             Self::AskProvider { .. } | Self::EvidenceKept { newest: _ }
                 if after.evidence.is_empty() =>
             {
-                ReadBack::NotKnown("no stored evidence is readable".to_owned())
+                ReadBack::NotKnown("no stored look-up could be read".to_owned())
             }
             Self::AskProvider { .. } => after.evidence.first().map_or_else(
-                || ReadBack::NotKnown("no evidence".to_owned()),
+                || ReadBack::NotKnown("no look-up is stored".to_owned()),
                 |latest| {
                     let said = format!(
                         "{} at {}",
@@ -32,7 +32,7 @@ impl PlanLine {
                         LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
                             ReadBack::Yes(said)
                         }
-                        // It was asked; what happened is as unknown as before.
+                        // The provider was asked, but the outcome is still not known.
                         LookupOutcome::Unreachable { .. } => ReadBack::NotKnown(said),
                     }
                 },
@@ -45,13 +45,13 @@ impl PlanLine {
                     .max();
                 match now {
                     Some(id) if Some(id) > *newest => ReadBack::Yes(id.to_string()),
-                    Some(_) | None => ReadBack::No("no newer evidence is stored".to_owned()),
+                    Some(_) | None => ReadBack::No("no newer look-up is stored".to_owned()),
                 }
             }
             Self::LeaseTaken { from } => match record.attempt {
                 Some(now) if now > *from => ReadBack::Yes(format!("attempt {}", now.0)),
                 Some(now) => ReadBack::No(format!("attempt is still {}", now.0)),
-                None => ReadBack::NotKnown("this schema keeps no attempt".to_owned()),
+                None => ReadBack::NotKnown("this schema has no attempt counter".to_owned()),
             },
             Self::NoCharge { provider_ref, .. } => charge_named(after, provider_ref),
             Self::PaymentEnds {
@@ -69,7 +69,7 @@ impl PlanLine {
                     ReadBack::NotKnown(why) => ReadBack::NotKnown(why),
                 },
                 Some(now) => ReadBack::No(format!("payment is {now}")),
-                None => ReadBack::NotKnown("no payment is readable".to_owned()),
+                None => ReadBack::NotKnown("the payment could not be read".to_owned()),
             },
             Self::Decided { newest, .. } => decided(after, *newest),
             Self::RunCommand { newest, .. } => command_ended(after, *newest),
@@ -79,10 +79,10 @@ impl PlanLine {
                     ReadBack::Yes(format!("done, {stored}"))
                 }
                 (RecordStatus::Done, Some(stored)) => {
-                    ReadBack::No(format!("done, but with {stored}"))
+                    ReadBack::No(format!("done, but with response {stored}"))
                 }
                 (RecordStatus::Done, None) => {
-                    ReadBack::NotKnown("done; the stored code is not readable".to_owned())
+                    ReadBack::NotKnown("done, but the stored response could not be read".to_owned())
                 }
                 (RecordStatus::Processing | RecordStatus::Unrecognised(_), _) => {
                     ReadBack::No(format!("record is {}", record.status))
@@ -96,7 +96,7 @@ impl PlanLine {
                             format!("until {}", time::clock(until))
                         }))
                     }
-                    Some(now) => ReadBack::No(format!("the lease is {now}'s")),
+                    Some(now) => ReadBack::No(format!("{now} holds the lease")),
                     None => ReadBack::No("nobody holds the lease".to_owned()),
                 }
             }
@@ -104,7 +104,7 @@ impl PlanLine {
                 if record.lease.is_live(after.at) {
                     ReadBack::No("the lease is still held".to_owned())
                 } else {
-                    ReadBack::Yes("lease over".to_owned())
+                    ReadBack::Yes("the lease is free".to_owned())
                 }
             }
             Self::AdvisoryHoldEnds => match &record.lease.holder {
@@ -126,7 +126,7 @@ impl PlanLine {
                     ReadBack::No(format!("FAILED, but with charge {stored}"))
                 }
                 (Some(now), _) => ReadBack::No(format!("payment is {now}")),
-                (None, _) => ReadBack::NotKnown("no payment is readable".to_owned()),
+                (None, _) => ReadBack::NotKnown("the payment could not be read".to_owned()),
             },
             Self::HandedBack { newest } => {
                 let made = after
@@ -141,7 +141,7 @@ impl PlanLine {
                         time::clock(resume.state_at),
                         time::clock(resume.not_after)
                     )),
-                    None => ReadBack::No("no new service retry is stored".to_owned()),
+                    None => ReadBack::No("no new retry request is stored".to_owned()),
                 }
             }
             Self::Withdrawn { resume } | Self::DecisionWithdrawn { resume } => {
@@ -151,7 +151,7 @@ impl PlanLine {
                         time::clock(seen.state_at)
                     )),
                     Some(seen) => ReadBack::No(format!("{resume} is {}", seen.state.word())),
-                    None => ReadBack::NotKnown(format!("{resume} is not listed any more")),
+                    None => ReadBack::NotKnown(format!("{resume} is no longer listed")),
                 }
             }
             Self::Asked { plan, newest } => approval::kept(plan, *newest, after),
@@ -159,7 +159,7 @@ impl PlanLine {
                 ReadBack::Yes(format!("version {}", version.short()))
             }
             Self::Untouched { .. } => ReadBack::No(format!(
-                "version {}: somebody else changed it",
+                "version {}: someone else changed it",
                 record.version.short()
             )),
             Self::Answered { request, state } => approval::answered(*request, *state, after),
@@ -184,7 +184,7 @@ fn charge_named(after: &RecordFacts, charge: &ProviderRef) -> ReadBack {
 /// Storing the decision is all that the console promises, so the promise is kept whatever the service has done with it since.
 fn decided(after: &RecordFacts, newest: Option<ResumeId>) -> ReadBack {
     let Some(decision) = after.decision_after(newest) else {
-        return ReadBack::NotKnown("no new decision is readable".to_owned());
+        return ReadBack::NotKnown("no new decision could be read".to_owned());
     };
     let state = if decision.state.is_open() {
         WAITING_FOR_SERVICE
@@ -198,7 +198,7 @@ fn decided(after: &RecordFacts, newest: Option<ResumeId>) -> ReadBack {
 fn command_ended(after: &RecordFacts, newest: Option<ResumeId>) -> ReadBack {
     let Some((decision, timeline)) = after.decision_after(newest).zip(after.timeline.value())
     else {
-        return ReadBack::NotKnown("the log could not be read".to_owned());
+        return ReadBack::NotKnown("the audit log could not be read".to_owned());
     };
     let entries = timeline.iter().rev();
     let last = entries
@@ -213,9 +213,9 @@ fn command_ended(after: &RecordFacts, newest: Option<ResumeId>) -> ReadBack {
     let detail = detail.strip_prefix(&operator).unwrap_or(detail).to_owned();
     match result {
         "done" | "not needed" => ReadBack::Yes(detail),
-        "started" => {
-            ReadBack::NotKnown("the command was started, and its end is not in the log".to_owned())
-        }
+        "started" => ReadBack::NotKnown(
+            "the command was started, but the audit log has no result for it".to_owned(),
+        ),
         _ => ReadBack::No(detail),
     }
 }
@@ -224,14 +224,14 @@ fn command_ended(after: &RecordFacts, newest: Option<ResumeId>) -> ReadBack {
 fn written(after: &RecordFacts, action: &str, since: Instant) -> ReadBack {
     let outcome = format!("{action} outcome done");
     match after.timeline.value() {
-        None => ReadBack::NotKnown("the log could not be read; see screen 8".to_owned()),
+        None => ReadBack::NotKnown("the audit log could not be read".to_owned()),
         Some(seen) => seen
             .iter()
             .rev()
             .find(|entry| entry.lane == "operator" && entry.what == outcome && entry.at >= since)
             .map_or_else(
-                || ReadBack::NotKnown("not in the timeline; see screen 8".to_owned()),
-                |entry| ReadBack::Yes(format!("in the log at {}", time::clock(entry.at))),
+                || ReadBack::NotKnown("not in the timeline; see the audit log".to_owned()),
+                |entry| ReadBack::Yes(format!("in the audit log at {}", time::clock(entry.at))),
             ),
     }
 }

@@ -1,4 +1,4 @@
-//! Sums up the read-back of a step's promises.
+//! Sums up the verification of a step's effects.
 
 use crate::approval::{ResumeRequest, ResumeState, WAITING_FOR_SERVICE};
 use crate::plan_line::{PlanLine, ReadBack};
@@ -7,7 +7,7 @@ use payments::application::Agreement;
 use payments::record::RecordStatus;
 use payments::time;
 
-/// What the rows say about a step that the database reported as done.
+/// The verified result of a step that the database reported as done.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Completion {
     Done(String),
@@ -60,7 +60,7 @@ impl Completion {
             |decision| {
                 let until = time::clock(decision.not_after);
                 format!(
-                    "Decision {} waits until {until}; a new plan is possible after that.",
+                    "Decision {} stays open until {until}. A new plan is possible after that.",
                     decision.number
                 )
             },
@@ -68,7 +68,7 @@ impl Completion {
         Self::CommandFailed(format!("The decision was stored, but {end}. {rows} {next}"))
     }
 
-    /// Judges a step that only stored a decision. The service may have been quicker than the read-back.
+    /// Evaluates a step that only stored a decision. The service may already have carried it out.
     fn of_decision(
         decision: &ResumeRequest,
         command_end: Option<&str>,
@@ -84,7 +84,8 @@ impl Completion {
                     time::clock(decision.not_after)
                 );
                 let mut sentences = vec![stored];
-                sentences.extend(command_end.map(|end| format!("According to the log, {end}.")));
+                sentences
+                    .extend(command_end.map(|end| format!("According to the audit log, {end}.")));
                 if agreement == Agreement::OrderNotPaid {
                     sentences.push(agreement.sentence().to_owned());
                 }
@@ -97,7 +98,7 @@ impl Completion {
                     command_end.iter().map(|end| (*end).to_owned()).collect();
                 parts.push(format!("your service has carried out decision {number}"));
                 if agreement == Agreement::PaymentAndOrder {
-                    parts.push("payment and order are paid".to_owned());
+                    parts.push("the payment and order are paid".to_owned());
                 }
                 Self::Done(parts.join("; "))
             }

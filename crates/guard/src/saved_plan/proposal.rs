@@ -31,11 +31,11 @@ pub struct Proposal {
     pub order_code: Option<String>,
     /// `adopt`, `fail`, `reverse`, `not_charged`, `hand_back`, `wait`, `refuse` or `nothing`.
     pub step: &'static str,
-    /// What the step does, or why nothing is done.
+    /// The effect of the step, or the reason why nothing is done.
     pub why: String,
     pub charge: Option<ProviderRef>,
     pub approval: Need,
-    /// What the application has to do, where it finishes payments itself.
+    /// The step that the application has to take, if it finishes payments itself.
     pub instruction: Option<Instruction>,
     /// Whether the provider has the money and the service has yet to record it.
     pub awaits_payment: bool,
@@ -102,7 +102,10 @@ impl Proposal {
                 let again = time::stamp(look_again.max(facts.at));
                 (
                     "wait",
-                    format!("{why} Run resume again after {again}; only --act stores a look-up."),
+                    format!(
+                        "{why} Run resume again after {again}. A look-up is stored only with \
+                     --act."
+                    ),
                 )
             }
             Step::LookUpFirst { why } => ("wait", format!("{why} Run resume again.")),
@@ -188,7 +191,7 @@ impl Proposal {
     }
 
     fn refuse(&mut self, why: &str) {
-        let why = format!("{why} Which one is right needs a person: run unstuck triage.");
+        let why = format!("{why} Someone has to decide which one is right. Run unstuck triage.");
         *self = Self::unplanned(self.record.clone(), "refuse", why);
     }
 }
@@ -217,9 +220,10 @@ pub fn restrict_to_batch(proposals: &mut [Proposal]) {
         if let Some(order) = shared_order {
             proposal.refuse(&format!("Another record of order {order} was charged too."));
         } else if let Some(charge) = shared_charge {
-            proposal.refuse(&format!("Another record claims charge {charge} too."));
+            proposal.refuse(&format!("Another record also uses charge {charge}."));
         } else if proposal.batch == Batch::Alone && proposal.planned.take().is_some() {
-            "--all plans only adopt and fail. Plan this step alone: unstuck resume SCOPE KEY"
+            "--all only marks payments as paid or as failed. Plan this step separately with \
+             unstuck resume SCOPE KEY"
                 .clone_into(&mut proposal.why);
         }
     }

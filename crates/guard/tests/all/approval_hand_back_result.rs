@@ -46,7 +46,7 @@ fn finished_is_believed_only_as_far_as_it_is_read_back() {
     };
     assert_eq!(
         (attempt.as_str(), done.as_str()),
-        ("attempt 2", "done, stored answer 201")
+        ("attempt 2", "done, stored response 201")
     );
     assert!(
         charges.contains("ch_1 is stored")

@@ -203,10 +203,10 @@ fn what_is_no_plain_adopt_is_left_out_by_name() {
         ("key-001", "No look-up has been made"),
         ("key-002", "look-up"),
         ("key-003", "EUR 20,000.00 is EUR 10,000.00 or more"),
-        ("key-004", "is: finish as failed"),
+        ("key-004", "is: mark as failed"),
         ("key-005", "is: let the service retry"),
-        ("key-006", "The latest look-up is lee's"),
-        ("key-007", "It changed since it was marked"),
+        ("key-006", "The latest look-up was made by lee"),
+        ("key-007", "It changed after it was marked"),
         ("key-008", "no such record"),
     ] {
         assert!(
@@ -224,7 +224,7 @@ fn ten_adopts_and_four_hundred_look_ups_are_the_most() {
     let adopts = plan(BulkRequest::Adopt, &facts);
     assert_eq!((adopts.plans().len(), adopts.left_out().len()), (10, 395));
     assert!(
-        adopts.left_out()[0].why.why.contains("At most 10"),
+        adopts.left_out()[0].why.why.contains("at most 10"),
         "{:?}",
         adopts.left_out()[0]
     );
@@ -511,7 +511,9 @@ fn a_breach_that_was_there_before_does_not_stop_it() {
         panic!("{:?}", run.progress())
     };
     assert!(
-        why.why.contains("A new breach of I1") && why.why.contains("shop-eu/new"),
+        why.why.contains("Rule I1")
+            && why.why.contains("has a new violation")
+            && why.why.contains("shop-eu/new"),
         "{why}"
     );
 }
@@ -607,7 +609,7 @@ fn the_third_look_up_without_an_answer_is_the_last() {
     let Progress::Stopped(why) = run.progress() else {
         panic!("{:?}", run.progress())
     };
-    assert!(why.why.contains("3 look-ups got no answer"), "{why}");
+    assert!(why.why.contains("3 look-ups got no response"), "{why}");
 }
 
 #[test]
@@ -731,7 +733,10 @@ fn an_approval_does_not_put_a_record_on_a_list() {
     let plan = plan(BulkRequest::Adopt, &[facts]);
     assert_eq!((plan.plans().len(), plan.left_out().len()), (0, 1));
     assert!(
-        plan.left_out()[0].why.way_out.contains("Do it alone"),
+        plan.left_out()[0]
+            .why
+            .way_out
+            .contains("Resume it separately"),
         "{:?}",
         plan.left_out()
     );

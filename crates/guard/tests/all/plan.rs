@@ -177,10 +177,7 @@ fn hand_back_shows_its_plan_and_is_refused_without_a_second_person() {
     let refused = plan
         .arm(&facts, &words(), &context(), Now(now()))
         .unwrap_err();
-    assert!(
-        refused.why.contains("a second person approves, always"),
-        "{refused}"
-    );
+    assert!(refused.why.contains("always needs approval"), "{refused}");
 }
 
 #[test]
@@ -216,7 +213,7 @@ fn a_look_up_of_somebody_else_is_nothing_to_act_on() {
     facts.evidence[0].operator = Operator::new("lee");
     let refused = draw(Request::Resume, &facts, &context(), Now(now())).unwrap_err();
     assert!(
-        refused.why.contains("lee's") && refused.way_out.contains("yourself"),
+        refused.why.contains("made by lee") && refused.way_out.contains("yourself"),
         "{refused}"
     );
 }
@@ -394,8 +391,8 @@ fn an_open_hand_back_keeps_everybody_else_off_until_it_is_withdrawn() {
         for request in [Request::Resume, Request::Hold] {
             let refused = drawn(request, state).unwrap_err();
             assert!(
-                refused.why.contains("Left to the service at")
-                    && refused.way_out.contains("withdraw it first"),
+                refused.why.contains("released for retry at")
+                    && refused.way_out.contains("withdraw the retry request first"),
                 "{refused}"
             );
         }

@@ -1,14 +1,15 @@
-//! What the rules said before the first record was touched: a breach that was there is not the canary's doing.
+//! The results of the rules before a batch starts, so that existing violations are not blamed on
+//! the canary.
 
 use std::collections::BTreeSet;
 
 use payments::rule::{Breach, RuleReport, RuleState};
 use payments::time::{Instant, Seconds};
 
-/// A rule that is read less often than this is not waited for: its last look counts.
+/// A batch does not wait for rules with a longer interval than this. Their last result is used.
 const WAITED_FOR: Seconds = Seconds(30);
 
-/// The breaches and the judged rules of one moment.
+/// The violations at one moment, and the rules whose result was known.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Baseline {
     breaches: BTreeSet<Vec<String>>,
@@ -16,7 +17,7 @@ pub struct Baseline {
 }
 
 impl Baseline {
-    /// What is so now.
+    /// Records the current results.
     pub fn from_rules(rules: &[RuleReport]) -> Self {
         let judged = |report: &&RuleReport| {
             !matches!(
@@ -37,17 +38,18 @@ impl Baseline {
         }
     }
 
-    /// True when no rule could be judged.
+    /// Whether no rule had a known result.
     pub fn is_empty(&self) -> bool {
         self.judged.is_empty()
     }
 
-    /// How many rules could be judged.
+    /// Returns the number of rules that had a known result.
     pub fn len(&self) -> usize {
         self.judged.len()
     }
 
-    /// What is wrong now and was not then; a rule that can no longer be judged is no reason to go on, either.
+    /// Describes a new violation, or a rule whose result is no longer known. Either stops the
+    /// batch.
     pub fn surprise(&self, rules: &[RuleReport]) -> Option<String> {
         for report in rules {
             if let Some(new) = report
@@ -57,7 +59,7 @@ impl Baseline {
             {
                 let id = &report.rule.id;
                 return Some(format!(
-                    "A new breach of {id} ({}): {}.",
+                    "Rule {id} ({}) has a new violation: {}.",
                     report.rule.sentence,
                     whose(new)
                 ));
@@ -70,10 +72,10 @@ impl Baseline {
             })
         };
         let lost = self.judged.iter().find(|id| !known(id))?;
-        Some(format!("Whether {lost} still holds is NOT KNOWN."))
+        Some(format!("Whether rule {lost} is now violated is NOT KNOWN."))
     }
 
-    /// The rules that have not been read since `since`, of those that are waited for.
+    /// Counts the rules that the batch waits for and that have not been checked since `since`.
     pub fn unread(&self, rules: &[RuleReport], since: Instant) -> usize {
         let read = |report: &RuleReport| match &report.state {
             RuleState::Holds { checked_at, .. } | RuleState::Violated { checked_at, .. } => {
@@ -90,7 +92,8 @@ impl Baseline {
     }
 }
 
-/// What makes two sightings the same breach. A detail such as "for 12 s" changes with every look.
+/// Returns the identity of a violation. Its detail, such as "for 12 s", is left out because it
+/// changes with every check.
 fn name(report: &RuleReport, breach: &Breach) -> Vec<String> {
     let said = |text: Option<String>| text.unwrap_or_default();
     vec![

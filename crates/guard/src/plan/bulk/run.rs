@@ -1,7 +1,7 @@
-//! A started list: one record at a time, each armed on its own, nothing after the first surprise.
+//! Runs a confirmed batch one record at a time, and stops at the first unexpected result.
 //!
-//! The order is kept here, not by whoever drives it: the next record is given out only after the one before
-//! was read back as promised, and the second only after the rules were looked at again.
+//! This module enforces the order. A record is armed only after the previous one was verified, and
+//! the second only after the rules were checked again.
 
 use std::collections::VecDeque;
 
@@ -15,13 +15,14 @@ use payments::ids::{PlanHash, RecordId};
 use payments::rule::RuleReport;
 use payments::time::{self, Instant, Now, Seconds};
 
-/// Look-ups without an answer that end a run: the provider is sick, and more questions do not make it well.
+/// The number of failed look-ups that stops a batch. More requests would not help a failing
+/// provider.
 const ERRORS: usize = 3;
 
-/// How long a started run may go on: whoever typed the phrase must still be there.
+/// The maximum duration of a batch, so that the operator who confirmed it is still present.
 const RUN_LIFE: Seconds = Seconds(600);
 
-/// How long the rules may take to be read again after the canary.
+/// The timeout for checking the rules after the canary.
 const PATIENCE: Seconds = Seconds(120);
 
 /// A confirmed list that is being worked through. Only [`BulkPlan::start`] makes one.
@@ -37,7 +38,7 @@ pub struct BulkArmed {
     rules: Baseline,
     standing: Standing,
     stopped: Option<Refused>,
-    /// Rows younger than this are not judged by the rules: so long the canary says nothing.
+    /// The rules ignore rows younger than this, so the canary cannot be checked earlier.
     grace: Seconds,
     started_at: Instant,
 }
@@ -46,14 +47,14 @@ pub struct BulkArmed {
 enum Standing {
     /// The next one may be armed.
     Ready,
-    /// One was armed and has no answer yet.
+    /// A record was armed and has no result yet.
     Sent(Vec<PlanLine>),
-    /// The canary was read back as promised. From this moment of the database on the rules judge it; they were
-    /// not read since.
+    /// The canary was verified. The rules cover it from this database time, and have not been
+    /// checked since.
     Canary(Instant),
 }
 
-/// Where a run stands, for whoever drives it.
+/// The progress of a batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Progress {
     /// This record is next: read it again and arm it.
@@ -63,7 +64,7 @@ pub enum Progress {
     Canary,
     /// Nothing more will be sent: all are done.
     Finished,
-    /// Nothing more will be sent: why.
+    /// The batch was stopped for this reason.
     Stopped(Refused),
 }
 
@@ -111,14 +112,14 @@ impl BulkArmed {
     ) -> Result<Armed, Refused> {
         let Progress::Next(id) = self.progress() else {
             return Err(Refused::new(
-                "It is not the turn of any record.",
+                "The batch is not ready for another record.",
                 "Nothing was sent.",
             ));
         };
         let armed = match self.waiting.pop_front() {
             Some(plan) => self.arm(plan, &id, facts, context, now),
             None => Err(Refused::new(
-                "There is nothing left on the list.",
+                "The batch has no records left.",
                 "Nothing was sent.",
             )),
         };
@@ -138,22 +139,19 @@ impl BulkArmed {
     ) -> Result<Armed, Refused> {
         if facts.detail.record.id != *id {
             return Err(Refused::new(
-                "Another record was read.",
+                "The record that was read is not the next one in the batch.",
                 "Nothing was sent for it. Make a new plan.",
             ));
         }
         if now.0 < self.started_at || now.0 > RUN_LIFE.after(self.started_at) {
             let late = Refused::new(
-                "The list was confirmed too long ago.",
+                "The batch was confirmed too long ago.",
                 "Make a new plan for the rest.",
             );
             return Err(self.stopped.insert(late).clone());
         }
         if let Need::Yes(why) = &plan.need {
-            return Err(Refused::new(
-                why.clone(),
-                "Do it alone: a second person sees one plan.",
-            ));
+            return Err(Refused::new(why.clone(), "Resume it separately."));
         }
         plan.unchanged(facts, context, now)?;
         self.sent = self.sent.saturating_add(1);
@@ -179,8 +177,8 @@ impl BulkArmed {
         })
     }
 
-    /// Takes what came of the record that was sent, with the record read back after it. Gives each promise with
-    /// what the record says about it. Anything but what was promised stops the run.
+    /// Records the outcome of the record that was sent, and returns each expected effect with its
+    /// verification. Any unexpected result stops the batch.
     pub fn ended(
         &mut self,
         outcome: &Outcome,
@@ -191,7 +189,7 @@ impl BulkArmed {
         else {
             return Vec::new();
         };
-        let unread = || ReadBack::NotKnown("not read back".to_owned());
+        let unread = || ReadBack::NotKnown("not verified".to_owned());
         let read_back: Vec<(String, ReadBack)> = promises
             .iter()
             .map(|promise| {
@@ -215,7 +213,7 @@ impl BulkArmed {
         read_back
     }
 
-    /// A look-up that got no answer is counted; one whose answer was not kept is a surprise.
+    /// Counts a look-up that got no response, and stops the batch if a response was not stored.
     fn looked_up(
         &mut self,
         outcome: &Outcome,
@@ -226,7 +224,7 @@ impl BulkArmed {
             Some(LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. }) => true,
             Some(LookupOutcome::Unreachable { .. }) | None => false,
         };
-        // What is kept for this session only cannot be read back, and no answer leaves nothing to be confirmed.
+        // A look-up that is not stored, or that got no response, cannot be verified.
         let kept = answered && matches!(outcome, Outcome::Done { log: Some(_), .. });
         if kept || !matches!(outcome, Outcome::Done { .. }) {
             as_promised(outcome, read_back)?;
@@ -234,20 +232,23 @@ impl BulkArmed {
         self.errors = self.errors.saturating_add(usize::from(!answered));
         if self.errors >= ERRORS {
             return Err(Refused::new(
-                format!("{ERRORS} look-ups got no answer from the provider."),
-                "Let it recover, then look up again.",
+                format!("{ERRORS} look-ups got no response from the provider."),
+                "Wait for the provider to recover, then look up again.",
             ));
         }
         Ok(())
     }
 
-    /// Takes what a poll of this moment says about the rules.
+    /// Checks the rules' results from a poll made at `at`.
     pub fn see_rules(&mut self, rules: &[RuleReport], at: Instant) {
         if self.request == BulkRequest::LookUp || self.stopped.is_some() {
             return;
         }
         if let Some(why) = self.rules.surprise(rules) {
-            self.stop(Refused::new(why, "Look at it (5) before anything else."));
+            self.stop(Refused::new(
+                why,
+                "Check the rule before you do anything else.",
+            ));
             return;
         }
         if let Standing::Canary(since) = self.standing
@@ -261,15 +262,16 @@ impl BulkArmed {
         {
             self.stop(Refused::new(
                 format!(
-                    "The rules were not read again within {}.",
+                    "The rules were not checked again within {}.",
                     time::words(PATIENCE)
                 ),
-                "Whether the canary broke one is NOT KNOWN: look at 5.",
+                "Whether the first record (the canary) violated a rule is NOT KNOWN. Check \
+                 the rules.",
             ));
         }
     }
 
-    /// How many rules have not been read since the canary.
+    /// Returns the number of rules that have not been checked since the canary.
     pub fn unread(&self, rules: &[RuleReport]) -> usize {
         match self.standing {
             Standing::Canary(since) => self.rules.unread(rules, since),
@@ -277,36 +279,43 @@ impl BulkArmed {
         }
     }
 
-    /// Sends nothing more; what is on its way still gets its answer. The first reason stays.
+    /// Stops the batch. A record that was already sent still gets its result. Only the first reason
+    /// is kept.
     pub fn stop(&mut self, why: Refused) {
         self.stopped.get_or_insert(why);
     }
 }
 
-/// Done, and every promise confirmed; or what the surprise is.
+/// Checks that the change was made and that every expected effect was verified.
 fn as_promised(outcome: &Outcome, read_back: &[(String, ReadBack)]) -> Result<(), Refused> {
     match outcome {
         Outcome::Done { .. } => {}
         Outcome::Refused { why } | Outcome::Conflict { why } => {
             return Err(Refused::new(
                 format!("{}: {why}", outcome.word()),
-                "Look at this record before the rest.",
+                "Check this record before you continue with the rest.",
             ));
         }
         Outcome::Unknown { why, .. } => {
             return Err(Refused::new(
                 format!("{}: {why}", outcome.word()),
-                "It may or may not have been done. Do NOT repeat it: r asks the log what came of it.",
+                "The change may or may not have been made. Do NOT repeat it. Check its \
+                 outcome in the audit log.",
             ));
         }
     }
     let unconfirmed = read_back.iter().find_map(|(asked, said)| match said {
         ReadBack::Yes(_) => None,
-        ReadBack::No(what) => Some(format!("Asked: {asked}. The record says: no, {what}.")),
-        ReadBack::NotKnown(what) => Some(format!("Asked: {asked}. Read back: NOT KNOWN, {what}.")),
+        ReadBack::No(what) => Some(format!("Expected: {asked}. Found instead: {what}.")),
+        ReadBack::NotKnown(what) => Some(format!(
+            "Expected: {asked}. The result is NOT KNOWN: {what}."
+        )),
     });
     match unconfirmed {
         None => Ok(()),
-        Some(what) => Err(Refused::new(what, "Do not repeat it. Escalate it (a h).")),
+        Some(what) => Err(Refused::new(
+            what,
+            "Do not repeat the action. Escalate the record.",
+        )),
     }
 }
