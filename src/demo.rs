@@ -26,7 +26,8 @@ use demo::provider::{Keys, ProviderFeatures};
 use demo::world::{self, SecondOperator as SecondOperatorFile, World, WorldOptions};
 use engine::clock;
 use engine::live::{self, Cadence, Persistence, Reconciler};
-use engine::sources::Outside;
+use engine::observer::Observer;
+use engine::sources::Sources;
 use monitor::alarm;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::{Operator, ProviderName};
@@ -177,7 +178,10 @@ impl Demo {
     /// Runs the incident without a terminal, and prints a `check` line every few seconds.
     async fn headless(self, out: &mut Out<'_>) -> Result<(), Failure> {
         let (length, every) = HEADLESS;
-        let Console { store, setup, .. } = &self.console;
+        let Console {
+            observer, setup, ..
+        } = &self.console;
+        let store = observer.store();
         store.connect().await?;
         for _ in 0..length.checked_div(every).unwrap_or(1) {
             clock::pause(Duration::from_secs(every)).await;
@@ -242,11 +246,9 @@ impl Seat {
             practice: self.practice,
             team: Team::default(),
         };
-        let (provider, store, mut outside) = (
-            Arc::new(provider),
-            Arc::new(PgStore::new(store)),
-            Outside::default(),
-        );
+        let provider = Arc::new(provider);
+        let store = Arc::new(PgStore::new(store));
+        let mut sources = Sources::default();
         if provider.can_sweep() {
             let reconciler = Reconciler::new(live::Setup {
                 provider: Arc::clone(&provider),
@@ -257,13 +259,12 @@ impl Seat {
                 persistence: Persistence::Memory,
                 cadence: Cadence::Continuous,
             });
-            outside.live.subscriptions = reconciler.start();
+            sources.live.subscriptions = reconciler.start();
         }
         Ok(Console {
             setup,
             providers: vec![provider],
-            store,
-            outside,
+            observer: Observer::new(store, sources),
         })
     }
 }

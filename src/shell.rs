@@ -1,7 +1,7 @@
-//! The impure edge of the console: terminal, input, signals, the loop, polling and acting.
+//! The terminal side of the console: input, signals, the event loop, exports and recordings.
 //!
-//! Nothing here decides anything about payments: events become `Msg`, `Effect`s become tasks whose
-//! answers are `Msg` again. The loop itself never waits for a database or a provider.
+//! It holds no rule about payments. It passes the console's effects to the engine, and returns the
+//! results as messages.
 
 pub mod account;
 pub mod act;

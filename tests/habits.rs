@@ -448,15 +448,13 @@ fn a_new_screen_needs_a_name_a_view_and_one_line() {
 #[tokio::test]
 async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_said() {
     let seen = async |command: &str| {
-        let outside = engine::sources::Outside {
-            changes: Some(command.to_owned()),
-            ..Default::default()
-        };
+        let feed = engine::changes::ChangeFeed::new(command.to_owned());
         let mut snapshot = Snapshot {
             changes: Answer::off("no table"),
             ..incident()
         };
-        outside.changes().await.add_to(&mut snapshot);
+        feed.wait_for_first().await;
+        feed.add_to(&mut snapshot);
         snapshot
     };
     let before =

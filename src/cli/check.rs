@@ -1,10 +1,11 @@
-//! `unstuck check`: one line for monitoring, and an exit code that says the same.
+//! `unstuck check`: prints one status line for monitoring, with a matching exit code.
 
 use std::collections::BTreeMap;
 use std::fs::Permissions;
 use std::io::{self, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -21,8 +22,9 @@ use engine::clock;
 use engine::live::Cadence;
 use monitor::alarm::{self, Assessment, Level};
 use monitor::approvals::{waiting, waiting_for_service, waiting_sentence};
-use monitor::cause::{self, Group};
+use monitor::cause::Group;
 use monitor::combined::{self, Part};
+use monitor::situation::Situation;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::money::{AtRisk, Totals};
@@ -36,7 +38,7 @@ mod responses;
 
 pub(super) use live::summary_json;
 
-/// Asks every database once, side by side, and says how bad it is.
+/// Queries every database once, in parallel, and prints the result.
 pub async fn run(
     args: &CheckArgs,
     all: &[Settings],
@@ -48,19 +50,24 @@ pub async fn run(
     print(&verdicts, args, out)
 }
 
-/// The one line when nothing could even be started; what is wrong is told beside it.
+/// Prints the status line for a configuration that cannot be used. The caller prints the errors.
 pub fn unusable(args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
-    let why = "the configuration or the command line has mistakes, nothing was asked. Run: unstuck doctor";
+    let why = "the configuration or the command line has errors, so nothing was checked. Run: unstuck \
+     doctor";
     print(&[Verdict::not_known(None, why)], args, out)
 }
 
-/// The console of a terminal that only shows lines: a line whenever the level changes, and once a minute.
+/// Replaces the console on a dumb terminal. It prints a line whenever the level changes, and once a
+/// minute.
 pub async fn watch(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
-    out.line("TERM is dumb: lines instead of screens. Ctrl-c ends it; unstuck show and unstuck triage tell more.");
+    out.line(
+        "TERM is dumb, so status lines are printed instead of screens. Press Ctrl-c to quit. For \
+     details, use unstuck show or unstuck triage.",
+    );
     let nobody = || tokio::sync::mpsc::channel(1).0;
     let start = |one: Console| {
         (
-            poll::start(one.store, one.setup.poll_every, one.outside, nobody()),
+            poll::start(one.observer, one.setup.poll_every, nobody()),
             one.setup,
             None,
         )
@@ -71,14 +78,7 @@ pub async fn watch(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
             let Some(polled) = polling.latest.borrow().clone() else {
                 continue;
             };
-            let (verdict, now) = (
-                Verdict::new(
-                    None,
-                    polled.result.map(std::sync::Arc::unwrap_or_clone),
-                    setup,
-                ),
-                clock::now().0,
-            );
+            let (verdict, now) = (Verdict::new(None, polled.result, setup), clock::now().0);
             if said.replace((verdict.part().level(), now.timestamp() / 60)) != *said {
                 out.line(&format!(
                     "{} {} {}",
@@ -93,11 +93,11 @@ pub async fn watch(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
     ExitCode::Ok
 }
 
-/// What `check` says of one database.
+/// The result of `check` for one database.
 struct Verdict {
     environment: Option<String>,
     line: String,
-    assessed: Option<(Assessment, Snapshot)>,
+    assessed: Option<(Assessment, Arc<Snapshot>)>,
     causes: Vec<Group>,
     runbooks: BTreeMap<String, String>,
 }
@@ -105,12 +105,12 @@ struct Verdict {
 impl Verdict {
     fn new(
         environment: Option<String>,
-        polled: Result<Snapshot, StoreError>,
+        polled: Result<Arc<Snapshot>, StoreError>,
         setup: &Setup,
     ) -> Self {
         let snapshot = match polled {
             Ok(snapshot) => snapshot,
-            // Its text says what to do.
+            // This error already says what to do.
             Err(error @ StoreError::CannotAnswer { .. }) => {
                 return Self::not_known(environment, &error.to_string());
             }
@@ -124,13 +124,12 @@ impl Verdict {
                 );
             }
         };
-        let waiting = cause::waiting_places(&snapshot, setup.context.policy.stuck_after);
-        let assessment = alarm::assess(&snapshot, &setup.normals);
-        let causes: Vec<Group> = assessment
-            .waiting
-            .iter()
-            .flat_map(|_| cause::groups(&snapshot, &cause::records_at(&snapshot, &waiting)))
-            .collect();
+        let situation = Situation::new(Arc::clone(&snapshot));
+        let assessment = situation.assessment(&setup.normals).clone();
+        let causes = match assessment.waiting {
+            Some(_) => situation.causes(setup.context.policy.stuck_after).to_vec(),
+            None => Vec::new(),
+        };
         let why = causes
             .first()
             .map(|first| format!("{} of them: {}", first.count(), first.why));
@@ -172,10 +171,11 @@ impl Verdict {
     }
 
     fn snapshot(&self) -> Option<&Snapshot> {
-        self.assessed.as_ref().map(|(_, snapshot)| snapshot)
+        self.assessed.as_ref().map(|(_, snapshot)| &**snapshot)
     }
 
-    /// Plans that wait for a second person; `None`: not known. They do not change the level: nothing is wrong.
+    /// The number of plans that wait for approval, or `None` if that is not known. It does not
+    /// affect the level.
     fn waiting(&self) -> Option<usize> {
         Some(waiting(self.snapshot()?)?.len())
     }
@@ -185,7 +185,7 @@ impl Verdict {
         Some(waiting_for_service(self.snapshot()?)?.len())
     }
 
-    /// The same as an object. What is not known is null, never zero and never an empty list.
+    /// Returns the result as JSON. A value that is not known is null, never zero or an empty list.
     fn as_json(&self) -> Value {
         let part = self.part();
         let alarm = |alarm: &alarm::Alarm| {
@@ -257,7 +257,7 @@ fn print(all: &[Verdict], args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
         None => out.block(&text),
         Some(file) if let Err(why) = replace(file, &text) => {
             out.error(&format!(
-                "{}: {why}. Name a file in a folder that may be written to.",
+                "{}: {why}. Name a file in a directory that you can write to.",
                 file.display()
             ));
             return ExitCode::NotKnown;
@@ -267,13 +267,13 @@ fn print(all: &[Verdict], args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
     code
 }
 
-/// Puts a text in the place of a file at once: whoever reads it meanwhile sees the old one or the new one, whole.
+/// Replaces a file atomically, so that a reader never sees half of it.
 fn replace(file: &Path, text: &str) -> io::Result<()> {
     let folder = file
         .parent()
         .filter(|folder| !folder.as_os_str().is_empty())
         .unwrap_or_else(|| Path::new("."));
-    // Monitoring reads it under another name than ours.
+    // The monitoring system reads the file as another user.
     let mut new = tempfile::Builder::new()
         .permissions(Permissions::from_mode(0o644))
         .tempfile_in(folder)?;
@@ -283,7 +283,8 @@ fn replace(file: &Path, text: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// The money of everything stuck and unknown. `unknown_amounts`: how many have no known one.
+/// Returns the money of all stuck and unknown payments, and the number of those without a known
+/// amount.
 fn risk(at_risk: &AtRisk) -> Value {
     json!({ "money": sums(&at_risk.money), "unknown_amounts": at_risk.unpriced, "sum": at_risk.money.over() })
 }
@@ -295,7 +296,7 @@ fn sums(money: &Totals) -> Value {
         .collect()
 }
 
-/// critical over not known over warning over ok, in the numbers monitoring reads.
+/// Returns the Nagios exit code of a level.
 fn code_of(level: Level) -> ExitCode {
     match level {
         Level::Ok => ExitCode::Ok,

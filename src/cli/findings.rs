@@ -11,11 +11,12 @@ use super::settings::{Settings, connect};
 use crate::shell::open::Console;
 use console::world::Acting;
 use engine::live::Cadence;
+use engine::observer::Depth;
 use guard::acknowledgement::{self, Subject};
 use guard::log::Outcome;
 use guard::plan::Words;
 use monitor::snapshot::Snapshot;
-use payments::live::{FindingKey, UnfinishedWindow, is_live_rule};
+use payments::live::{FindingKey, is_live_rule};
 use payments::policy::Context;
 use payments::rule::RuleState;
 use payments::settlement::Break;
@@ -83,10 +84,8 @@ async fn compare(all: &[Settings], variable: Variable<'_>) -> Result<Vec<Compare
     let (consoles, _) = connect::consoles(all, connect::patient_store, Cadence::Once, variable);
     let compared = consoles.into_iter().map(async |console| {
         let console = console?;
-        let mut snapshot = console.store.poll().await.map_err(Failure::no_answer)?;
-        let live = &console.outside.live;
-        live.wait_for_first().await;
-        live.add_to(&mut snapshot, UnfinishedWindow::IsNotKnown);
+        let snapshot = console.observer.observe(Depth::Reconciled).await;
+        let snapshot = snapshot.map_err(Failure::no_answer)?;
         Ok(Compared { console, snapshot })
     });
     join_all(compared).await.into_iter().collect()
@@ -173,7 +172,10 @@ pub async fn acknowledge(
     }
     let compared = compare(all, variable).await?;
     let (database, subject) = find(&compared, args.id.trim())?;
-    let Console { store, setup, .. } = &database.console;
+    let Console {
+        observer, setup, ..
+    } = &database.console;
+    let store = observer.store();
     let facts = store.connect().await.map_err(Failure::no_answer)?;
     let context = Context {
         role: facts.role.clone(),

@@ -1,10 +1,13 @@
 //! `unstuck list stuck|unknown`: the console's two lists in full, for scripts. It asks no provider.
 
+use std::sync::Arc;
+
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::{Settings, connect};
+use engine::observer::{Depth, Observer};
 use guard::action::next_word;
 use guard::approval::{ResumeState, WAITING_FOR_SERVICE};
 use guard::plan::step_of;
@@ -28,7 +31,7 @@ pub struct ListArgs {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Which {
-    /// Records that are still in progress long after their lease ended
+    /// Idempotency records that are still in progress long after their lease expired
     Stuck,
     /// Payments whose outcome is unknown and that no worker is handling
     Unknown,
@@ -45,8 +48,13 @@ impl Which {
 
 /// Prints the list. It exits 3 if the list may be incomplete.
 pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
-    let store = connect::patient_store(settings)?;
-    let backlog = store.backlog().await.map_err(Failure::no_answer)?;
+    let store = Arc::new(connect::patient_store(settings)?);
+    let observer = Observer::without_sources(Arc::clone(&store));
+    let snapshot = observer.observe(Depth::AllRows).await;
+    let backlog = Backlog::of(
+        &snapshot.map_err(Failure::no_answer)?,
+        settings.policy.stuck_after,
+    );
     let answer = match args.which {
         Which::Stuck => &backlog.stuck,
         Which::Unknown => &backlog.unknown,
@@ -104,9 +112,9 @@ fn next_from_facts(facts: &RecordFacts, context: &Context) -> &'static str {
         return WAITING_FOR_SERVICE;
     }
     match facts.handed_back().map(|request| request.state) {
-        Some(ResumeState::Waiting) => "at service",
-        Some(ResumeState::Unanswered) => "NO ANSWER",
-        Some(ResumeState::Taken) => "taken",
+        Some(ResumeState::Waiting) => "released",
+        Some(ResumeState::Unanswered) => "UNCLAIMED",
+        Some(ResumeState::Taken) => "claimed",
         Some(_) | None => next_word(&step_of(facts, context).step),
     }
 }

@@ -38,7 +38,7 @@ pub async fn run(directory: &Path, common: &Common, variable: Variable<'_>) -> C
     let store = StoreOptions::at(Address::read(Some(&info.database), &|_| None)?);
     let console = seat.console(store, info.provider, info.keys, SecondOperator::Here)?;
     // Connect before taking over the terminal, so that a demo that has ended gives a plain error.
-    let connected = console.store.connect().await;
+    let connected = console.observer.store().connect().await;
     connected.map_err(|why| {
         nobody(format!(
             "the demo in {} does not respond ({why})",

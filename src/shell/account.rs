@@ -1,4 +1,4 @@
-//! The account this process runs as: the name of last resort for the person at the console.
+//! The operating system account of this process, which is the operator's name if no other is set.
 
 use nix::unistd::{Uid, User};
 

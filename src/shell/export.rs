@@ -1,31 +1,34 @@
-//! Writing what is exported: new files in the current folder, for their owner alone. Nothing is ever overwritten.
+//! Writes exports as new files in the current directory. Only their owner can read them, and
+//! nothing is overwritten.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use console::effect::ExportFile;
 
-/// Numbers tried after a name that is taken.
+/// The number of suffixes to try when a file name is taken.
 const TRIES: u32 = 100;
 
-/// Writes all files; says where they are, or what went wrong.
+/// Writes all files, and returns a message that says where they are or what failed.
 pub async fn write(files: Vec<ExportFile>) -> String {
     let folder = match std::env::current_dir() {
         Ok(folder) => folder,
         Err(why) => {
-            return format!("Nothing was written: the current folder is not there ({why}).");
+            return format!(
+                "Nothing was written, because the current directory does not exist ({why})."
+            );
         }
     };
-    // A slow disk must not hold up the console's other answers.
+    // A slow disk must not delay the console's other tasks.
     match tokio::task::spawn_blocking(move || write_into(&folder, &files)).await {
         Ok(said) => said,
-        Err(_) => {
-            "Nothing is known about the export: its task died; the log has the details.".to_owned()
-        }
+        Err(_) => "The export crashed, so its result is NOT KNOWN. The file of --log has the \
+             details."
+            .to_owned(),
     }
 }
 
-/// Writes all files into a folder; the first that cannot be written ends it.
+/// Writes the files into a directory, and stops at the first that fails.
 pub fn write_into(folder: &Path, files: &[ExportFile]) -> String {
     let mut written = Vec::new();
     for file in files {
@@ -42,7 +45,7 @@ pub fn write_into(folder: &Path, files: &[ExportFile]) -> String {
         }
     }
     format!(
-        "{}. Only you can read it; customers are masked.",
+        "{}. Only you can read it, and customers' details are masked.",
         said(folder, &written)
     )
 }
@@ -55,7 +58,7 @@ fn said(folder: &Path, written: &[PathBuf]) -> String {
     format!("Written to {}: {}", folder.display(), names.join(", "))
 }
 
-/// Writes a file that only its owner reads, whole or not at all. A file that is there stays as it is.
+/// Creates a file atomically, readable only by its owner. It fails if the file exists.
 pub fn write_new(path: &Path, text: &str) -> io::Result<()> {
     let mut new = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
     new.as_file_mut().write_all(text.as_bytes())?;
@@ -67,7 +70,7 @@ pub fn write_new(path: &Path, text: &str) -> io::Result<()> {
 fn write_one(folder: &Path, file: &ExportFile) -> io::Result<PathBuf> {
     let name = Path::new(&file.name);
     if name.file_name() != Some(name.as_os_str()) {
-        return Err(io::Error::other("its name names a folder"));
+        return Err(io::Error::other("its name contains a directory"));
     }
     let (stem, ending) = file.name.rsplit_once('.').unwrap_or((&file.name, "txt"));
     for nth in 1..=TRIES {
@@ -84,6 +87,6 @@ fn write_one(folder: &Path, file: &ExportFile) -> io::Result<PathBuf> {
         }
     }
     Err(io::Error::other(format!(
-        "{TRIES} files of that name are there"
+        "{TRIES} files of that name already exist"
     )))
 }

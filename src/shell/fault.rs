@@ -3,7 +3,7 @@
 /// Set to `ui` or `task`, this variable makes the next ctrl-l panic there.
 const ASKED: &str = "UNSTUCK_PANIC";
 
-/// Where a panic is asked for.
+/// The place in which a test wants a panic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     /// In the thread that draws.
@@ -13,7 +13,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// What the environment asks for.
+    /// Reads the requested panic from the environment.
     pub fn asked() -> Option<Self> {
         match std::env::var(ASKED).ok()?.as_str() {
             "ui" => Some(Self::Ui),

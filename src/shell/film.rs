@@ -1,4 +1,5 @@
-//! Films in the asciicast format, version 2: what a terminal was sent, with times. Players and browsers show them.
+//! Recordings in the asciicast format, version 2: the output that a terminal was sent, with its
+//! timing.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -13,27 +14,27 @@ pub use writer::{CannotRecord, FilmFile, FilmWriter};
 /// The largest file that is read into memory.
 const LARGEST: u64 = 256 * 1024 * 1024;
 
-/// What a terminal was sent, in order.
+/// The contents of a recording.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub struct Film {
     /// Columns and rows at the start.
     pub size: (u16, u16),
-    /// What happened, with the time since the start.
+    /// The events, each with its time since the start.
     pub pieces: Vec<(Duration, Piece)>,
-    /// The line from which on nothing can be read.
+    /// The number of the first line that could not be parsed.
     pub broken_at: Option<usize>,
 }
 
-/// One thing that happened to the terminal.
+/// One event of a recording.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Piece {
     /// The terminal was sent this text.
     Output(String),
-    /// The terminal has this many columns and rows now.
+    /// The terminal was resized to this many columns and rows.
     Resized(u16, u16),
 }
 
-/// Returns the first line of a film.
+/// Returns the header line of a recording.
 pub fn header((width, height): (u16, u16)) -> String {
     let env = json!({ "TERM": "xterm-256color", "SHELL": "/bin/bash" });
     json!({ "version": 2, "width": width, "height": height, "title": "unstuck", "idle_time_limit": 3.0, "env": env })
@@ -41,7 +42,7 @@ pub fn header((width, height): (u16, u16)) -> String {
 }
 
 impl Piece {
-    /// Returns the line of a piece that happened `at` this time.
+    /// Formats this event as a line of the file.
     pub fn line(&self, at: Duration) -> String {
         let (kind, data) = match self {
             Self::Output(text) => ("o", text.clone()),
@@ -82,7 +83,7 @@ impl Film {
             .collect()
     }
 
-    /// Reads a file as far as it can be read. `None` when it is no film at all.
+    /// Parses a file up to its first damaged line. Returns `None` if it is not a recording.
     pub fn read(text: &str) -> Option<Self> {
         let mut lines = text.lines().enumerate();
         let header: Value = serde_json::from_str(lines.next()?.1).ok()?;
@@ -110,37 +111,36 @@ impl Film {
     }
 }
 
-/// Why a file is not played.
+/// The reason why a file cannot be played.
 #[derive(Debug, thiserror::Error)]
 pub enum CannotPlay {
     /// The file is missing, or may not be read.
     #[error("{path} cannot be read: {why}")]
     Unreadable {
         path: PathBuf,
-        /// What the system said.
+        /// The operating system's error.
         why: io::Error,
     },
     /// A folder, a pipe, a device.
-    #[error("{0} is not a file. A film is one: unstuck --record FILE writes it")]
+    #[error("{0} is not a regular file. To make a recording, run: unstuck --record FILE")]
     NoFile(PathBuf),
     /// The file is larger than 256 MB.
     #[error("{0} is larger than 256 MB. Play it with: asciinema play FILE")]
     TooLarge(PathBuf),
     /// Another kind of file.
-    #[error("{0} is not a film (asciicast version 2). unstuck --record FILE writes one")]
+    #[error(
+        "{0} is not a recording (asciicast version 2). To make one, run: unstuck --record FILE"
+    )]
     NoFilm(PathBuf),
 }
 
-/// Reads a film.
-///
-/// # Errors
-/// When there is nothing to show.
+/// Reads a recording from a file.
 pub fn load(path: &Path) -> Result<Film, CannotPlay> {
     let unreadable = |why: io::Error| CannotPlay::Unreadable {
         path: path.to_owned(),
         why,
     };
-    // Asked first: opening a pipe would wait for somebody to write.
+    // Check the type first, because opening a pipe would block.
     let facts = fs::metadata(path).map_err(unreadable)?;
     if !facts.is_file() {
         return Err(CannotPlay::NoFile(path.to_owned()));

@@ -1,5 +1,5 @@
-//! What the terminal sends, in the console's own words. Presses only; a repeat counts only for movement;
-//! a release never does anything.
+//! Translates terminal events into the console's messages. Key repeats count only for movement, and
+//! key releases are ignored.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use console::keys::key::{Chord, Held, Key};
 use console::msg::Msg;
 
-/// What one terminal event comes to.
+/// The meaning of one terminal event.
 #[derive(Debug)]
 pub enum Input {
     /// A message for the model.
@@ -19,8 +19,8 @@ pub enum Input {
     Nothing,
 }
 
-/// What the terminal sends, until it is gone. A thread of its own reads it: on a terminal that was closed, a read
-/// never returns.
+/// Reads terminal events until the terminal closes. It uses its own thread, because a read from a
+/// closed terminal never returns.
 pub fn listen() -> mpsc::Receiver<Input> {
     let (sender, receiver) = mpsc::channel(1);
     std::thread::spawn(move || {

@@ -13,25 +13,24 @@ use super::run::Session;
 use super::terminal::Screen;
 use console::fleet::Fleet;
 use console::{Model, Msg, Setup};
-use engine::sources::Outside;
+use engine::observer::Observer;
 use provider::HttpProvider;
-use store::postgres::PgStore;
 
-/// How many answers of one database may wait for the loop. A task that finds no room waits; the loop never does.
+/// The number of messages of one database that may be queued. A full queue blocks the sending task,
+/// never the event loop.
 const ANSWERS: usize = 256;
 
-/// What the console of one database is opened with.
+/// The settings and connections of one database's console.
 pub struct Console {
     pub setup: Setup,
-    pub store: Arc<PgStore>,
+    pub observer: Observer,
     pub providers: Vec<Arc<HttpProvider>>,
-    pub outside: Outside,
 }
 
-/// Runs until the person leaves, and returns the models as they were then. Fails only when there is no terminal: a
-/// database that is away is a screen.
+/// Runs the consoles until the operator quits, and returns their final models. It fails only if the
+/// terminal cannot be used; an unreachable database is shown on the screen.
 ///
-/// The first console says `greeting` on its first frame, and is recorded to `film`.
+/// The first console shows `greeting` on its first frame, and is recorded to `file`.
 pub async fn open(
     consoles: Vec<Console>,
     mut greeting: Option<String>,
@@ -49,22 +48,21 @@ pub async fn open(
         place,
         Console {
             setup,
-            store,
+            observer,
             providers,
-            outside,
         },
     ) in consoles.into_iter().enumerate()
     {
         let (msgs, mut answers) = mpsc::channel(ANSWERS);
         film = film.or_else(|| Some(file.take()?.begin(&setup, msgs.clone())));
-        store.set_attention(
+        observer.store().set_attention(
             fleet
                 .consoles
                 .get(place)
                 .map(|model| model.world.attention)
                 .unwrap_or_default(),
         );
-        let polling = poll::start(store, setup.poll_every, outside, msgs.clone());
+        let polling = poll::start(observer, setup.poll_every, msgs.clone());
         runners.push(EffectRunner::new(
             polling.store,
             providers,

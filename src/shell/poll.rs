@@ -1,25 +1,17 @@
 //! Starts the engine's poller for a console, and turns its events into messages.
 
-use std::sync::Arc;
-
 use tokio::sync::mpsc;
 
 use console::Msg;
+use engine::observer::Observer;
 pub use engine::poller::Polling;
 use engine::poller::{self, PollerEvent};
-use engine::sources::Outside;
 use payments::time::Seconds;
-use store::postgres::PgStore;
 
 const RESTARTED: &str = "Polling crashed and was restarted. The file of --log has the details.";
 
 /// Polls a database until the returned handle is dropped.
-pub fn start(
-    store: Arc<PgStore>,
-    every: Seconds,
-    outside: Outside,
-    msgs: mpsc::Sender<Msg>,
-) -> Polling {
+pub fn start(observer: Observer, every: Seconds, msgs: mpsc::Sender<Msg>) -> Polling {
     let (events, mut received) = mpsc::channel(1);
     tokio::spawn(async move {
         while let Some(event) = received.recv().await {
@@ -31,5 +23,5 @@ pub fn start(
             let _ = msgs.send(msg).await;
         }
     });
-    poller::start(store, every, outside, events)
+    poller::start(observer, every, events)
 }

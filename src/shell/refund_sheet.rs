@@ -32,7 +32,7 @@ pub fn sheet(found: &Refunds) -> Sheet {
     )
 }
 
-/// The sheet, and beside it the orders that a person has to look at.
+/// Returns the sheet, and a second file with the uncertain orders if there are any.
 pub fn files(found: &Refunds, now: Now) -> Vec<ExportFile> {
     let doubts = Sheet::new(
         "in-doubt",
@@ -54,7 +54,7 @@ pub fn files(found: &Refunds, now: Now) -> Vec<ExportFile> {
 pub fn sentence(found: &Refunds, reach: &Reach) -> String {
     let more = match reach {
         Reach::Searched(others) if others.len() >= MOST_OTHERS => {
-            " The list was cut: there may be more.".to_owned()
+            " The list of customers was cut off, so there may be more.".to_owned()
         }
         Reach::Searched(_) => String::new(),
         Reach::NotSearched(why) => format!(
@@ -69,5 +69,5 @@ pub fn sentence(found: &Refunds, reach: &Reach) -> String {
         format!(", {}", found.sum())
     };
     let plural = if count == 1 { "" } else { "s" };
-    format!("{count} charge{plural} to give back{sum}; {doubts} in doubt are left out.{more}")
+    format!("{count} charge{plural} to refund{sum}; {doubts} uncertain and left out.{more}")
 }

@@ -1,5 +1,5 @@
-//! Playing a film on this terminal. It is shown through a terminal in memory: nothing in the file reaches the real one
-//! but letters and colours.
+//! Plays a recording. It passes through an in-memory terminal, so only text and colours from the
+//! file reach the real one.
 
 use std::io;
 use std::num::NonZeroU16;
@@ -19,17 +19,14 @@ use console::msg::Msg;
 use console::ui::widgets::footer;
 use console::ui::{Canvas, Line, Look, Role};
 
-/// How many times as fast as it was.
+/// The playback speeds.
 const SPEEDS: [u32; 5] = [1, 2, 5, 10, 30];
-/// How often a film that plays is looked at.
+/// The interval between two frames during playback.
 const TICK: Duration = Duration::from_millis(50);
-/// The largest terminal of a film, in columns and rows.
+/// The largest terminal size that a recording may have, in columns and rows.
 const LARGEST: (u16, u16) = (500, 200);
 
-/// Plays a film until it is left.
-///
-/// # Errors
-/// Only what the terminal itself does wrong.
+/// Plays a recording until the user quits. It fails only if the terminal does.
 pub async fn play(film: Film, look: &Look) -> io::Result<()> {
     let mut player = Player::new(film);
     let mut screen = Screen::enter()?;
@@ -51,7 +48,7 @@ pub async fn play(film: Film, look: &Look) -> io::Result<()> {
                 }
                 Some(Input::Suspend) => {
                     screen.pause(signals::stop_here)?;
-                    // The pause is not part of the film.
+                    // Time spent paused does not advance the recording.
                     seen = Instant::now();
                 }
                 Some(Input::Nothing) => {}
@@ -66,7 +63,7 @@ pub async fn play(film: Film, look: &Look) -> io::Result<()> {
     }
 }
 
-/// What the player does.
+/// The state of playback.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Playing {
     On,
@@ -75,7 +72,7 @@ enum Playing {
     Left,
 }
 
-/// A film and the place in it.
+/// A recording and the current position in it.
 struct Player {
     film: Film,
     screen: vt100::Parser,
@@ -117,7 +114,7 @@ impl Player {
         }
     }
 
-    /// Shows the next piece. Returns whether there was one.
+    /// Applies the next event. Returns false at the end of the recording.
     fn show_next(&mut self) -> bool {
         let Some((at, piece)) = self.film.pieces.get(self.next) else {
             return false;
@@ -131,7 +128,8 @@ impl Player {
         true
     }
 
-    /// The words on the picture. Numbers are left out: ages and clocks change all the time.
+    /// Returns the words on the screen without numbers, because ages and clocks change all the
+    /// time.
     fn words(&self) -> String {
         self.screen
             .screen()
@@ -186,7 +184,7 @@ impl Player {
         (self.next, self.at, self.playing) = (0, Duration::ZERO, Playing::On);
     }
 
-    /// Draws the film, and below it, or on its last row, how it is played.
+    /// Draws the recorded screen, with the playback status below it or on its last row.
     fn view(&self, frame: &mut Frame<'_>, look: &Look) {
         let area = frame.area();
         let mut canvas = Canvas::new(frame.buffer_mut(), look);
@@ -245,7 +243,10 @@ impl Player {
         if film.0 > window.width || film.1 > window.height {
             return line.and(
                 Role::Caution,
-                format!(" filmed at {}x{}: make the window larger ", film.0, film.1),
+                format!(
+                    " recorded at {}x{}: make the window larger ",
+                    film.0, film.1
+                ),
             );
         }
         line

@@ -1,4 +1,5 @@
-//! The loop: waits for the first thing to happen, turns it into a message, updates, starts the effects, and draws.
+//! The event loop. It turns each event into a message, updates the model, starts the effects and
+//! draws.
 
 use std::io;
 use std::time::Duration;
@@ -18,7 +19,7 @@ use console::{Acting, Effect, Model, Msg};
 use engine::clock;
 use payments::time::Now;
 
-/// The shortest time between two frames. What changes after a longer rest is drawn at once.
+/// The shortest time between two frames.
 const FRAME: Duration = Duration::from_millis(16);
 
 pub struct Session {
@@ -30,9 +31,10 @@ pub struct Session {
 }
 
 impl Session {
-    /// Runs until the console is left. `heard` brings answers and polls, each with the place of its console.
+    /// Runs until the operator quits. `heard` delivers results and polls, each with the index of
+    /// its console.
     ///
-    /// A terminal that fails is the same as being asked to end: an action that was sent still gets its answer.
+    /// A failing terminal counts as a request to quit, so a running action still gets its outcome.
     pub async fn run(
         mut self,
         mut heard: impl Stream<Item = (usize, Msg)> + Unpin,
@@ -58,7 +60,8 @@ impl Session {
             }
             let (at, Now(now)) = (self.fleet.at, clock::now());
             let wake = self.fleet.next_wake(Now(now));
-            // Answers come before input, so that a key never acts on a state that is known to be old.
+            // Results come before input, so that a key never acts on a state that is known to be
+            // old.
             (place, msg) = tokio::select! {
                 biased;
                 () = ending.recv() => (at, Msg::Terminate),
@@ -101,7 +104,7 @@ impl Session {
         drawn.map(|()| Msg::Drawn)
     }
 
-    /// Gives a message to the film, then to its console, and starts the effects.
+    /// Passes a message to the recording and then to its console, and starts the effects.
     fn take(&mut self, place: usize, msg: Msg) -> Leave {
         let (now, mut leave) = (clock::now(), Leave::No);
         if let (Some(film), Some(model), 0) = (&mut self.film, self.fleet.consoles.first(), place) {
@@ -118,16 +121,17 @@ impl Session {
                 (Effect::Redraw, _) => {
                     #[cfg(debug_assertions)]
                     self.runners.iter_mut().for_each(EffectRunner::fault);
-                    // The next frame finds a terminal that is gone.
+                    // If the terminal has closed, the next frame reports it.
                     let _ = self.screen.clear();
                 }
                 (Effect::Copy(text), _) => {
                     let note = match self.screen.copy(&text) {
                         Ok(Copied::Asked) => {
-                            format!("Copied by OSC 52 (your terminal must allow it): {text}")
+                            format!("Copied with OSC 52, if your terminal allows it: {text}")
                         }
                         Ok(Copied::TooLong) => {
-                            "Too long for the clipboard: terminals cut it. Nothing was copied."
+                            "Nothing was copied, because the text is longer than terminals \
+                             accept."
                                 .into()
                         }
                         Err(why) => format!("Nothing was copied: {why}."),
@@ -149,7 +153,7 @@ fn or_end(msg: io::Result<Msg>, failure: &mut Option<io::Error>) -> Msg {
         .unwrap_or(Msg::Terminate)
 }
 
-/// Whether a look-up's evidence is stored: only by a console that acts, on a database that lets it.
+/// Evidence is stored only with `--act`, and only in a database that allows changes.
 fn keeping(Model { world, .. }: &Model) -> Keeping {
     let is_writable = world
         .facts

@@ -1,8 +1,6 @@
-//! The terminal: taken over once, given back on every way out.
+//! Takes over the terminal, and restores it however the program ends.
 //!
-//! Every mode that is switched on is listed in [`Screen::enter`] and undone in [`restore`]: raw mode, alternate
-//! screen, bracketed paste, focus reports, cursor. `restore` runs at most once per `enter`, ignores its
-//! own errors (there is nobody left to tell) and is called by the guard's drop, the panic hook and suspend.
+//! Every mode that [`Screen::enter`] turns on is turned off again in [`restore`].
 
 use std::io::{self, BufWriter, Stdout, Write as _};
 use std::mem::ManuallyDrop;
@@ -23,13 +21,13 @@ use ratatui::Frame;
 use ratatui::backend::CrosstermBackend;
 use ratatui::layout::{Position, Rect};
 
-/// Whether the terminal is ours now.
+/// True while the terminal is in the console's modes.
 static ENTERED: AtomicBool = AtomicBool::new(false);
 
 /// The largest text that is put on the clipboard: terminals cut or ignore longer ones without a word.
 const COPY_LIMIT: usize = 8 * 1024;
 
-/// The terminal while the console owns it. Dropping it gives it back.
+/// The terminal while the console uses it. Dropping this restores the terminal.
 pub struct Screen {
     /// Never dropped: on a terminal that was closed, its drop prints a complaint, and printing panics there.
     inner: ManuallyDrop<ratatui::Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
@@ -89,7 +87,8 @@ impl Screen {
         Ok(Copied::Asked)
     }
 
-    /// Gives the terminal back and takes it again around `pause` (ctrl-z).
+    /// Restores the terminal, runs `pause`, and takes the terminal over again. This implements
+    /// ctrl-z.
     pub fn pause(&mut self, pause: impl FnOnce()) -> io::Result<()> {
         restore();
         pause();
@@ -113,7 +112,7 @@ pub enum Copied {
     TooLong,
 }
 
-/// Whether the terminal says that it shows nothing but lines.
+/// Returns true if `TERM` says that the terminal cannot draw screens.
 pub fn is_dumb() -> bool {
     std::env::var_os("TERM").is_some_and(|name| name == "dumb")
 }
@@ -134,7 +133,7 @@ fn enter() -> io::Result<()> {
     entered
 }
 
-/// Gives the terminal back, if it is ours.
+/// Restores the terminal, if the console has taken it over.
 pub fn restore() {
     if !ENTERED.swap(false, Ordering::SeqCst) {
         return;

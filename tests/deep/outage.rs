@@ -33,7 +33,11 @@ impl Screen {
         let login = scene.login("kim").await;
         let store = Arc::new(PgStore::new(Scene::store_options(scene.options(&login))));
         let (said, answers) = mpsc::channel(64);
-        let polling = poll::start(store, Seconds(1), engine::sources::Outside::default(), said);
+        let polling = poll::start(
+            engine::observer::Observer::without_sources(store),
+            Seconds(1),
+            said,
+        );
         let mut setup = scenario::setup(scenario::look("dark"), Acting::On);
         setup.poll_every = Seconds(1);
         Self {

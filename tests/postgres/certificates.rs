@@ -1,5 +1,6 @@
 //! Server certificates that libpq takes, among them those that `openssl x509 -req` writes, and those it refuses.
 
+use std::io::Write as _;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -106,12 +107,26 @@ fn psql(programs: &Path, text: &str, home: &str) -> Result<(), String> {
     }
 }
 
+/// The bundled server has no TLS, so only the refusal to connect without it can be checked there.
+async fn assert_verification_is_refused_without_tls(cluster: &Cluster) {
+    assert!(
+        std::env::var_os("UNSTUCK_REQUIRE_FULL_POSTGRES").is_none(),
+        "certificates cannot be tested on the bundled server, which has no TLS: install PostgreSQL"
+    );
+    // Written to the stream itself, because the test harness hides what a passing test prints.
+    let notice = "NOT TESTED: server certificates. The bundled PostgreSQL has no TLS; install PostgreSQL to test them.";
+    writeln!(std::io::stderr(), "{notice}").unwrap();
+    let port = cluster.loopback().unwrap().0;
+    let text = format!("host=127.0.0.1 port={port} user=nobody dbname=postgres sslmode=require");
+    let refusal = reached(address(&text, &[])).await.unwrap_err();
+    assert!(refusal.contains("sslmode"), "{refusal}");
+}
+
 #[tokio::test]
 async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_where_not() {
     let cluster = cluster::own().await;
     let ServerSource::System { path, .. } = cluster.source() else {
-        println!("skipped: the bundled server has no SSL");
-        return;
+        return assert_verification_is_refused_without_tls(&cluster).await;
     };
     let programs = std::fs::canonicalize(path.join("initdb"))
         .unwrap()
@@ -169,21 +184,21 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
             "localhost",
             "verify-ca",
             Some("theirs"),
-            Some("which CN=ours signed"),
+            Some("whose issuer is CN=ours"),
         ),
         (
             "old",
             "localhost",
             "verify-ca",
             Some("impostor"),
-            Some("vouches for the server's certificate"),
+            Some("signed the server's certificate"),
         ),
         (
             "old",
             "localhost",
             "require",
             Some("theirs"),
-            Some("vouches for the server's certificate"),
+            Some("signed the server's certificate"),
         ),
         (
             "old",
@@ -197,14 +212,14 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
             "localhost",
             "verify-ca",
             Some("nobody"),
-            Some("vouches for the server's certificate"),
+            Some("signed the server's certificate"),
         ),
         (
             "late",
             "localhost",
             "verify-ca",
             Some("ours"),
-            Some("renew it there"),
+            Some("renew it on the server"),
         ),
         ("late", "localhost", "require", None, None),
         ("new", "127.0.0.1", "verify-full", Some("ours"), None),
@@ -221,7 +236,7 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
             "127.0.0.1",
             "verify-ca",
             Some("impostor"),
-            Some("vouches for the server's certificate"),
+            Some("signed the server's certificate"),
         ),
         ("itself", "localhost", "verify-full", Some("itself"), None),
         (
@@ -229,7 +244,7 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
             "localhost",
             "verify-ca",
             Some("ours"),
-            Some("vouches for the server's certificate"),
+            Some("signed the server's certificate"),
         ),
     ];
     let mut served = "";

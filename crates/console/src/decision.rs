@@ -99,7 +99,7 @@ fn describe(decision: &ResumeRequest, at: Instant) -> String {
             decision.operator,
             words(until(decision.not_after, at))
         ),
-        (ResumeState::Taken, _) => format!("{subject} was taken by {name} at {changed_at}."),
+        (ResumeState::Taken, _) => format!("{subject} was claimed by {name} at {changed_at}."),
         // Nobody took it, so it is not known who changed the rows, or when.
         (ResumeState::Finished, None) => {
             format!("{subject} is finished: your tables agree with it.")
@@ -117,7 +117,7 @@ fn describe(decision: &ResumeRequest, at: Instant) -> String {
             format!("{subject} expired at {expiry} before your service carried it out.")
         }
         (ResumeState::Expired, Some(_)) => {
-            format!("{subject} was taken by {name}, which reported no result by {expiry}.")
+            format!("{subject} was claimed by {name}, which reported no result by {expiry}.")
         }
     }
 }

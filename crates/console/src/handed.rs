@@ -1,5 +1,5 @@
-//! What is said about a hand back, in the same words wherever it is said: on the record, on the result page, in the
-//! NEXT column, on the Overview and on the Audit screen.
+//! The wording for retry requests. The record page, the result page, the NEXT column, the Overview
+//! and the audit log all use it.
 
 use crate::decision;
 use crate::screen::record::next_lines;
@@ -15,10 +15,10 @@ use monitor::snapshot::Snapshot;
 use payments::ids::{RecordId, ResumeId};
 use payments::time::{Now, Seconds, age, clock, until, words};
 
-/// How many are listed on the Audit screen.
+/// The number of requests that the audit screen lists.
 const LISTED: usize = 5;
 
-/// Where the newest hand back of a record stands, in one to three lines; nothing when there is none.
+/// Describes the state of a record's newest request in up to three lines.
 pub fn state_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     world
         .hand_backs
@@ -26,7 +26,7 @@ pub fn state_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
         .map_or_else(Vec::new, |seen| lines_of(world, seen, now))
 }
 
-/// The same for the one that was made after `before`; says so when it was not seen yet.
+/// Describes the request that was made after `before`, or says that it has not been read yet.
 pub fn made_lines(
     world: &World,
     id: &RecordId,
@@ -40,8 +40,8 @@ pub fn made_lines(
         .filter(|seen| Some(seen.request.number) > before)
     else {
         return vec![not_known(
-            "what was left to the service",
-            "it was not in what was read since",
+            "the state of the request",
+            "no poll has returned it yet",
         )];
     };
     let mut lines = lines_of(world, seen, now);
@@ -55,7 +55,8 @@ pub fn made_lines(
     } else if seen.request.state.is_open() {
         lines.push(Line::new(
             Role::Dim,
-            "   You can close this page: a notice tells when it ends. The record shows it too.",
+            "   You can close this page. A notice appears when it ends, and the record shows \
+             it too.",
         ));
     }
     lines
@@ -72,7 +73,7 @@ fn lines_of(world: &World, seen: &Seen, now: Now) -> Vec<Line> {
         ""
     };
     vec![
-        Line::new(Role::Unknown, " ? Left to the service, and now NOT KNOWN")
+        Line::new(Role::Unknown, " ? Released to the service, state NOT KNOWN")
             .then(format!("  {}: {why}.", seen.request.number)),
         Line::plain(format!("   Last seen {last}.{risk} Do not charge by hand.")),
     ]
@@ -99,65 +100,89 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
         )
     };
     match request.state {
-        ResumeState::Waiting => vec![Line::new(Role::Info, format!(" i Left to the service {ago}")).then(format!(
-            "  {number} by {}: waiting for the recoverer, {}.",
-            request.operator,
-            end()
-        ))],
+        ResumeState::Waiting => vec![
+            Line::new(Role::Info, format!(" i Released for retry {ago}")).then(format!(
+                "  {number} by {}: waiting for the recoverer, {}.",
+                request.operator,
+                end()
+            )),
+        ],
         ResumeState::Unanswered => vec![
-            Line::new(Role::Caution, " ! NOBODY ANSWERS").then(format!(
-                "  {number}, left to the service {ago} by {}: no recoverer took it, {}.",
+            Line::new(Role::Caution, " ! NOT CLAIMED").then(format!(
+                "  {number} was released for retry {ago} by {}. No recoverer has claimed it; \
+                 it is open {}.",
                 request.operator,
                 end()
             )),
             Line::plain(format!("   {}", whom_to_call(world, now))),
         ],
-        ResumeState::Taken if world.record(&request.id).is_some_and(|record| !record.lease.is_live(at)) => vec![
-            Line::new(Role::Unknown, format!(" ? Left to the service {ago}")).then(format!(
-                "  {number}: {worker} took it {} ago, its lease is over, and it has not said how it ended.",
-                words(age(request.state_at, at))
-            )),
-            Line::plain("   It may have died after charging. Do not charge by hand."),
-        ],
+        ResumeState::Taken
+            if world
+                .record(&request.id)
+                .is_some_and(|record| !record.lease.is_live(at)) =>
+        {
+            vec![
+                Line::new(Role::Unknown, format!(" ? Released for retry {ago}")).then(format!(
+                    "  {number}: {worker} claimed it {} ago. Its lease expired, and it has \
+                 reported no result.",
+                    words(age(request.state_at, at))
+                )),
+                Line::plain(
+                    "   The worker may have crashed after charging. Do not charge by hand.",
+                ),
+            ]
+        }
         ResumeState::Taken => vec![
-            Line::new(Role::Info, format!(" i Left to the service {ago}")).then(format!(
-                "  {number}: {worker} took it {} ago and may be CHARGING now.",
+            Line::new(Role::Info, format!(" i Released for retry {ago}")).then(format!(
+                "  {number}: {worker} claimed it {} ago and may be CHARGING now.",
                 words(age(request.state_at, at))
             )),
             Line::plain("   It cannot be withdrawn any more. Do not charge by hand."),
         ],
-        ResumeState::Finished if request.worker.is_none() => vec![
-            Line::new(Role::Good, "ok FINISHED").then(format!("  {number}: your tables show that the payment has ended.")),
-        ],
-        ResumeState::Finished => vec![
-            Line::new(Role::Good, "ok FINISHED")
-                .then(format!("  {number}, by {worker} at {}{detail}", clock(request.state_at))),
-        ],
+        ResumeState::Finished if request.worker.is_none() => {
+            vec![Line::new(Role::Good, "ok FINISHED").then(format!(
+                "  {number}: your tables show that the payment has ended."
+            ))]
+        }
+        ResumeState::Finished => vec![Line::new(Role::Good, "ok FINISHED").then(format!(
+            "  {number}, by {worker} at {}{detail}",
+            clock(request.state_at)
+        ))],
         ResumeState::Refused => vec![
-            Line::new(Role::Caution, " ! The recoverer REFUSED it")
-                .then(format!("  {number}, {worker} at {}{detail}", clock(request.state_at))),
-            Line::plain("   What the provider says decides what is next: look up (a l)."),
+            Line::new(Role::Caution, " ! The recoverer REFUSED it").then(format!(
+                "  {number}, {worker} at {}{detail}",
+                clock(request.state_at)
+            )),
+            Line::plain("   Look the payment up to find the next step: press a, then l."),
         ],
         ResumeState::Withdrawn => vec![Line::new(
             Role::Dim,
-            format!("   Left to the service ({number}), withdrawn by {worker} at {}{detail}", clock(request.state_at)),
+            format!(
+                "   Retry request {number} was withdrawn by {worker} at {}{detail}",
+                clock(request.state_at)
+            ),
         )],
         ResumeState::Expired if request.worker.is_some() => vec![
-            Line::new(Role::Unknown, " ? Left to the service, and how it ended is NOT KNOWN")
-                .then(format!("  {number}: {worker} took it and never said, until {}.", clock(request.not_after))),
-            Line::plain("   It may have charged. Look up (a l): the provider knows."),
-        ],
-        ResumeState::Expired => vec![
-            Line::new(Role::Caution, " ! NOBODY TOOK IT UP").then(format!(
-                "  {number} was open until {} and cannot be taken up any more.",
+            Line::new(Role::Unknown, " ? Released for retry, result NOT KNOWN").then(format!(
+                "  {number}: {worker} claimed it and reported no result by {}.",
                 clock(request.not_after)
             )),
-            Line::plain("   Look up (a l), then let the service retry again, or escalate (a h)."),
+            Line::plain("   The customer may have been charged. To look it up, press a, then l."),
+        ],
+        ResumeState::Expired => vec![
+            Line::new(Role::Caution, " ! EXPIRED UNCLAIMED").then(format!(
+                "  {number} was open until {} and can no longer be claimed.",
+                clock(request.not_after)
+            )),
+            Line::plain(
+                "   Look the payment up (press a, then l). Then let the service retry again, or \
+             escalate.",
+            ),
         ],
     }
 }
 
-/// The recoverer's last sign, and by whom: whoever runs it is to be called.
+/// Says when the recoverer was last active, and whom to call about it.
 fn whom_to_call(world: &World, now: Now) -> String {
     let snapshot = world.picture.snapshot();
     let changes = snapshot
@@ -179,10 +204,10 @@ fn whom_to_call(world: &World, now: Now) -> String {
         (_, ran) => (ran, None),
     };
     let last = last.map_or_else(
-        || "The recoverer has left no sign.".to_owned(),
+        || "No activity of the recoverer was seen.".to_owned(),
         |(when, what)| {
             format!(
-                "The recoverer's last sign, {} ago: {what}.",
+                "The recoverer was last active {} ago: {what}.",
                 words(age(when, at))
             )
         },
@@ -191,13 +216,13 @@ fn whom_to_call(world: &World, now: Now) -> String {
     format!("{last} Call {whom}.")
 }
 
-/// After the end: what was asked of the recoverer beside what the record says now.
+/// Compares what the recoverer was asked to do with the record as it is now.
 pub fn came_of_lines(world: &World, id: &RecordId, width: usize, now: Now) -> Vec<Line> {
     let Some(seen) = world.hand_backs.get(id) else {
         return Vec::new();
     };
     let request = &seen.request;
-    // What nobody took needs no reading back: nothing was asked of anybody.
+    // A request that nobody claimed has no result to verify.
     let came_to_something = match request.state {
         // A decision that nobody took is finished only because the rows agree with it.
         ResumeState::Finished => request.is_retry() || request.worker.is_some(),
@@ -217,7 +242,7 @@ pub fn came_of_lines(world: &World, id: &RecordId, width: usize, now: Now) -> Ve
         .filter(|facts| facts.at >= request.state_at)
     else {
         let why = world.trouble_of(id).unwrap_or("it is being read again");
-        return vec![not_known("what the record says now", why)];
+        return vec![not_known("the record's current state", why)];
     };
     let (title, results) = if request.is_retry() {
         ("ASKED OF THE RECOVERER", hand_back_result(request, after))
@@ -236,12 +261,12 @@ pub fn came_of_lines(world: &World, id: &RecordId, width: usize, now: Now) -> Ve
     sides(title, &rows, meant, width)
 }
 
-/// What the NEXT column says instead of a step, while a record is handed back.
+/// Returns the text that replaces the step in the NEXT column while a request is open.
 pub fn next_word(world: &World, id: &RecordId, now: Now) -> Option<Span> {
     let seen = world.hand_backs.get(id)?;
     let span = |role: Role, text: String| Some(Span { role, text });
     if world.hand_back_doubt(seen, now).is_some() {
-        return span(Role::Unknown, "at service ?".to_owned());
+        return span(Role::Unknown, "released ?".to_owned());
     }
     if seen.request.waits_for_service() {
         return span(Role::Info, WAITING_FOR_SERVICE.to_owned());
@@ -250,15 +275,15 @@ pub fn next_word(world: &World, id: &RecordId, now: Now) -> Option<Span> {
     match seen.request.state {
         ResumeState::Waiting => span(
             Role::Info,
-            format!("at service {}", short(age(seen.request.at, at))),
+            format!("released {}", short(age(seen.request.at, at))),
         ),
         ResumeState::Unanswered => span(
             Role::Caution,
-            format!("NO ANSWER {}", short(age(seen.request.at, at))),
+            format!("UNCLAIMED {}", short(age(seen.request.at, at))),
         ),
         ResumeState::Taken => span(
             Role::Info,
-            format!("taken {}", short(age(seen.request.state_at, at))),
+            format!("claimed {}", short(age(seen.request.state_at, at))),
         ),
         ResumeState::Finished
         | ResumeState::Refused
@@ -267,7 +292,7 @@ pub fn next_word(world: &World, id: &RecordId, now: Now) -> Option<Span> {
     }
 }
 
-/// One unit: the column is narrow.
+/// Formats a duration with a single unit, because the column is narrow.
 fn short(length: Seconds) -> String {
     match length.0 {
         0..60 => format!("{}s", length.0),
@@ -276,7 +301,7 @@ fn short(length: Seconds) -> String {
     }
 }
 
-/// What the recoverer is to do now, in a line; nothing when it has nothing to do.
+/// Summarises the open retry requests in one line, if there are any.
 pub fn overview_line(world: &World, snapshot: &Snapshot, now: Now) -> Option<Line> {
     let open: Vec<&ResumeRequest> = snapshot
         .resumes
@@ -287,9 +312,9 @@ pub fn overview_line(world: &World, snapshot: &Snapshot, now: Now) -> Option<Lin
     let oldest = open.iter().map(|one| one.at).min()?;
     let many = |state: ResumeState| open.iter().filter(|one| one.state == state).count();
     let parts = [
-        (many(ResumeState::Unanswered), "NOBODY ANSWERS"),
+        (many(ResumeState::Unanswered), "NOT CLAIMED"),
         (many(ResumeState::Waiting), "waiting"),
-        (many(ResumeState::Taken), "taken, may be charging"),
+        (many(ResumeState::Taken), "claimed, may be charging"),
     ];
     let parts: Vec<String> = parts
         .iter()
@@ -303,12 +328,12 @@ pub fn overview_line(world: &World, snapshot: &Snapshot, now: Now) -> Option<Lin
     };
     let oldest = words(age(oldest, world.db_now(now)));
     Some(
-        Line::new(role, format!("{sign} left to the service "))
-            .then(format!("{} · oldest {oldest} (8)", parts.join(" · "))),
+        Line::new(role, format!("{sign} released for retry "))
+            .then(format!("{} · oldest {oldest} (tab 8)", parts.join(" · "))),
     )
 }
 
-/// The hand backs of the last day, open ones first, for the Audit screen.
+/// Lists the requests of the last day for the audit screen, open ones first.
 pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
     let mut all: Vec<&Seen> = world.hand_backs.newest_first().collect();
     all.sort_by_key(|seen| !seen.request.state.is_open());
@@ -341,7 +366,7 @@ pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
                 .as_ref()
                 .map_or_else(String::new, |worker| format!(" by {worker}"));
             let what = if request.is_retry() {
-                "left to the service".to_owned()
+                "released for retry".to_owned()
             } else {
                 format!("{}, decided", request.task())
             };
@@ -356,7 +381,7 @@ pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
     if let Some(more) = all.len().checked_sub(LISTED).filter(|more| *more > 0) {
         lines.push(Line::new(
             Role::Dim,
-            format!("   {more} more were left to the service in the last day."),
+            format!("   {more} more requests went to the service in the last day."),
         ));
     }
     lines

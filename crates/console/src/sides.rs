@@ -1,4 +1,4 @@
-//! What was asked beside what was read back, line by line.
+//! Shows each planned step beside what was verified afterwards.
 
 use crate::ui::{Line, Role};
 use guard::plan_line::ReadBack;
@@ -18,10 +18,7 @@ pub enum Meant {
 pub fn sides(head: &str, rows: &[(String, ReadBack)], meant: Meant, width: usize) -> Vec<Line> {
     let left = (width * 11 / 20).max(10);
     let right = width.saturating_sub(left + 2).max(10);
-    let mut lines = vec![Line::new(
-        Role::Heading,
-        format!("{head:<left$}  CONFIRMED BY READING BACK"),
-    )];
+    let mut lines = vec![Line::new(Role::Heading, format!("{head:<left$}  VERIFIED"))];
     for (place, (asked, said)) in rows.iter().enumerate() {
         let (role, said) = match (said, meant) {
             (ReadBack::Yes(what), _) => (Role::Good, format!("ok yes  {what}")),

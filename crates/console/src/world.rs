@@ -13,8 +13,8 @@ use guard::action::Request;
 use guard::plan::step_for;
 use guard::record_facts::RecordFacts;
 use guard::server::ServerFacts;
-use monitor::alarm::{self, Assessment, Normals};
-use monitor::cause::{self, Group};
+use monitor::alarm::{Assessment, Normals};
+use monitor::cause::Group;
 use monitor::snapshot::{Attention, Signal, Snapshot};
 use monitor::trend::History;
 use payments::evidence::Evidence;
@@ -177,11 +177,10 @@ impl World {
 
     /// Returns the snapshot and its alarms.
     pub fn assessed(&self) -> Option<(&Snapshot, &Assessment)> {
-        let seen = self.picture.shown()?;
+        let situation = &self.picture.shown()?.situation;
         Some((
-            &seen.snapshot,
-            seen.assessment
-                .get_or_init(|| alarm::assess(&seen.snapshot, &self.setup.normals)),
+            situation.snapshot(),
+            situation.assessment(&self.setup.normals),
         ))
     }
 
@@ -190,8 +189,7 @@ impl World {
         let Some(seen) = self.picture.shown() else {
             return &[];
         };
-        seen.causes
-            .get_or_init(|| cause::groups(&seen.snapshot, &self.waiting()).into())
+        seen.situation.causes(self.setup.context.policy.stuck_after)
     }
 
     /// Returns the listed records that the Overview's headline counts.
@@ -199,8 +197,8 @@ impl World {
         let Some(seen) = self.picture.shown() else {
             return Vec::new();
         };
-        let find = || cause::waiting_places(&seen.snapshot, self.setup.context.policy.stuck_after);
-        cause::records_at(&seen.snapshot, seen.waiting.get_or_init(find))
+        seen.situation
+            .unresolved(self.setup.context.policy.stuck_after)
     }
 
     /// The records that wait for one reason.

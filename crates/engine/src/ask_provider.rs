@@ -1,4 +1,5 @@
-//! A whole look-up: calibrate, ask the provider in its own terms, and check every candidate charge against the database.
+//! Runs a complete look-up: calibrates the provider, queries it, and checks each candidate charge
+//! against the database.
 
 use super::calibration::calibrate;
 use super::clock;
@@ -9,7 +10,8 @@ use payments::query::Query;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
-/// Looks up several payments, and returns their evidence in the same order. A list that answers several is read once.
+/// Looks up several payments, and returns their evidence in the same order. A list of charges that
+/// covers several payments is fetched only once.
 pub async fn ask_provider(
     store: &PgStore,
     provider: &HttpProvider,
@@ -34,14 +36,15 @@ pub async fn ask_provider(
     all
 }
 
-/// The same for one payment.
+/// Looks up one payment.
 pub async fn ask_about(store: &PgStore, provider: &HttpProvider, query: &Query) -> Evidence {
     let mut all = ask_provider(store, provider, std::slice::from_ref(query)).await;
     all.pop()
         .unwrap_or_else(|| unreachable_evidence(provider, query, "no look-up was made".to_owned()))
 }
 
-/// Puts the charges of a look-up into our own ids, and asks the database whose they are.
+/// Translates the ids on the charges into our own, and asks the database which payment owns each
+/// charge.
 async fn attribute(
     store: &PgStore,
     links: &Links,
@@ -63,7 +66,8 @@ async fn attribute(
     }
     let as_sent = observed.clone();
     let named = store.attribute(observed, links).await;
-    // Our own values need no database, and they stay ours where several rows share a code.
+    // Ids that we sent for this payment belong to it, even if several rows share the same order
+    // code.
     for (hit, before) in observed.iter_mut().zip(as_sent) {
         if sent.order.is_some() && before.order == sent.order {
             hit.order.clone_from(&query.order);
@@ -74,7 +78,7 @@ async fn attribute(
     }
     let named = named.unwrap_or_else(|error| {
         unanswered.get_or_insert(format!(
-            "whose charges these are could not be read: {error}"
+            "the payments that own these charges could not be read: {error}"
         ));
         Vec::new()
     });
@@ -82,7 +86,8 @@ async fn attribute(
 }
 
 fn not_asked(provider: &HttpProvider, query: &Query, error: &StoreError) -> Evidence {
-    let why = format!("not asked, because the ids that it was sent could not be read: {error}");
+    let why =
+        format!("the look-up was not sent, because the payment's ids could not be read: {error}");
     unreachable_evidence(provider, query, why)
 }
 

@@ -1,4 +1,6 @@
-//! Calibrates a provider against the paid payments of one database.
+//! Checks that a provider's key and account can find payments that the database records as paid.
+//!
+//! Only after this check, called calibration, can an empty response count as "not charged".
 
 use super::clock;
 use payments::calibration::{Calibration, CalibrationReport};
@@ -7,7 +9,8 @@ use payments::evidence::Mode;
 use provider::{ExpectedMode, HttpProvider};
 use store::postgres::PgStore;
 
-/// Returns the provider's current calibration for this database, and makes one if there is none.
+/// Returns the provider's calibration for this database, and calibrates first if there is no
+/// current one.
 pub async fn calibrate(store: &PgStore, provider: &HttpProvider) -> CalibrationReport {
     let environment = store.configured_environment();
     let database = environment.map_or("", |environment| environment.name.as_str());

@@ -1,29 +1,30 @@
-//! The console's clock: the one place of this room that reads it.
+//! The system clock and timers. The pure crates receive the time as an argument.
 
 use std::time::Duration;
 
 use payments::time::Now;
 
-/// What time it is, by this machine.
+/// Returns the current time on this machine.
 #[expect(
     clippy::disallowed_methods,
-    reason = "the shell owns the clock and gives the time to everyone else"
+    reason = "the engine reads the clock and passes the time to the pure crates"
 )]
 pub fn now() -> Now {
     Now(chrono::Utc::now())
 }
 
-/// Lets time pass without a screen, for commands that watch for a while.
+/// Sleeps for the given duration.
 pub async fn pause(length: Duration) {
     tokio::time::sleep(length).await;
 }
 
-/// What the work comes to, if it ends in time.
+/// Awaits a future, and returns `None` if it takes longer than the given duration.
 pub async fn within<T>(length: Duration, work: impl Future<Output = T>) -> Option<T> {
     tokio::time::timeout(length, work).await.ok()
 }
 
-/// Returns what tells the time since now, however the clock is set meanwhile.
+/// Starts a stopwatch. The returned function gives the elapsed time, unaffected by changes to the
+/// system clock.
 pub fn stopwatch() -> impl Fn() -> Duration {
     let began = tokio::time::Instant::now();
     move || began.elapsed()

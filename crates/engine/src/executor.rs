@@ -1,6 +1,7 @@
-//! Carries out what the guard has armed: look-ups, the last look before a resume, and the call itself.
+//! Carries out actions that have passed the guard, including the final check with the provider
+//! before a resume.
 //!
-//! The console and `unstuck resume` both change records through [`Executor::execute`] and nothing else.
+//! The console and `unstuck resume` both change records only through [`Executor::execute`].
 
 use std::sync::Arc;
 
@@ -15,19 +16,19 @@ use payments::policy::Context;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
-/// Where evidence of a look-up goes.
+/// Selects where the evidence of a look-up is kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Keeping {
-    /// Into the database, with an intent and an outcome in the log.
+    /// In the database, with the intent and the outcome in the audit log.
     Stored,
-    /// Nowhere: it is kept in memory for this session, and marked so.
+    /// In memory, until the program ends.
     ForTheSession,
 }
 
 /// The outcome of an action, with the look-up that it made.
 pub type Executed = (Outcome, Option<Evidence>);
 
-/// The database, the providers and the person on whose behalf actions run.
+/// The database, the providers and the operator that actions run with.
 #[derive(Clone, Copy)]
 pub struct Executor<'a> {
     pub store: &'a PgStore,
@@ -36,7 +37,7 @@ pub struct Executor<'a> {
 }
 
 impl<'a> Executor<'a> {
-    /// Carries out an armed change. `keeping` applies to a look-up only.
+    /// Carries out a change that has passed the guard. `keeping` applies only to a look-up.
     pub async fn execute(self, armed: Armed, keeping: Keeping) -> Executed {
         let sent = if armed.change() == &Change::LookUp {
             Box::pin(self.look_up(armed, keeping)).await
@@ -48,7 +49,8 @@ impl<'a> Executor<'a> {
         sent.unwrap_or_else(|why| (not_sent(&why.to_string()), None))
     }
 
-    /// Asks the provider once more: minutes pass between look-up and phrase, and a refund or a late charge takes seconds.
+    /// Checks with the provider once more, and then acts. A refund or a late charge can arrive
+    /// between the operator's look-up and the confirmation.
     async fn confirm_and_act(self, armed: Armed) -> Result<Executed, NotAsked> {
         let last_look = self.source(&armed).await?.answer().await;
         if armed.is_confirmed_by(&last_look) {
@@ -59,26 +61,30 @@ impl<'a> Executor<'a> {
             }
             return Ok((outcome, None));
         }
-        // Where it cannot be stored, the caller keeps it for the session.
+        // If the evidence cannot be stored, the caller keeps it in memory.
         let look_up = armed.into_look_up(self.context);
         if let Ok(intent) = self.store.begin_lookup(&look_up).await {
             self.store.keep(look_up, intent, &last_look).await;
         }
         let why = format!(
-            "asked once more, {} does not confirm your look-up.",
+            "the final check with {} did not confirm your look-up.",
             last_look.provider
         );
         Ok((not_sent(&why), Some(last_look)))
     }
 
-    /// Runs the team's command between two rows of the log. The caller reads its result back from there.
+    /// Runs the team's finish command, and logs its start and its end. The caller reads the result
+    /// from the audit log.
     async fn run_command(self, command: PendingCommand) {
         if let Err(why) = self.store.start_command(&command).await {
             return tracing::warn!("the command in [finish] was not started: {why}");
         }
         let end = run_process(&command).await;
         if let Err(why) = self.store.end_command(command, &end).await {
-            tracing::warn!("not written to the log ({why}): {}", end.as_str());
+            tracing::warn!(
+                "the end of the command was not written to the audit log ({why}): {}",
+                end.as_str()
+            );
         }
     }
 

@@ -1,8 +1,9 @@
-//! Faults on purpose, for the tests that prove what they leave behind. Debug builds only: a release has none of it.
+//! Fault injection for tests. It exists only in debug builds.
 //!
-//! `UNSTUCK_PANIC` asks for a panic at the next ctrl-l. `UNSTUCK_FAULT_LINE` names a TCP address of this machine: of
-//! every moment of an action ([`payments::fault`]) the console says `at MOMENT WHAT ABOUT` there and goes on
-//! when it is answered `go` (or `run`: to the end of this action), so that a test can end it or cut its connections at exactly that moment.
+//! `UNSTUCK_FAULT_LINE` holds a local TCP address. At each step of an action (see
+//! [`payments::fault`]), the program sends `at MOMENT WHAT ABOUT` there and waits. The reply `go`
+//! continues to the next step, and `run` continues to the end of the action. A test can therefore
+//! kill the program, or cut its connections, at an exact step.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,18 +15,18 @@ use tokio::sync::Mutex;
 use futures_util::future::BoxFuture;
 use payments::fault::{Moment, watch};
 
-/// The variable that names the line.
+/// The environment variable that holds the test's address.
 const LINE: &str = "UNSTUCK_FAULT_LINE";
 
-/// Whether an action still asks before it goes on; one for all its tasks.
+/// True while an action still pauses at each step. All tasks of one action share it.
 type Asks = Arc<AtomicBool>;
 
 tokio::task_local! {
-    /// Set in the tasks of an action: polls and what is read for the screen go on undisturbed.
+    /// Set only in the tasks of an action, so that polls and other reads never pause.
     static IN_ACTION: Asks;
 }
 
-/// Marks a task as part of an action: a new one, or the one whose task starts it.
+/// Marks a future as part of the current task's action, or as a new action if there is none.
 pub fn action<F: Future>(work: F) -> impl Future<Output = F::Output> {
     let asks = IN_ACTION
         .try_with(Arc::clone)
@@ -33,14 +34,14 @@ pub fn action<F: Future>(work: F) -> impl Future<Output = F::Output> {
     IN_ACTION.scope(asks, work)
 }
 
-/// Listens to the test that asked for it, if one did.
+/// Installs the hook that pauses actions, if a test has set the variable.
 pub fn listen() {
     if std::env::var_os(LINE).is_some() {
         watch(hook);
     }
 }
 
-/// The line; `None` before the first moment, and after the test hung up.
+/// The connection to the test. It is `None` before the first step and after the test disconnects.
 static OPEN: Mutex<Option<BufReader<TcpStream>>> = Mutex::const_new(None);
 
 fn hook(moment: Moment, what: &str, about: &str) -> Option<BoxFuture<'static, ()>> {
@@ -53,21 +54,21 @@ fn hook(moment: Moment, what: &str, about: &str) -> Option<BoxFuture<'static, ()
         match report(&said).await {
             Ok(Answer::Go) => {}
             Ok(Answer::Run) => asks.store(false, Ordering::SeqCst),
-            // A line that broke is a test that ended: go on.
-            Err(error) => tracing::debug!(%error, "nobody is on the line"),
+            // A broken connection means that the test has ended, so the action continues.
+            Err(error) => tracing::debug!(%error, "the test is no longer connected"),
         }
     }))
 }
 
-/// What the test answers.
+/// The test's reply at a step.
 enum Answer {
-    /// To the next moment.
+    /// Continue to the next step.
     Go,
-    /// To the end of the action.
+    /// Continue to the end of the action.
     Run,
 }
 
-/// Says where we are, and waits for the answer.
+/// Reports the current step to the test, and waits for its reply.
 async fn report(said: &str) -> std::io::Result<Answer> {
     let mut open = OPEN.lock().await;
     let mut line = match open.take() {

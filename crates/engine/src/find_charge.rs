@@ -1,4 +1,5 @@
-//! Finds the rows of a charge whose id no row stores, by asking the provider about that id.
+//! Finds the payment behind a charge id that the database does not store, by asking the provider
+//! about it.
 
 use std::sync::Arc;
 
@@ -14,7 +15,7 @@ use store::postgres::PgStore;
 use triage::candidates::Candidate;
 use triage::search_term::SearchTerm;
 
-/// A charge that a provider knows, and the rows that its other ids and its links lead to.
+/// A charge that a provider knows, and the rows that match its other ids or its metadata.
 pub struct FoundCharge {
     pub provider: ProviderName,
     pub charge: Observed,
@@ -35,7 +36,7 @@ pub enum FindChargeError {
     },
 }
 
-/// Asks each provider about `id`. Returns `None` when all of them say that they do not know it.
+/// Asks each provider about `id`. Returns `None` if all of them respond that they do not know it.
 pub async fn find_charge(
     store: &PgStore,
     providers: &[Arc<HttpProvider>],
@@ -72,7 +73,8 @@ pub async fn find_charge(
     failure.map_or(Ok(None), Err)
 }
 
-/// Searches by the charge's ids, then by the payment and the order that it names. The first that finds a row counts.
+/// Searches the database by the charge's ids, then by its payment, order and key, and returns the
+/// first match.
 async fn candidates(store: &PgStore, charge: &Observed) -> Result<Vec<Candidate>, StoreError> {
     let ids = std::iter::once(&charge.provider_ref).chain(&charge.aliases);
     let searches = ids
@@ -91,9 +93,9 @@ async fn candidates(store: &PgStore, charge: &Observed) -> Result<Vec<Candidate>
     Ok(Vec::new())
 }
 
-/// Searches the database, and asks the providers about a provider id that it does not have.
+/// Searches the database, and asks the providers if the term is a provider id that no row stores.
 ///
-/// The ticket screen can only open rows, so a charge without one is described in the error.
+/// The ticket screen can only open rows, so a charge without a row is described in the error.
 pub async fn find_for_ticket(
     store: &PgStore,
     providers: &[Arc<HttpProvider>],

@@ -1,4 +1,4 @@
-//! Runs the process of `[finish] command`. `guarded` decides whether it may run, and logs it.
+//! Runs the process of `[finish] command`. The executor decides whether it may run, and logs it.
 
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
@@ -18,12 +18,12 @@ use payments::mask::Masks;
 /// Variables with this prefix hold the console's own credentials, which the command does not get.
 const OWN_VARIABLES: &str = "UNSTUCK_";
 
-/// The number of bytes at the end of the output in which the last line is looked for.
+/// The number of bytes at the end of the output that are searched for its last line.
 const TAIL: u64 = 4096;
 
 const LONGEST_LINE: usize = 200;
 
-/// Runs the command until it ends or its time is over.
+/// Runs the command, and kills it if it exceeds its timeout.
 pub async fn run_process(command: &PendingCommand) -> CommandEnd {
     let limit = command.line().timeout;
     let (mut child, output) = match spawn(command) {
@@ -43,7 +43,8 @@ pub async fn run_process(command: &PendingCommand) -> CommandEnd {
     }
 }
 
-/// The output goes to a file without a name. A pipe would stay open as long as any process that the command left behind.
+/// Starts the command with its output in a temporary file. A pipe would stay open as long as any
+/// process that the command left running.
 fn spawn(command: &PendingCommand) -> io::Result<(Child, File)> {
     let line = command.line();
     let output = tempfile::tempfile()?;

@@ -1,4 +1,5 @@
-//! Reads what is known of some records and judges it, the way screen 7 does. `triage` and `show` share it.
+//! Collects the data for one support question and reaches a verdict, for `triage`, `show` and
+//! refund sheets.
 
 use super::ask_provider::ask_provider;
 use super::look_up::follow_up;
@@ -20,26 +21,26 @@ use triage::case::money;
 use triage::inquiry::{self, KeyFile};
 use triage::verdict::Triage;
 
-/// How many keys of a case are read whole and asked about, as in a bulk look-up.
+/// The most idempotency keys of one case that are read in full and looked up.
 pub const MOST_KEYS: usize = 25;
 
-/// One key of a case, as it was read.
+/// One idempotency key of a case, with its record and its new look-ups.
 pub struct Key {
     pub id: RecordId,
-    /// Its record; absent when it is gone.
+    /// The record of this key, or `None` if it no longer exists.
     pub dossier: Option<RecordFacts>,
-    /// What was asked just now.
+    /// The look-ups that this run has made.
     pub asked: Vec<Evidence>,
 }
 
-/// What was read for one question.
+/// The rows and look-ups that were collected for one support question.
 pub struct Inquiry {
     pub case: Case,
     pub keys: Vec<Key>,
 }
 
 impl Inquiry {
-    /// Reads the orders of these records. `None`: our books know nothing of them.
+    /// Reads the orders of these records. Returns `None` if the database has nothing about them.
     pub async fn read(store: &PgStore, ids: &[RecordId]) -> Result<Option<Self>, StoreError> {
         let mut case: Option<Case> = None;
         for id in ids {
@@ -52,11 +53,13 @@ impl Inquiry {
         let Some(mut case) = case else {
             return Ok(None);
         };
-        // What is judged is the purchase of these records, not every order whose charge is on one of them.
+        // The verdict covers the purchase of these records, and not other orders that share a
+        // charge with them.
         case.found = ids.to_vec();
         let mut known = case.keys_to_ask();
         if known.is_empty() {
-            // A charge that only a report shows has no key of ours: it is asked about by its own id.
+            // A charge that appears only in a settlement report has no key, so it is looked up by
+            // its own id.
             known.extend(ids.iter().cloned());
         }
         let mut keys = Vec::new();
@@ -71,7 +74,7 @@ impl Inquiry {
         Ok(Some(Self { case, keys }))
     }
 
-    /// Whether the provider answered just now about every key.
+    /// Returns true if the provider has responded about every key in this run.
     pub fn was_answered(&self) -> bool {
         self.keys.iter().all(|key| {
             key.asked
@@ -95,7 +98,7 @@ impl Inquiry {
         inquiry::answer(&self.case, &keys, context, self.now())
     }
 
-    /// The database's time when it was read, or that of the latest look-up, whichever is later.
+    /// Returns the time of the newest data, which is either a database read or a look-up.
     fn now(&self) -> Instant {
         let read = self
             .keys
@@ -119,7 +122,8 @@ impl Key {
     }
 }
 
-/// Asks the providers about the keys of some cases: a list that answers several of them is read once. Nothing of it is stored.
+/// Looks up the keys of several inquiries, without storing the results. A list of charges that
+/// covers several keys is fetched only once.
 pub async fn look_up(
     store: &PgStore,
     providers: &[Arc<HttpProvider>],
@@ -135,7 +139,8 @@ pub async fn look_up(
         let more = inquiry.case.keys().len().saturating_sub(MOST_KEYS);
         if more > 0 {
             unanswered.push(format!(
-                "The provider was not asked about {more} more keys: at most {MOST_KEYS} at once."
+                "The provider was not asked about {more} more keys, because the limit is \
+                 {MOST_KEYS} at once."
             ));
         }
     }
@@ -149,7 +154,7 @@ pub async fn look_up(
                 keys.push(key);
                 queries.push(query);
             }
-            None => unanswered.push(not_asked(key, "neither its record nor a payment is there")),
+            None => unanswered.push(not_asked(key, "it has neither a record nor a payment")),
         }
     }
     for (name, (keys, queries)) in by_provider {
@@ -181,7 +186,7 @@ pub async fn look_up(
     }
 }
 
-/// What a look-up did not tell, in the provider's words.
+/// Describes a look-up that failed, found nothing or may be incomplete.
 fn no_answer(id: &RecordId, evidence: &Evidence) -> Option<String> {
     match &evidence.outcome {
         LookupOutcome::Found {
@@ -200,7 +205,7 @@ fn no_answer(id: &RecordId, evidence: &Evidence) -> Option<String> {
     }
 }
 
-/// What to ask about a key, and whom. `None`: nothing is known that could be asked by.
+/// Returns the provider and the query for a key, or `None` if there is no id to search by.
 fn query(
     case: &Case,
     key: &Key,
@@ -213,7 +218,7 @@ fn query(
             Query::about(&dossier.detail, operator.clone())
                 .until_last_send(&dossier.detail, policy),
         )),
-        // The record may be gone and its payment there: that is what some questions are about.
+        // The record may have been removed while its payment still exists.
         None => of_the_payment(case, &key.id, operator)
             .or_else(|| of_the_report(case, &key.id, operator)),
     }
@@ -244,13 +249,14 @@ fn of_the_payment(
     Some((row.provider.clone(), query))
 }
 
-/// A charge that our books know nothing of: its provider stands for the scope, its own id for the key.
+/// Builds the query for a charge that appears only in a settlement report. Its id has the provider
+/// as the scope and the charge id as the key.
 fn of_the_report(
     case: &Case,
     id: &RecordId,
     operator: &Operator,
 ) -> Option<(Option<ProviderName>, Query)> {
-    // `txn_` is a line of Stripe's balance, where the report does not name the charge.
+    // A `txn_` id names a Stripe balance transaction, and not a charge.
     let same =
         |of: &ProviderRef| of.as_str() == id.key.as_str() && !of.as_str().starts_with("txn_");
     let line = case

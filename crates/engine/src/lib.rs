@@ -5,17 +5,20 @@
 
 pub mod ask_provider;
 pub mod calibration;
+pub mod changes;
 pub mod clock;
 pub mod executor;
 #[cfg(debug_assertions)]
-pub mod fault;
+mod fault;
 pub mod find_charge;
 mod finish_command;
 pub mod inquiry;
 pub mod live;
 pub mod look_up;
 mod missed_event;
+pub mod observer;
 pub mod poller;
 pub mod refunds;
 pub mod responses;
 pub mod sources;
+pub mod worker;

@@ -1,6 +1,8 @@
-//! Runs live reconciliation for one provider: it carries out the steps that `payments::live` names, and publishes the result.
+//! Runs live reconciliation for one provider, and publishes the results.
 //!
-//! Databases that share a provider share its comparison, because a charge that one of them does not know may be another's.
+//! The state machine in [`payments::live`] chooses each step, and this module performs its IO.
+//! Databases that share a provider are reconciled together, because a charge that one of them does
+//! not know may belong to another.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -28,44 +30,47 @@ mod feed;
 mod steps;
 mod storage;
 
-/// After this time a round starts no further step. The next round continues.
+/// The time after which a round starts no further step. The next round continues the work.
 const ROUND_TIME: Duration = Duration::from_secs(20);
 
-/// An open console compares this often while the newest charge is younger than [`BUSY_FOR`].
+/// An open console reconciles at this interval while the newest charge is younger than
+/// [`BUSY_FOR`].
 const BUSY_EVERY: Seconds = Seconds(60);
 const BUSY_FOR: Seconds = Seconds(900);
 
-/// The pause between two updates of a console. An update without a round asks only the databases.
+/// The bounds of the pause between two updates. An update that starts no round queries only the
+/// databases.
 const SHORTEST_PAUSE: Seconds = Seconds(5);
 const LONGEST_PAUSE: Seconds = Seconds(60);
 
-/// Who the comparison is for.
+/// Selects whether reconciliation runs once or keeps running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cadence {
-    /// A command that ends. It lists at most every `compare_every`.
+    /// For a command such as `check`. It lists the provider's charges at most once per
+    /// `compare_every`.
     Once,
-    /// An open console.
+    /// For an open console, until it is closed.
     Continuous,
 }
 
-/// What a comparison is started with.
+/// The settings and connections that a [`Reconciler`] needs.
 pub struct Setup {
     pub provider: Arc<HttpProvider>,
-    /// The provider's configuration as text. A stored comparison is made again when it changes.
+    /// The provider's configuration as text. The stored state is discarded when this changes.
     pub settings: String,
     pub other_providers: Vec<ProviderName>,
     pub policy: Policy,
-    /// Every database that can have the provider's payments, by name.
+    /// Every database that may hold payments of this provider, with its name.
     pub databases: Vec<(String, Arc<PgStore>)>,
     pub persistence: Persistence,
     pub cadence: Cadence,
 }
 
-/// Whether the state outlasts the process.
+/// Selects whether the state of reconciliation is kept after the program ends.
 #[derive(Debug, Clone)]
 pub enum Persistence {
     Memory,
-    /// In schema `unstuck` where the login may store it, else in this directory.
+    /// Stores it in schema `unstuck` if the database user may, and otherwise in this directory.
     Stored {
         directory: Option<PathBuf>,
     },
@@ -116,7 +121,7 @@ impl Reconciler {
         }
     }
 
-    /// Returns each database's view of the comparison.
+    /// Returns one subscription to the results for each database.
     pub fn subscriptions(&self) -> Vec<Subscription> {
         let subscribe = |database| Subscription {
             provider: self.scope.provider.clone(),
@@ -128,7 +133,8 @@ impl Reconciler {
             .collect()
     }
 
-    /// Compares from the first answered poll on, for as long as somebody holds a subscription.
+    /// Starts reconciling after the first successful poll, and stops when the last subscription is
+    /// dropped.
     pub fn start(mut self) -> Vec<Subscription> {
         let subscriptions = self.subscriptions();
         let published = self.published.clone();
@@ -173,7 +179,8 @@ impl Reconciler {
         self.state.next_round(&self.scope, every, now)
     }
 
-    /// Runs a round if one is due, and else only checks the findings against the rows. Returns what each database is shown.
+    /// Runs a round if one is due, and otherwise only checks the open findings against the rows.
+    /// Returns one summary for each database.
     pub async fn update(&mut self, now: Instant) -> Vec<Summary> {
         self.databases.begin().await;
         for stored in self.storage.load(&mut self.databases).await {
@@ -187,7 +194,7 @@ impl Reconciler {
         let is_due = self.next_round(now).is_none();
         self.compare(now, is_due).await;
         if self.databases.has_slow_one() {
-            // The others have their findings now. From here on the slow one is waited for.
+            // Publish the findings of the fast databases first, and then wait for the slow one.
             self.publish(now, Progress::WaitingForSlow);
             self.databases.patience = Patience::WaitForAll;
             self.databases.begin().await;
@@ -224,7 +231,7 @@ impl Reconciler {
             && let Some(step) = round.next_step()
         {
             let is_listing = matches!(step, Step::List(_));
-            // Monitoring may end a long run early, and the next one should not start from the beginning.
+            // Save the progress, because a monitoring system may kill a long run.
             if is_listing && has_listed {
                 self.storage.save(worker.databases, round.state()).await;
             }
@@ -252,7 +259,8 @@ impl Reconciler {
     fn publish(&self, now: Instant, progress: Progress) -> Vec<Summary> {
         let mut summaries = Vec::new();
         for (index, store) in self.databases.stores().enumerate() {
-            // A provider that fails concerns everybody, and must not be hidden by the failure of another database.
+            // A provider's failure affects every database, so another database's failure must not
+            // hide it.
             let is_provider_blocked = matches!(
                 self.state.phase(),
                 Phase::Blocked(problem) if !matches!(problem, Problem::Database { .. })

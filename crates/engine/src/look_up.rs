@@ -1,4 +1,5 @@
-//! Asks what happened to a payment: its provider, or the loaded settlement reports where the provider has no adapter.
+//! Looks up one payment at its provider, or in the loaded settlement reports if the provider has no
+//! adapter.
 
 use std::sync::Arc;
 
@@ -13,27 +14,28 @@ use payments::record::RecordDetail;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
-/// Why a look-up was not made.
+/// The reason why a look-up could not be made.
 #[derive(Debug, thiserror::Error)]
 pub enum NotAsked {
     #[error("{0}.")]
     Store(#[from] StoreError),
-    #[error("the record is not there.")]
+    #[error("the record does not exist.")]
     NoRecord,
-    #[error("which provider was asked is not known. Escalate it (a h).")]
+    #[error("the payment's provider is not known. Escalate the record.")]
     ProviderNotKnown,
     #[error(
-        "no adapter is configured for provider {0}, and no settlement report that was loaded names this payment. \
-         Add [providers.{0}] to unstuck.toml, or load its report (unstuck reconcile)."
+        "no adapter is configured for provider {0}, and no loaded settlement report contains \
+         this payment. Add [providers.{0}] to unstuck.toml, or load its report with unstuck \
+         reconcile."
     )]
     NoAdapter(ProviderName),
     #[error("no adapter is configured for provider {0}, and its reports cannot be read ({1}).")]
     ReportsUnreadable(ProviderName, StoreError),
-    #[error("the intent could not be logged ({0}).")]
+    #[error("the look-up could not be written to the audit log ({0}).")]
     IntentNotLogged(StoreError),
 }
 
-/// The source that can tell what happened to one payment.
+/// The place where one payment is looked up.
 pub enum Source<'a> {
     Provider {
         provider: &'a HttpProvider,
@@ -41,7 +43,7 @@ pub enum Source<'a> {
         detail: Box<RecordDetail>,
         query: Box<Query>,
     },
-    /// What the loaded settlement reports said just now.
+    /// The evidence that was found in the loaded settlement reports.
     Reports(Box<Evidence>),
 }
 
@@ -91,10 +93,10 @@ impl<'a> Source<'a> {
     }
 }
 
-/// Completes a look-up whose response names something that our rows lack, such as the order.
+/// Repeats a look-up if its response revealed an id that our rows lack, such as the order.
 ///
-/// Every look-up of a record passes through here, so that the last look asks the same questions as the first. Returns
-/// the look-up that counts and, if the record was read again, what it is known to be now.
+/// Every look-up of a record passes through here, so that the final check sends the same queries as
+/// the first look-up. Returns the final evidence, and the record if it was read again.
 pub async fn follow_up(
     store: &PgStore,
     provider: &HttpProvider,
@@ -118,14 +120,14 @@ async fn ask_again(
     }
     let facts = match store.record_facts(&detail.record.id).await {
         Ok(Some(facts)) => facts,
-        Ok(None) => return (incomplete(first, "the record is gone"), None),
+        Ok(None) => return (incomplete(first, "the record no longer exists"), None),
         Err(why) => return (incomplete(first, &why.to_string()), None),
     };
     let query = Query::about(&facts.detail, first.operator.clone())
         .until_last_send(&facts.detail, store.policy());
     let second = ask_about(store, provider, &query).await;
     if second.charges().is_empty() {
-        let why = format!("asked again: {}", second.outcome.word());
+        let why = format!("a second request gave: {}", second.outcome.word());
         return (incomplete(first, &why), Some(facts));
     }
     if !store.learn_from(&facts.detail, &second) {

@@ -1,4 +1,4 @@
-//! Adds to a look-up the event that the service has missed.
+//! Finds the provider's webhook event that the service has missed, so that it can be sent again.
 
 use payments::application::Application;
 use payments::evidence::{Class, Evidence, LookupOutcome, Observed};
@@ -8,9 +8,10 @@ use payments::terms::Finisher;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
-/// Names the event of the one paid charge of an unfinished operation, if it is the service that has to record the charge.
+/// Adds the id of that event to the evidence. This applies only to an unfinished payment with
+/// exactly one successful charge, which the service has to record itself.
 ///
-/// The event is only advice. A failure to find it never changes what the look-up says about money.
+/// The event is only advice. Failing to find it never changes what the look-up says about money.
 pub async fn add_missed_event(
     store: &PgStore,
     provider: &HttpProvider,

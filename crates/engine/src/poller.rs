@@ -1,5 +1,7 @@
-//! The poller: polls, waits, for ever. Polls never overlap; a lost database is tried again with
-//! back-off and jitter and comes back by itself; the newest result replaces the one before it.
+//! Polls a database again and again for a console.
+//!
+//! Polls never overlap, and each result replaces the previous one. After a failure the poller waits
+//! longer each time, and it reconnects by itself.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, mpsc, watch};
 
 use super::clock;
-use super::sources::Outside;
+use super::observer::{Depth, Observer};
 use guard::server::ServerFacts;
 use monitor::snapshot::{Polled, Snapshot};
 use monitor::store_error::StoreError;
@@ -15,10 +17,10 @@ use payments::time::Seconds;
 use store::background::Background;
 use store::postgres::PgStore;
 
-/// The pause after the first, second, … failure in a row, in seconds; the last one is kept for ever.
+/// The seconds to wait after each consecutive failure. The last value applies to all later ones.
 const BACK_OFF: [u64; 5] = [1, 2, 4, 8, 15];
 
-/// The store, as soon as its database answered.
+/// Holds the store once its database has responded to a poll.
 pub type StoreSlot = watch::Receiver<Option<Arc<PgStore>>>;
 
 /// Something that the poller reports besides its polls.
@@ -30,117 +32,104 @@ pub enum PollerEvent {
     Restarted,
 }
 
-/// The two ends of a running poller.
+/// The handle of a running poller. Polling stops when `latest` is dropped.
 pub struct Polling {
     pub latest: watch::Receiver<Option<Polled>>,
-    /// The store, as soon as its database answered.
     pub store: StoreSlot,
+    /// Notify this to start the next poll at once.
     pub nudge: Arc<Notify>,
 }
 
-/// Starts the poller. If its task dies it says so and is started again. What is read outside comes with each poll.
-pub fn start(
-    store: Arc<PgStore>,
-    every: Seconds,
-    outside: Outside,
-    said: mpsc::Sender<PollerEvent>,
-) -> Polling {
-    let (publish, latest) = watch::channel(None);
-    let (keep, answers) = watch::channel(None);
+/// Starts polling at the given interval, and starts the background checks of the rules.
+pub fn start(observer: Observer, every: Seconds, events: mpsc::Sender<PollerEvent>) -> Polling {
+    let (results, latest) = watch::channel(None);
+    let (connected, store) = watch::channel(None);
     let nudge = Arc::new(Notify::new());
-    let polled = Arc::new(Notify::new());
-    let poller = Poller {
-        store,
+    let poll_ended = Arc::new(Notify::new());
+    let poller = Arc::new(Poller {
+        observer,
         every: every.max(Seconds(1)),
-        publish: Arc::new(publish),
-        keep: Arc::new(keep),
+        results,
+        connected,
         nudge: Arc::clone(&nudge),
-        polled: Arc::clone(&polled),
-        add_outside: Arc::new(outside.start()),
-        said: said.clone(),
-    };
-    tokio::spawn(async move {
-        let mut generation = 0;
-        loop {
-            let lived = tokio::spawn(poller.clone().run(generation)).await;
-            match lived {
-                Ok(()) => return,
-                Err(died) if died.is_cancelled() => return,
-                Err(_) => {
-                    generation = poller
-                        .publish
-                        .borrow()
-                        .as_ref()
-                        .map_or(0, |polled| polled.generation);
-                    if poller.said.send(PollerEvent::Restarted).await.is_err() {
-                        return;
-                    }
-                    tokio::time::sleep(Duration::from_secs(1)).await;
-                }
-            }
-        }
+        poll_ended: Arc::clone(&poll_ended),
     });
-    tokio::spawn(beside(answers.clone(), polled, said));
+    tokio::spawn(supervise(poller, events.clone()));
+    tokio::spawn(run_background_work(store.clone(), poll_ended, events));
     Polling {
         latest,
-        store: answers,
+        store,
         nudge,
     }
 }
 
-/// Does the work beside the polls for as long as there is a console, one piece after another. What it finds
-/// comes with the next poll; what it cannot finish is NOT KNOWN there. What it learns about the server is told.
-async fn beside(mut store: StoreSlot, polled: Arc<Notify>, said: mpsc::Sender<PollerEvent>) {
-    let mut told = None;
-    loop {
-        let Ok(known) = store
-            .wait_for(Option::is_some)
-            .await
-            .map(|known| known.clone())
-        else {
+/// Runs the poller, and starts it again whenever it panics.
+async fn supervise(poller: Arc<Poller>, events: mpsc::Sender<PollerEvent>) {
+    while let Err(error) = tokio::spawn(Arc::clone(&poller).run()).await {
+        if error.is_cancelled() || events.send(PollerEvent::Restarted).await.is_err() {
             return;
-        };
-        let Some(known) = known else { continue };
-        let working = Arc::clone(&known);
-        // A task of its own, so that a panic costs one piece and not the rest.
-        let piece = tokio::spawn(async move { working.run_background().await }).await;
-        if let Some(facts) = known.facts().filter(|facts| told.as_ref() != Some(facts)) {
-            told = Some(facts.clone());
-            // Nobody listens any more when the console ends.
-            let _ = said.send(PollerEvent::Connected(Box::new(facts))).await;
         }
-        match piece {
-            Ok(Ok(Background::Worked { rest })) => tokio::time::sleep(rest).await,
-            Ok(Ok(Background::Idle) | Err(_)) | Err(_) => polled.notified().await,
+        clock::pause(Duration::from_secs(1)).await;
+    }
+}
+
+/// Runs the store's slow work, such as checking old rows, one step at a time.
+///
+/// The results appear in the next snapshot. Work that cannot be finished is NOT KNOWN there.
+async fn run_background_work(
+    mut slot: StoreSlot,
+    poll_ended: Arc<Notify>,
+    events: mpsc::Sender<PollerEvent>,
+) {
+    let mut reported = None;
+    while let Some(store) = wait_for_store(&mut slot).await {
+        let working = Arc::clone(&store);
+        // Each step has its own task, so that a panic loses only that step.
+        let step = tokio::spawn(async move { working.run_background().await }).await;
+        if let Some(facts) = store
+            .facts()
+            .filter(|facts| reported.as_ref() != Some(facts))
+        {
+            reported = Some(facts.clone());
+            // This fails only when the console has ended.
+            let _ = events.send(PollerEvent::Connected(Box::new(facts))).await;
+        }
+        match step {
+            Ok(Ok(Background::Worked { rest })) => clock::pause(rest).await,
+            Ok(Ok(Background::Idle) | Err(_)) | Err(_) => poll_ended.notified().await,
         }
     }
 }
 
-#[derive(Clone)]
+async fn wait_for_store(slot: &mut StoreSlot) -> Option<Arc<PgStore>> {
+    slot.wait_for(Option::is_some).await.ok()?.clone()
+}
+
 struct Poller {
-    store: Arc<PgStore>,
+    observer: Observer,
     every: Seconds,
-    publish: Arc<watch::Sender<Option<Polled>>>,
-    keep: Arc<watch::Sender<Option<Arc<PgStore>>>>,
+    results: watch::Sender<Option<Polled>>,
+    connected: watch::Sender<Option<Arc<PgStore>>>,
     nudge: Arc<Notify>,
-    /// Tells the work beside the polls to look whether something is due.
-    polled: Arc<Notify>,
-    add_outside: Arc<dyn Fn(&mut Snapshot) + Send + Sync>,
-    said: mpsc::Sender<PollerEvent>,
+    /// Wakes the background work after each poll, so that it checks whether anything is due.
+    poll_ended: Arc<Notify>,
 }
 
 impl Poller {
-    async fn run(self, mut generation: u64) {
+    async fn run(self: Arc<Self>) {
+        let mut generation = self
+            .results
+            .borrow()
+            .as_ref()
+            .map_or(0, |last| last.generation);
         let mut failures: usize = 0;
-        while !self.publish.is_closed() {
+        while !self.results.is_closed() {
             generation = generation.saturating_add(1);
-            let result = self.once().await;
+            let result = self.poll_once().await;
             let (pause, next_try) = if result.is_ok() {
                 failures = 0;
-                (
-                    Duration::from_secs(self.store.attention().poll_every(self.every).0),
-                    None,
-                )
+                let every = self.observer.store().attention().poll_every(self.every);
+                (Duration::from_secs(every.0), None)
             } else {
                 let pause = back_off(failures);
                 failures = failures.saturating_add(1);
@@ -149,33 +138,30 @@ impl Poller {
                     .and_then(|pause| clock::now().0.checked_add_signed(pause));
                 (pause, next)
             };
-            self.publish.send_replace(Some(Polled {
+            self.results.send_replace(Some(Polled {
                 generation,
                 result,
                 next_try,
             }));
-            self.polled.notify_one();
-            tokio::select! {
-                () = tokio::time::sleep(pause) => {}
-                () = self.nudge.notified() => {}
-            }
+            self.poll_ended.notify_one();
+            clock::within(pause, self.nudge.notified()).await;
         }
     }
 
-    /// The store has a time limit for each part: the password command, every server, the poll.
-    async fn once(&self) -> Result<Arc<Snapshot>, StoreError> {
-        let mut snapshot = self.store.poll().await?;
-        self.keep
-            .send_if_modified(|known| known.replace(Arc::clone(&self.store)).is_none());
-        (self.add_outside)(&mut snapshot);
+    /// Needs no timeout, because the store limits the password command, connecting and the poll.
+    async fn poll_once(&self) -> Result<Arc<Snapshot>, StoreError> {
+        let snapshot = self.observer.observe(Depth::Latest).await?;
+        let store = Arc::clone(self.observer.store());
+        self.connected
+            .send_if_modified(|slot| slot.replace(store).is_none());
         Ok(Arc::new(snapshot))
     }
 }
 
-/// The pause after that many failures before this one: with jitter, so that many consoles do not return together.
-fn back_off(failures: usize) -> Duration {
+/// Returns the pause after a failure. It varies randomly, so that consoles do not all reconnect at once.
+fn back_off(earlier_failures: usize) -> Duration {
     let [.., last] = BACK_OFF;
-    let seconds = BACK_OFF.get(failures).copied().unwrap_or(last);
+    let seconds = BACK_OFF.get(earlier_failures).copied().unwrap_or(last);
     let jitter = 0.8 + fastrand::f64() * 0.4;
     Duration::from_secs(seconds).mul_f64(jitter)
 }

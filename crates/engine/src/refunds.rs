@@ -1,4 +1,5 @@
-//! The sheet of charges to give back. The provider is asked about every purchase again; what is in doubt is left out.
+//! Finds the charges to refund. Every purchase is looked up again, and uncertain cases are left
+//! out.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,18 +15,20 @@ use triage::others::Other;
 use triage::refunds::{LeftOut, Refunds};
 use triage::verdict::Cause;
 
-/// So many purchases are read and asked about at once: one list of the provider answers many.
+/// The number of purchases that are looked up together, so that they can share one list of charges.
 const AT_ONCE: usize = 50;
 
-/// The other customers that a sheet covers.
+/// The other customers that a refund sheet covers.
 pub enum Reach {
     Searched(Vec<Other>),
-    /// No query finds them on these tables; the text says why. The sheet then has only the order that was asked for.
+    /// The mapping does not allow the search, for this reason. The sheet then covers only the
+    /// requested order.
     NotSearched(String),
 }
 
 impl Reach {
-    /// Searches for others with the cause, where there is one and the mapping has the tables for it.
+    /// Searches for other customers with the same cause, if the cause is known and the mapping
+    /// allows it.
     pub async fn search(
         store: &PgStore,
         cause: Option<Cause>,
@@ -49,7 +52,8 @@ impl Reach {
     }
 }
 
-/// Judges the purchases of `others`, and that of the customer who asked.
+/// Reaches a verdict on the purchase `asked` and on each of `others`, and collects the refunds that
+/// are due.
 pub async fn find(
     store: &PgStore,
     providers: &[Arc<HttpProvider>],
@@ -90,7 +94,7 @@ pub async fn find(
         .await;
         for inquiry in &inquiries {
             let (case, mut triage) = inquiry.answer(context);
-            // A look-up that was stored earlier does not know of a refund since.
+            // An older, stored look-up would miss a refund that was made since.
             for order in triage.orders.extract_if(.., |_| !inquiry.was_answered()) {
                 let name = order.order.as_ref().map_or("", |order| order.as_str());
                 found.leave_out(LeftOut::InDoubt, name);

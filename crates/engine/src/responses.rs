@@ -1,4 +1,4 @@
-//! Reads the source of `[responses]` beside the polls, and adds its counts to each snapshot.
+//! Counts the service's HTTP responses from the source in `[responses]`, in the background.
 
 mod command;
 mod file;
@@ -21,7 +21,8 @@ use super::clock;
 pub use command::CommandError;
 pub use report::{Report, describe};
 
-/// How long a source may take for its first counts. Monitoring systems give up after ten seconds.
+/// The default time that a source has for its first counts. Monitoring systems give up after ten
+/// seconds.
 pub const DEFAULT_TIMEOUT: Seconds = Seconds(8);
 
 /// The pause between two Prometheus queries, and between two runs of a command that ends.
@@ -30,7 +31,7 @@ const ASK_EVERY: Duration = Duration::from_secs(15);
 /// Counts that were not renewed for this long, in addition to the timeout, are no longer shown.
 const STALE_AFTER: Seconds = Seconds(30);
 
-/// The section `[responses]`.
+/// The settings of the `[responses]` section.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ResponsesConfig {
     pub source: Source,
@@ -56,7 +57,7 @@ pub enum Source {
 }
 
 impl Source {
-    /// Describes the source for people. A command's arguments are left out, as they may be secret.
+    /// Returns a name for messages. It leaves out a command's arguments, which may be secret.
     pub fn name(&self) -> String {
         match self {
             Self::File { path, .. } => format!("the log {}", path.display()),
@@ -66,7 +67,7 @@ impl Source {
     }
 }
 
-/// Why a source gives no counts. The text follows the name of the source.
+/// The reason why a source gives no counts. Each message follows the name of the source.
 #[derive(Debug, thiserror::Error)]
 pub enum SourceError {
     #[error(transparent)]
@@ -80,12 +81,12 @@ pub enum SourceError {
     #[error("is still being read")]
     Starting,
     #[error(
-        "was not read up to the present within {}. Raise `timeout` in [responses], or have less \
-         to read",
+        "could not be read to its end within {}. Raise `timeout` in [responses], or give it \
+         less to read",
         time::spoken(*.0)
     )]
     Slow(Seconds),
-    #[error("was last read up to the present {} ago", time::spoken(*.0))]
+    #[error("was last read to its end {} ago", time::spoken(*.0))]
     Stalled(Seconds),
 }
 
@@ -95,7 +96,7 @@ struct Reading {
     result: Result<Counts, SourceError>,
 }
 
-/// The end of the channel that a reader publishes to. The reader stops when nobody listens.
+/// Sends a reader's counts to its [`ResponseFeed`]. The reader stops when the feed is dropped.
 struct Publisher {
     name: String,
     sender: watch::Sender<Option<Reading>>,
@@ -109,7 +110,7 @@ impl Publisher {
         }));
     }
 
-    /// Runs a reader until nobody listens any more.
+    /// Runs a reader until its feed is dropped.
     async fn while_needed(&self, reader: impl Future<Output = ()>) {
         tokio::select! {
             () = self.sender.closed() => {}
@@ -182,7 +183,7 @@ impl ResponseFeed {
         clock::within(patience, latest.wait_for(Option::is_some)).await;
     }
 
-    /// The newest counts, or the reason why there are none.
+    /// Returns the newest counts, or the reason why there are none.
     pub fn report(&self) -> Report {
         let now = clock::now().0;
         let not_known = |error: &SourceError| Report::NotKnown(format!("{} {error}", self.name));

@@ -9,7 +9,7 @@ use crate::action::Request;
 use payments::answer::Answer;
 use payments::environment::Environment;
 
-/// What was learned on connecting: shown in the band and by `doctor`.
+/// The facts that are read on connecting. The status bar and `doctor` show them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServerFacts {
     pub profile: String,
@@ -20,23 +20,25 @@ pub struct ServerFacts {
     pub role: String,
     /// The environment as the database knows it; `None` without schema `unstuck`.
     pub environment: Option<Environment>,
-    /// Rights the role has beyond SELECT and EXECUTE; empty is good. `NotKnown` when the catalogue did not answer.
+    /// The role's privileges beyond SELECT and EXECUTE. There should be none.
     pub excess_rights: Answer<Vec<String>>,
-    /// Panels that are off, each with file, column and both types, or with what the profile cannot answer.
+    /// The queries that are turned off, each with the reason.
     pub off: Vec<PanelOff>,
-    /// The SQL behind each question, as it is sent: shown by `s`, so that every number can be followed.
+    /// The SQL of each query as it is sent. The `s` key shows it, so that every number can be
+    /// checked.
     #[serde(skip)]
     pub sql: Arc<BTreeMap<String, Arc<str>>>,
-    /// Why nothing can be changed here, when it cannot: no schema `unstuck`, a read-only profile, environments that disagree.
+    /// The reason why nothing can be changed here, such as a missing schema `unstuck` or a
+    /// different environment.
     pub read_only: Option<String>,
-    /// What this login cannot do on these tables, and why.
+    /// The actions that this database user cannot take on these tables, each with the reason.
     pub closed: BTreeMap<Request, String>,
 }
 
-/// A question that is not asked, and why.
+/// A query that is not run, and the reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PanelOff {
-    /// The question: `get_stuck`.
+    /// The name of the query, such as `get_stuck`.
     pub question: String,
     pub why: String,
     pub lack: Lack,
@@ -44,8 +46,8 @@ pub struct PanelOff {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Lack {
-    /// These tables have no answer, and nobody waits for one.
+    /// The mapping lacks the tables for the query. This raises no alarm.
     Off,
-    /// The server refused the question: its answer is not known.
+    /// The server refused the query, so its result is not known.
     Failed,
 }

@@ -1,5 +1,6 @@
-//! How bad it is, in words: the sentence of the Overview and the line of `check` come from here,
-//! so that the same fact has the same words everywhere.
+//! Turns a snapshot into alarms.
+//!
+//! The Overview's headline and the line of `check` both come from here, so they always agree.
 
 use std::collections::BTreeMap;
 
@@ -24,15 +25,15 @@ pub use violations::told;
 #[serde(rename_all = "snake_case")]
 pub enum Level {
     Ok,
-    /// Soon; you have time.
+    /// Needs attention soon, but not at once.
     Caution,
-    /// Not known. Worse than caution.
+    /// The state could not be determined. This ranks above a caution.
     NotKnown,
     Critical,
 }
 
 impl Level {
-    /// The sign in front of a line.
+    /// Returns the two characters that mark a line of this level.
     pub fn sign(self) -> &'static str {
         match self {
             Self::Ok => "ok",
@@ -52,25 +53,25 @@ impl Level {
     }
 }
 
-/// What is normal for a signal, from `[normal]`; a signal without one has none, it is never invented.
+/// The normal value of each signal, from `[normal]`. No value is assumed for the other signals.
 pub type Normals = BTreeMap<String, u64>;
 
-/// One alarm: one thing a person should do.
+/// A problem that needs a person, with the suggested next step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alarm {
-    /// The same for as long as the same thing is wrong: a signal's word, a rule's id, `409`, `422`.
+    /// Identifies the problem across polls: a signal's name, a rule's id, `409` or `422`.
     pub key: String,
     pub level: Level,
-    /// How many of what are how: `6 payments stuck`. No sentence: it also stands in a badge.
+    /// A short summary such as `6 payments stuck`. It has no full stop, because badges show it too.
     pub what: String,
-    /// The consequence, in a sentence or two; may be empty.
+    /// The consequence, in one or two sentences. It may be empty.
     pub means: String,
-    /// The money it is about, by currency.
+    /// The money affected, by currency.
     pub money: Totals,
     pub since: Option<Instant>,
-    /// The signal, when it has a history.
+    /// The signal that raised this alarm, if any.
     pub signal: Option<Signal>,
-    /// The rule, when it is about one.
+    /// The id of the rule that raised this alarm, if any.
     pub rule: Option<String>,
     pub next: String,
 }
@@ -91,17 +92,17 @@ impl Alarm {
         }
     }
 
-    /// Whether it comes from rates, which are counted by the minute.
+    /// Returns true for a spike of 409 or 422 responses.
     pub fn is_wave(&self) -> bool {
         ["409", "422"].contains(&self.key.as_str())
     }
 
-    /// Whether it says that the picture is old or not whole.
+    /// Returns true if the alarm says that the data is old or incomplete.
     pub fn is_doubt(&self) -> bool {
         ["data_in_doubt", "not_answered"].contains(&self.key.as_str())
     }
 
-    /// The same words for everywhere that has no badge.
+    /// Returns the summary and the consequence as full sentences.
     pub fn sentence(&self) -> String {
         let mut said = self.what.clone();
         if !said.ends_with('.') {
@@ -115,23 +116,24 @@ impl Alarm {
     }
 }
 
-/// Everything there is to say, worst first.
+/// All alarms of one snapshot, and the overall level.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assessment {
-    /// The worst level: critical over not known over caution over ok.
+    /// The level of the worst alarm, in the order critical, not known, caution, OK.
     pub level: Level,
     /// The alarms, worst first.
     pub alarms: Vec<Alarm>,
-    /// Everything that is stuck or has no answer, told once.
+    /// One alarm that combines all stuck payments and those with an unknown outcome.
     pub waiting: Option<Alarm>,
-    /// The money of everything stuck and unknown, whatever the first alarm is about.
+    /// The money of all stuck and unknown payments, even if another alarm comes first.
     pub at_risk: AtRisk,
-    /// What is good when there is no alarm: one sentence, that claims no more than was checked.
+    /// The sentence to show when there is no alarm. It claims only what was checked.
     pub calm: String,
 }
 
 impl Assessment {
-    /// The alarms as a person is told them, worst first: what waits is one of them, whatever signals show it.
+    /// Returns the alarms to show, worst first. Stuck, unknown and pending payments are merged into
+    /// one.
     pub fn told(&self) -> Vec<&Alarm> {
         let told_in_one = |alarm: &&Alarm| {
             matches!(
@@ -150,7 +152,8 @@ impl Assessment {
     }
 }
 
-/// The level of one signal at this count. More than normal is a caution; what may have moved money is critical.
+/// Returns the level of one signal. A count above normal is critical if money may have moved, and a
+/// caution otherwise.
 pub fn level_of(pulse: &Pulse, normals: &Normals) -> Level {
     let normal = normals.get(pulse.signal.word()).copied().unwrap_or(0);
     if pulse.count.least() <= normal {
@@ -164,13 +167,14 @@ pub fn level_of(pulse: &Pulse, normals: &Normals) -> Level {
     }
 }
 
-/// Judges a snapshot. It is good only when every question that the schema can answer was answered.
+/// Assesses a snapshot. The level is OK only if every query that the mapping supports has
+/// succeeded.
 pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
     let mut alarms: Vec<Alarm> = Signal::ALL
         .into_iter()
         .filter_map(|signal| match snapshot.pulse_of(signal) {
             Some(pulse) => signal_alarm(pulse, &pulse.count.to_string(), normals),
-            // Nobody counted, but a list shows some: there are at least these.
+            // The count failed, but the list shows some rows, so there are at least that many.
             None => incomplete::listed(snapshot, signal)
                 .and_then(|pulse| signal_alarm(&pulse, &format!("{}+", pulse.count), normals)),
         })
@@ -181,7 +185,7 @@ pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
     decided::replace_alarms(snapshot, &mut alarms);
     alarms.extend(unanswered(snapshot));
     alarms.extend(rates::mismatches(snapshot, normals));
-    // Whoever retries a stuck record gets 409: its own alarm says so, and once is enough.
+    // Retries of a stuck record get 409. The alarm about stuck records already says so.
     alarms.extend(rates::conflicts(snapshot, normals).filter(|_| !stuck));
     alarms.extend(incomplete::alarms(snapshot));
     alarms.extend(violations::alarms(snapshot));
@@ -203,14 +207,14 @@ pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
     }
 }
 
-/// The sentence of a good day, with what it rests on.
+/// Builds the sentence for a snapshot without alarms, and names what was checked.
 fn calm(snapshot: &Snapshot) -> String {
     let holds = |report: &&RuleReport| matches!(report.state, RuleState::Holds { .. });
     let youngest = snapshot.rules.iter().filter_map(RuleReport::since).max();
     let rules = match snapshot.rules.iter().filter(holds).count() {
         0 => "no rule can be checked".to_owned(),
-        1 => "1 rule was checked and holds".to_owned(),
-        all => format!("{all} rules were checked and hold"),
+        1 => "1 rule was checked, with no violations".to_owned(),
+        all => format!("{all} rules were checked, with no violations"),
     };
     let window = youngest
         .map(|at| format!(" for rows since {}", time::since(at, snapshot.db_now)))
@@ -221,7 +225,7 @@ fn calm(snapshot: &Snapshot) -> String {
             .is_some_and(|pulse| pulse.count.least() > 0)
     };
     let open = if some(Signal::Stuck) || some(Signal::Unknown) {
-        "No more stuck or unknown than is normal here"
+        "No more stuck or unknown payments than is normal here"
     } else {
         "Nothing stuck, nothing unknown"
     };
@@ -231,7 +235,7 @@ fn calm(snapshot: &Snapshot) -> String {
         .find(|report| report.rule.id == "P1")
         .map(|report| &report.state);
     let but = if let Some(RuleState::Off { why }) = live {
-        format!(" Not compared: {why}")
+        format!(" Not compared with the provider: {why}")
     } else {
         String::new()
     };
@@ -246,34 +250,34 @@ fn signal_alarm(pulse: &Pulse, n: &str, normals: &Normals) -> Option<Alarm> {
     let s = if n == "1" { "" } else { "s" };
     let (what, means, next) = match pulse.signal {
         Signal::Unknown => (
-            format!("{n} payment{s} without an answer"),
+            format!("{n} payment{s} with unknown outcome"),
             "Customers may have been charged.",
-            "3 then Enter on the oldest, then l asks the provider (no charge).",
+            "In tab 3, open the oldest and press l to look it up (no charge).",
         ),
         Signal::Stuck => (
             format!("{n} record{s} stuck"),
             "Customers may have been charged.",
-            "2 then Enter on the oldest, then l asks the provider (no charge).",
+            "In tab 2, open the oldest and press l to look it up (no charge).",
         ),
         Signal::Pending => (
-            format!("{n} payment{s} pending for long"),
-            "No final answer yet.",
-            "3 then Enter on the oldest.",
+            format!("{n} payment{s} pending too long"),
+            "The provider has not reported a final result yet.",
+            "In tab 3, open the oldest with Enter.",
         ),
         Signal::Outbox => (
             format!("{n} event{s} not published"),
-            "Other systems do not know of the payment yet.",
+            "Other systems have not been told about the payment yet.",
             "Check the outbox relay.",
         ),
         Signal::Webhooks => (
-            format!("{n} provider event{s} received and not applied"),
+            format!("{n} provider event{s} received but not applied"),
             "",
             "Check the webhook worker.",
         ),
         Signal::HandedOver => (
-            format!("{n} record{s} escalated and not taken up"),
+            format!("{n} record{s} escalated and not yet claimed"),
             "",
-            "8 shows who escalated what.",
+            "Tab 8 shows who escalated which record.",
         ),
         Signal::Xmin => return None,
     };
@@ -286,8 +290,8 @@ fn signal_alarm(pulse: &Pulse, n: &str, normals: &Normals) -> Option<Alarm> {
     })
 }
 
-/// Records that everybody believes to be in the recoverer's hands, and nobody took. A list that is not known is no
-/// alarm: many databases have none.
+/// Raises an alarm for retry requests that no recoverer has claimed. A missing list raises none,
+/// because many databases have no such requests.
 fn unanswered(snapshot: &Snapshot) -> Option<Alarm> {
     let open = snapshot
         .resumes
@@ -298,28 +302,29 @@ fn unanswered(snapshot: &Snapshot) -> Option<Alarm> {
     let since = open.iter().map(|one| one.at).min()?;
     let n = open.len();
     let s = if n == 1 { "" } else { "s" };
-    let next = "8 lists them. Call whoever runs the recoverer, or withdraw (a w).";
+    let next = "See tab 8. Call the team that runs the recoverer, or press a, then w to withdraw the \
+     request.";
     Some(Alarm {
-        means: "No recoverer took it up.".to_owned(),
+        means: "No recoverer has claimed the request.".to_owned(),
         money: open.iter().filter_map(|one| one.money.clone()).collect(),
         since: Some(since),
         ..Alarm::new(
             "recoverer",
             Level::Caution,
-            format!("{n} record{s} left to the service, and nobody answers"),
+            format!("{n} record{s} released for retry, but the service has not responded"),
             next,
         )
     })
 }
 
-/// The line of `check`: sign-free, one line, the worst alarm first and how many more there are.
+/// Builds the line of `check` from the worst alarm and the number of other alarms.
 pub fn check_line(assessment: &Assessment, now: Instant) -> String {
     let told = assessment.told();
     let Some(worst) = told.first() else {
         return format!("{}: {}", Level::Ok.word(), assessment.calm);
     };
     let mut line = format!("{}: {}", assessment.level.word(), worst.sentence());
-    // Every payment once, and those whose amount nobody knows.
+    // This counts each payment once, and includes those without a known amount.
     let money = if assessment.waiting.is_some() {
         assessment.at_risk.to_string()
     } else {

@@ -1,11 +1,12 @@
-//! Requests that wait, as others are told of them: on the Overview, by `check`, and in a notice when one is answered.
+//! Finds the approval requests and decisions of a snapshot that are still waiting, and describes
+//! them.
 
 use crate::snapshot::Snapshot;
 use guard::approval::{ApprovalRequest, ApprovalState, ResumeRequest};
 use payments::policy::Context;
 use payments::time::{Instant, age, words};
 
-/// The requests that wait for a second person, oldest first; `None` when that is not known.
+/// Returns the requests that wait for an approver, oldest first, or `None` if the query failed.
 pub fn waiting(snapshot: &Snapshot) -> Option<Vec<&ApprovalRequest>> {
     let all = snapshot.approvals.value()?;
     let mut waiting: Vec<&ApprovalRequest> = all
@@ -16,22 +17,22 @@ pub fn waiting(snapshot: &Snapshot) -> Option<Vec<&ApprovalRequest>> {
     Some(waiting)
 }
 
-/// How many wait and since when, as a sentence; nothing when none does.
+/// Says how many plans wait for approval, and for how long. The text has no full stop.
 pub fn waiting_sentence(snapshot: &Snapshot, now: Instant) -> Option<String> {
     let waiting = waiting(snapshot)?;
     let oldest = waiting.iter().map(|request| request.at).min()?;
     let many = match waiting.len() {
-        1 => "1 plan waits".to_owned(),
-        several => format!("{several} plans wait"),
+        1 => "1 plan is waiting".to_owned(),
+        several => format!("{several} plans are waiting"),
     };
     Some(format!(
-        "{many} for a second person (oldest {})",
+        "{many} for approval (oldest {})",
         words(age(oldest, now))
     ))
 }
 
-/// What changed about requests between two pictures that this person should hear of: an answer to one of theirs
-/// first, else a new one that they may be asked about.
+/// Returns a notice about an approval that changed between two snapshots. A decision on the
+/// operator's own request takes priority over someone else's new request.
 pub fn news(before: &Snapshot, after: &Snapshot, context: &Context) -> Option<String> {
     let (old, new) = (before.approvals.value()?, after.approvals.value()?);
     let known = |request: &ApprovalRequest| old.iter().find(|one| one.number == request.number);
@@ -61,12 +62,12 @@ pub fn news(before: &Snapshot, after: &Snapshot, context: &Context) -> Option<St
             && !request.is_of(context)
     })?;
     Some(format!(
-        "{} asks for a second person: {} of {} ({}). 8 lists it.",
+        "{} asks for approval: {} of {} ({}). See tab 8.",
         asked.operator, asked.action, asked.id, asked.number
     ))
 }
 
-/// The decisions that the service has yet to carry out; `None` when that is not known.
+/// Returns the decisions that the service has yet to carry out, or `None` if the query failed.
 pub fn waiting_for_service(snapshot: &Snapshot) -> Option<Vec<&ResumeRequest>> {
     let all = snapshot.resumes.value()?;
     Some(all.iter().filter(|one| one.waits_for_service()).collect())

@@ -1,7 +1,9 @@
-//! Everything that is stuck or has an unknown outcome, beyond the first page that a poll reads.
+//! The full lists of stuck payments and of payments with an unknown outcome, for `list` and
+//! `resume`.
 
 use std::collections::BTreeSet;
 
+use crate::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::ids::{Holder, RecordId};
 use payments::payment::PaymentStatus;
@@ -16,9 +18,10 @@ pub const MOST_ROWS: usize = 100_000;
 pub struct Backlog {
     pub stuck: Answer<List>,
     pub unknown: Answer<List>,
-    /// The records that the newest rows of the action log are about. Only they can have a fresh look-up.
+    /// The records that appear in the newest rows of the audit log. Only these can have a recent
+    /// look-up.
     pub recently_logged: BTreeSet<RecordId>,
-    /// The database's clock.
+    /// The time at which the lists were read, by the database's clock.
     pub at: Instant,
 }
 
@@ -29,21 +32,39 @@ pub struct List {
     pub is_cut_off: bool,
 }
 
-impl List {
-    /// Keeps the first row of each record among the `rows` that are `wanted`.
-    pub fn of(mut rows: Vec<Record>, wanted: impl Fn(&Record) -> bool) -> Self {
-        let is_cut_off = rows.len() >= MOST_ROWS;
-        let mut seen = BTreeSet::new();
-        rows.retain(|record| wanted(record) && seen.insert(record.id.clone()));
+impl Backlog {
+    /// Takes the lists from a snapshot that was read with all rows.
+    pub fn of(snapshot: &Snapshot, stuck_after: Seconds) -> Self {
+        let at = snapshot.db_now;
+        let is_unknown = |record: &Record| has_unknown_outcome(record, stuck_after, at);
+        let log = snapshot.log.value().into_iter().flatten();
         Self {
-            records: rows,
-            is_cut_off,
+            stuck: List::of(&snapshot.stuck, |_| true),
+            unknown: List::of(&snapshot.unknown, is_unknown),
+            recently_logged: log.filter_map(|entry| entry.target.clone()).collect(),
+            at,
         }
     }
 }
 
-/// Whether an unfinished payment has an unknown outcome, as opposed to being young or in a worker's hands.
-pub fn has_unknown_outcome(record: &Record, stuck_after: Seconds, now: Instant) -> bool {
+impl List {
+    /// Keeps the first row of each record that is `wanted`.
+    fn of(rows: &Answer<Vec<Record>>, wanted: impl Fn(&Record) -> bool) -> Answer<Self> {
+        rows.clone().map(|mut records| {
+            let is_cut_off = records.len() >= MOST_ROWS;
+            let mut seen = BTreeSet::new();
+            records.retain(|record| wanted(record) && seen.insert(record.id.clone()));
+            Self {
+                records,
+                is_cut_off,
+            }
+        })
+    }
+}
+
+/// Returns true if an unfinished payment has an unknown outcome, and is not merely recent or still
+/// being processed.
+fn has_unknown_outcome(record: &Record, stuck_after: Seconds, now: Instant) -> bool {
     let lease = &record.lease;
     let held_by_person = lease.holder.as_ref().is_some_and(Holder::is_person);
     let worker_until = lease.until.filter(|_| !held_by_person);

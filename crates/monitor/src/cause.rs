@@ -1,4 +1,5 @@
-//! Why payments wait: groups of records with one cause that the evidence proves. What fits none has no common cause.
+//! Groups unresolved payments by cause. A cause is named only if the snapshot holds evidence for
+//! it.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
@@ -14,7 +15,7 @@ use payments::record::{Record, RecoveryPoint};
 use payments::rule::{Breach, RuleReport};
 use payments::time::{Instant, Seconds};
 
-/// Words by which a change tells that a worker ended.
+/// Words in a change event that show that a worker process has exited.
 const ENDED: &[&str] = &[
     "killed",
     "crash",
@@ -26,7 +27,7 @@ const ENDED: &[&str] = &[
     "died",
 ];
 
-/// How a change begins that turns a recoverer off.
+/// The first words of a change event that turns a recoverer off.
 const OFF: &[&str] = &[
     "switched off",
     "turned off",
@@ -37,10 +38,10 @@ const OFF: &[&str] = &[
     "not running",
 ];
 
-/// A change this long before the first record may have to do with it.
+/// A change is shown as possibly related if it happened at most this long before the first record.
 const BEFORE: Seconds = Seconds(600);
 
-/// So many records without an answer are more than chance.
+/// The number of unresolved records at one provider from which the provider is named.
 const MANY: usize = 3;
 
 pub(super) const DAY: Seconds = Seconds(86_400);
@@ -49,21 +50,22 @@ pub const NO_CAUSE: &str = "no common cause found";
 
 const DECIDED: &str = "decided, and waiting for your service";
 
-/// Records that wait for one reason.
+/// Unresolved records that share a cause.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Group {
-    /// The reason, as a sentence without its end.
+    /// The cause, as a sentence without a full stop.
     pub why: String,
     pub records: Vec<RecordId>,
     pub money: Totals,
-    /// When the first of them began.
+    /// The creation time of the oldest record.
     pub since: Instant,
-    /// How many payments wait that no list shows: they may have this cause too.
+    /// The number of unresolved payments beyond the listed ones. They may have this cause too.
     unlisted: u64,
 }
 
 impl Group {
-    /// `41`; or `200+` when not every payment that waits was read.
+    /// Formats the size of the group, such as `41`, or `200+` if some unresolved payments were not
+    /// listed.
     pub fn count(&self) -> String {
         format!(
             "{}{}",
@@ -73,7 +75,8 @@ impl Group {
     }
 }
 
-/// Changes that an incident may have to do with: not the rounds of a job.
+/// Returns the change events that may relate to an incident, without the routine runs of background
+/// jobs.
 pub fn telling(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
     let is_round = |change: &WhatChanged| {
         ["recoverer", "sweeper"].contains(&change.kind.as_str()) && !is_off(change)
@@ -86,7 +89,7 @@ pub fn telling(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
         .filter(move |change| !is_round(change))
 }
 
-/// The changes that tell that a worker ended.
+/// Returns the change events that report the exit of a worker process.
 fn endings(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
     snapshot
         .changes
@@ -99,7 +102,7 @@ fn endings(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
         })
 }
 
-/// Which workers ended, when and how.
+/// Returns the time, the worker's name and the reason for each exit of a worker process.
 pub fn deaths(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
     endings(snapshot)
         .filter_map(|change| {
@@ -113,7 +116,7 @@ pub fn deaths(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
         .collect()
 }
 
-/// Who keeps the service from recovering by itself, since when and why.
+/// Returns the event that switched the service's recoverer off, if it is still off.
 pub fn no_recovery(snapshot: &Snapshot) -> Option<&WhatChanged> {
     let recoverer = snapshot
         .changes
@@ -130,7 +133,8 @@ fn is_off(change: &WhatChanged) -> bool {
     OFF.iter().any(|word| what.starts_with(word))
 }
 
-/// Whether two polls have the same groups. They share one reading of the lists, so they are close in time.
+/// Returns true if two snapshots give the same groups, so that these need not be computed again.
+/// Only snapshots that share their lists qualify, which also makes them close in time.
 pub fn has_same_grounds(old: &Snapshot, new: &Snapshot) -> bool {
     Arc::ptr_eq(&old.stuck, &new.stuck)
         && Arc::ptr_eq(&old.unknown, &new.unknown)
@@ -148,7 +152,7 @@ fn short_leases(snapshot: &Snapshot) -> impl Iterator<Item = &Breach> {
         .flat_map(RuleReport::breaches)
 }
 
-/// Groups the records that wait, the largest group first.
+/// Groups unresolved records by cause, the largest group first.
 pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
     let mut by_reason: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
     let endings: Vec<_> = endings(snapshot).collect();
@@ -194,7 +198,8 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
             })
         })
         .collect();
-    // What has no common cause comes late, however much it is, and what needs no operator comes last.
+    // Records without a common cause come after the other groups, and those that need no operator
+    // come last.
     groups.sort_by_key(|group| {
         (
             group.why == DECIDED,
@@ -205,10 +210,11 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
     groups
 }
 
-/// Each record once, whichever list shows it: what the first sentence counts.
+/// Returns the positions of the records that the main alarm counts, with each record only once.
 ///
-/// On a team's own tables an open payment waits once it is late. Keys count only while no payment does: nothing tells
-/// which of them are these payments.
+/// Where the mapping has no state for an unknown outcome, every late open payment counts.
+/// Idempotency records then count only if no payment does, because they may belong to those same
+/// payments.
 pub fn waiting_places(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
     let is_mapped = snapshot.signals_off.contains_key(&Signal::Pending);
     let open = |record: &Record| {
@@ -240,7 +246,7 @@ pub fn records_at<'s>(snapshot: &'s Snapshot, places: &[usize]) -> Vec<&'s Recor
         .collect()
 }
 
-/// Both lists in a row, each record with its place.
+/// Returns the stuck list followed by the unknown list, with the position of each record.
 fn listed(snapshot: &Snapshot) -> impl Iterator<Item = (usize, &Record)> {
     snapshot
         .stuck
@@ -251,7 +257,7 @@ fn listed(snapshot: &Snapshot) -> impl Iterator<Item = (usize, &Record)> {
         .enumerate()
 }
 
-/// The strongest reason that the evidence gives.
+/// Returns the most specific cause for which there is evidence.
 fn reason(
     record: &Record,
     ended: Option<&WhatChanged>,
@@ -279,19 +285,19 @@ fn reason(
             format!("{}, after calling {provider}", change.what)
         }
         (Some(change), _) => change.what.clone(),
-        _ if has_short_lease => "the lease is shorter than the provider's time-out".to_owned(),
+        _ if has_short_lease => "the lease is shorter than the provider's timeout".to_owned(),
         _ if is_old(record) => "open for more than a day".to_owned(),
         (_, Some(provider)) if times_out(provider) => {
-            format!("{provider} answered late or not at all")
+            format!("{provider} responded late or not at all")
         }
         (_, Some(provider)) if alike.take(MANY).count() == MANY => {
-            format!("no answer of {provider} is stored; {NO_CAUSE}")
+            format!("no response from {provider} is stored; {NO_CAUSE}")
         }
         _ => NO_CAUSE.to_owned(),
     }
 }
 
-/// Whether an ending names the worker of a record, while it had the lease.
+/// Returns true if an exit event names the worker that held the record's lease at that time.
 fn ended_its_worker(change: &WhatChanged, record: &Record) -> bool {
     let Some((holder, until)) = record.lease.holder.as_ref().zip(record.lease.until) else {
         return false;
@@ -303,7 +309,8 @@ fn ended_its_worker(change: &WhatChanged, record: &Record) -> bool {
         && words.any(|word| word.eq_ignore_ascii_case(holder.as_str()))
 }
 
-/// What changed shortly before a moment, the newest first: never called a cause.
+/// Returns the changes shortly before a moment, newest first. They are shown as context, not as
+/// causes.
 pub fn changed_before(moment: Instant, snapshot: &Snapshot) -> Vec<&WhatChanged> {
     let before =
         telling(snapshot).filter(|change| (BEFORE.before(moment)..=moment).contains(&change.at));

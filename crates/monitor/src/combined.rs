@@ -1,4 +1,5 @@
-//! Several databases in one sentence, and the causes they share. One that is not known never counts as calm.
+//! Summarises several databases in one sentence. A database whose state is not known never counts
+//! as OK.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -7,11 +8,11 @@ use super::alarm::{Alarm, Assessment, Level};
 use super::cause::Group;
 use payments::money::{Count, Sum, Totals};
 
-/// What is known of one database now.
+/// The current alarms and causes of one database.
 #[derive(Debug)]
 pub struct Part<'a> {
     pub name: &'a str,
-    /// `None`: the database does not answer, or its picture is old.
+    /// This is `None` if the database is unreachable or its snapshot is stale.
     pub assessment: Option<&'a Assessment>,
     pub causes: &'a [Group],
 }
@@ -22,7 +23,7 @@ impl Part<'_> {
             .map_or(Level::NotKnown, |assessment| assessment.level)
     }
 
-    /// Its numbers may not be all, also where something worse is known.
+    /// Returns true if the counts may be incomplete, even where a critical alarm is already known.
     fn is_in_doubt(&self) -> bool {
         self.level() == Level::NotKnown
             || self
@@ -31,7 +32,7 @@ impl Part<'_> {
     }
 }
 
-/// The worst level, and the sentence.
+/// Returns the worst level of all databases, and a sentence that summarises them.
 pub fn sentence(parts: &[Part<'_>]) -> (Level, String) {
     let names = |has: &dyn Fn(&Part<'_>) -> bool| {
         let names: Vec<&str> = parts
@@ -76,7 +77,7 @@ pub fn sentence(parts: &[Part<'_>]) -> (Level, String) {
             if is_exact { "" } else { "At least " },
             if count == 1 { "" } else { "s" },
         );
-        format!("{least}{count} payment{s} stuck or without an answer in {names}: {money}.")
+        format!("{least}{count} payment{s} stuck or with unknown outcome in {names}: {money}.")
     });
     let others = names(&|part| {
         let mut beside = part
@@ -111,7 +112,8 @@ pub fn sentence(parts: &[Part<'_>]) -> (Level, String) {
     )
 }
 
-/// Each cause once, the largest first: `labpay answered late or not at all: eu 41, us 3`. It counts listed records.
+/// Lists each cause once, the largest first, with the number of listed records in each database. An
+/// example is `labpay responded late or not at all: eu 41, us 3`.
 pub fn causes(parts: &[Part<'_>]) -> Vec<String> {
     let mut by_cause: BTreeMap<&str, (usize, Vec<String>)> = BTreeMap::new();
     for (part, group) in parts

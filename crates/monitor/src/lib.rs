@@ -8,6 +8,7 @@ pub mod approvals;
 pub mod backlog;
 pub mod cause;
 pub mod combined;
+pub mod situation;
 pub mod snapshot;
 pub mod store_error;
 pub mod trend;

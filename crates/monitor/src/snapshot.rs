@@ -1,4 +1,5 @@
-//! What one poll saw: one picture of one moment. It is replaced whole, so one frame never mixes two truths.
+//! The data that one poll reads. Each snapshot replaces the previous one whole, so a frame never
+//! mixes two polls.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +19,7 @@ use payments::rule::RuleReport;
 use payments::settlement::Reconciliation;
 use payments::time::{Instant, Seconds};
 
-/// A signal of the first screen.
+/// A kind of problem that every poll counts and the Overview shows.
 #[derive(
     Debug,
     Clone,
@@ -36,19 +37,19 @@ use payments::time::{Instant, Seconds};
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum Signal {
-    /// Records still `processing` well past their lease.
+    /// Records that are still `processing` long after their lease expired.
     Stuck,
     /// Payments whose charge has an unknown outcome.
     Unknown,
-    /// Payments pending for long.
+    /// Payments that have been pending for too long.
     Pending,
-    /// Events that should have been published.
+    /// Outbox events that should have been published by now.
     Outbox,
-    /// Provider events received and not applied.
+    /// Provider events that were received but not applied.
     Webhooks,
-    /// Records handed over and not taken up.
+    /// Records that were escalated and that nobody has claimed.
     HandedOver,
-    /// The oldest running transaction: when it is old, polls get slow and this says why.
+    /// The oldest running transaction. An old one explains why polls are slow.
     Xmin,
 }
 
@@ -64,7 +65,7 @@ impl Signal {
         Self::Xmin,
     ];
 
-    /// The word in `get_pulse` and in `[normal]`.
+    /// Returns the signal's name in `get_pulse.sql`, in `[normal]` and in metrics.
     pub fn word(self) -> &'static str {
         self.into()
     }
@@ -73,23 +74,23 @@ impl Signal {
         match self {
             Self::Stuck => "Stuck records",
             Self::Unknown => "Unknown payments",
-            Self::Pending => "Long pending payments",
-            Self::Outbox => "Outbox not published",
-            Self::Webhooks => "Webhooks not applied",
+            Self::Pending => "Payments pending too long",
+            Self::Outbox => "Outbox backlog",
+            Self::Webhooks => "Webhook backlog",
             Self::HandedOver => "Escalated, unclaimed",
             Self::Xmin => "Oldest open transaction",
         }
     }
 }
 
-/// One signal of one poll, over all currencies.
+/// The count, the money and the age of one signal in one poll.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pulse {
     pub signal: Signal,
     pub count: Count,
-    /// How much money, by currency; empty when the signal has none.
+    /// The money affected, by currency. It is empty for signals without amounts.
     pub money: Totals,
-    /// Since when the oldest one is so.
+    /// The time since which the oldest row has been in this state.
     pub oldest: Option<Instant>,
 }
 
@@ -97,17 +98,17 @@ pub struct Pulse {
 pub struct ProviderHealth {
     pub provider: ProviderName,
     pub calls: u64,
-    /// How many timed out.
+    /// The number of calls that timed out.
     pub timeouts: u64,
-    /// How many failed otherwise.
+    /// The number of calls that failed for another reason.
     pub errors: u64,
-    /// The 95th percentile of the answer time, in milliseconds.
+    /// The 95th percentile of the response time, in milliseconds.
     pub p95_ms: Option<u64>,
-    /// Payments of it that are UNKNOWN now.
+    /// The number of this provider's payments whose outcome is unknown now.
     pub unknown: u64,
 }
 
-/// What the service's own recoverer does.
+/// The last and the next run of the service's own recoverer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recoverer {
     pub last_at: Option<Instant>,
@@ -119,18 +120,18 @@ pub struct Recoverer {
 pub struct Offender {
     pub scope: Scope,
     pub route: String,
-    /// The key; absent when it stands for several.
+    /// The idempotency key, or `None` if this row sums up several keys.
     pub key: Option<Key>,
     pub conflicts: u64,
     pub mismatches: u64,
     pub last_at: Instant,
 }
 
-/// A deploy, a sweeper run, an operator's action around the start.
+/// An event that may explain an incident, such as a deploy or a configuration change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WhatChanged {
     pub at: Instant,
-    /// deploy, sweeper, recoverer, config.
+    /// The kind of event, such as `deploy`, `sweeper`, `recoverer` or `config`.
     pub kind: String,
     pub what: String,
     pub who: Option<String>,
@@ -139,14 +140,15 @@ pub struct WhatChanged {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HandedOver {
     pub id: RecordId,
-    /// To whom; absent = to whoever takes it.
+    /// The person it was escalated to, or `None` if anyone may claim it.
     pub owner: Option<Operator>,
     pub by: Operator,
     pub at: Instant,
     pub note: String,
 }
 
-/// What the poll itself cost, shown on the screen: the console cannot be the incident.
+/// The load that a poll put on the database. The Overview shows it, so that operators can rule out
+/// the console as a cause.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cost {
     pub queries: u32,
@@ -154,27 +156,28 @@ pub struct Cost {
     pub millis: u64,
 }
 
-/// A reason why a picture may look calm though something is wrong: rows our role does not see, data that is old.
+/// A reason why a snapshot may miss problems, such as rows hidden from our role or a lagging
+/// standby.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Doubt {
-    /// What is not known, and why.
+    /// A sentence that says which data is uncertain, and why.
     pub what: String,
     pub next: String,
 }
 
-/// How closely a database is watched.
+/// Says how closely an operator is watching a database, which decides how often it is queried.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Attention {
     #[default]
     Close,
-    /// On the screen, and nobody has pressed a key for a while.
+    /// The database is on the screen, but nobody has pressed a key for a while.
     Unattended,
-    /// One of many, and not on the screen.
+    /// The database is one of several, and is not on the screen.
     Distant,
 }
 
 impl Attention {
-    /// The time between two polls.
+    /// Returns the interval between two polls, given the configured one.
     pub fn poll_every(self, usual: Seconds) -> Seconds {
         if self == Self::Distant {
             usual.max(Seconds(10))
@@ -184,63 +187,65 @@ impl Attention {
     }
 }
 
-/// What one poll saw.
+/// Everything that one poll has read from a database.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot {
     /// The database's clock when the transaction began.
     pub db_now: Instant,
-    /// How much older than that the data is: a standby shows what its primary was some time ago.
+    /// The replication lag of a standby, by which the data is older than `db_now`.
     #[serde(default)]
     pub behind: Seconds,
-    /// Why the whole picture may be calmer than the truth.
+    /// The reasons why this snapshot may miss problems.
     #[serde(default)]
     pub doubts: Vec<Doubt>,
-    /// What is said beside the picture and raises no alarm: guesses of the mapping, a list of changes that failed.
+    /// Notes that raise no alarm, such as a guess in the mapping or a failed `[changes]` command.
     pub remarks: Vec<String>,
-    /// The signals. One that is neither here nor in `signals_off` is not known.
+    /// The count of each signal. A signal that is neither here nor in `signals_off` is not known.
     pub pulse: Answer<Vec<Pulse>>,
-    /// Signals that this schema has no table for, each with what the profile says.
+    /// The signals that the mapping has no table for, each with the reason.
     #[serde(default)]
     pub signals_off: BTreeMap<Signal, String>,
-    /// The money of everything stuck and unknown, each payment once. `None`: only the signals' own sums are known.
+    /// The money of all stuck and unknown payments, counting each once. If it is `None`, only the
+    /// sum of each signal is known.
     #[serde(default)]
     pub at_risk: Option<AtRisk>,
-    /// The late open payments that are no money at risk. `None` without a comparison with a provider.
+    /// The late open payments that put no money at risk. This is `None` without live
+    /// reconciliation.
     #[serde(default)]
     pub set_aside: Option<SetAside>,
-    /// Each provider's live reconciliation. Its findings are among the rules too.
+    /// The state of live reconciliation with each provider. Its findings also appear in `rules`.
     #[serde(default)]
     pub live: Vec<Summary>,
     pub stuck: Arc<Answer<Vec<Record>>>,
     /// The oldest unresolved payments.
     pub unknown: Arc<Answer<Vec<Record>>>,
-    /// The last hour of requests.
+    /// The counts of responses in each minute of the last hour.
     pub rates: Answer<Rates>,
     pub providers: Answer<Vec<ProviderHealth>>,
     pub recoverer: Answer<Recoverer>,
     pub offenders: Answer<Vec<Offender>>,
     pub changes: Answer<Vec<WhatChanged>>,
     pub rules: Vec<RuleReport>,
-    /// The newest rows of the action log, newest first.
+    /// The most recent rows of the audit log, newest first.
     pub log: Answer<Vec<LogEntry>>,
     pub handed_over: Answer<Vec<HandedOver>>,
-    /// Plans that wait, or waited, for a second person, newest first.
+    /// The open and recent requests for approval, newest first.
     pub approvals: Answer<Vec<ApprovalRequest>>,
-    /// What was handed back to the service's recoverer, newest first.
+    /// The decisions and retry requests for the service's recoverer, newest first.
     pub resumes: Answer<Vec<ResumeRequest>>,
-    /// Where the settlement reports and our books disagree. A recording from before it was asked has none.
+    /// The loaded settlement reports, and the breaks between them and the database.
     #[serde(default = "not_asked")]
     pub reconciliation: Answer<Reconciliation>,
     pub cost: Cost,
 }
 
-/// What a picture without the question says of it.
+/// Returns the value for a serialised snapshot that has no settlement reports.
 fn not_asked() -> Answer<Reconciliation> {
-    Answer::off("it was not asked about settlement reports")
+    Answer::off("the settlement reports were not read")
 }
 
 impl Snapshot {
-    /// One signal, when the pulse is known and has it.
+    /// Returns the count of one signal, or `None` if it is off or not known.
     pub fn pulse_of(&self, signal: Signal) -> Option<&Pulse> {
         self.pulse
             .value()?
@@ -248,21 +253,24 @@ impl Snapshot {
             .find(|pulse| pulse.signal == signal)
     }
 
-    /// Every question that was asked and not answered: what it is about, and why there is no answer.
+    /// Returns the subject and the error of every query that failed.
     pub fn unanswered(&self) -> Vec<(&'static str, &str)> {
         let mut all: Vec<(&str, &str)> = [
-            ("The signals", self.pulse.unanswered()),
+            ("The signal counts", self.pulse.unanswered()),
             ("The list of stuck records", self.stuck.unanswered()),
             ("The list of unknown payments", self.unknown.unanswered()),
-            ("Answers per minute", self.rates.unanswered()),
-            ("Calls to providers", self.providers.unanswered()),
-            ("The recoverer", self.recoverer.unanswered()),
-            ("Who causes 409 and 422", self.offenders.unanswered()),
-            ("What changed", self.changes.unanswered()),
-            ("The action log", self.log.unanswered()),
-            ("What was escalated", self.handed_over.unanswered()),
-            ("What waits for approval", self.approvals.unanswered()),
-            ("What was left to the service", self.resumes.unanswered()),
+            ("The responses per minute", self.rates.unanswered()),
+            ("The calls to providers", self.providers.unanswered()),
+            ("The recoverer's status", self.recoverer.unanswered()),
+            (
+                "The clients that get 409 and 422",
+                self.offenders.unanswered(),
+            ),
+            ("The recent changes", self.changes.unanswered()),
+            ("The audit log", self.log.unanswered()),
+            ("The escalated records", self.handed_over.unanswered()),
+            ("The approval requests", self.approvals.unanswered()),
+            ("The decisions for the service", self.resumes.unanswered()),
             ("The settlement reports", self.reconciliation.unanswered()),
         ]
         .into_iter()
@@ -270,14 +278,19 @@ impl Snapshot {
         .collect();
         if self.pulse.value().is_some() {
             let missing = Signal::ALL.into_iter().filter(|signal| {
-                // Whose transaction is the oldest explains slow polls. Without it nothing about money is less known.
+                // The oldest transaction only explains slow polls, and says nothing about money.
                 *signal != Signal::Xmin
                     && self.pulse_of(*signal).is_none()
                     && !self.signals_off.contains_key(signal)
             });
             all.splice(
                 0..0,
-                missing.map(|signal| (signal.title(), "get_pulse gave no row for it")),
+                missing.map(|signal| {
+                    (
+                        signal.title(),
+                        "get_pulse.sql returned no row for this signal",
+                    )
+                }),
             );
         }
         all

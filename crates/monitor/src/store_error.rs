@@ -1,46 +1,49 @@
-//! Why the database could not be asked.
+//! The errors of reading from or writing to the database.
 
 use serde::{Deserialize, Serialize};
 
-/// Why the database could not be asked. Raw database text goes to the log, the screen gets these.
+/// The start of the message of [`StoreError::Unreachable`].
+pub const UNREACHABLE: &str = "the database does not respond: ";
+
+/// A database error in a form that screens can show. The server's own text goes to the log file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum StoreError {
-    /// No connection, or it was lost.
-    #[error("the database does not answer: {why}")]
+    /// The connection could not be opened, or was lost.
+    #[error("{UNREACHABLE}{why}")]
     Unreachable {
-        /// What happened, without secrets.
+        /// The cause, without any password or other secret.
         why: String,
     },
-    #[error("the role may not read this: {what}")]
+    #[error("the database user may not read this: {what}")]
     Denied { what: String },
-    /// A deadline passed: ours, or the server's statement or lock time-out.
-    #[error("no answer within the time limit ({what})")]
+    /// Our own timeout passed, or the server's statement or lock timeout.
+    #[error("the database timed out ({what})")]
     TimedOut {
-        /// What took too long.
+        /// The query or step that took too long.
         what: String,
     },
-    /// The database's answer is not what the contract says.
-    #[error("{file}: column {column} is {found}, the contract says {expected}")]
+    /// A query returned a column of an unexpected type.
+    #[error("{file}: column {column} is {found}, but {expected} is expected")]
     Contract {
         file: String,
         column: String,
         expected: String,
         found: String,
     },
-    /// A team's own rule does not fit the database.
+    /// One of the team's own rules is not valid for this database.
     #[error("{file}:{line}: {message}")]
     WrongRule {
         file: String,
         line: usize,
         message: String,
     },
-    /// The profile cannot answer this question.
+    /// The mapping lacks the tables or columns for this query.
     #[error("{why}")]
     CannotAnswer {
-        /// What the profile says about it.
+        /// The reason, and how to enable the query.
         why: String,
     },
-    /// Anything else, by its SQLSTATE.
-    #[error("the database refused: {meaning} (SQLSTATE {sqlstate})")]
+    /// Any other error of the server, identified by its SQLSTATE.
+    #[error("the database reported an error: {meaning} (SQLSTATE {sqlstate})")]
     Database { sqlstate: String, meaning: String },
 }

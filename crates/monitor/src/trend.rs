@@ -1,10 +1,12 @@
-//! What a signal was since the console opened: only needed to say that it falls, because the database forgets what ended.
+//! Remembers the recent counts of a signal, so that the console can say when it is falling.
+//!
+//! The database cannot tell that, because finished payments leave its lists.
 
 use std::collections::VecDeque;
 
 use payments::time::{Instant, Seconds};
 
-/// How far back a fall is told.
+/// The period for which samples are kept.
 const WINDOW: Seconds = Seconds(600);
 
 /// The samples of one signal, at most ten minutes of them.
@@ -14,7 +16,7 @@ pub struct History {
 }
 
 impl History {
-    /// Adds a sample. One that is not newer than the last is not taken.
+    /// Adds a sample, unless it is no newer than the last one.
     pub fn push(&mut self, at: Instant, value: u64) {
         if self.samples.back().is_some_and(|(last, _)| *last >= at) {
             return;
@@ -30,7 +32,8 @@ impl History {
         }
     }
 
-    /// The highest value of the last ten minutes and when it was seen last, if there are fewer now.
+    /// Returns the time and the value of the peak of the last ten minutes, if the current value is
+    /// lower.
     pub fn fell_from(&self) -> Option<(Instant, u64)> {
         let (_, now) = self.samples.back()?;
         self.samples

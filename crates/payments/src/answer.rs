@@ -41,6 +41,15 @@ impl<T> Answer<T> {
         Self::Off { why: why.into() }
     }
 
+    /// Converts a known value, and keeps the reason where there is none.
+    pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> Answer<U> {
+        match self {
+            Self::Known { value, at } => Answer::known(convert(value), at),
+            Self::NotKnown { why } => Answer::NotKnown { why },
+            Self::Off { why } => Answer::Off { why },
+        }
+    }
+
     pub fn value(&self) -> Option<&T> {
         match self {
             Self::Known { value, .. } => Some(value),

@@ -20,7 +20,6 @@ impl Currency {
         &self.0
     }
 
-    /// How many digits of the minor unit stand behind the decimal point (ISO 4217).
     /// Every currency that ISO 4217 lists.
     pub fn all() -> impl Iterator<Item = Self> {
         (1..1_000)
@@ -28,6 +27,8 @@ impl Currency {
             .map(|currency| Self::new(currency.code()))
     }
 
+    /// Returns the number of decimal places of the currency in ISO 4217.
+    ///
     /// `None` for a code that ISO does not list, or that has no minor unit: then amounts are
     /// shown in minor units and said to be so.
     pub fn exponent(&self) -> Option<u32> {

@@ -11,9 +11,9 @@ use tokio::time::Instant;
 
 mod act;
 pub mod address;
+mod approvals;
 mod attribution;
 pub mod background;
-mod backlog;
 pub mod calls;
 mod case;
 pub mod chain;

@@ -20,6 +20,7 @@ use super::question::Question;
 use super::reading::{Given, only};
 use super::{clock, locked, rows};
 use guard::approval::MOST_DECISIONS;
+use monitor::backlog::MOST_ROWS;
 use monitor::snapshot::{Attention, Cost, Pulse, Signal, Snapshot};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
@@ -48,6 +49,18 @@ const CHANGES_BACK: Seconds = Seconds(7_200);
 
 /// How many lines the short lists have.
 const SHORT: i64 = 50;
+
+/// The number of audit log rows that a poll with all rows reads.
+const LONG_LOG: i64 = 2_000;
+
+/// Selects how many stuck and unknown records a poll lists.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Rows {
+    /// The oldest ones, as many as a screen needs. Recent results may be reused.
+    FirstPage,
+    /// Up to [`MOST_ROWS`] of each list, all read in this transaction.
+    All,
+}
 
 /// What the polls of one connection keep between each other.
 #[derive(Default)]
@@ -100,7 +113,11 @@ pub(super) async fn poll(
     state: &mut PollState,
     books: &Mutex<Books>,
     asking: &mut Asking<'_>,
+    listed: Rows,
 ) -> Snapshot {
+    if listed == Rows::All {
+        *state = PollState::default();
+    }
     let (began, db_now, profile) = (clock(), asking.reading.now, &asking.bound.profile);
     let doubt::Doubts { behind, mut doubts } = doubt::read(books, asking).await;
     doubts.extend(asking.bound.schema.mapping.doubts());
@@ -120,6 +137,7 @@ pub(super) async fn poll(
         .and_then(|(_, at_risk)| at_risk.clone());
     let pulse = asking.answer(counted.map(|(pulse, _)| pulse));
     let (later, page) = match locked(books).attention {
+        _ if listed == Rows::All => (Duration::ZERO, i64::try_from(MOST_ROWS).unwrap_or(i64::MAX)),
         Attention::Close => (Duration::ZERO, options.page),
         Attention::Unattended => (UNATTENDED, options.page),
         Attention::Distant => (DISTANT, SHORT),
@@ -135,7 +153,7 @@ pub(super) async fn poll(
     let rates = asking.answer(rates);
     let (due, slow) = match state.slow.take().filter(|(due, _)| clock() < *due + later) {
         Some(known) => known,
-        None => (clock() + SLOW, slow_panels(asking, options).await),
+        None => (clock() + SLOW, slow_panels(asking, options, listed).await),
     };
     state.slow = Some((due, slow.clone()));
     rules::windows(&options.policy.rules, asking, books).await;
@@ -225,7 +243,11 @@ async fn reconciliation(
     Ok(Reconciliation { reports, breaks })
 }
 
-async fn slow_panels(asking: &mut Asking<'_>, options: &StoreOptions) -> Snapshot {
+async fn slow_panels(asking: &mut Asking<'_>, options: &StoreOptions, listed: Rows) -> Snapshot {
+    let log_rows = match listed {
+        Rows::FirstPage => SHORT,
+        Rows::All => LONG_LOG,
+    };
     let page = &[Given::Int(options.page)];
     let (now, short) = (asking.reading.now, [Given::Int(SHORT)]);
     let back = |length: Seconds| [Given::At(length.before(now)), Given::Int(SHORT)];
@@ -241,7 +263,7 @@ async fn slow_panels(asking: &mut Asking<'_>, options: &StoreOptions) -> Snapsho
             .panel(Question::Offenders, &back(OFFENDERS_BACK))
             .await,
         changes: asking.panel(Question::Changes, &back(CHANGES_BACK)).await,
-        log: asking.panel(Question::Log, &short).await,
+        log: asking.panel(Question::Log, &[Given::Int(log_rows)]).await,
         approvals: asking.panel(Question::Approvals, &short).await,
         resumes: asking
             .panel(Question::Requests, &[Given::int(MOST_DECISIONS)])

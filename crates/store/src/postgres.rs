@@ -178,7 +178,16 @@ impl PgStore {
 
     /// Polls once: one read-only transaction.
     pub async fn poll(&self) -> Result<Snapshot, StoreError> {
-        let polled = self.poll_on_own_line().await;
+        self.poll_rows(poll::Rows::FirstPage).await
+    }
+
+    /// Polls once, and lists every stuck and unknown record. It may take as long as an audit.
+    pub async fn poll_all_rows(&self) -> Result<Snapshot, StoreError> {
+        self.poll_rows(poll::Rows::All).await
+    }
+
+    async fn poll_rows(&self, rows: poll::Rows) -> Result<Snapshot, StoreError> {
+        let polled = self.poll_on_own_line(rows).await;
         self.polls
             .send_replace(Some(polled.as_ref().map(drop).map_err(Clone::clone)));
         polled
@@ -205,7 +214,7 @@ impl PgStore {
         }
     }
 
-    async fn poll_on_own_line(&self) -> Result<Snapshot, StoreError> {
+    async fn poll_on_own_line(&self, rows: poll::Rows) -> Result<Snapshot, StoreError> {
         let mut polling = self.polling.lock().await;
         let (mut line, mut state, bound) =
             if let Some(((line, state), (_, bound))) = polling.take().zip(self.known()) {
@@ -228,12 +237,15 @@ impl PgStore {
                     bound: &bound,
                     reading,
                 },
+                rows,
             )
             .await)
         };
-        let polled = line
-            .read(&self.options, self.options.poll_within, "polling", work)
-            .await;
+        let timeout = match rows {
+            poll::Rows::FirstPage => self.options.poll_within,
+            poll::Rows::All => self.options.audit_within,
+        };
+        let polled = line.read(&self.options, timeout, "polling", work).await;
         *polling = self.kept(line).map(|line| (line, state));
         polled
     }

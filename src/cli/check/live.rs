@@ -1,4 +1,5 @@
-//! What `check` says about live reconciliation, and about open payments that are no money at risk.
+//! The output of `check` about live reconciliation, and about open payments that put no money at
+//! risk.
 
 use serde_json::{Value, json};
 
@@ -18,7 +19,7 @@ pub(super) const METRICS: [(&str, &str); 5] = [
     ),
     (
         "live_findings",
-        "Charges and payments that disagree, without the acknowledged ones.",
+        "The number of findings of live reconciliation that nobody has acknowledged.",
     ),
     (
         "live_age_seconds",
@@ -26,11 +27,11 @@ pub(super) const METRICS: [(&str, &str); 5] = [
     ),
     (
         "live_window_seconds",
-        "How far back they were compared without a gap.",
+        "The length of the period whose charges were compared without a gap.",
     ),
     (
         "settlement_mismatches",
-        "Open mismatches of loaded settlement reports; from 200 on there may be more.",
+        "The number of open breaks in the loaded settlement reports. Counting stops at 200.",
     ),
 ];
 

@@ -1,6 +1,6 @@
-//! `check` for monitoring systems: the text format of Prometheus, and the values that Nagios reads behind the bar.
+//! The output of `check` as Prometheus metrics and as Nagios performance data.
 //!
-//! What is not known has no sample: a graph shows a gap, never 0.
+//! A value that is not known has no sample, so a graph shows a gap and never 0.
 
 use super::{Verdict, code_of, live, responses};
 use monitor::snapshot::{Signal, Snapshot};
@@ -11,45 +11,46 @@ use payments::time;
 const METRICS: [(&str, &str); 11] = [
     (
         "level",
-        "How bad it is: 0 ok, 1 warning, 2 critical, 3 not known.",
+        "The overall status: 0 OK, 1 warning, 2 critical, 3 not known.",
     ),
     (
         "signal_not_known",
-        "1 where a signal was asked for and not answered; its other samples are then absent.",
+        "1 if the signal could not be counted. Its other samples are then absent.",
     ),
     (
         "signal_rows",
-        "How many there are; from 20000 on there may be more.",
+        "The number of rows that the signal counts. Counting stops after 20000.",
     ),
     (
         "signal_oldest_age_seconds",
-        "For how long the oldest one is so.",
+        "The age of the signal's oldest row.",
     ),
     (
         "signal_money_minor_units",
-        "The money it is about, in cents or whatever the currency's smallest unit is.",
+        "The money that the signal affects, in the currency's minor unit, such as cents.",
     ),
-    ("rule_not_known", "1 where a rule could not be checked."),
-    ("rule_broken", "1 where the money is not as the rule says."),
+    ("rule_not_known", "1 if the rule could not be checked."),
+    ("rule_broken", "1 if the rule is violated."),
     (
         "data_timestamp_seconds",
-        "When the data was true, by the clock of the database.",
+        "The time at which the data was current, by the database's clock.",
     ),
     (
         "data_age_seconds",
-        "How far a standby was behind when it was asked.",
+        "The replication lag, if the database is a standby.",
     ),
     (
         "waiting_for_approval",
-        "Plans that wait for a second person.",
+        "The number of plans that wait for an approver.",
     ),
     (
         "waiting_for_service",
-        "Stored decisions that your service has yet to carry out; from 1000 on there may be more.",
+        "The number of stored decisions that your service has yet to carry out. Counting \
+         stops at 1000.",
     ),
 ];
 
-/// Of several databases, each sample names its environment.
+/// Formats the metrics. With several databases, each sample has the label `environment`.
 pub(super) fn prometheus(all: &[Verdict]) -> String {
     let metrics = METRICS
         .into_iter()
@@ -155,7 +156,8 @@ fn samples(verdict: &Verdict, mut put: impl FnMut(&str, &[(&str, &str)], Option<
     }
 }
 
-/// The signals that the schema has. None that we see is not 0 while rows may be hidden or old.
+/// Returns the count of each mapped signal. A count of 0 is not known while rows may be hidden or
+/// old.
 fn counts(snapshot: &Snapshot) -> impl Iterator<Item = (Signal, Option<u64>)> {
     let count = |signal| {
         Some(snapshot.pulse_of(signal)?.count.least())
@@ -174,7 +176,7 @@ fn escaped(value: &str) -> String {
         .replace('\n', "\\n")
 }
 
-/// The values of Nagios with their bar: ` | stuck=14 unknown=U`. U is its word for not known.
+/// Formats the Nagios performance data, such as ` | stuck=14 unknown=U`, where U means not known.
 pub(super) fn performance(all: &[Verdict]) -> String {
     let mut values = Vec::new();
     for one in all {

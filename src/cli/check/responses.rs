@@ -11,7 +11,8 @@ use engine::responses::describe;
 pub(super) const METRICS: [(&str, &str); 5] = [
     (
         "responses_not_known",
-        "1 where the service's responses could not be counted; their other samples are then absent.",
+        "1 if the service's responses could not be counted. Their other samples are then \
+         absent.",
     ),
     (
         "responses_refused",

@@ -1,6 +1,7 @@
 //! Plans resumes: finds the records, looks each one up, and saves the steps that can be carried out.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use super::ResumeArgs;
 use super::plan_files::PlanFiles;
@@ -13,8 +14,10 @@ use crate::cli::settings::Settings;
 use console::world::Acting;
 use engine::clock;
 use engine::executor::Keeping;
+use engine::observer::{Depth, Observer};
 use guard::record_facts::RecordFacts;
 use guard::saved_plan::{Proposal, SavedPlan, restrict_to_batch};
+use monitor::backlog::Backlog;
 use payments::answer::Answer;
 use payments::application::Agreement;
 use payments::evidence::LookupOutcome;
@@ -221,8 +224,10 @@ impl Planner<'_> {
 
     /// Returns every record that is stuck or unknown, once.
     async fn backlog(&mut self) -> Result<Vec<RecordId>, Failure> {
-        let backlog = self.session.store.backlog().await;
-        let backlog = backlog.map_err(Failure::no_answer)?;
+        let observer = Observer::without_sources(Arc::clone(&self.session.store));
+        let snapshot = observer.observe(Depth::AllRows).await;
+        let snapshot = snapshot.map_err(Failure::no_answer)?;
+        let backlog = Backlog::of(&snapshot, self.session.context.policy.stuck_after);
         if let (Answer::Off { why }, Answer::Off { .. }) = (&backlog.stuck, &backlog.unknown) {
             return Err(Failure::no_answer(why));
         }

@@ -21,7 +21,7 @@ use store::address::Variable;
 use store::postgres::PgStore;
 
 pub struct Session {
-    pub store: PgStore,
+    pub store: Arc<PgStore>,
     pub context: Context,
     pub server: ServerFacts,
     providers: Vec<Arc<HttpProvider>>,
@@ -49,7 +49,7 @@ impl Session {
         variable: Variable<'_>,
         out: &mut Out<'_>,
     ) -> Result<Self, Failure> {
-        let store = connect::patient_store(settings)?;
+        let store = Arc::new(connect::patient_store(settings)?);
         let server = store.connect().await.map_err(Failure::no_answer)?;
         let (providers, unusable) = connect::open_providers(settings, variable);
         for why in unusable {

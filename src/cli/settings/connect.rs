@@ -10,9 +10,11 @@ use crate::cli::config;
 use crate::shell::open::Console;
 use console::world::lesson::Practice;
 use console::world::{SecondOperator, Setup};
+use engine::changes::ChangeFeed;
 use engine::live::{self, Cadence, Persistence, Reconciler};
+use engine::observer::Observer;
 use engine::responses::ResponseFeed;
-use engine::sources::Outside;
+use engine::sources::Sources;
 use payments::ids::ProviderName;
 use payments::live::{Status, Summary};
 use payments::policy::ProviderTerms;
@@ -115,17 +117,15 @@ pub fn consoles(
     let mut opened = BTreeMap::new();
     let mut compared = BTreeMap::new();
     let consoles = stores.iter().map(|(settings, store)| {
-        let (mut providers, mut outside) = (
-            Vec::new(),
-            Outside {
-                changes: settings.changes.clone(),
-                responses: settings
-                    .responses
-                    .as_ref()
-                    .map(|config| ResponseFeed::start(config, variable)),
-                ..Outside::default()
-            },
-        );
+        let mut providers = Vec::new();
+        let mut sources = Sources {
+            changes: settings.changes.clone().map(ChangeFeed::new),
+            responses: settings
+                .responses
+                .as_ref()
+                .map(|config| ResponseFeed::start(config, variable)),
+            ..Sources::default()
+        };
         for adapter in &settings.providers {
             let open =
                 || HttpProvider::open(adapter.clone(), variable, Limits::default()).map(Arc::new);
@@ -134,7 +134,7 @@ pub fn consoles(
                 Ok(provider) => provider,
                 Err(error) => {
                     let why = error.to_string();
-                    outside
+                    sources
                         .live
                         .left_out
                         .push(left_out(Status::NotKnown { why }));
@@ -155,7 +155,7 @@ pub fn consoles(
                     let subscriptions = compared
                         .entry((adapter.name.clone(), sharing))
                         .or_insert_with(|| Reconciler::new(setup).start());
-                    outside
+                    sources
                         .live
                         .subscriptions
                         .extend(subscriptions.get(index).cloned());
@@ -167,7 +167,7 @@ pub fn consoles(
                     sharing.join(",")
                 ),
             };
-            outside
+            sources
                 .live
                 .left_out
                 .push(left_out(Status::Partial { why }));
@@ -193,9 +193,8 @@ pub fn consoles(
         };
         Ok(Console {
             setup,
-            store: store.clone()?,
+            observer: Observer::new(store.clone()?, sources),
             providers,
-            outside,
         })
     });
     (

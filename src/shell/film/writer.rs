@@ -1,4 +1,5 @@
-//! Filming the running console. A thread of its own writes the file: the console never waits for a disk.
+//! Records the running console. A separate thread writes the file, so the console never waits for
+//! the disk.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
@@ -20,19 +21,19 @@ use console::msg::Msg;
 use console::world::Setup;
 use payments::time::Now;
 
-/// Lines that may wait for the disk. A disk that is further behind is given up.
+/// The most lines that may wait to be written. Beyond that, recording stops.
 const WAITING: usize = 512;
 /// How long leaving waits for the last lines.
 const LAST_LINES: Duration = Duration::from_secs(5);
 
-/// Why there is nothing to record to.
+/// The reason why a recording cannot be started.
 #[derive(Debug, thiserror::Error)]
 pub enum CannotRecord {
     /// A file of that name is there.
-    #[error("{0} is there already, and a recording never overwrites anything. Give another name")]
+    #[error("{0} already exists, and a recording never overwrites a file. Choose another name")]
     Exists(PathBuf),
     /// The file cannot be made.
-    #[error("{path} cannot be written: {why}. Give a name in a folder of your own")]
+    #[error("{path} cannot be written: {why}. Choose a name in a directory that you can write to")]
     Unwritable {
         path: PathBuf,
         /// What the system said.
@@ -40,7 +41,7 @@ pub enum CannotRecord {
     },
 }
 
-/// A new, empty file for a film, readable for its owner only.
+/// A new, empty file for a recording. Only its owner can read it.
 #[derive(Debug)]
 pub struct FilmFile {
     file: File,
@@ -81,7 +82,7 @@ impl FilmFile {
         }
     }
 
-    /// Begins to film a console that starts with `setup`.
+    /// Starts recording a console that was opened with `setup`.
     pub fn begin(self, setup: &Setup, said: mpsc::Sender<Msg>) -> FilmWriter {
         FilmWriter::new(
             Box::new(self.file),
@@ -92,7 +93,7 @@ impl FilmFile {
     }
 }
 
-/// Writes a film of the running console.
+/// Writes a recording of the running console.
 pub struct FilmWriter {
     masked: Box<MaskedConsole>,
     screen: Option<FilmScreen>,
@@ -104,7 +105,7 @@ pub struct FilmWriter {
 }
 
 impl FilmWriter {
-    /// Films to `file`. What goes wrong there is told to the console by `said`.
+    /// Records to `file`, and reports write errors to the console through `said`.
     pub fn new(
         mut file: Box<dyn Write + Send>,
         name: &str,
@@ -122,7 +123,8 @@ impl FilmWriter {
             });
             if let Err(why) = written {
                 let stopped = format!(
-                    "RECORDING STOPPED: {name} cannot be written ({why}). The console goes on; what was written stays."
+                    "RECORDING STOPPED: {name} cannot be written ({why}). The console keeps \
+                     running, and the recording so far is kept."
                 );
                 // Nobody listens any more when the console is gone.
                 let _ = notices.blocking_send(Msg::Said(stopped));
@@ -148,13 +150,13 @@ impl FilmWriter {
         }
     }
 
-    /// Films the frame that the console has just drawn.
+    /// Records the frame that the console has just drawn.
     pub fn frame(&mut self, now: Now) {
         if self.lines.is_none() {
             return;
         }
         let started_at = *self.started_at.get_or_insert(now);
-        // A clock that is set back does not turn a film round.
+        // Times in a recording must not decrease, even if the clock is set back.
         self.last = now
             .0
             .signed_duration_since(started_at.0)
@@ -191,7 +193,8 @@ impl FilmWriter {
             Err(TrySendError::Disconnected(_)) => self.lines = None,
             Err(TrySendError::Full(_)) => {
                 self.lines = None;
-                let why = "RECORDING STOPPED: the disk does not keep up. The console goes on; what was written stays.";
+                let why = "RECORDING STOPPED: the disk is too slow. The console keeps running, and the \
+                 recording so far is kept.";
                 // A full channel has more pressing things to say.
                 let _ = self.said.try_send(Msg::Said(why.to_owned()));
             }

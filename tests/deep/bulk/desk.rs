@@ -55,9 +55,8 @@ impl Desk {
                 .collect(),
         };
         let polling = poll::start(
-            store,
+            engine::observer::Observer::without_sources(store),
             Seconds(1),
-            engine::sources::Outside::default(),
             said.clone(),
         );
         let provider: Arc<HttpProvider> = Arc::new(adapter);

@@ -10,7 +10,7 @@ use crate::support::source::{Source, line_of, read, rust_files};
 
 /// Where an action goes along, from the effect to the socket.
 const WAY: &[&str] = &[
-    "src/shell/act.rs",
+    "crates/engine/src/worker.rs",
     "crates/engine/src/executor.rs",
     "crates/engine/src/look_up.rs",
     "crates/engine/src/ask_provider.rs",
@@ -35,14 +35,9 @@ const WAY: &[&str] = &[
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
     (
-        "src/shell/act.rs",
+        "crates/engine/src/worker.rs",
         "spawn",
         "another task of ours; what it awaits is on the way itself",
-    ),
-    (
-        "src/shell/act.rs",
-        "join_next",
-        "the end of the console: it waits for tasks that are on the way themselves",
     ),
     (
         "crates/engine/src/executor.rs",
@@ -60,12 +55,12 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "one read and a few GETs that only give advice; both are on the way",
     ),
     (
-        "src/shell/act.rs",
+        "crates/engine/src/worker.rs",
         "search",
         "a read for the refund sheet, which is no action",
     ),
     (
-        "src/shell/act.rs",
+        "crates/engine/src/worker.rs",
         "find_for_ticket",
         "a search, which is no action",
     ),
@@ -83,17 +78,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "crates/provider/src/http.rs",
         "pin",
         "a box around a call that leads on",
-    ),
-    ("src/shell/act.rs", "send", "to the loop of this process"),
-    (
-        "src/shell/act.rs",
-        "pin",
-        "a box around a call that leads on",
-    ),
-    (
-        "src/shell/act.rs",
-        "write",
-        "files a person exports; no action",
     ),
     (
         "crates/store/src/postgres.rs",
@@ -369,10 +353,10 @@ fn a_release_has_no_faults() {
         !without.contains("OnceLock") && !without.contains("Hook = "),
         "{without}"
     );
-    assert!(read(&root(), "src/shell.rs").contains(&format!("{switch}\nmod fault;")));
+    assert!(read(&root(), "crates/engine/src/lib.rs").contains(&format!("{switch}\nmod fault;")));
     for source in rust_files(&root())
         .iter()
-        .filter(|source| source.path != "src/shell/fault.rs")
+        .filter(|source| source.path != "crates/engine/src/fault.rs")
     {
         assert!(!source.strings.contains("UNSTUCK_FAULT"), "{}", source.path);
     }

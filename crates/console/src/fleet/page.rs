@@ -16,6 +16,7 @@ use crate::world::World;
 use monitor::alarm::{Assessment, Level};
 use monitor::cause::Group;
 use monitor::combined::{self, Part};
+use monitor::store_error::UNREACHABLE;
 use payments::time::{Now, clock};
 
 const COLUMNS: &[Column] = &[
@@ -76,9 +77,7 @@ impl<'w> Seen<'w> {
                     format!("{} (+{} more)  {}", worst.what, more.len(), worst.money)
                 }
             },
-            (None, Some(failed)) => {
-                format!("NOT KNOWN: {}", failed.why).replace("the database does not answer: ", "")
-            }
+            (None, Some(failed)) => format!("NOT KNOWN: {}", failed.why).replace(UNREACHABLE, ""),
             (None, None) => format!("NOT KNOWN. Last seen: {}", world.picture.as_of()),
         };
         let (role, kind, (age, age_role)) = (

@@ -1,7 +1,8 @@
-//! Hand backs as the console follows them: the newest reading of each, and the ones somebody here waits for.
+//! Tracks retry requests and decisions, and notifies the operator when their own ones change.
 //!
-//! Readings come from polls and from records read whole, in any order. The later one counts, and what was said to
-//! have ended stays ended. A reading that failed, or in which one is missing, ends nothing: then it is not known.
+//! Updates arrive from polls and from reads of single records, in any order. The later one counts,
+//! and a request that has ended stays ended. A failed read, or a request missing from a list, makes
+//! the state NOT KNOWN.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -191,13 +192,10 @@ impl World {
             return None;
         }
         if let Listed::NotAt(at) = seen.listed {
-            return Some(format!(
-                "the database does not list it any more ({})",
-                clock(at)
-            ));
+            return Some(format!("the database no longer lists it ({})", clock(at)));
         }
         if self.freshness(now).is_old() {
-            return Some("the picture is old".to_owned());
+            return Some("the data is stale".to_owned());
         }
         let old = OLD.max(Seconds(self.setup.poll_every.0.saturating_mul(3)));
         if age(seen.read_at, self.db_now(now)) <= old {
@@ -207,7 +205,7 @@ impl World {
             self.hand_backs
                 .trouble
                 .clone()
-                .unwrap_or_else(|| "it was not read again since".to_owned()),
+                .unwrap_or_else(|| "it has not been read again since".to_owned()),
         )
     }
 }
@@ -218,7 +216,8 @@ fn words_of(news: &News, request: &ResumeRequest, me: &Operator, now: Now) -> Op
     let worker = request.worker.as_deref().unwrap_or("a recoverer");
     if let News::Missing(_) = news {
         let text = format!(
-            "{number} of {id} is not listed any more: what became of it is NOT KNOWN. Look it up (a l)."
+            "{number} of {id} is no longer listed, so its result is NOT KNOWN. Look the \
+             payment up."
         );
         return Some(Notice::caution(text, now));
     }
@@ -241,11 +240,11 @@ fn words_of(news: &News, request: &ResumeRequest, me: &Operator, now: Now) -> Op
             now,
         )),
         ResumeState::Unanswered => Some(Notice::caution(
-            format!("Nobody answers {number} of {id}: no recoverer took it. Open the record."),
+            format!("No recoverer has claimed {number} of {id}. Open the record."),
             now,
         )),
         ResumeState::Finished => Some(Notice::info(
-            format!("{number} of {id} is FINISHED, says {worker}{detail}."),
+            format!("{number} of {id} was FINISHED by {worker}{detail}."),
             now,
         )),
         ResumeState::Refused => Some(Notice::caution(
@@ -258,12 +257,12 @@ fn words_of(news: &News, request: &ResumeRequest, me: &Operator, now: Now) -> Op
         )),
         ResumeState::Expired => {
             let end = if request.worker.is_some() {
-                "how it ended is NOT KNOWN"
+                "its result is NOT KNOWN"
             } else {
-                "nobody took it up in time"
+                "no recoverer claimed it in time"
             };
             Some(Notice::caution(
-                format!("{number} of {id} is over: {end}. Look it up (a l)."),
+                format!("{number} of {id} has expired: {end}. Look the payment up."),
                 now,
             ))
         }

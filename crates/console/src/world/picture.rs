@@ -1,13 +1,11 @@
-//! The picture of the world: the last good snapshot, how old it is, and what happened to polls since.
+//! Keeps the last successful snapshot, its age, and the polls that have failed since.
 //!
-//! Owns freshness (fresh, ageing, STALE, LOST), pausing, and the estimate of the database's
-//! clock between polls. Must not know screens. A snapshot is replaced whole.
+//! It also handles pausing, and estimates the database's clock between polls.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
-use monitor::alarm::Assessment;
-use monitor::cause::{self, Group};
+use monitor::situation::Situation;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
@@ -21,7 +19,7 @@ const LOST_AFTER: u32 = 2;
 /// Numbers older than this are "as of".
 const STALE_AFTER: Seconds = Seconds(15);
 
-/// How far the numbers on screen can be trusted to be now.
+/// The age of the data on the screen, and whether it is still usable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Freshness {
     /// No poll has come back yet.
@@ -32,9 +30,9 @@ pub enum Freshness {
     Ageing(Seconds),
     /// Too old to act on.
     Stale(Seconds),
-    /// The database does not answer. The age is that of the last good picture, if there was one.
+    /// The database is unreachable. The age is that of the last snapshot, if there was one.
     Lost(Option<Seconds>),
-    /// A person holds the picture.
+    /// The operator has paused the display.
     Paused(Seconds),
 }
 
@@ -45,14 +43,10 @@ impl Freshness {
     }
 }
 
-/// A snapshot and when it came.
+/// A snapshot and the time at which it arrived.
 #[derive(Debug, Clone)]
 pub struct Seen {
-    pub snapshot: Arc<Snapshot>,
-    /// How bad it is, which of its payments wait, and why: found once, not for every frame.
-    pub assessment: OnceLock<Assessment>,
-    pub waiting: OnceLock<Vec<usize>>,
-    pub causes: OnceLock<Arc<[Group]>>,
+    pub situation: Situation,
     /// When it came, by the console's clock.
     pub at: Now,
 }
@@ -79,14 +73,14 @@ pub struct LatestPoll {
 }
 
 impl LatestPoll {
-    /// What is on screen.
+    /// Returns the snapshot that is on the screen.
     pub fn shown(&self) -> Option<&Seen> {
         self.shown.as_ref()
     }
 
     /// The snapshot on screen.
     pub fn snapshot(&self) -> Option<&Snapshot> {
-        self.shown.as_ref().map(|seen| &*seen.snapshot)
+        self.shown.as_ref().map(|seen| seen.situation.snapshot())
     }
 
     /// Polls that failed in a row.
@@ -99,7 +93,7 @@ impl LatestPoll {
         self.lost_since
     }
 
-    /// Takes a good poll; false when a newer one was taken before.
+    /// Accepts a successful poll, unless a newer one has already arrived.
     pub fn take(&mut self, generation: u64, snapshot: Arc<Snapshot>, now: Now) -> PollAccepted {
         if generation < self.generation {
             return PollAccepted::Outdated;
@@ -108,20 +102,11 @@ impl LatestPoll {
         self.failures = 0;
         self.lost_since = None;
         self.next_try = None;
-        let last = self
-            .shown
-            .as_ref()
-            .filter(|last| cause::has_same_grounds(&last.snapshot, &snapshot));
-        let (waiting, causes) = last
-            .map(|last| (last.waiting.clone(), last.causes.clone()))
-            .unwrap_or_default();
-        let seen = Seen {
-            snapshot,
-            assessment: OnceLock::new(),
-            waiting,
-            causes,
-            at: now,
+        let situation = match &self.shown {
+            Some(last) => last.situation.followed_by(snapshot),
+            None => Situation::new(snapshot),
         };
+        let seen = Seen { situation, at: now };
         if self.paused.is_some() {
             self.newer = Some(seen);
             PollAccepted::Held
@@ -153,7 +138,7 @@ impl LatestPoll {
         PollAccepted::Shown
     }
 
-    /// Holds the picture, or goes back to now.
+    /// Pauses the display, or returns to the newest snapshot.
     pub fn toggle_pause(&mut self, now: Now) {
         if self.paused.take().is_some() {
             if let Some(newer) = self.newer.take() {
@@ -164,19 +149,19 @@ impl LatestPoll {
         }
     }
 
-    /// Whether a person holds the picture.
+    /// Returns true while the display is paused.
     pub fn is_paused(&self) -> bool {
         self.paused.is_some()
     }
 
-    /// How far the numbers can be trusted to be now.
+    /// Returns how old the data on the screen is.
     pub fn freshness(&self, poll_every: Seconds, now: Now) -> Freshness {
-        // A standby's picture is as old as its data, however new the poll.
+        // A standby's data can be old even if the poll is recent.
         let old = self.shown.as_ref().map(|seen| {
             Seconds(
                 age(seen.at.0, now.0)
                     .0
-                    .saturating_add(seen.snapshot.behind.0),
+                    .saturating_add(seen.situation.snapshot().behind.0),
             )
         });
         if self.failures >= LOST_AFTER {
@@ -195,7 +180,7 @@ impl LatestPoll {
     /// The database's clock now: what the last poll said and the time since.
     pub fn db_now(&self, now: Now) -> Instant {
         match &self.shown {
-            Some(seen) => age(seen.at.0, now.0).after(seen.snapshot.db_now),
+            Some(seen) => age(seen.at.0, now.0).after(seen.situation.snapshot().db_now),
             None => now.0,
         }
     }
@@ -216,34 +201,34 @@ impl LatestPoll {
             .find(|record| &record.id == id)
     }
 
-    /// Why nothing can be started on this picture, if so, with a way out.
+    /// Returns the reason why actions are not possible on this data, if there is one.
     pub fn why_no_action(&self, poll_every: Seconds, now: Now) -> Option<String> {
         match self.freshness(poll_every, now) {
             Freshness::Fresh(_) | Freshness::Ageing(_) => None,
-            Freshness::Waiting => Some("Actions are off: no picture of the database yet.".into()),
+            Freshness::Waiting => Some("Actions are off until the first poll has returned.".into()),
             Freshness::Paused(_) => {
-                Some("Actions are off while the picture is paused. Press p for now.".into())
+                Some("Actions are off while the display is paused. Press p to continue.".into())
             }
             Freshness::Stale(old)
                 if self.snapshot().is_some_and(|seen| seen.behind > poll_every) =>
             {
                 Some(format!(
-                    "Actions are off: this standby's picture is {} old. Open the primary.",
+                    "Actions are off: this standby's data is {} old. Connect to the primary.",
                     words(old)
                 ))
             }
             Freshness::Stale(old) => Some(format!(
-                "Actions are off: the picture is {} old. They come back with the next poll.",
+                "Actions are off: the data is {} old. They return with the next poll.",
                 words(old)
             )),
             Freshness::Lost(_) => {
-                Some("Actions are off: the database does not answer. Nothing is queued.".into())
+                Some("Actions are off: the database does not respond. Nothing is queued.".into())
             }
         }
     }
 }
 
-/// What became of a poll's result.
+/// Says what was done with the result of a poll.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PollAccepted {
     /// The poll is on screen.

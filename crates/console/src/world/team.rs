@@ -1,4 +1,4 @@
-//! What a team adds to the console in its configuration.
+//! The runbooks, links, filters and keys that a team adds in its configuration.
 
 use std::collections::BTreeMap;
 
@@ -13,18 +13,18 @@ use triage::reply::Languages;
 
 #[derive(Debug, Clone, Default)]
 pub struct Team {
-    /// What to read when a signal or a rule raises an alarm, by the signal's word or the rule's id.
+    /// The runbook for each alarm, by the signal's name or the rule's id.
     pub runbooks: BTreeMap<String, String>,
     /// Addresses of logs, traces and dashboards, by name.
     pub links: BTreeMap<String, Link>,
-    /// What `@name` stands for in a filter.
+    /// The filters that `@name` refers to.
     pub filters: BTreeMap<String, String>,
     pub keys: Vec<OwnKey>,
     pub languages: Languages,
     pub seat: Seat,
 }
 
-/// For whom a console is opened.
+/// The role of the person for whom a console is opened.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Seat {
     #[default]
@@ -50,7 +50,7 @@ impl Seat {
     }
 }
 
-/// An address with names in braces that stand for values of a record.
+/// A URL template whose placeholders are filled in from a record.
 #[derive(Debug, Clone)]
 pub struct Link(String);
 
@@ -74,7 +74,7 @@ const VALUES: [(&str, Value); 7] = [
     }),
 ];
 
-/// How long before a record began and after it last changed a link looks.
+/// The margin that `{from}` and `{to}` add around a record's lifetime.
 const MARGIN: Seconds = Seconds(300);
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
 
@@ -91,7 +91,8 @@ impl Link {
             .contains(['{', '}'])
         {
             return Err(format!(
-                "braces are for {}; write others as %7B and %7D",
+                "braces are only allowed in the placeholders {}. Write other braces as %7B \
+                 and %7D",
                 names.join(", ")
             ));
         }

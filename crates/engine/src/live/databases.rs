@@ -1,4 +1,5 @@
-//! The databases that a provider's payments may be in, asked side by side. One that fails is left out until the next update.
+//! Queries all databases that share a provider in parallel. One that fails is skipped until the
+//! next update.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,21 +17,22 @@ use payments::time::{Seconds, age, words};
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
-/// A database may take this much longer than twice the fastest one before the others go on without it.
+/// A database counts as slow when it takes twice as long as the fastest one, plus this margin.
 const SLACK: Duration = Duration::from_secs(1);
 
-/// The time for one query, whatever the address of a database allows.
+/// The timeout of one query, regardless of the timeouts in the database's address.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// More charges than this in one statement would cost megabytes, and its time limit.
+/// The most charges in one statement. More would use megabytes of memory and could time out.
 const CHARGES_AT_ONCE: usize = 500;
 
-/// Lists go by our clock, and rows by the database's. Further apart than this, they are not about the same time.
+/// The largest accepted difference between this machine's clock, which selects the charges, and the
+/// database's clock, which dates the rows.
 const MOST_SKEW: Seconds = Seconds(60);
 
 #[derive(Debug, thiserror::Error)]
 enum Failure {
-    #[error("its database answers more slowly than the others")]
+    #[error("the database responds more slowly than the others")]
     Slow,
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -70,7 +72,7 @@ impl Databases {
         self.all.iter().map(|one| &one.store)
     }
 
-    /// The databases that have not failed in this update.
+    /// Returns the databases that have not failed in this update.
     pub fn answering(&self) -> impl Iterator<Item = &Arc<PgStore>> {
         let answering = self.all.iter().filter(|one| one.failure.is_none());
         answering.map(|one| &one.store)
@@ -80,7 +82,7 @@ impl Databases {
         self.answering().next().is_some()
     }
 
-    /// The indexes of the databases that were left out for being slow.
+    /// Returns the indexes of the databases that were skipped for being slow.
     pub fn slow_ones(&self) -> impl Iterator<Item = usize> {
         let is_slow = |one: &Database| matches!(one.failure, Some(Failure::Slow));
         let all = self.all.iter().enumerate();
@@ -104,7 +106,8 @@ impl Databases {
         (0..self.all.len()).find_map(|index| self.problem_of(index))
     }
 
-    /// Gives each database a new chance. One that may hide rows, such as a standby that is behind, counts as failed.
+    /// Forgets earlier failures, and then marks as failed every database that may hide rows, such
+    /// as a lagging standby.
     pub async fn begin(&mut self) {
         for database in &mut self.all {
             database.failure = None;
@@ -116,7 +119,8 @@ impl Databases {
         self.ask(async |store| store.sees_all_rows().await).await;
     }
 
-    /// Asks every database that has not failed. The response of each is at its index.
+    /// Runs a query on every database that has not failed. The results are in the order of the
+    /// databases.
     pub async fn ask<T, F>(&mut self, query: impl Fn(Arc<PgStore>) -> F) -> Vec<Option<T>>
     where
         T: Send + 'static,
@@ -183,7 +187,8 @@ impl Databases {
         .await
     }
 
-    /// Returns those of these findings that are acknowledged in any database. A log that cannot be read acknowledges nothing.
+    /// Returns the findings among `keys` that are acknowledged in any database. An unreadable audit
+    /// log counts as empty.
     pub async fn acknowledged(&mut self, keys: Vec<FindingKey>) -> Vec<FindingKey> {
         let found = self.ask(|store| {
             let keys = keys.clone();
@@ -193,7 +198,8 @@ impl Databases {
     }
 }
 
-/// Runs a query in a task of its own. One that is dropped would take its connection along, and that may be the server's last.
+/// Runs a query in its own task, so that it is never cancelled. Cancelling would close its
+/// connection, and the server may have no free one.
 async fn spawned<T: Send + 'static>(
     query: impl Future<Output = Result<T, StoreError>> + Send + 'static,
 ) -> Result<T, StoreError> {
@@ -206,7 +212,8 @@ async fn spawned<T: Send + 'static>(
     })?
 }
 
-/// Asks a database whose clock agrees with ours.
+/// Reads the rows that match these charges, and fails if the database's clock differs too much from
+/// ours.
 pub async fn matches_in_step(store: &PgStore, charges: &[Observed]) -> Result<Matches, StoreError> {
     let before = clock::now().0;
     let (matches, at) = store.matches(charges).await?;

@@ -1,4 +1,4 @@
-//! What one database's console or `check` receives of the comparisons.
+//! Delivers the results of live reconciliation to each database's snapshots.
 
 use tokio::sync::watch;
 
@@ -6,17 +6,18 @@ use monitor::snapshot::Snapshot;
 use payments::ids::ProviderName;
 use payments::live::{Status, Summary, UnfinishedWindow, rule_reports};
 
-/// The result of one update. It is replaced whole, because a finding is shown under one database only.
+/// The result of one update for all databases. It is replaced whole, so that a finding never
+/// appears under two of them.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Published {
-    /// By the index of the database. It is empty before the first update.
+    /// One summary for each database, in order. It is empty before the first update.
     pub summaries: Vec<Summary>,
-    /// The slow databases for which the update still goes on.
+    /// The indexes of the slow databases whose update is still running.
     pub waiting: Vec<usize>,
     pub warning: Option<String>,
 }
 
-/// One database's view of one provider's comparison.
+/// Receives one provider's reconciliation results for one database.
 #[derive(Debug, Clone)]
 pub struct Subscription {
     pub(super) provider: ProviderName,
@@ -24,22 +25,22 @@ pub struct Subscription {
     pub(super) database: usize,
 }
 
-/// The comparisons of all providers of one database.
+/// The reconciliation results of all providers for one database.
 #[derive(Debug, Clone, Default)]
 pub struct Feed {
     pub subscriptions: Vec<Subscription>,
-    /// The providers that are not compared, each with the reason.
+    /// The providers that are not reconciled, each with the reason.
     pub left_out: Vec<Summary>,
 }
 
 impl Feed {
-    /// Ends when each provider's charges have been compared with this database, or cannot be.
+    /// Waits until each provider has reported a first result or a failure for this database.
     pub async fn wait_for_first(&self) {
         for mut one in self.subscriptions.iter().cloned() {
             let is_ready = |seen: &Published| {
                 !seen.summaries.is_empty() && !seen.waiting.contains(&one.database)
             };
-            // A comparison whose task has died shows as one that never started.
+            // If the task has panicked, its provider is reported as not started.
             let _ = one.published.wait_for(is_ready).await;
         }
     }
@@ -55,7 +56,7 @@ impl Feed {
         compared.chain(self.left_out.iter().cloned()).collect()
     }
 
-    /// Adds the comparisons, and the rules that report their findings.
+    /// Adds each provider's summary to a snapshot, and reports the findings as rules P1 to P5.
     pub fn add_to(&self, snapshot: &mut Snapshot, unfinished: UnfinishedWindow) {
         snapshot.live = self.summaries();
         let rules = rule_reports(&snapshot.live, unfinished, snapshot.db_now);

@@ -1,4 +1,4 @@
-//! Carries out the steps of a round: each reads from the provider or the databases, and hands the result to the round.
+//! Performs the IO of each step of a reconciliation round, and passes the result back to the round.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,10 +13,11 @@ use payments::time::Instant;
 use provider::{ChargeList, HttpProvider};
 use store::postgres::PgStore;
 
-/// A stretch is cut where it has this many paid rows. That bounds its memory, and the work that an interruption loses.
+/// The most paid rows that are compared at once. This limits memory, and the work that an
+/// interruption loses.
 const ROWS_PER_STRETCH: usize = 500;
 
-/// A list of one stretch with more pages than this is given up.
+/// The most pages that are fetched for one period before the listing counts as failed.
 const MOST_PAGES: usize = 300;
 
 pub struct Worker<'w> {
@@ -47,7 +48,8 @@ impl Worker<'_> {
         }
     }
 
-    /// Calibrates with the first database that has paid rows, unless the last calibration is still good.
+    /// Calibrates the provider with the first database that has paid rows, unless the stored
+    /// calibration is still valid.
     async fn calibrate(&mut self, round: &mut Round<'_>) -> Result<(), Problem> {
         let stored = round.state().calibration().cloned();
         let mut report = stored
@@ -66,7 +68,7 @@ impl Worker<'_> {
     async fn read_groups(&mut self, round: &mut Round<'_>) {
         let since = self.scope.back.before(self.now);
         let groups = self.databases.ask(|store| async move {
-            // An empty list would not show that the clocks differ.
+            // Check the clocks first, because a wrong clock would only show as an empty list.
             matches_in_step(&store, &[]).await?;
             store.row_groups(since).await
         });
@@ -80,7 +82,9 @@ impl Worker<'_> {
             let mut requests = 0;
             while let Some(list) = rest.filter(|_| self.databases.has_answering_one()) {
                 if requests >= MOST_PAGES {
-                    return Err(failed(format!("its list goes on after {requests} pages")));
+                    return Err(failed(format!(
+                        "its list of charges has more than {requests} pages"
+                    )));
                 }
                 let pages = self.provider.charges_made(list).await.map_err(failed)?;
                 rest = pages.rest;
@@ -104,7 +108,8 @@ impl Worker<'_> {
         Ok(())
     }
 
-    /// Returns the newest part of a time that is small enough to compare at once, and each database's paid rows in it.
+    /// Shortens a period to its newest part that can be compared at once. Returns that part, and
+    /// each database's paid rows in it.
     async fn newest_part(&mut self, mut window: Window) -> (Window, Vec<Option<Vec<PaymentRow>>>) {
         let newest = self
             .databases

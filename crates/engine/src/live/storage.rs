@@ -1,4 +1,5 @@
-//! Keeps the state of a comparison between runs: in schema `unstuck` where the login may, else in a file of the user's.
+//! Stores the state of live reconciliation between runs, in schema `unstuck` or else in the user's
+//! state directory.
 
 use std::fs::{self, DirBuilder};
 use std::io::{self, Write as _};
@@ -21,7 +22,8 @@ enum StorageError {
 
 pub struct Storage {
     persistence: Persistence,
-    /// A hash of the databases, their mappings, the provider's address and its key.
+    /// Identifies the state by a hash of the databases, their mappings, and the provider's address
+    /// and key.
     key: String,
     last_error: Option<StorageError>,
 }
@@ -45,7 +47,8 @@ impl Storage {
         format!("{}.json", self.key)
     }
 
-    /// Returns every stored state that can be read. Another login or machine may have stored a newer one than ours.
+    /// Returns every stored state that can be read. Another user or machine may have stored a newer
+    /// one.
     pub async fn load(&self, databases: &mut Databases) -> Vec<State> {
         let Persistence::Stored { directory } = &self.persistence else {
             return Vec::new();
@@ -82,17 +85,19 @@ impl Storage {
         self.last_error = written.err();
     }
 
-    /// A sentence without its full stop, if the state could not be stored.
+    /// Returns a warning without a full stop if the last attempt to store the state failed.
     pub fn warning(&self) -> Option<String> {
         let error = self.last_error.as_ref()?;
         Some(format!(
-            "Every run lists the provider's charges anew, because its progress cannot be stored ({error}). \
-             Set XDG_STATE_HOME to a directory that you can write to"
+            "Every run lists all of the provider's charges again, because the progress \
+             cannot be stored ({error}). Set XDG_STATE_HOME to a directory that you can \
+             write to"
         ))
     }
 }
 
-/// Replaces the file at once, so that another run reads the old state or the new one. Only its owner can read it.
+/// Replaces the file atomically, so that another run never reads half of it. Only its owner can
+/// read it.
 fn write(directory: &Path, name: &str, state: &State) -> io::Result<()> {
     DirBuilder::new()
         .recursive(true)

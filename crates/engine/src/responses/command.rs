@@ -1,7 +1,8 @@
-//! Runs a command that prints a log, and starts it again when it ends.
+//! Runs a command that prints an access log, and restarts it when it ends.
 //!
-//! Every run is counted from nothing, because a command such as `kubectl logs` prints its history
-//! again. A command that never ends has printed its history when old lines stop arriving.
+//! Each run is counted from zero, because commands such as `kubectl logs` print their history
+//! again. For a command that keeps running, the history counts as complete when old lines stop
+//! arriving.
 
 use std::io;
 use std::process::{ExitStatus, Stdio};
@@ -29,13 +30,14 @@ const DELIVERY_DELAY: Seconds = Seconds(10);
 
 const PUBLISH_EVERY: Duration = Duration::from_millis(500);
 
-/// How long the pipes are still read after the command has ended. Its children may hold them open.
+/// The time for which the pipes are still read after the command ends. Its child processes may keep
+/// them open.
 const DRAIN_WITHIN: Duration = Duration::from_secs(1);
 
 const BUFFER: usize = 16 * 1024;
 const LONGEST_COMPLAINT: usize = 200;
 
-/// The text follows the name of the command.
+/// A failure of the log command. Each message follows the name of the command.
 #[derive(Debug, thiserror::Error)]
 pub enum CommandError {
     #[error("cannot be started: {0}. Correct `command` in [responses]")]
@@ -184,7 +186,7 @@ enum History {
     Complete,
 }
 
-/// The log that one run has printed so far.
+/// The counts of the log lines that one run of the command has printed so far.
 struct Output {
     tally: Tally,
     history: History,

@@ -1,4 +1,4 @@
-//! Reads what is new in a log file once a second.
+//! Reads the new lines of an access log file once a second.
 
 use std::path::Path;
 use std::time::Duration;
@@ -11,7 +11,8 @@ use crate::clock;
 
 const READ_EVERY: Duration = Duration::from_secs(1);
 
-/// Blocks until nobody listens. Counts are published only when the end of the file was reached.
+/// Follows the file until the feed is dropped. Counts are published only after the end of the file
+/// is reached.
 pub(super) fn follow(path: &Path, options: LogOptions, publisher: &Publisher) {
     let mut follower = Follower::new(path, options);
     while !publisher.sender.is_closed() {

@@ -1,4 +1,5 @@
-//! Puts the counts of a log or of Prometheus where those of a table of responses would be.
+//! Adds the counts from an access log or Prometheus to a snapshot, in the same fields that a table
+//! of responses fills.
 
 use monitor::snapshot::{Offender, Snapshot};
 use payments::answer::Answer;
@@ -7,7 +8,7 @@ use payments::record::Record;
 use payments::time::{self, Instant};
 use responses::{ABSENT, Counts};
 
-/// The state of a source at one moment.
+/// The current counts of a source, or the reason why they are not known.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Report {
     Known(Box<Counts>),
@@ -16,7 +17,7 @@ pub enum Report {
 }
 
 impl Report {
-    /// Replaces the snapshot's rates and offenders, also those that came from a table.
+    /// Replaces the snapshot's response rates and top clients, even if those came from a table.
     pub fn add_to(self, snapshot: &mut Snapshot) {
         let at = snapshot.db_now;
         snapshot.remarks.extend(self.unparsed_remark());
@@ -53,7 +54,7 @@ impl Report {
         ))
     }
 
-    /// Says so when the source begins within the last five minutes.
+    /// Returns a remark if the source covers less than the last five minutes.
     pub fn short_window_remark(&self, now: Instant) -> Option<String> {
         let Self::Known(counts) = self else {
             return None;
@@ -82,7 +83,7 @@ pub fn describe(Recent { counts, window }: Recent) -> String {
     )
 }
 
-/// Gives a key without a scope the scope of the only stuck record that has this key.
+/// Fills in a missing scope if exactly one stuck record has the same key.
 fn complete_scope(offender: &mut Offender, stuck: &[Record]) {
     let mut with_key = stuck
         .iter()

@@ -17,7 +17,7 @@ use payments::time;
 
 const KEY: &str = "waiting_for_service";
 
-/// The operations whose decision waits for the service.
+/// Returns the ids of the operations whose decision the service has yet to carry out.
 pub fn operations(snapshot: &Snapshot) -> HashSet<&RecordId> {
     let waiting = waiting_for_service(snapshot).unwrap_or_default();
     waiting.into_iter().map(|decision| &decision.id).collect()
@@ -81,7 +81,7 @@ fn warning(snapshot: &Snapshot) -> Option<Alarm> {
     let waiting = waiting_for_service(snapshot)?;
     let first_expiry = waiting.iter().map(|decision| decision.not_after).min()?;
     let next = format!(
-        "Have your service carry out the decisions; 8 lists them. The first expires at {}.",
+        "Have your service carry out the decisions in tab 8. The first expires at {}.",
         time::clock(first_expiry)
     );
     Some(Alarm {
@@ -100,7 +100,8 @@ fn counted(waiting: &[&ResumeRequest]) -> String {
     }
 }
 
-/// A sentence without its full stop that says how many decisions wait, unless the first alarm says so.
+/// Says how many decisions are waiting, unless the first alarm already does. The text has no full
+/// stop.
 pub fn remark(snapshot: &Snapshot, assessment: &Assessment) -> Option<String> {
     if assessment
         .told()
@@ -116,7 +117,7 @@ pub fn remark(snapshot: &Snapshot, assessment: &Assessment) -> Option<String> {
 }
 
 impl Alarm {
-    /// Whether it is the warning about decisions that wait for the service.
+    /// Returns true for the warning about decisions that the service has yet to carry out.
     pub fn is_waiting_for_service(&self) -> bool {
         self.key == KEY
     }

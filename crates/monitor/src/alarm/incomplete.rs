@@ -1,7 +1,7 @@
-//! What keeps a picture from being good: questions without an answer, and data that is old or not whole.
+//! Alarms for failed queries and for data that is old or incomplete.
 //!
-//! Not known is worse than a warning. It takes nothing away from what is known: a list that shows stuck records is
-//! an alarm, though nobody could count them.
+//! NOT KNOWN ranks above a caution, but it hides nothing that is known. A list that shows stuck
+//! records raises an alarm even if counting them failed.
 
 use super::{Alarm, Level};
 use crate::snapshot::{Pulse, Signal, Snapshot};
@@ -9,7 +9,8 @@ use payments::money::{AtRisk, Count};
 use payments::payment::PaymentStatus;
 use payments::record::Record;
 
-/// Every reason for doubt. Questions without an answer are one alarm: they often fail together.
+/// Returns one alarm for each data warning, and one for all failed queries, which often fail
+/// together.
 pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     let mut alarms: Vec<Alarm> = snapshot
         .doubts
@@ -40,7 +41,8 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     alarms
 }
 
-/// What the lists show of a signal that was not counted; nothing when they show none.
+/// Counts a signal from its list, for use when the count query has failed. An empty list gives
+/// `None`.
 pub(super) fn listed(snapshot: &Snapshot, signal: Signal) -> Option<Pulse> {
     let found: Vec<&Record> = match signal {
         Signal::Stuck => snapshot.stuck.value()?.iter().collect(),
@@ -63,8 +65,8 @@ pub(super) fn listed(snapshot: &Snapshot, signal: Signal) -> Option<Pulse> {
     })
 }
 
-/// The money of everything stuck and unknown. A payment is often both, so without the database's own sum it is at
-/// least the larger one.
+/// Returns the money of all stuck and unknown payments. A payment is often both, so if the database
+/// gave no total, the larger of the two sums is a lower bound.
 pub(super) fn at_risk(snapshot: &Snapshot) -> AtRisk {
     if let Some(at_risk) = &snapshot.at_risk {
         return at_risk.clone();

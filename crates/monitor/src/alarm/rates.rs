@@ -1,8 +1,8 @@
-//! Waves of 409 and 422: alarms from rates.
+//! Alarms for spikes of 409 and 422 responses.
 //!
-//! Three-valued, and no normal is invented. `[normal]` decides where it is given. Without it a wave is a rise
-//! against the hour before, if enough of that hour was read to compare with; and for 422, which is always somebody's
-//! bug, one key or one client that stands out. Where nothing can be compared nothing is said.
+//! A threshold in `[normal]` decides where there is one. Otherwise a spike is a rise compared with
+//! the previous hour, if enough of that hour was read. A 422 always indicates a bug, so one key or
+//! one client that stands out also counts. Without anything to compare with, no alarm is raised.
 
 use std::collections::BTreeMap;
 
@@ -12,33 +12,33 @@ use payments::ids::Scope;
 use payments::rates::{Minute, Rates};
 use payments::time::{Instant, Seconds};
 
-/// What a wave is looked for in: the same five minutes the Overview and the list of 409 and 422 show.
+/// The period in which spikes are detected. The Overview and tab 4 show the same five minutes.
 const WINDOW: Seconds = Seconds(300);
-/// Fewer answers than this are no wave, whatever their share.
+/// The fewest responses that count as a spike, whatever their share.
 const FEWEST: u64 = 10;
-/// A wave has at least this share of all answers, in tenths of a percent.
+/// The smallest share of all responses that counts as a spike, in tenths of a percent.
 const SHARE: u64 = 50;
-/// The share is this many times that of the hour before.
+/// A rise counts when the share is this many times that of the previous hour.
 const TIMES: u64 = 3;
-/// Fewer answers than this are too few to compare with.
+/// The fewest responses in the previous hour that allow a comparison.
 const COMPARED: u64 = 100;
-/// One key that is refused this often is no accident.
+/// The number of 422 responses for a single key that raises an alarm.
 const ONE_KEY: u64 = 5;
 
-/// What makes it a wave.
+/// The reason why a count of responses is a spike.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Why {
-    /// Above the share that `[normal]` names, in tenths of a percent.
+    /// The share exceeds this threshold from `[normal]`, in tenths of a percent.
     AboveNormal(u64),
-    /// The share of the hour before, in tenths of a percent, and this is several times that.
+    /// The share is several times this share of the previous hour, in tenths of a percent.
     Rose(u64),
-    /// One key of this client was refused again and again.
+    /// One key of this client was refused repeatedly.
     OneKey(Scope),
-    /// Most of them are one client's.
+    /// Most of the refused requests came from this client.
     OneClient(Scope),
 }
 
-/// Keys that came with another content.
+/// Detects a spike of 422 responses, which mean that a key was reused with a different payload.
 pub(super) fn mismatches(snapshot: &Snapshot, normals: &Normals) -> Option<Alarm> {
     let rates = snapshot.rates.value()?;
     let (now, pick) = (snapshot.db_now, |minute: Minute| minute.mismatch);
@@ -48,10 +48,11 @@ pub(super) fn mismatches(snapshot: &Snapshot, normals: &Normals) -> Option<Alarm
             rose(rates, now, pick).or_else(|| one_client(rates, now, snapshot.offenders.value()?))
         }
     }?;
-    let next = "4 shows who: tell that client's team, one key per intent. If I15 is broken as well, the service is wrong.";
+    let next = "Tab 4 shows the client. Ask its team to use a new key for each payment. If rule I15 is \
+     violated too, the fault is in the service.";
     Some(alarm(
         "422",
-        "requests refused, their key was used for another content",
+        "requests refused because their key was reused with another payload",
         rates,
         now,
         pick,
@@ -60,7 +61,7 @@ pub(super) fn mismatches(snapshot: &Snapshot, normals: &Normals) -> Option<Alarm
     ))
 }
 
-/// Keys that are in use.
+/// Detects a spike of 409 responses, which mean that a key is still in use.
 pub(super) fn conflicts(snapshot: &Snapshot, normals: &Normals) -> impl Iterator<Item = Alarm> {
     let now = snapshot.db_now;
     let told = snapshot.rates.value().and_then(|rates| {
@@ -69,10 +70,11 @@ pub(super) fn conflicts(snapshot: &Snapshot, normals: &Normals) -> impl Iterator
             Some(normal) => above(rates, now, pick, *normal),
             None => rose(rates, now, pick),
         }?;
-        let next = "4 shows who retries what. Leave records with a live lease alone.";
+        let next = "Tab 4 shows which clients retry which keys. Do not touch records whose lease is \
+         still active.";
         Some(alarm(
             "409",
-            "requests told to wait, their key is in use",
+            "requests refused because their key is still in use",
             rates,
             now,
             pick,
@@ -117,7 +119,7 @@ fn one_client(rates: &Rates, now: Instant, offenders: &[Offender]) -> Option<Why
         .then(|| Why::OneClient(client.clone()))
 }
 
-/// Enough of them, and a share worth waking somebody for.
+/// Returns true if both the count and the share are high enough for an alarm.
 fn many(sum: Minute, pick: fn(Minute) -> u64) -> bool {
     pick(sum) >= FEWEST && sum.share(pick(sum)).is_some_and(|share| share >= SHARE)
 }
@@ -139,8 +141,8 @@ fn alarm(
     let why = match why {
         Why::AboveNormal(normal) => format!("normal is under {}", percent(*normal)),
         Why::Rose(before) => format!("it was {} in the hour before", percent(*before)),
-        Why::OneKey(client) => format!("most to one key of {client}"),
-        Why::OneClient(client) => format!("most to {client}"),
+        Why::OneKey(client) => format!("most are for one key of {client}"),
+        Why::OneClient(client) => format!("most are from {client}"),
     };
     let (first, rest) = why.split_at_checked(1).unwrap_or_default();
     let loud = rates
@@ -178,7 +180,8 @@ mod tests {
         DateTime::from_timestamp(1_800_000_000, 0).unwrap()
     }
 
-    /// So many requests and 422 in the last minute, and in one half an hour ago.
+    /// Builds rates from the counts of requests and errors in the last minute and in one minute
+    /// half an hour ago.
     fn rates(last: (u64, u64), earlier: (u64, u64)) -> Rates {
         let mut rates = Rates::default();
         for ((requests, mismatch), ago) in [(last, 60), (earlier, 1800)] {
@@ -216,7 +219,7 @@ mod tests {
         assert_eq!(
             above(&rates((12, 9), (0, 0)), now(), pick, 2),
             None,
-            "too few to be a wave"
+            "too few to be a spike"
         );
     }
 

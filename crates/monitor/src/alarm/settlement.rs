@@ -1,4 +1,4 @@
-//! The open mismatches of the settlement reports that were loaded.
+//! The alarm for open breaks between the loaded settlement reports and the database.
 
 use super::{Alarm, Level};
 use crate::snapshot::Snapshot;
@@ -20,10 +20,10 @@ pub(super) fn alarm(snapshot: &Snapshot) -> Option<Alarm> {
         Level::Caution
     };
     let what = match open.len() {
-        1 => "1 settlement mismatch is open".to_owned(),
-        several => format!("{several} settlement mismatches are open"),
+        1 => "1 settlement break is open".to_owned(),
+        several => format!("{several} settlement breaks are open"),
     };
-    let next = "6 lists them. Correct the payment, or acknowledge the mismatch with :acknowledge.";
+    let next = "See tab 6. Correct the payment, or acknowledge the break with :acknowledge.";
     let money = |one: &Break| one.theirs.clone().or_else(|| one.ours.clone());
     Some(Alarm {
         money: open.iter().filter_map(money).collect(),
@@ -33,7 +33,7 @@ pub(super) fn alarm(snapshot: &Snapshot) -> Option<Alarm> {
 }
 
 impl Alarm {
-    /// Whether it is about the mismatches of settlement reports.
+    /// Returns true for the alarm about settlement breaks.
     pub fn is_settlement(&self) -> bool {
         self.key == KEY
     }

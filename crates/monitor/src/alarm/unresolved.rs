@@ -1,4 +1,4 @@
-//! Everything that is stuck or has no answer, told in one sentence with all the money, each payment once.
+//! Combines stuck payments and those with an unknown outcome into one alarm that counts each once.
 
 use super::{Alarm, Level, incomplete};
 use crate::cause::DAY;
@@ -6,10 +6,10 @@ use crate::snapshot::{Signal, Snapshot};
 use payments::money::{AtRisk, Count};
 use payments::time::{Instant, Seconds};
 
-/// Refused retries are looked for in the same minutes as waves of them.
+/// The period in which 409 responses are looked for. It is the same as for spikes.
 const WINDOW: Seconds = Seconds(300);
 
-/// The alarm, if stuck records or payments without an answer are one.
+/// Returns the combined alarm, or `None` if neither signal has raised one.
 pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> Option<Alarm> {
     let of = |signal| alarms.iter().find(|alarm| alarm.signal == Some(signal));
     let (stuck, unknown) = (of(Signal::Stuck), of(Signal::Unknown));
@@ -20,7 +20,7 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
     );
     let (n, state) = match (stuck_count.0.least(), unknown_count.0.least()) {
         (_, 0) => (said(stuck_count), "stuck"),
-        (0, _) => (said(unknown_count), "without an answer"),
+        (0, _) => (said(unknown_count), "with unknown outcome"),
         (stuck, unknown) => {
             let most = stuck.max(unknown);
             let n = match at_risk.count.filter(|all| all.least() >= most) {
@@ -33,7 +33,7 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
                 if all_stuck {
                     "stuck"
                 } else {
-                    "stuck or without an answer"
+                    "stuck or with unknown outcome"
                 },
             )
         }
@@ -78,7 +78,8 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
     })
 }
 
-/// When today's began: one that has been open for days says nothing about an incident.
+/// Returns the creation time of the oldest record of the last day. Older ones say nothing about
+/// when an incident began.
 fn began(snapshot: &Snapshot) -> Option<Instant> {
     let day = DAY.before(snapshot.db_now);
     let listed = snapshot
@@ -93,7 +94,7 @@ fn began(snapshot: &Snapshot) -> Option<Instant> {
         .min()
 }
 
-/// Whether somebody counted, or only a list shows some.
+/// Tells an exact count from a lower bound that was taken from a list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Source {
     Count,

@@ -1,33 +1,34 @@
-//! Broken rules, told as what happened: "2 orders were paid more than once", not as the rule.
+//! Alarms for violated rules. They describe what happened, as in "2 orders were paid more than
+//! once".
 
 use super::{Alarm, Level};
 use crate::snapshot::Snapshot;
 use payments::live::is_live_rule;
 use payments::rule::{RuleReport, RuleState, Severity};
 
-/// What the rows of a rule are: its id, one, several, and what their money is. A rule without a row here is told by its
-/// own sentence.
+/// The wording for each built-in rule: its id, the singular, the plural, and the words that follow
+/// the amount. Other rules are described by their own sentence.
 #[rustfmt::skip]
 const TOLD: &[(&str, &str, &str, &str)] = &[
     ("I1", "order was paid more than once", "orders were paid more than once", "too much"),
-    ("I2", "finished request has no stored answer", "finished requests have no stored answer", ""),
+    ("I2", "finished request has no stored response", "finished requests have no stored response", ""),
     ("I3", "payment and its record disagree", "payments and their records disagree", ""),
-    ("I4", "charge is booked on two payments", "charges are booked on two payments", ""),
+    ("I4", "charge is stored on two payments", "charges are stored on two payments", ""),
     ("I5", "payment has lost its record: a retry may charge again", "payments have lost their records: retries may charge again", ""),
-    ("I6", "change of a payment's state that may not happen", "changes of a payment's state that may not happen", ""),
-    ("I7", "lease was shorter than the provider's time-out: two workers may have charged", "leases were shorter than the provider's time-out: two workers may have charged", ""),
-    ("I8", "request got another client's answer", "requests got another client's answer", ""),
-    ("I9", "order came with several keys: it may be paid twice", "orders came with several keys: they may be paid twice", ""),
-    ("I10", "paid order was not announced to other systems", "paid orders were not announced to other systems", ""),
+    ("I6", "payment made a state change that is not allowed", "state changes of payments were not allowed", ""),
+    ("I7", "lease was shorter than the provider's timeout: two workers may have charged", "leases were shorter than the provider's timeout: two workers may have charged", ""),
+    ("I8", "request got another client's response", "requests got another client's response", ""),
+    ("I9", "order was sent with several keys: it may be paid twice", "orders were sent with several keys: they may be paid twice", ""),
+    ("I10", "paid order was not published to other systems", "paid orders were not published to other systems", ""),
     ("I11", "provider event was applied twice", "provider events were applied twice", ""),
-    ("I12", "charge of the settlement reports fits no payment of ours", "charges of the settlement reports fit no payment of ours", ""),
-    ("I13", "paid order stands still or is being undone", "paid orders stand still or are being undone", ""),
-    ("I14", "payment was called failed without an answer: it may be charged", "payments were called failed without an answer: they may be charged", ""),
-    ("I15", "key was refused an honest retry", "keys were refused an honest retry", ""),
-    ("P1", "charge that no payment of ours shows as paid", "charges that no payment of ours shows as paid", ""),
-    ("P2", "charge too many for an order that is paid", "charges too many for orders that are paid", "too much"),
+    ("I12", "charge in the settlement reports matches no payment", "charges in the settlement reports match no payment", ""),
+    ("I13", "paid order has stalled or is being rolled back", "paid orders have stalled or are being rolled back", ""),
+    ("I14", "payment was marked failed without a provider response: it may be charged", "payments were marked failed without a provider response: they may be charged", ""),
+    ("I15", "key was refused although its retry was valid", "keys were refused although their retries were valid", ""),
+    ("P1", "charge is not recorded as paid in our database", "charges are not recorded as paid in our database", ""),
+    ("P2", "extra charge was made for an order that is already paid", "extra charges were made for orders that are already paid", "too much"),
     ("P3", "paid payment has no charge of its amount", "paid payments have no charge of their amount", ""),
-    ("P4", "refund or dispute is not as our rows say", "refunds or disputes are not as our rows say", ""),
+    ("P4", "refund or dispute differs from our database", "refunds or disputes differ from our database", ""),
     ("P5", "paid payment has an id that the provider does not know", "paid payments have ids that the provider does not know", ""),
 ];
 
@@ -45,10 +46,7 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
                     Severity::Caution => Level::Caution,
                 };
                 let (what, means) = told(report);
-                let next = format!(
-                    "5 lists them (rule {}). {}",
-                    report.rule.id, report.rule.next
-                );
+                let next = format!("See rule {} in tab 5. {}", report.rule.id, report.rule.next);
                 let rule = Some(report.rule.id.clone());
                 let (money, since) = (report.money(), Some(*since));
                 alarms.push(Alarm {
@@ -78,30 +76,31 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
             "rules_not_known",
             Level::NotKnown,
             what,
-            "5 shows which, and why.",
+            "Tab 5 shows which rules could not be checked, and why.",
         ));
     }
     alarms
 }
 
-/// What happened, and what it means for the money.
+/// Returns a summary of a rule's violations, and a sentence about the money affected.
 pub fn told(report: &RuleReport) -> (String, String) {
     let count = report.count();
     let Some((_, one, several, money)) = TOLD.iter().find(|(id, ..)| *id == report.rule.id) else {
         let s = if count == "1" { "" } else { "s" };
         let unclear = if report.rule.severity == Severity::Unclear {
-            "cannot be judged"
+            "could not be checked against a rule"
         } else {
-            "should not be"
+            "violated a rule"
         };
         return (
-            format!("{count} row{s} that {unclear}"),
+            format!("{count} row{s} {unclear}"),
             format!("The rule: {}", report.rule.sentence),
         );
     };
     let what = format!("{count} {}", if count == "1" { one } else { several });
     let total = report.money();
-    // Of an order that was paid three times one payment is named.
+    // The amount is a lower bound, because only one payment is listed for an order that was paid
+    // three times.
     let means = if money.is_empty() || total.is_empty() {
         String::new()
     } else {

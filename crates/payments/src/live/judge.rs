@@ -207,7 +207,7 @@ impl Judge<'_> {
         }
         let waits = charge.is_young(self.now) || (self.unread_ids > 0 && charge.finding.is_none());
         let finding = (charge.holds_money() && !waits).then(|| {
-            let detail = "no payment of ours has this charge, its reference or its order";
+            let detail = "no payment in our database has this charge's id, reference or order";
             let what = (
                 FindingKind::NotRecorded,
                 Some(charge.taken()),
@@ -312,7 +312,7 @@ impl Judge<'_> {
             && matches!(purchase, Purchase::Order(..))
             && is_double(first, one)
         {
-            let detail = format!("{} pays the order already", first.charge.id());
+            let detail = format!("the order is already paid by {}", first.charge.id());
             return Some((FindingKind::ChargedTwice, Some(charge.taken()), detail));
         }
         let Some(recorded) = one.recorded else {
@@ -433,7 +433,7 @@ fn merge_replaced_charge(members: &[Member<'_>], disagreements: &mut [Option<Dis
     let is_empty = !stored.charge.holds_money() && !stored.charge.is_under_way();
     if is_empty && of_stored.is_some() && mismatch(paying.charge, recorded).is_none() {
         let detail = format!(
-            "this charge paid the order, but payment {} stores {}, which holds no money",
+            "this charge paid the order, but payment {} stores {}, which charged nothing",
             recorded.row.payment,
             stored.charge.id()
         );
@@ -473,7 +473,7 @@ fn mismatch(charge: &Tracked, recorded: &RowMatch) -> Option<Disagreement> {
     match class {
         Class::Failed | Class::Open if is_recorded(taken.minor) => None,
         Class::Failed | Class::Open => {
-            let what = format!("its charge took no money ({})", charge.charge.raw);
+            let what = format!("its charge did not succeed ({})", charge.charge.raw);
             says(FindingKind::NotCharged, Some(taken), what)
         }
         Class::Disputed => {
@@ -481,7 +481,7 @@ fn mismatch(charge: &Tracked, recorded: &RowMatch) -> Option<Disagreement> {
             says(FindingKind::Disputed, Some(taken), what)
         }
         Class::ChargedBack => {
-            let what = "the bank returned the money to the customer".to_owned();
+            let what = "its charge was charged back to the customer".to_owned();
             says(FindingKind::ChargedBack, Some(taken), what)
         }
         // Many applications call these paid. They are read again until they are final.
@@ -492,7 +492,7 @@ fn mismatch(charge: &Tracked, recorded: &RowMatch) -> Option<Disagreement> {
             match &row.money {
                 Some(ours) if ours.currency == taken.currency && ours.minor == left => None,
                 Some(ours) if *ours != taken && left > 0 => {
-                    let what = format!("for {ours}, and the provider took {taken}");
+                    let what = format!("for {ours}, while the provider charged {taken}");
                     says(FindingKind::OtherAmount, Some(taken), what)
                 }
                 _ if is_recorded(refunded.minor) => None,

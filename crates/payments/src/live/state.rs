@@ -78,7 +78,7 @@ pub enum Problem {
         why: String,
     },
     #[error(
-        "more than {MOST_TRACKED} charges fit no paid payment. Check `provider_ref` in the mapping, or leave out other \
+        "more than {MOST_TRACKED} charges match no paid payment. Check `provider_ref` in the mapping, or leave out other \
          applications' charges with `compare_only` in [policy]"
     )]
     TooManyCharges,
@@ -342,7 +342,9 @@ impl State {
         let status = match (problem.or(blocked), &self.phase) {
             (Some(Problem::Database { index, name, .. }), _) if *index != database => {
                 Status::Partial {
-                    why: format!("charges that may be of {name}, whose database cannot be read"),
+                    why: format!(
+                        "charges that may belong to {name}, whose database cannot be read"
+                    ),
                 }
             }
             (Some(problem), _) => Status::NotKnown {

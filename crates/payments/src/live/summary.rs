@@ -128,32 +128,35 @@ const RULES: [(&str, Severity, &str, &str); 5] = [
     (
         "P1",
         Severity::Critical,
-        "Every charge at the provider is a paid payment of ours.",
-        "Money was taken, and our database does not say so. Open triage for the order before anybody pays again.",
+        "Every charge at the provider is recorded as a paid payment.",
+        "The customer was charged, but our database does not show it. Check the order in tab \
+         7 or with unstuck triage before anybody pays again.",
     ),
     (
         "P2",
         Severity::Critical,
         "No order has two charges at the provider.",
-        "Open triage for the order: whether a charge is still to be refunded, and what the customer was told.",
+        "Check the order in tab 7 or with unstuck triage, to see whether a charge still has \
+         to be refunded.",
     ),
     (
         "P3",
         Severity::Critical,
         "Every paid payment has a charge of its amount.",
-        "Stop the delivery if you can, and open triage for the order.",
+        "Stop the delivery if you can, and check the order in tab 7 or with unstuck triage.",
     ),
     (
         "P4",
         Severity::Caution,
-        "Our rows show the provider's refunds and disputes.",
+        "Our database shows the provider's refunds and disputes.",
         "Record it in your application, or acknowledge the finding with :acknowledge.",
     ),
     (
         "P5",
         Severity::Unclear,
         "The provider knows the id of every paid payment.",
-        "The payment may be of another provider or account. Map `provider` or `provider_account` of payments.",
+        "The payment may belong to another provider or account. Map `provider` or \
+         `provider_account` of payments.",
     ),
 ];
 

@@ -1,7 +1,10 @@
-//! Checks a server's certificate the way libpq does.
+//! Verifies a server's certificate the way libpq does.
 //!
-//! rustls judges every certificate it can. Two kinds that it refuses and libpq takes are judged here: the old form
-//! (X.509 v1), which `openssl x509 -req` writes, and a certificate that itself stands in the file of authorities.
+//! rustls verifies the chain wherever it can. This module adds what libpq accepts and rustls
+//! refuses by design: X.509 v1 certificates, which `openssl x509 -req` writes; a self-signed CA
+//! certificate that is itself listed in `sslrootcert`; and a host name that appears only as the
+//! common name. `rustls-platform-verifier` uses the same webpki code on Linux, so it refuses them
+//! too.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -36,7 +39,7 @@ pub(super) struct Verifier {
     check: Check,
     authorities: Vec<CertificateDer<'static>>,
     roots: RootCertStore,
-    /// Where the authorities stand, for messages.
+    /// The origin of the trusted certificates, for messages.
     source: String,
     host: String,
     algorithms: WebPkiSupportedAlgorithms,
@@ -63,7 +66,7 @@ impl Verifier {
         }
     }
 
-    /// Whether an authority of ours vouches for it.
+    /// Checks that the certificate was signed by a trusted authority, or is itself trusted.
     fn is_vouched_for(
         &self,
         der: &CertificateDer<'_>,
@@ -94,7 +97,7 @@ impl Verifier {
         }
     }
 
-    /// Whether one of the authorities signed a certificate of the old form.
+    /// Returns true if a trusted authority signed this X.509 v1 certificate.
     fn signed_old(&self, certificate: &Certificate, now: UnixTime) -> bool {
         let Ok(signed) = certificate.tbs_certificate().to_der() else {
             return false;
@@ -136,17 +139,18 @@ impl Verifier {
         Error::General(if !is_in_date(certificate, now) {
             let validity = tbs.validity();
             format!(
-                "the server's certificate is valid from {} to {} only: renew it there, and look at the clock here",
+                "the server's certificate is only valid from {} to {}: renew it on the \
+                 server, or check this machine's clock",
                 validity.not_before, validity.not_after
             )
         } else if unknown {
             format!(
-                "nobody in {source} vouches for the server's certificate, which {} signed: add the certificate of that \
-                 authority, or name its file with sslrootcert=FILE",
+                "no authority in {source} signed the server's certificate, whose issuer is \
+                 {}: add that authority's certificate, or name its file with sslrootcert=FILE",
                 tbs.issuer()
             )
         } else {
-            format!("the server's certificate does not stand the check against {source}: {why}")
+            format!("the server's certificate failed verification against {source}: {why}")
         })
     }
 
@@ -193,7 +197,7 @@ impl ServerCertVerifier for Verifier {
         der: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        // Where nobody vouches for the key, it proves nothing that the server has it.
+        // Without verifying the certificate, proof that the server holds its key is of no use.
         if self.check == Check::Nothing {
             return Ok(HandshakeSignatureValid::assertion());
         }
@@ -238,7 +242,7 @@ impl ServerCertVerifier for Verifier {
 
 type Algorithm = &'static dyn rustls::pki_types::SignatureVerificationAlgorithm;
 
-/// Whether the key made the signature, by one of the algorithms that are for such keys.
+/// Returns true if the key made the signature, with one of the algorithms that suit the key.
 fn fits(
     algorithms: &[Algorithm],
     key: &SubjectPublicKeyInfoOwned,
@@ -256,7 +260,7 @@ fn fits(
         })
 }
 
-/// An algorithm as rustls writes it: without the two bytes that begin the sequence.
+/// Encodes an algorithm as rustls does, without the two bytes that start the DER sequence.
 fn contents(algorithm: &AlgorithmIdentifierOwned) -> Vec<u8> {
     algorithm
         .to_der()
@@ -268,7 +272,8 @@ fn contents(algorithm: &AlgorithmIdentifierOwned) -> Vec<u8> {
 fn read(der: &CertificateDer<'_>) -> Result<Certificate, Error> {
     Certificate::from_der(der).map_err(|why| {
         Error::General(format!(
-            "the server's certificate cannot be read ({why}): make a new one there"
+            "the server's certificate cannot be parsed ({why}): create a new one on the \
+             server"
         ))
     })
 }
@@ -277,7 +282,7 @@ fn is_v3(certificate: &Certificate) -> bool {
     certificate.tbs_certificate().version() == Version::V3
 }
 
-/// Whether a certificate may sign others; the old form does not say.
+/// Returns true if a certificate may sign others. X.509 v1 has no field that forbids it.
 fn may_sign(certificate: &Certificate) -> bool {
     let constraints = certificate
         .tbs_certificate()
@@ -294,7 +299,8 @@ fn is_in_date(certificate: &Certificate, now: UnixTime) -> bool {
     (from.as_secs()..=to.as_secs()).contains(&now.as_secs())
 }
 
-/// The names and numbers it is for; the common name only where there are none, as libpq has it.
+/// Returns the host names and IP addresses of a certificate. As in libpq, the common name counts
+/// only if there are none.
 fn names(certificate: &Certificate) -> Vec<String> {
     let tbs = certificate.tbs_certificate();
     let listed = tbs
@@ -335,7 +341,7 @@ fn listed_name(name: &GeneralName) -> Option<String> {
     }
 }
 
-/// `*.example.com` is every name with one more part in front.
+/// Matches a host against a name. A wildcard such as `*.example.com` covers exactly one label.
 fn is_name_of(name: &str, host: &str) -> bool {
     if let Ok(address) = host.parse::<IpAddr>() {
         return name.parse() == Ok(address);

@@ -1,0 +1,143 @@
+//! Runs the command in `[changes]`, which prints recent deploys and configuration changes.
+
+use std::io;
+use std::process::{ExitStatus, Stdio};
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use tokio::io::AsyncReadExt as _;
+use tokio::process::Command;
+use tokio::sync::watch;
+
+use super::clock;
+use monitor::snapshot::{Snapshot, WhatChanged};
+use payments::answer::Answer;
+
+const RUN_EVERY: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(10);
+const MOST_BYTES: u32 = 1 << 20;
+const MOST_CHANGES: usize = 200;
+const LONGEST_DESCRIPTION: usize = 200;
+
+/// The reason why the command gave no changes. Each message follows the command's name.
+#[derive(Debug, thiserror::Error)]
+enum ChangesError {
+    #[error("failed: {0}")]
+    Io(#[from] io::Error),
+    #[error("failed: {0}")]
+    Exited(ExitStatus),
+    #[error("printed more than 1 MiB. Make it print only the last day")]
+    TooLong,
+    #[error("took more than {} s", TIMEOUT.as_secs())]
+    TimedOut,
+    #[error(
+        "printed line {0} in a form other than \"2026-03-02T09:00:00Z deploy payments 2.14.0\""
+    )]
+    BadLine(usize),
+}
+
+type LastRun = Option<Result<Vec<WhatChanged>, ChangesError>>;
+
+/// A shell command that runs repeatedly, from the first use of this value until it is dropped.
+pub struct ChangeFeed {
+    command: String,
+    last_run: OnceLock<watch::Receiver<LastRun>>,
+}
+
+impl ChangeFeed {
+    pub fn new(command: String) -> Self {
+        Self {
+            command,
+            last_run: OnceLock::new(),
+        }
+    }
+
+    /// Waits until the command has ended or timed out once.
+    pub async fn wait_for_first(&self) {
+        // This fails only if the task has panicked. No changes are added then.
+        let _ = self.last_run().clone().wait_for(Option::is_some).await;
+    }
+
+    /// Adds the changes of the last run to a snapshot, or a remark if that run failed.
+    pub fn add_to(&self, snapshot: &mut Snapshot) {
+        match (&*self.last_run().borrow(), &mut snapshot.changes) {
+            (None, _) | (_, Answer::NotKnown { .. }) => {}
+            (Some(Ok(more)), Answer::Known { value, .. }) => value.extend_from_slice(more),
+            (Some(Ok(all)), off) => *off = Answer::known(all.clone(), snapshot.db_now),
+            (Some(Err(error)), _) => snapshot.remarks.push(format!(
+                "Changes may be missing: the command of [changes] {error}"
+            )),
+        }
+    }
+
+    fn last_run(&self) -> &watch::Receiver<LastRun> {
+        self.last_run.get_or_init(|| {
+            let (sender, receiver) = watch::channel(None);
+            let command = self.command.clone();
+            tokio::spawn(async move {
+                while !sender.is_closed() {
+                    sender.send_replace(Some(read_changes(&command).await));
+                    clock::pause(RUN_EVERY).await;
+                }
+            });
+            receiver
+        })
+    }
+}
+
+async fn read_changes(command: &str) -> Result<Vec<WhatChanged>, ChangesError> {
+    let output = clock::within(TIMEOUT, run_command(command)).await;
+    parse_changes(&output.ok_or(ChangesError::TimedOut)??)
+}
+
+async fn run_command(command: &str) -> Result<String, ChangesError> {
+    let mut child = Command::new("sh")
+        .args(["-c", command])
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .kill_on_drop(true)
+        .spawn()?;
+    let mut output = Vec::new();
+    if let Some(stdout) = child.stdout.take() {
+        let mut limited = stdout.take(MOST_BYTES.into());
+        limited.read_to_end(&mut output).await?;
+        if limited.limit() == 0 {
+            return Err(ChangesError::TooLong);
+        }
+    }
+    let status = child.wait().await?;
+    if !status.success() {
+        return Err(ChangesError::Exited(status));
+    }
+    Ok(String::from_utf8_lossy(&output).into_owned())
+}
+
+/// Parses one change per line, and keeps the newest ones.
+fn parse_changes(text: &str) -> Result<Vec<WhatChanged>, ChangesError> {
+    let mut changes = text
+        .lines()
+        .zip(1..)
+        .filter(|(line, _)| !line.trim().is_empty())
+        .map(|(line, number)| parse_line(line).ok_or(ChangesError::BadLine(number)))
+        .collect::<Result<Vec<_>, _>>()?;
+    changes.sort_by_key(|change| std::cmp::Reverse(change.at));
+    changes.truncate(MOST_CHANGES);
+    Ok(changes)
+}
+
+/// Parses a time, a one-word kind and a description, separated by white space.
+fn parse_line(line: &str) -> Option<WhatChanged> {
+    let (at, rest) = line.trim().split_once(char::is_whitespace)?;
+    let (kind, description) = rest.trim().split_once(char::is_whitespace)?;
+    Some(WhatChanged {
+        at: at.parse().ok()?,
+        kind: kind.to_owned(),
+        what: description
+            .trim()
+            .chars()
+            .take(LONGEST_DESCRIPTION)
+            .collect(),
+        who: None,
+    })
+}

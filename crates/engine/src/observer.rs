@@ -1,0 +1,150 @@
+//! Takes snapshots of one database.
+//!
+//! The console, `check`, `findings`, `list` and `resume` all call [`Observer::observe`]. They differ
+//! only in the [`Depth`] that they ask for.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::sources::Sources;
+use monitor::snapshot::Snapshot;
+use monitor::store_error::StoreError;
+use payments::live::UnfinishedWindow;
+use store::background::Background;
+use store::postgres::PgStore;
+
+/// The most background steps of one audit. That covers every rule and one hour of requests.
+const MOST_AUDIT_STEPS: usize = 400;
+
+/// Selects how much a snapshot contains, and therefore how long it may take.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Depth {
+    /// One poll, plus the results that the other sources already have. It waits for none of them.
+    Latest,
+    /// Waits for live reconciliation, and leaves out the other sources.
+    Reconciled,
+    /// Waits until every source has reported once.
+    Complete,
+    /// Like `Complete`, and also checks the rules against all rows instead of only recent ones.
+    Audited,
+    /// One poll that lists every stuck and unknown payment, without the other sources.
+    AllRows,
+}
+
+/// The stage that a `Complete` or `Audited` snapshot has reached.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Stage {
+    /// The database has responded, but abandoned payments may still be counted as stuck.
+    Polled,
+    /// Live reconciliation has ended, and the payments were counted again.
+    Reconciled,
+}
+
+type PollResult = Result<Snapshot, StoreError>;
+
+/// One database, together with the sources that add to its snapshots.
+pub struct Observer {
+    store: Arc<PgStore>,
+    sources: Sources,
+    progress: Mutex<Option<(Stage, PollResult)>>,
+}
+
+impl Observer {
+    pub fn new(store: Arc<PgStore>, sources: Sources) -> Self {
+        Self {
+            store,
+            sources,
+            progress: Mutex::default(),
+        }
+    }
+
+    /// Creates an observer that reads only the database.
+    pub fn without_sources(store: Arc<PgStore>) -> Self {
+        Self::new(store, Sources::default())
+    }
+
+    pub fn store(&self) -> &Arc<PgStore> {
+        &self.store
+    }
+
+    /// Takes a snapshot. A query that fails makes its own part NOT KNOWN, and is not an error.
+    pub async fn observe(&self, depth: Depth) -> PollResult {
+        match depth {
+            Depth::Latest => {
+                let mut snapshot = self.store.poll().await?;
+                self.sources
+                    .add_to(&mut snapshot, UnfinishedWindow::HoldsSoFar);
+                Ok(snapshot)
+            }
+            Depth::Reconciled => {
+                let mut snapshot = self.store.poll().await?;
+                self.sources.live.wait_for_first().await;
+                self.sources
+                    .live
+                    .add_to(&mut snapshot, UnfinishedWindow::IsNotKnown);
+                Ok(snapshot)
+            }
+            Depth::Complete => {
+                let first = self.store.poll().await;
+                Box::pin(self.wait_for_sources(first)).await
+            }
+            Depth::Audited => {
+                let first = Box::pin(self.audit()).await;
+                Box::pin(self.wait_for_sources(first)).await
+            }
+            Depth::AllRows => self.store.poll_all_rows().await,
+        }
+    }
+
+    /// Returns the stage of a `Complete` or `Audited` snapshot, or `None` before the first poll ends.
+    pub fn stage(&self) -> Option<Stage> {
+        self.progress().as_ref().map(|(stage, _)| *stage)
+    }
+
+    /// Returns the last poll of a `Complete` or `Audited` snapshot, with each source's newest result.
+    ///
+    /// A caller that stops waiting can still report this. Sources that are late appear as NOT KNOWN.
+    pub fn snapshot_so_far(&self) -> Option<PollResult> {
+        let (_, polled) = self.progress().clone()?;
+        Some(polled.map(|snapshot| self.with_sources(snapshot)))
+    }
+
+    async fn audit(&self) -> PollResult {
+        self.store.poll().await?;
+        for _ in 0..MOST_AUDIT_STEPS {
+            // A step that fails is NOT KNOWN in the snapshot. The other steps are still useful.
+            if matches!(self.store.run_background().await, Ok(Background::Idle)) {
+                break;
+            }
+        }
+        self.store.poll().await
+    }
+
+    async fn wait_for_sources(&self, first: PollResult) -> PollResult {
+        *self.progress() = Some((Stage::Polled, first.clone()));
+        let first = first?;
+        let (reconciled, ()) = tokio::join!(self.reconcile(first), self.sources.wait_for_logs());
+        Ok(self.with_sources(reconciled?))
+    }
+
+    /// Waits for live reconciliation and polls again, because abandoned payments are only known then.
+    async fn reconcile(&self, first: Snapshot) -> PollResult {
+        self.sources.live.wait_for_first().await;
+        let polled = if self.sources.live.subscriptions.is_empty() {
+            Ok(first)
+        } else {
+            self.store.poll().await
+        };
+        *self.progress() = Some((Stage::Reconciled, polled.clone()));
+        polled
+    }
+
+    fn with_sources(&self, mut snapshot: Snapshot) -> Snapshot {
+        self.sources
+            .add_to(&mut snapshot, UnfinishedWindow::IsNotKnown);
+        snapshot
+    }
+
+    fn progress(&self) -> MutexGuard<'_, Option<(Stage, PollResult)>> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

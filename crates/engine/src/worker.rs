@@ -1,0 +1,219 @@
+//! Carries out the requests of an open console: reads, searches and guarded actions.
+
+use std::sync::Arc;
+
+use tokio::sync::Mutex;
+
+use super::executor::{Executed, Executor, Keeping, not_sent, stored_copy};
+use super::find_charge::find_for_ticket;
+use super::poller::StoreSlot;
+use super::refunds::{self, Reach};
+use guard::acknowledgement::Acknowledgement;
+use guard::approval::ApprovalAction;
+use guard::log::{LogEntry, Outcome, RefusedEvent};
+use guard::plan::Armed;
+use guard::record_facts::RecordFacts;
+use monitor::store_error::StoreError;
+use payments::evidence::Evidence;
+use payments::ids::{LogId, RecordId};
+use payments::policy::Context;
+use payments::time::Instant;
+use provider::HttpProvider;
+use store::postgres::PgStore;
+use triage::candidates::Candidate;
+use triage::case::Case;
+use triage::others::Other;
+use triage::refunds::Refunds;
+use triage::search_term::SearchTerm;
+use triage::verdict::Cause;
+
+/// The outcome of an action, and the record as it was read afterwards.
+#[derive(Debug)]
+pub struct ActionReport {
+    pub outcome: Outcome,
+    /// The result of the look-up, if the action made one. It has an id only if it was stored.
+    pub evidence: Option<Evidence>,
+    pub after: Result<Option<RecordFacts>, StoreError>,
+}
+
+/// The reason why a search for refunds gave no result.
+#[derive(Debug, thiserror::Error)]
+pub enum RefundSearchError {
+    #[error("the previous refund sheet is still being prepared")]
+    AlreadyRunning,
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+/// The database and the providers of one console. Each task uses its own clone.
+#[derive(Clone)]
+pub struct Worker {
+    store: StoreSlot,
+    providers: Vec<Arc<HttpProvider>>,
+    context: Arc<Context>,
+    /// Locked during a search for refunds, because each search sends many requests to the provider.
+    refund_search: Arc<Mutex<()>>,
+}
+
+impl Worker {
+    pub fn new(store: StoreSlot, providers: Vec<Arc<HttpProvider>>, context: Context) -> Self {
+        #[cfg(debug_assertions)]
+        super::fault::listen();
+        Self {
+            store,
+            providers,
+            context: Arc::new(context),
+            refund_search: Arc::default(),
+        }
+    }
+
+    /// Returns the store, or an error if no poll has succeeded yet.
+    pub fn store(&self) -> Result<Arc<PgStore>, StoreError> {
+        let store = self.store.borrow().clone();
+        store.ok_or_else(|| StoreError::Unreachable {
+            why: "not connected yet".to_owned(),
+        })
+    }
+
+    /// Reads a record with its payments, look-ups and history.
+    pub async fn record_facts(
+        &self,
+        id: &RecordId,
+    ) -> Result<Option<Box<RecordFacts>>, StoreError> {
+        Ok(self.store()?.record_facts(id).await?.map(Box::new))
+    }
+
+    /// Reads from the audit log how an action ended whose response was lost.
+    pub async fn read_back(&self, intent: LogId) -> Result<Option<LogEntry>, StoreError> {
+        self.store()?.read_back(intent).await
+    }
+
+    /// Searches the database for records that match a term.
+    pub async fn find(&self, term: &SearchTerm) -> Result<Vec<Candidate>, StoreError> {
+        self.store()?.find(term).await
+    }
+
+    /// Searches the database, and then asks the providers about a charge id that no row stores.
+    pub async fn find_with_providers(
+        &self,
+        term: &SearchTerm,
+    ) -> Result<Vec<Candidate>, StoreError> {
+        find_for_ticket(&*self.store()?, &self.providers, term).await
+    }
+
+    /// Reads everything that the database holds about the order of a record.
+    pub async fn case(&self, id: &RecordId) -> Result<Option<Box<Case>>, StoreError> {
+        self.store()?.case(id).await
+    }
+
+    /// Finds other customers who were affected by the same cause.
+    pub async fn others(&self, cause: Cause, since: Instant) -> Result<Vec<Other>, StoreError> {
+        self.store()?.others(cause, since).await
+    }
+
+    /// Finds the charges to refund, for the customer who asked and for others with the same cause.
+    pub async fn find_refunds(
+        &self,
+        cause: Cause,
+        since: Instant,
+        asked: &RecordId,
+    ) -> Result<(Refunds, Reach), RefundSearchError> {
+        let Ok(_running) = self.refund_search.try_lock() else {
+            return Err(RefundSearchError::AlreadyRunning);
+        };
+        let store = self.store()?;
+        let reach = Reach::search(&store, Some(cause), since).await?;
+        let found = refunds::find(
+            &store,
+            &self.providers,
+            &self.context,
+            reach.others(),
+            asked,
+        )
+        .await?;
+        Ok((found, reach))
+    }
+
+    /// Writes to the audit log that the console refused a request, such as one to delete.
+    pub async fn log_refusal(&self, event: &RefusedEvent) -> Result<(), StoreError> {
+        self.store()?.refused(event).await
+    }
+
+    /// Writes to the audit log that an operator has acknowledged a finding.
+    pub async fn acknowledge(&self, acknowledgement: Acknowledgement) -> Outcome {
+        match self.store() {
+            Ok(store) => store.acknowledge(acknowledgement).await,
+            Err(error) => not_sent(&format!("{error}.")),
+        }
+    }
+
+    /// Carries out a change that has passed the guard.
+    pub fn act(self, armed: Armed, keeping: Keeping) -> impl Future<Output = ActionReport> {
+        let id = armed.id();
+        let sending = self.clone().send_change(armed, keeping);
+        as_action(self.run_and_reread(id, sending))
+    }
+
+    /// Requests, grants, refuses or withdraws an approval.
+    pub fn act_on_approval(self, action: ApprovalAction) -> impl Future<Output = ActionReport> {
+        let id = action.id();
+        let sending = self.clone().send_approval(action);
+        as_action(self.run_and_reread(id, sending))
+    }
+
+    /// Runs an action in its own task, so that the record is read again even after a panic.
+    async fn run_and_reread(
+        self,
+        id: RecordId,
+        sending: impl Future<Output = Executed> + Send + 'static,
+    ) -> ActionReport {
+        let (outcome, evidence) = tokio::spawn(as_action(sending)).await.unwrap_or_else(|_| {
+            let why = "the action crashed; the file of --log has the details".to_owned();
+            (Outcome::Unknown { why, intent: None }, None)
+        });
+        let after = self.record_facts(&id).await;
+        let after = after.map(|facts| facts.map(|facts| *facts));
+        let facts = after.as_ref().ok().and_then(Option::as_ref);
+        let evidence = evidence.map(|made| {
+            let stored = facts.and_then(|facts| stored_copy(facts, &made));
+            stored.unwrap_or(made)
+        });
+        ActionReport {
+            outcome,
+            evidence,
+            after,
+        }
+    }
+
+    async fn send_change(self, armed: Armed, keeping: Keeping) -> Executed {
+        let store = match self.store() {
+            Ok(store) => store,
+            Err(error) => return (not_sent(&format!("{error}.")), None),
+        };
+        let executor = Executor {
+            store: &store,
+            providers: &self.providers,
+            context: &self.context,
+        };
+        executor.execute(armed, keeping).await
+    }
+
+    async fn send_approval(self, action: ApprovalAction) -> Executed {
+        match self.store() {
+            Ok(store) => (store.consent(action).await, None),
+            Err(error) => (not_sent(&format!("{error}.")), None),
+        }
+    }
+}
+
+/// Marks a future as part of an action, so that a test can stop it at every await.
+#[cfg(debug_assertions)]
+fn as_action<F: Future>(work: F) -> impl Future<Output = F::Output> {
+    super::fault::action(work)
+}
+
+/// Returns the future unchanged, because release builds cannot inject faults.
+#[cfg(not(debug_assertions))]
+fn as_action<F: Future>(work: F) -> F {
+    work
+}
