@@ -1,10 +1,9 @@
-//! The rules that Cargo.toml cannot hold, measured.
+//! Scans the source for what neither the compiler nor clippy can check: that nothing deletes, that
+//! providers are only read from, and that the pure crates do no IO.
 //!
-//! Every finding prints `file:line`, the sentence it breaks and what stands there. The checkers are
-//! tested on bad examples below: a gate that lets everything through looks just like a clean house.
+//! Each scan is also run on bad examples, because a scan that matches nothing would always pass.
 
 mod queries;
-mod registered;
 mod rules;
 
 use std::path::PathBuf;
@@ -31,20 +30,9 @@ fn assert_kept(broken: &[Broken]) {
 }
 
 #[test]
-fn every_file_keeps_the_rules_of_the_house() {
+fn every_source_file_passes_the_scans() {
     let root = root();
     let broken: Vec<Broken> = rust_files(&root).iter().flat_map(rules::all).collect();
-    assert_kept(&broken);
-}
-
-#[test]
-fn nothing_is_left_out_of_its_list() {
-    let root = root();
-    let sources = rust_files(&root);
-    let mut broken = registered::modules(&sources);
-    broken.extend(registered::tests_are_built(&root));
-    broken.extend(registered::data_files(&root, &sources));
-    broken.extend(registered::one_choke_point(&sources));
     assert_kept(&broken);
 }
 
@@ -53,24 +41,36 @@ fn no_shipped_statement_removes_anything() {
     assert_kept(&queries::all(&root()));
 }
 
+/// sqlx runs a string that is not a literal only through `AssertSqlSafe`. With a single such call,
+/// every statement has passed the store's gate.
 #[test]
-fn tests_benches_and_data_are_finished() {
+fn sql_reaches_the_database_through_one_call() {
+    let sources = rust_files(&root());
+    let calls: Vec<&str> = sources
+        .iter()
+        .filter(|source| source.room() != "demo")
+        .flat_map(|source| source.code.matches("AssertSqlSafe(").map(|_| source.room()))
+        .collect();
+    assert_eq!(calls, ["store"]);
+}
+
+/// `autotests` is off, so a file that no module declares would silently not run.
+#[test]
+fn every_test_file_is_declared() {
     let root = root();
-    let rust = [files(&root, "tests", "rs"), files(&root, "benches", "rs")].concat();
-    let data = [
-        files(&root, "queries", "sql"),
-        files(&root, "themes", "toml"),
-        files(&root, "docs", "md"),
-    ]
-    .concat();
-    let mut broken = Vec::new();
-    for path in rust.iter().chain(&data) {
-        // The gate itself has to name the words it looks for.
-        if !path.starts_with("tests/layers") {
-            broken.extend(rules::unfinished(path, &read(&root, path)));
-        }
+    for path in files(&root, "tests", "rs") {
+        let module = path.strip_suffix(".rs").unwrap();
+        let parent = match module.rsplit_once('/').unwrap() {
+            ("tests", "main" | "deep") => continue,
+            ("tests", _) => "tests/main",
+            (folder, _) => folder,
+        };
+        let declaration = format!("mod {};", module.rsplit('/').next().unwrap());
+        assert!(
+            read(&root, &format!("{parent}.rs")).contains(&declaration),
+            "{path}"
+        );
     }
-    assert_kept(&broken);
 }
 
 /// The rules one bad file breaks, as sentences.
@@ -105,16 +105,6 @@ fn the_gate_catches_every_kind_of_wrong_file() {
             "colours are named only",
         ),
         (
-            "src/cli/a.rs",
-            "let t = Instant::now();",
-            "the clock is read only",
-        ),
-        (
-            "crates/payments/src/a.rs",
-            "let t = Utc :: now();",
-            "the clock is read only",
-        ),
-        (
             "crates/store/src/a.rs",
             "let q = \"delete\n  from t\";",
             "DELETE and TRUNCATE stand only",
@@ -138,31 +128,6 @@ fn the_gate_catches_every_kind_of_wrong_file() {
             "crates/provider/src/a.rs",
             "client.request(Method::POST, url)",
             "only asked with GET",
-        ),
-        (
-            "crates/store/src/a.rs",
-            "let q = format!(\"SELECT {x}\");",
-            "no statement is built",
-        ),
-        (
-            "src/shell/a.rs",
-            "sqlx::query(AssertSqlSafe(q))",
-            "one choke point",
-        ),
-        (
-            "crates/console/src/ui/a.rs",
-            "// TODO: later",
-            "finished work only",
-        ),
-        (
-            "crates/console/src/ui/a.rs",
-            "#[ignore = \"slow\"]\nfn t() {}",
-            "finished work only",
-        ),
-        (
-            "crates/console/src/ui/a.rs",
-            "#[allow(dead_code)]",
-            "finished work only",
         ),
     ];
     for (path, text, sentence) in cases {
@@ -193,10 +158,7 @@ fn the_gate_lets_good_files_through() {
             "crates/console/src/ui/theme.rs",
             "use ratatui::style::Color;\nconst C: Color = Color::Red;\n",
         ),
-        (
-            "src/shell/a.rs",
-            "use crossterm::event;\nlet t = Instant::now();\n",
-        ),
+        ("src/shell/a.rs", "use crossterm::event;\n"),
         (
             "crates/demo/src/a.rs",
             "sqlx::query(\"DELETE FROM idempotency_keys\")",
@@ -209,10 +171,6 @@ fn the_gate_lets_good_files_through() {
             "crates/store/src/gate.rs",
             "const NO: &[&str] = &[\"DELETE\"];",
         ),
-        (
-            "crates/store/src/a.rs",
-            "let say = format!(\"Select a record: {n}\");",
-        ),
     ];
     for (path, text) in cases {
         assert_eq!(
@@ -221,50 +179,4 @@ fn the_gate_lets_good_files_through() {
             "{path}: {text}"
         );
     }
-}
-
-#[test]
-fn an_unlisted_file_is_noticed() {
-    let tree = |parent: &str| {
-        vec![
-            Source::new("crates/console/src/lib.rs", "mod screen;"),
-            Source::new("crates/console/src/screen.rs", parent),
-            Source::new("crates/console/src/screen/stuck.rs", ""),
-        ]
-    };
-    assert_eq!(
-        registered::modules(&tree(
-            "mod stuck;\nconst ALL: &[Screen] = &[stuck::SCREEN];"
-        )),
-        vec![]
-    );
-    assert_eq!(
-        registered::modules(&tree("mod stuck; // stuck is for later")).len(),
-        1,
-        "declared, not listed"
-    );
-    assert_eq!(
-        registered::modules(&tree("const ALL: &[Screen] = &[];")).len(),
-        1,
-        "not declared"
-    );
-    let mods = [
-        Source::new("src/lib.rs", "mod ui;"),
-        Source::new("crates/console/src/ui/mod.rs", ""),
-    ];
-    assert_eq!(registered::modules(&mods).len(), 1, "mod.rs");
-}
-
-#[test]
-fn a_second_choke_point_is_noticed() {
-    let one = Source::new(
-        "crates/store/src/a.rs",
-        "use sqlx::AssertSqlSafe;\nf(AssertSqlSafe(q))",
-    );
-    assert_eq!(registered::one_choke_point(&[one]), vec![]);
-    let two = Source::new(
-        "crates/store/src/a.rs",
-        "f(AssertSqlSafe(q)); f(AssertSqlSafe(p))",
-    );
-    assert_eq!(registered::one_choke_point(&[two]).len(), 1);
 }

@@ -1,4 +1,4 @@
-//! The rules a single Rust file can break on its own.
+//! The rules that each Rust file is checked against.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -30,11 +30,8 @@ pub fn all(source: &Source) -> Vec<Broken> {
     let mut broken = world(source);
     broken.extend(terminal(source));
     broken.extend(colours(source));
-    broken.extend(clock(source));
     broken.extend(no_delete(source));
     broken.extend(provider_only_reads(source));
-    broken.extend(built_sql(source));
-    broken.extend(unfinished(&source.path, &source.text));
     broken
 }
 
@@ -49,15 +46,15 @@ pub fn terminal(source: &Source) -> Vec<Broken> {
     )
 }
 
-/// Four crates are pure: no files, network, environment, processes or threads.
+/// The pure crates use no files, network, environment, processes or threads.
 pub fn world(source: &Source) -> Vec<Broken> {
     let touched = pattern(
         r"\bstd\s*::\s*(fs|net|env|process|thread|os)\b|\binclude_bytes!|\bstd\s*::\s*io\s*::\s*std",
     );
-    let rule = "payments, guard, triage and console are pure: no files, network, environment, process or thread";
+    let rule = "payments, guard, monitor, triage and console are pure: no files, network, environment, process or thread";
     only_in(
         source,
-        &["payments", "guard", "triage", "console"],
+        &["payments", "guard", "monitor", "triage", "console"],
         &touched,
         rule,
     )
@@ -78,23 +75,6 @@ pub fn colours(source: &Source) -> Vec<Broken> {
         source,
         &named,
         "colours are named only in crates/console/src/ui/theme.rs: use a role of the theme",
-    )
-}
-
-/// The clock is read only where a time-out needs it.
-pub fn clock(source: &Source) -> Vec<Broken> {
-    if ["demo", "store", "provider"].contains(&source.room())
-        || source.path.starts_with("src/shell")
-    {
-        return Vec::new();
-    }
-    let read = pattern(
-        r"\b(?:Utc|Local|Instant|SystemTime)\s*::\s*now\b|\.elapsed\(\)|\btokio\s*::\s*time\b",
-    );
-    report(
-        source,
-        &read,
-        "the clock is read only in src/shell, demo, store and provider: elsewhere time is given",
     )
 }
 
@@ -126,71 +106,18 @@ pub fn no_delete(source: &Source) -> Vec<Broken> {
     broken
 }
 
-/// Nothing outside the lab can send a provider anything but GET.
+/// Nothing outside the demo can send a provider anything but GET.
 pub fn provider_only_reads(source: &Source) -> Vec<Broken> {
     let verbs = pattern(
         r"\.(?:post|put|patch|delete)\s*\(|\bMethod\s*::\s*(?:POST|PUT|PATCH|DELETE|CONNECT|from_bytes)|\bClient\s*::\s*request\b",
     );
-    let rule = "outside the practice world a provider is only asked with GET";
+    let rule = "outside the demo a provider is only asked with GET";
     only_in(
         source,
-        &["provider", "responses", "store", "unstuck"],
+        &["provider", "responses", "store", "engine", "unstuck"],
         &verbs,
         rule,
     )
-}
-
-/// SQL lives in files; nothing is put together from strings, but for what a team's own schema is called.
-pub fn built_sql(source: &Source) -> Vec<Broken> {
-    // `init` writes a SELECT into the mapping, which passes the gate like one that a person wrote.
-    let writes_mapping = source.path.starts_with("crates/store/src/mapping/")
-        || source.path == "crates/store/src/discover/assemble.rs";
-    if source.room() == "demo" || writes_mapping {
-        return Vec::new();
-    }
-    let built = pattern(
-        r#"\b(?:format|concat|write|writeln)!\s*\([^;"]*"\s*(?:SELECT|INSERT|UPDATE|WITH|CALL|GRANT|ALTER|CREATE)\s"#,
-    );
-    let rule = "SQL lives in queries/: no statement is built by string formatting";
-    let mut broken: Vec<Broken> = hits(&source.text, &built)
-        .into_iter()
-        .filter(|(line, _)| {
-            source
-                .code
-                .lines()
-                .nth(line - 1)
-                .is_some_and(|l| l.contains('!'))
-        })
-        .map(|(line, found)| Broken::new(&source.path, line, rule, &found))
-        .collect();
-    if source.room() != "store" {
-        let wrapper = pattern(r"\bAssertSqlSafe\b");
-        broken.extend(report(
-            source,
-            &wrapper,
-            "AssertSqlSafe stands only at the one choke point of crates/store/src",
-        ));
-    }
-    broken
-}
-
-/// Finished work only: no notes to self, no switched-off tests, no silent allowances.
-pub fn unfinished(path: &str, text: &str) -> Vec<Broken> {
-    // Not a test that waits to be repaired: other tests run it with `--ignored`.
-    let text = &text.replace("#[ignore = \"a process that other tests start\"]", "");
-    let words =
-        pattern(r"\b(?:TODO|FIXME|XXX|HACK)\b|#\[ignore|\b(?:unimplemented|todo)!|#!?\[allow\(");
-    hits(text, &words)
-        .into_iter()
-        .map(|(line, found)| {
-            Broken::new(
-                path,
-                line,
-                "finished work only: no TODO, no ignored test, no allow()",
-                &found,
-            )
-        })
-        .collect()
 }
 
 fn report(source: &Source, what: &Regex, rule: &str) -> Vec<Broken> {

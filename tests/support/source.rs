@@ -59,17 +59,6 @@ impl Source {
             .and_then(|rest| rest.split('/').next());
         inside.unwrap_or("unstuck")
     }
-
-    /// Whether this file is the root of its crate.
-    pub fn is_root(&self) -> bool {
-        self.path.ends_with("src/lib.rs") || self.path.ends_with("src/main.rs")
-    }
-
-    /// Name of the file without folder and ending.
-    pub fn stem(&self) -> &str {
-        let name = self.path.rsplit('/').next().unwrap_or("");
-        name.strip_suffix(".rs").unwrap_or(name)
-    }
 }
 
 /// Line number (from 1) of a byte offset in a view.
@@ -346,18 +335,9 @@ fn a_module_declared_for_tests_is_tests_with_all_below_it() {
 
 #[test]
 fn a_file_belongs_to_its_crate() {
-    let of = |path: &str| {
-        let s = Source::new(path, "");
-        (s.room().to_owned(), s.is_root())
-    };
-    assert_eq!(of("src/lib.rs"), ("unstuck".to_owned(), true));
-    assert_eq!(of("src/shell/run.rs"), ("unstuck".to_owned(), false));
+    assert_eq!(Source::new("src/shell/run.rs", "").room(), "unstuck");
     assert_eq!(
-        of("crates/console/src/lib.rs"),
-        ("console".to_owned(), true)
-    );
-    assert_eq!(
-        of("crates/console/src/screen/stuck.rs"),
-        ("console".to_owned(), false)
+        Source::new("crates/console/src/screen/stuck.rs", "").room(),
+        "console"
     );
 }
