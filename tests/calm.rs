@@ -5,7 +5,7 @@ mod real;
 
 use console::Acting;
 use monitor::alarm::{self, Assessment, Level, Normals};
-use monitor::snapshot::{Doubt, Signal, Snapshot};
+use monitor::snapshot::{DataWarning, Signal, Snapshot};
 use payments::answer::Answer;
 use payments::money::AtRisk;
 use payments::rule::RuleState;
@@ -36,7 +36,7 @@ fn shown(console: &Console) -> String {
 type Silence = (&'static str, fn(&mut Snapshot));
 
 const SILENCES: &[Silence] = &[
-    ("The signals", |s| s.pulse = slow()),
+    ("The signals", |s| s.signals = slow()),
     ("The list of stuck records", |s| s.stuck = slow().into()),
     ("The list of unknown payments", |s| {
         s.unknown = slow().into();
@@ -65,14 +65,14 @@ fn slow<T>() -> Answer<T> {
 fn without(signal: Signal) -> Snapshot {
     let mut snapshot = calm();
     let pulses = snapshot
-        .pulse
+        .signals
         .value()
         .unwrap()
         .iter()
         .filter(|pulse| pulse.signal != signal)
         .cloned()
         .collect();
-    snapshot.pulse = Answer::known(pulses, snapshot.db_now);
+    snapshot.signals = Answer::known(pulses, snapshot.db_now);
     snapshot
 }
 
@@ -97,10 +97,10 @@ fn what_is_normal_is_not_called_nothing() {
         .into_iter()
         .collect();
     let snapshot = Snapshot {
-        pulse: incident().pulse,
+        signals: incident().signals,
         ..calm()
     };
-    let calm = alarm::assess(&snapshot, &normals).calm;
+    let calm = alarm::assess(&snapshot, &normals).all_clear;
     assert!(
         calm.starts_with("No more stuck or unknown than is normal here"),
         "{calm}"
@@ -184,7 +184,7 @@ fn approvals_that_are_off_are_not_called_not_known() {
 #[test]
 fn what_a_list_shows_is_an_alarm_though_nobody_could_count() {
     let snapshot = Snapshot {
-        pulse: slow(),
+        signals: slow(),
         at_risk: None,
         ..incident()
     };
@@ -237,13 +237,13 @@ fn old_good_news_is_no_news() {
 
 #[test]
 fn a_standby_that_is_behind_is_as_old_as_its_data() {
-    let doubt = Doubt {
+    let doubt = DataWarning {
         what: "The last 31s are NOT KNOWN: behind.".to_owned(),
         next: "Ask the primary.".to_owned(),
     };
     let late = Snapshot {
         behind: Seconds(31),
-        doubts: vec![doubt],
+        warnings: vec![doubt],
         ..calm()
     };
     assert_eq!(assess(&late).level, Level::NotKnown);

@@ -1,7 +1,7 @@
 //! Why payments wait: only what the evidence proves is called a cause.
 
 use monitor::cause::{self, Group, changed_before};
-use monitor::snapshot::{Signal, Snapshot, WhatChanged};
+use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use payments::answer::Answer;
 use payments::ids::{Holder, ProviderName};
 use payments::live::{Status, Summary, UnfinishedWindow, rule_reports};
@@ -19,7 +19,7 @@ const LATE: Seconds = Seconds(60);
 
 /// Payments of one pod, and what is known to have changed.
 fn picture(records: Vec<Record>, changes: &[(u64, &str, &str)]) -> Snapshot {
-    let changes = changes.iter().map(|(seconds, kind, what)| WhatChanged {
+    let changes = changes.iter().map(|(seconds, kind, what)| ChangeEvent {
         at: ago(*seconds),
         kind: (*kind).to_owned(),
         what: (*what).to_owned(),
@@ -55,7 +55,7 @@ fn held_by(pod: &str, key: &str, old: u64) -> Record {
 fn groups(snapshot: &Snapshot) -> Vec<Group> {
     cause::groups(
         snapshot,
-        &cause::records_at(snapshot, &cause::waiting_places(snapshot, LATE)),
+        &cause::records_at(snapshot, &cause::unresolved_positions(snapshot, LATE)),
     )
 }
 
@@ -163,7 +163,7 @@ fn open_payments_of_a_team_have_their_bars_and_an_unfinished_comparison_names_it
             RecoveryPoint::ProviderCalled,
         )
     };
-    let mut pulse = calm().pulse.value().unwrap().clone();
+    let mut pulse = calm().signals.value().unwrap().clone();
     pulse
         .iter_mut()
         .find(|one| one.signal == Signal::Unknown)
@@ -178,7 +178,7 @@ fn open_payments_of_a_team_have_their_bars_and_an_unfinished_comparison_names_it
         ..Summary::without_comparison(ProviderName::new("labpay"), Status::CatchingUp)
     }];
     let snapshot = Snapshot {
-        pulse: Answer::known(pulse, noon()),
+        signals: Answer::known(pulse, noon()),
         unknown: Answer::known((1..=4).map(open).collect(), noon()).into(),
         rules: rule_reports(&live, UnfinishedWindow::HoldsSoFar, noon()),
         live,

@@ -4,7 +4,7 @@ use console::fleet::Fleet;
 use console::keys::key::{Chord, Key};
 use console::msg::Polled;
 use console::{Acting, Effect, Msg};
-use monitor::snapshot::{Attention, Doubt, Snapshot};
+use monitor::snapshot::{Attention, DataWarning, Snapshot};
 use payments::money::{AtRisk, Count, Money};
 use payments::time::{Now, Seconds};
 use ratatui::Terminal;
@@ -79,14 +79,14 @@ fn one_sentence_adds_them_up_and_a_lost_one_makes_it_a_lower_limit() {
 
 #[test]
 fn an_alarm_does_not_make_a_doubtful_count_exact() {
-    let doubts = vec![Doubt {
+    let doubts = vec![DataWarning {
         what: "Row security hides rows.".to_owned(),
         next: String::new(),
     }];
     let pictures = [
         Some(stuck(41, 10_000)),
         Some(Snapshot {
-            doubts,
+            warnings: doubts,
             ..stuck(31, 550)
         }),
         Some(calm()),

@@ -57,7 +57,7 @@ fn alarms(snapshot: &Snapshot) -> String {
 }
 
 fn unknown(snapshot: &Snapshot) -> (u64, String) {
-    let pulse = snapshot.pulse_of(Signal::Unknown).unwrap();
+    let pulse = snapshot.signal_count(Signal::Unknown).unwrap();
     (pulse.count.least(), pulse.money.to_string())
 }
 
@@ -215,7 +215,7 @@ async fn a_table_of_keys_alone_shows_the_stuck_ones_and_can_be_good() {
     let (mut ground, store) = opened(tables, described).await;
     let snapshot = store.poll().await.unwrap();
     assert_eq!(
-        snapshot.pulse_of(Signal::Stuck).unwrap().count.least(),
+        snapshot.signal_count(Signal::Stuck).unwrap().count.least(),
         2,
         "one of the three is young"
     );
@@ -223,7 +223,13 @@ async fn a_table_of_keys_alone_shows_the_stuck_ones_and_can_be_good() {
     let facts = store.record_facts(&stuck[0].id).await.unwrap().unwrap();
     assert_eq!(facts.detail.record.version, stuck[0].version);
     assert!(snapshot.signals_off[&Signal::Unknown].contains("no table of payments is mapped"));
-    assert!(!assess(&snapshot).waiting.unwrap().means.contains("older"));
+    assert!(
+        !assess(&snapshot)
+            .waiting
+            .unwrap()
+            .consequence
+            .contains("older")
+    );
     ground
         .run("UPDATE shop.requests SET taken = taken - interval '3 days' WHERE token = 'k-2'")
         .await;
@@ -231,7 +237,7 @@ async fn a_table_of_keys_alone_shows_the_stuck_ones_and_can_be_good() {
         assess(&store.poll().await.unwrap())
             .waiting
             .unwrap()
-            .means
+            .consequence
             .ends_with("Some are older than a day.")
     );
     ground.run("UPDATE shop.requests SET answer = '{}'").await;

@@ -144,7 +144,7 @@ async fn a_table_that_does_not_fit_turns_off_only_what_reads_it() {
     let snapshot = store.poll().await.unwrap();
     assert_eq!(snapshot.changes.why_not(), Some(said.as_str()));
     assert!(
-        snapshot.pulse.value().is_some()
+        snapshot.signals.value().is_some()
             && snapshot.stuck.value().is_some()
             && snapshot.rates.value().is_some()
     );

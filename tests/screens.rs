@@ -7,7 +7,7 @@ use console::world::team::{Seat, Team};
 use console::{Acting, Msg};
 use guard::approval::ApprovalState;
 use guard::log::Outcome;
-use monitor::snapshot::{Doubt, Signal, Snapshot};
+use monitor::snapshot::{DataWarning, Signal, Snapshot};
 use payments::answer::Answer;
 use payments::evidence::{Absence, LookupOutcome};
 use payments::ids::{Key, LogId, ProviderName, Scope, Version};
@@ -123,7 +123,7 @@ fn late_standby() -> Snapshot {
     let next = "Ask the primary, or find out why its changes do not arrive.".to_owned();
     Snapshot {
         behind: Seconds(45),
-        doubts: vec![Doubt { what, next }],
+        warnings: vec![DataWarning { what, next }],
         ..calm()
     }
 }
@@ -174,7 +174,7 @@ fn payments_only() -> Snapshot {
         snapshot
             .signals_off
             .insert(signal, "no table is mapped".to_owned());
-        if let Answer::Known { value, .. } = &mut snapshot.pulse {
+        if let Answer::Known { value, .. } = &mut snapshot.signals {
             value.retain(|pulse| pulse.signal != signal);
         }
     }

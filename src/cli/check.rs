@@ -23,7 +23,7 @@ use engine::live::Cadence;
 use monitor::alarm::{self, Assessment, Level};
 use monitor::approvals::{waiting, waiting_for_service, waiting_sentence};
 use monitor::cause::Group;
-use monitor::combined::{self, Part};
+use monitor::combined::{self, DatabaseStatus};
 use monitor::situation::Situation;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
@@ -79,7 +79,7 @@ pub async fn watch(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
                 continue;
             };
             let (verdict, now) = (Verdict::new(None, polled.result, setup), clock::now().0);
-            if said.replace((verdict.part().level(), now.timestamp() / 60)) != *said {
+            if said.replace((verdict.status().level(), now.timestamp() / 60)) != *said {
                 out.line(&format!(
                     "{} {} {}",
                     time::clock(now),
@@ -161,9 +161,9 @@ impl Verdict {
         }
     }
 
-    fn part(&self) -> Part<'_> {
+    fn status(&self) -> DatabaseStatus<'_> {
         let assessment = self.assessed.as_ref().map(|(assessment, _)| assessment);
-        Part {
+        DatabaseStatus {
             name: self.environment.as_deref().unwrap_or("unnamed"),
             assessment,
             causes: &self.causes,
@@ -187,7 +187,7 @@ impl Verdict {
 
     /// Returns the result as JSON. A value that is not known is null, never zero or an empty list.
     fn as_json(&self) -> Value {
-        let part = self.part();
+        let part = self.status();
         let alarm = |alarm: &alarm::Alarm| {
             json!({
                 "key": format!("{}/{}", part.name, alarm.key),
@@ -221,13 +221,13 @@ impl Verdict {
 }
 
 fn print(all: &[Verdict], args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
-    let parts: Vec<Part<'_>> = all.iter().map(Verdict::part).collect();
+    let parts: Vec<DatabaseStatus<'_>> = all.iter().map(Verdict::status).collect();
     let (level, sentence) = combined::sentence(&parts);
     let (code, causes) = (code_of(level), combined::causes(&parts));
     let line = causes
         .iter()
         .take(1)
-        .fold(format!("{}: {sentence}", level.word()), |line, why| {
+        .fold(format!("{}: {sentence}", level.as_str()), |line, why| {
             format!("{line} {why}.")
         });
     let plain = |line: &str| safe_text(&line.replace('|', "/")).into_owned();
@@ -250,7 +250,7 @@ fn print(all: &[Verdict], args: &CheckArgs, out: &mut Out<'_>) -> ExitCode {
         (CheckFormat::Text, _) => all
             .iter()
             .fold(plain(&line) + &metrics::performance(all), |text, one| {
-                format!("{text}\n{} {}", one.part().name, plain(&one.line))
+                format!("{text}\n{} {}", one.status().name, plain(&one.line))
             }),
     };
     match &args.output {

@@ -179,7 +179,7 @@ async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
             );
             findings.extend(
                 snapshot
-                    .doubts
+                    .warnings
                     .into_iter()
                     .map(|doubt| Finding::not_known(doubt.what, doubt.next)),
             );

@@ -288,7 +288,7 @@ async fn right_now(
         (Signal::Unknown, "payments open"),
         (Signal::Stuck, "keys in progress"),
     ] {
-        let Some(pulse) = snapshot.pulse_of(signal) else {
+        let Some(pulse) = snapshot.signal_count(signal) else {
             continue;
         };
         let mut parts = vec![format!(
@@ -304,11 +304,11 @@ async fn right_now(
         out.line(&format!("{}.", parts.join(", ")));
     }
     let failed = snapshot
-        .pulse
+        .signals
         .unanswered()
         .map(|why| format!("The open payments could not be counted: {why}"));
     let doubts = snapshot
-        .doubts
+        .warnings
         .iter()
         .map(|doubt| format!("{} {}", doubt.what, doubt.next));
     doubts

@@ -5,14 +5,14 @@ mod approve;
 mod plan;
 mod plan_files;
 mod report;
-mod session;
 mod watch;
 
 use clap::{ArgGroup, Args};
 
-use super::out::{CommandResult, Out};
-use super::settings::Settings;
+use super::out::{CommandResult, Failure, Out};
+use super::settings::{Settings, connect};
 use approve::Requests;
+use engine::session::Session;
 use guard::saved_plan::PlanId;
 use payments::ids::OrderId;
 use payments::time::Seconds;
@@ -84,4 +84,20 @@ pub async fn run(
     } else {
         Box::pin(plan::run(args, settings, variable, out)).await
     }
+}
+
+/// Connects to the database, and warns about providers that cannot be asked.
+async fn open_session(
+    settings: &Settings,
+    variable: Variable<'_>,
+    out: &mut Out<'_>,
+) -> Result<Session, Failure> {
+    let store = connect::patient_store(settings)?;
+    let (providers, unusable) = connect::open_providers(settings, variable);
+    let session = Session::connect(store, providers, settings.context()).await;
+    let session = session.map_err(Failure::no_answer)?;
+    for why in unusable {
+        out.error(&why);
+    }
+    Ok(session)
 }

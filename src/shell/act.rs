@@ -13,7 +13,7 @@ use super::{export, refund_sheet};
 use console::effect::{Effect, Run, TicketWish};
 use console::msg::{Acted, GuardMsg, Msg, TicketMsg};
 use engine::clock;
-pub use engine::executor::Keeping;
+pub use engine::executor::EvidenceStorage;
 use engine::poller::StoreSlot;
 use engine::worker::{ActionReport, Worker};
 use guard::log::Outcome;
@@ -50,7 +50,7 @@ impl EffectRunner {
     }
 
     /// Starts an effect. Quitting, redrawing and copying are left to the terminal loop.
-    pub fn start(&mut self, effect: Effect, keeping: Keeping) {
+    pub fn start(&mut self, effect: Effect, keeping: EvidenceStorage) {
         while self.writes.try_join_next().is_some() {}
         let worker = self.worker.clone();
         match effect {
@@ -83,13 +83,13 @@ impl EffectRunner {
                 )
             }),
             Effect::Refused(event) => self.spawn_write(async move {
-                Msg::Said(match worker.log_refusal(&event).await {
+                Msg::Notice(match worker.log_refusal(&event).await {
                     Ok(()) => "The refusal was written to the audit log.".to_owned(),
                     Err(error) => format!("The refusal was not written to the audit log: {error}."),
                 })
             }),
             Effect::Acknowledge(acknowledgement) => self.spawn_write(async move {
-                Msg::Said(match worker.acknowledge(*acknowledgement).await {
+                Msg::Notice(match worker.acknowledge(*acknowledgement).await {
                     Outcome::Done { .. } => {
                         "Acknowledged, and written to the audit log.".to_owned()
                     }
@@ -101,7 +101,7 @@ impl EffectRunner {
             }),
             Effect::Ticket(request) => self.spawn_read(read_for_ticket(worker, request)),
             Effect::Export(files) => {
-                self.spawn_write(async move { Msg::Said(export::write(files).await) });
+                self.spawn_write(async move { Msg::Notice(export::write(files).await) });
             }
             Effect::Quit | Effect::Redraw | Effect::Copy(_) => {}
         }
@@ -122,7 +122,9 @@ impl EffectRunner {
         match Fault::asked() {
             None => {}
             Some(fault @ Fault::Ui) => drop(fault.strike()),
-            Some(fault @ Fault::Task) => self.spawn_read(async move { Msg::Said(fault.strike()) }),
+            Some(fault @ Fault::Task) => {
+                self.spawn_read(async move { Msg::Notice(fault.strike()) })
+            }
         }
     }
 
@@ -143,7 +145,7 @@ impl EffectRunner {
 /// Runs a task and sends its message to the console, or a notice if the task panics.
 async fn deliver(task: impl Future<Output = Msg> + Send + 'static, msgs: mpsc::Sender<Msg>) {
     let msg = tokio::spawn(task).await;
-    let msg = msg.unwrap_or_else(|_| Msg::Said(CRASHED.to_owned()));
+    let msg = msg.unwrap_or_else(|_| Msg::Notice(CRASHED.to_owned()));
     // This fails only when the console has ended.
     let _ = msgs.send(msg).await;
 }
@@ -172,7 +174,7 @@ async fn read_for_ticket(worker: Worker, request: TicketWish) -> Msg {
             since,
             worker.others(cause, since).await,
         )),
-        TicketWish::Refunds(cause, since, asked) => Msg::Said(
+        TicketWish::Refunds(cause, since, asked) => Msg::Notice(
             match Box::pin(worker.find_refunds(cause, since, &asked)).await {
                 Ok((found, reach)) => {
                     let written = export::write(refund_sheet::files(&found, clock::now())).await;

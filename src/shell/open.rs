@@ -75,7 +75,7 @@ pub async fn open(
             let polled = latest.borrow_and_update().clone()?;
             Some((Msg::Polled(polled), latest))
         });
-        let answers = stream::iter(greeting.take().map(Msg::Said))
+        let answers = stream::iter(greeting.take().map(Msg::Notice))
             .chain(stream::poll_fn(move |task| answers.poll_recv(task)));
         heard.push(
             stream::select(answers, polls)

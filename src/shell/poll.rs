@@ -17,7 +17,7 @@ pub fn start(observer: Observer, every: Seconds, msgs: mpsc::Sender<Msg>) -> Pol
         while let Some(event) = received.recv().await {
             let msg = match event {
                 PollerEvent::Connected(facts) => Msg::Connected(facts),
-                PollerEvent::Restarted => Msg::Said(RESTARTED.to_owned()),
+                PollerEvent::Restarted => Msg::Notice(RESTARTED.to_owned()),
             };
             // This fails only when the console has ended.
             let _ = msgs.send(msg).await;

@@ -2,7 +2,7 @@
 
 use console::effect::ExportFile;
 use console::sheet::{Sheet, cell};
-use engine::refunds::Reach;
+use engine::refunds::OtherCustomers;
 use payments::time::Now;
 use triage::others::MOST_OTHERS;
 use triage::refunds::{LeftOut, Refund, Refunds};
@@ -51,13 +51,13 @@ pub fn files(found: &Refunds, now: Now) -> Vec<ExportFile> {
         .collect()
 }
 
-pub fn sentence(found: &Refunds, reach: &Reach) -> String {
-    let more = match reach {
-        Reach::Searched(others) if others.len() >= MOST_OTHERS => {
+pub fn sentence(found: &Refunds, covered: &OtherCustomers) -> String {
+    let more = match covered {
+        OtherCustomers::Searched(others) if others.len() >= MOST_OTHERS => {
             " The list of customers was cut off, so there may be more.".to_owned()
         }
-        Reach::Searched(_) => String::new(),
-        Reach::NotSearched(why) => format!(
+        OtherCustomers::Searched(_) => String::new(),
+        OtherCustomers::NotSearched(why) => format!(
             " Only this order was checked. Whether others are affected is NOT KNOWN: {}.",
             why.trim_end_matches('.')
         ),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::{FutureExt as _, Stream, StreamExt as _};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::act::{EffectRunner, Keeping};
+use super::act::{EffectRunner, EvidenceStorage};
 use super::film::FilmWriter;
 use super::input::{self, Input};
 use super::signals::{self, Ending};
@@ -136,7 +136,7 @@ impl Session {
                         }
                         Err(why) => format!("Nothing was copied: {why}."),
                     };
-                    self.take(place, Msg::Said(note));
+                    self.take(place, Msg::Notice(note));
                 }
                 (effect, Some((runner, model))) => runner.start(effect, keeping(model)),
             }
@@ -154,14 +154,14 @@ fn or_end(msg: io::Result<Msg>, failure: &mut Option<io::Error>) -> Msg {
 }
 
 /// Evidence is stored only with `--act`, and only in a database that allows changes.
-fn keeping(Model { world, .. }: &Model) -> Keeping {
+fn keeping(Model { world, .. }: &Model) -> EvidenceStorage {
     let is_writable = world
         .facts
         .as_ref()
         .is_some_and(|facts| facts.read_only.is_none());
     if is_writable && world.setup.acting == Acting::On {
-        Keeping::Stored
+        EvidenceStorage::Database
     } else {
-        Keeping::ForTheSession
+        EvidenceStorage::Memory
     }
 }

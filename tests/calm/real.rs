@@ -11,17 +11,17 @@ use crate::support::store::{Ground, Tables};
 async fn rows_that_row_security_hides_are_not_none() {
     let mut ground = Ground::new(Tables::Installed).await;
     let store = ground.store();
-    assert_eq!(store.poll().await.unwrap().doubts, []);
+    assert_eq!(store.poll().await.unwrap().warnings, []);
     ground
         .run("ALTER TABLE idempotency_keys ENABLE ROW LEVEL SECURITY")
         .await;
     let snapshot = store.poll().await.unwrap();
     assert_eq!(
-        snapshot.pulse_of(Signal::Stuck).unwrap().count.least(),
+        snapshot.signal_count(Signal::Stuck).unwrap().count.least(),
         0,
         "none is seen, and two are there"
     );
-    let doubt = &snapshot.doubts.first().unwrap().what;
+    let doubt = &snapshot.warnings.first().unwrap().what;
     assert!(
         doubt.contains("row security hides rows of idempotency_keys"),
         "{doubt}"
@@ -30,7 +30,7 @@ async fn rows_that_row_security_hides_are_not_none() {
     ground
         .run("ALTER TABLE idempotency_keys DISABLE ROW LEVEL SECURITY")
         .await;
-    assert_eq!(store.poll().await.unwrap().doubts, []);
+    assert_eq!(store.poll().await.unwrap().warnings, []);
 }
 
 #[tokio::test]
@@ -90,7 +90,11 @@ async fn a_row_from_the_future_is_not_known() {
         .await;
     let snapshot = ground.store().poll().await.unwrap();
     assert_eq!(
-        snapshot.pulse_of(Signal::Pending).unwrap().count.least(),
+        snapshot
+            .signal_count(Signal::Pending)
+            .unwrap()
+            .count
+            .least(),
         0,
         "it is never long pending"
     );

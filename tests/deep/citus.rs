@@ -166,7 +166,7 @@ async fn shown(store: &PgStore) -> Vec<(String, String)> {
     ] {
         shown.push((
             format!("{signal:?}"),
-            comparable(&snapshot.pulse_of(signal)),
+            comparable(&snapshot.signal_count(signal)),
         ));
     }
     for report in &snapshot.rules {
@@ -285,7 +285,10 @@ async fn a_decision_is_stored_taken_and_closed() {
     let store = citus.store();
     let snapshot = store.poll().await.unwrap();
     assert_eq!(snapshot.stuck.value().unwrap().len(), 5);
-    assert_eq!(snapshot.pulse_of(Signal::Stuck).unwrap().count.least(), 5);
+    assert_eq!(
+        snapshot.signal_count(Signal::Stuck).unwrap().count.least(),
+        5
+    );
 
     // The owner of the functions has no password yet.
     let first = record_of(&store, "order-a").await;
@@ -375,7 +378,7 @@ async fn a_decision_is_stored_taken_and_closed() {
     citus.worker.kill9().unwrap();
     let away = store.poll().await.unwrap();
     assert!(
-        away.pulse.unanswered().unwrap().contains("is away"),
+        away.signals.unanswered().unwrap().contains("is away"),
         "{away:?}"
     );
 }

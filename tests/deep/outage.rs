@@ -161,7 +161,7 @@ fn stuck(model: &Model) -> Option<u64> {
         .world
         .picture
         .snapshot()?
-        .pulse_of(Signal::Stuck)
+        .signal_count(Signal::Stuck)
         .map(|pulse| pulse.count.least())
 }
 
@@ -278,7 +278,7 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
                 .world
                 .picture
                 .snapshot()
-                .is_some_and(|s| s.pulse.why_not().is_some())
+                .is_some_and(|s| s.signals.why_not().is_some())
         })
         .await;
     // A few polls more, all of which come back.

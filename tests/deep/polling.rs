@@ -14,7 +14,9 @@ use crate::support::cluster;
 use crate::support::store::{Ground, Tables};
 
 fn count(snapshot: &Snapshot, signal: Signal) -> Option<u64> {
-    snapshot.pulse_of(signal).map(|pulse| pulse.count.least())
+    snapshot
+        .signal_count(signal)
+        .map(|pulse| pulse.count.least())
 }
 
 const CUT: &str = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";

@@ -133,7 +133,7 @@ async fn a_pooler_in_transaction_mode_is_served_and_others_keep_their_statements
         let snapshot = store.poll().await.unwrap();
         assert_eq!(
             snapshot
-                .pulse_of(Signal::Stuck)
+                .signal_count(Signal::Stuck)
                 .map(|pulse| pulse.count.least()),
             Some(2)
         );
@@ -179,7 +179,7 @@ async fn a_pooler_with_one_connection_is_paused_and_restarted() {
         ));
         let back = || {
             until(&store, |seen| {
-                seen.pulse_of(Signal::Stuck)
+                seen.signal_count(Signal::Stuck)
                     .is_some_and(|pulse| pulse.count.least() == 2)
             })
         };

@@ -8,7 +8,7 @@ use demo::sql;
 use guard::action::Request;
 use guard::log::Outcome;
 use guard::plan_line::PlanLine;
-use guard::server::Lack;
+use guard::server::DisabledReason;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
 use payments::rule::RuleState;
@@ -189,7 +189,7 @@ async fn work_on(options: &StoreOptions) -> RecordId {
     assert_eq!(snapshot.unanswered(), []);
     assert_eq!(
         snapshot
-            .pulse_of(Signal::Unknown)
+            .signal_count(Signal::Unknown)
             .unwrap()
             .money
             .to_string(),
@@ -243,7 +243,14 @@ async fn work_on(options: &StoreOptions) -> RecordId {
         assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     }
     let later = PgStore::new(options.clone()).poll().await.unwrap();
-    assert_eq!(later.pulse_of(Signal::HandedOver).unwrap().count.least(), 1);
+    assert_eq!(
+        later
+            .signal_count(Signal::HandedOver)
+            .unwrap()
+            .count
+            .least(),
+        1
+    );
     id
 }
 
@@ -285,7 +292,7 @@ async fn the_reference_tables_are_read_and_noted_and_no_payment_is_changed() {
     store.poll().await.unwrap();
     shards[1].kill9().unwrap();
     let half = store.poll().await.unwrap();
-    let why = half.pulse.unanswered().unwrap();
+    let why = half.signals.unanswered().unwrap();
     assert!(
         why.contains("holds a part of the tables is away") && why.contains("shard1"),
         "{why}"
@@ -296,7 +303,7 @@ async fn the_reference_tables_are_read_and_noted_and_no_payment_is_changed() {
             .poll()
             .await
             .unwrap()
-            .pulse_of(Signal::Stuck)
+            .signal_count(Signal::Stuck)
             .unwrap()
             .count
             .least(),
@@ -505,7 +512,10 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
             .unwrap()
             .contains("Citus would copy more than 16 MB")
     );
-    assert_eq!(snapshot.pulse_of(Signal::Stuck).unwrap().count.least(), 2);
+    assert_eq!(
+        snapshot.signal_count(Signal::Stuck).unwrap().count.least(),
+        2
+    );
     assert!(doctor(&ground, "").contains("--  off: I13: "));
 
     failing(
@@ -518,7 +528,7 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
     let facts = ground.store().connect().await.unwrap();
     assert!(
         facts.off.iter().any(|off| off.question == "I6"
-            && off.lack == Lack::Off
+            && off.lack == DisabledReason::Off
             && off.why.contains("Citus cannot run it: Distributed")),
         "{facts:?}"
     );

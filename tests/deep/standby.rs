@@ -171,7 +171,7 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
 
     // Nothing is written, and that is no delay, however long it lasts.
     until(&store, |snapshot| {
-        snapshot.doubts.is_empty() && snapshot.behind == Seconds(0)
+        snapshot.warnings.is_empty() && snapshot.behind == Seconds(0)
     })
     .await;
 
@@ -209,7 +209,7 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
     );
     run_sql(&mut server, "SELECT pg_wal_replay_pause()").await;
     ground.run("UPDATE payments SET updated_at = now()").await;
-    let late = until(&store, |snapshot| !snapshot.doubts.is_empty()).await;
+    let late = until(&store, |snapshot| !snapshot.warnings.is_empty()).await;
     assert!(
         Seconds(10) < late.behind && late.behind <= age(before, late.db_now),
         "{:?}",
@@ -217,11 +217,11 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
     );
     console.wait_for("this standby shows its primary as it was at");
     assert!(
-        late.doubts[0]
+        late.warnings[0]
             .what
             .contains("this standby shows its primary as it was at"),
         "{:?}",
-        late.doubts
+        late.warnings
     );
     for ran in ask() {
         assert!(ran.code == 3 && tells_delay(&ran), "{ran:?}");
@@ -236,22 +236,22 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
         "no list and no refund sheet is made of old rows: {others}"
     );
     run_sql(&mut server, "SELECT pg_wal_replay_resume()").await;
-    until(&store, |snapshot| snapshot.doubts.is_empty()).await;
+    until(&store, |snapshot| snapshot.warnings.is_empty()).await;
 
     run_sql(&mut server, "SELECT pg_promote()").await;
-    let promoted = until(&store, |snapshot| !snapshot.doubts.is_empty()).await;
+    let promoted = until(&store, |snapshot| !snapshot.warnings.is_empty()).await;
     assert!(
-        promoted.doubts[0]
+        promoted.warnings[0]
             .what
             .contains("this standby was promoted at"),
         "{:?}",
-        promoted.doubts
+        promoted.warnings
     );
     assert!(alarm::assess(&promoted, &Normals::new()).level >= Level::NotKnown);
     console.wait_for("this standby was promoted at");
     for _ in 0..3 {
         assert!(
-            !store.poll().await.unwrap().doubts.is_empty(),
+            !store.poll().await.unwrap().warnings.is_empty(),
             "nobody writes here yet"
         );
     }
@@ -259,7 +259,7 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
         SELECT id, id, 'acme', id, 'stripe', 'created', 500, 'EUR' FROM md5(random()::text) AS id";
     run_sql(&mut server, pay).await;
     let back = store.poll().await.unwrap();
-    assert_eq!((back.behind, back.doubts), (Seconds(0), Vec::new()));
+    assert_eq!((back.behind, back.warnings), (Seconds(0), Vec::new()));
     // The console polls at its own pace, and the service goes on.
     for tries in 0.. {
         if !console.screen().contains("promoted") {
@@ -293,7 +293,7 @@ async fn after_a_failover_the_console_finds_the_new_primary_and_acts_there() {
         Address::read(Some(&both.into()), &|_| None).unwrap(),
     ));
     let counted = |seen: &Snapshot| {
-        seen.pulse_of(Signal::Stuck)
+        seen.signal_count(Signal::Stuck)
             .is_some_and(|pulse| pulse.count.least() == 2)
     };
     until(&store, counted).await;
@@ -311,7 +311,7 @@ async fn after_a_failover_the_console_finds_the_new_primary_and_acts_there() {
     )
     .await;
     let back = until(&store, counted).await;
-    assert_eq!((back.behind, back.doubts), (Seconds(0), Vec::new()));
+    assert_eq!((back.behind, back.warnings), (Seconds(0), Vec::new()));
     let outcome = act(&store, &RecordId::new("acme", "k-102"), Request::Note).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
 }
@@ -333,9 +333,9 @@ async fn a_clock_that_jumps_is_told_and_hides_no_breach() {
     let mut options = StoreOptions::new(copy.reach(ground.database.login_options(&ground.login)));
     options.poll_within = Duration::from_secs(20);
     let store = PgStore::new(options);
-    assert_eq!(store.poll().await.unwrap().doubts, []);
+    assert_eq!(store.poll().await.unwrap().warnings, []);
     set("+2h");
-    let ahead = store.poll().await.unwrap().doubts.remove(0).what;
+    let ahead = store.poll().await.unwrap().warnings.remove(0).what;
     assert!(
         ahead.contains("the database's clock jumped") && ahead.contains("ahead"),
         "{ahead}"
@@ -345,7 +345,11 @@ async fn a_clock_that_jumps_is_told_and_hides_no_breach() {
         .await
         .unwrap();
     let back = store.poll().await.unwrap();
-    assert!(back.doubts[0].what.ends_with("back."), "{:?}", back.doubts);
+    assert!(
+        back.warnings[0].what.ends_with("back."),
+        "{:?}",
+        back.warnings
+    );
     assert_eq!(
         back.rules[0].breaches().len(),
         1,

@@ -71,7 +71,7 @@ async fn a_lock_is_told_with_who_holds_it_and_since_when() {
             .poll()
             .await
             .unwrap()
-            .pulse
+            .signals
             .unanswered()
             .map(str::to_owned)
     };
@@ -133,7 +133,7 @@ async fn with_no_connection_left_an_open_console_reads_on_and_sends_nothing() {
             .poll()
             .await
             .unwrap()
-            .pulse_of(Signal::Stuck)
+            .signal_count(Signal::Stuck)
             .unwrap()
             .count
             .least(),

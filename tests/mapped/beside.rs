@@ -1,6 +1,6 @@
 //! A team's logs and events beside its payments, described as the example configuration does it.
 
-use guard::server::Lack;
+use guard::server::DisabledReason;
 use monitor::snapshot::Signal;
 use payments::evidence::told::{Says, Told};
 use payments::ids::RecordId;
@@ -37,7 +37,10 @@ async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
     )
     .await;
     let off = store.connect().await.unwrap().off;
-    assert!(off.iter().all(|panel| panel.lack == Lack::Off), "{off:#?}");
+    assert!(
+        off.iter().all(|panel| panel.lack == DisabledReason::Off),
+        "{off:#?}"
+    );
     let snapshot = audited(&store).await;
 
     let answers = snapshot
@@ -64,7 +67,11 @@ async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
         ("/pay", 4, 3, 2)
     );
     assert_eq!(
-        snapshot.pulse_of(Signal::Webhooks).unwrap().count.least(),
+        snapshot
+            .signal_count(Signal::Webhooks)
+            .unwrap()
+            .count
+            .least(),
         1
     );
     let twice = snapshot
@@ -129,7 +136,11 @@ async fn a_select_sees_the_real_tables_and_ids_need_not_be_unique() {
         .collect();
     assert_eq!(broken, ["I1 EUR 2.00", "I4 EUR 9.00", "I11 EUR 1.00"]);
     assert_eq!(
-        snapshot.pulse_of(Signal::Webhooks).unwrap().count.least(),
+        snapshot
+            .signal_count(Signal::Webhooks)
+            .unwrap()
+            .count
+            .least(),
         1,
         "the refund waits"
     );

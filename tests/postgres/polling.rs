@@ -15,7 +15,9 @@ use crate::support::cluster;
 use crate::support::store::{Ground, Tables, server_timers};
 
 fn count(snapshot: &Snapshot, signal: Signal) -> Option<u64> {
-    snapshot.pulse_of(signal).map(|pulse| pulse.count.least())
+    snapshot
+        .signal_count(signal)
+        .map(|pulse| pulse.count.least())
 }
 
 /// Does everything that is due beside the polls.
@@ -44,7 +46,7 @@ async fn a_poll_shows_the_clean_books_and_everything_is_known() {
         count(&snapshot, Signal::Stuck),
         Some(2),
         "{:?}",
-        snapshot.pulse
+        snapshot.signals
     );
     assert_eq!(count(&snapshot, Signal::Unknown), Some(1));
     let keys: Vec<&str> = snapshot
@@ -218,7 +220,7 @@ async fn a_locked_table_makes_its_panels_not_known_and_leaves_the_others() {
     let snapshot = store.poll().await.unwrap();
     let why = snapshot.stuck.why_not().unwrap();
     assert!(why.contains("somebody holds a lock on the table"), "{why}");
-    assert!(snapshot.pulse.why_not().is_some() && snapshot.unknown.why_not().is_some());
+    assert!(snapshot.signals.why_not().is_some() && snapshot.unknown.why_not().is_some());
     assert_eq!(snapshot.rates.why_not(), None, "api_requests is not locked");
     locker.execute("ROLLBACK").await.unwrap();
     let snapshot = store.poll().await.unwrap();
@@ -363,7 +365,7 @@ async fn a_right_that_was_taken_away_is_named_and_only_its_panels_are_off() {
         "{pulse:?}"
     );
     let snapshot = store.poll().await.unwrap();
-    assert!(snapshot.pulse.why_not().is_some());
+    assert!(snapshot.signals.why_not().is_some());
     assert!(snapshot.stuck.value().is_some());
 }
 
@@ -379,7 +381,7 @@ async fn a_column_that_goes_while_the_console_runs_is_named_and_its_return_is_se
         .await;
     store.poll().await.unwrap();
     let snapshot = store.poll().await.unwrap();
-    let why = snapshot.pulse.why_not().unwrap_or_default();
+    let why = snapshot.signals.why_not().unwrap_or_default();
     assert!(why.contains("get_pulse"), "{why}");
     assert!(
         snapshot.stuck.value().is_some(),
@@ -389,7 +391,7 @@ async fn a_column_that_goes_while_the_console_runs_is_named_and_its_return_is_se
         .run("ALTER TABLE webhook_events RENAME COLUMN came_at TO received_at")
         .await;
     all_beside(&store).await;
-    assert!(store.poll().await.unwrap().pulse.value().is_some());
+    assert!(store.poll().await.unwrap().signals.value().is_some());
 }
 
 #[tokio::test]
@@ -416,7 +418,11 @@ async fn more_stuck_records_than_are_counted_never_look_like_fewer() {
     ground.run(many).await;
     let snapshot = ground.store().poll().await.unwrap();
     assert_eq!(
-        snapshot.pulse_of(Signal::Stuck).unwrap().count.to_string(),
+        snapshot
+            .signal_count(Signal::Stuck)
+            .unwrap()
+            .count
+            .to_string(),
         "more than 20,000"
     );
 }

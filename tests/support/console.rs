@@ -446,7 +446,7 @@ impl Console {
             }
             Effect::Copy(text) => {
                 self.copied.push(text);
-                self.send(Msg::Said("Copied.".into()));
+                self.send(Msg::Notice("Copied.".into()));
             }
             Effect::Find(text) => self.send(Msg::Found(text, Ok(vec![]))),
             Effect::Ticket(wish) => {
@@ -455,7 +455,7 @@ impl Console {
             }
             Effect::Export(files) => {
                 self.desk.exported.extend(files);
-                self.send(Msg::Said("Written.".into()));
+                self.send(Msg::Notice("Written.".into()));
             }
             Effect::Quit
             | Effect::Redraw
@@ -538,7 +538,7 @@ impl Console {
 fn histories(snapshot: &Snapshot) -> BTreeMap<Signal, History> {
     let mut all: BTreeMap<Signal, History> = BTreeMap::new();
     for signal in Signal::ALL {
-        let count = snapshot.pulse_of(signal).map_or(0, |p| p.count.least());
+        let count = snapshot.signal_count(signal).map_or(0, |p| p.count.least());
         for minute in (1..60_u64).rev() {
             let value = if minute > 22 {
                 0

@@ -14,7 +14,8 @@ use guard::log::LogEntry;
 use guard::record_facts::RecordFacts;
 use guard::server::ServerFacts;
 use monitor::snapshot::{
-    Cost, HandedOver, Offender, ProviderHealth, Pulse, Recoverer, Signal, Snapshot, WhatChanged,
+    ChangeEvent, Cost, Escalation, Offender, ProviderHealth, Recoverer, Signal, SignalCount,
+    Snapshot,
 };
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};
@@ -385,12 +386,12 @@ pub fn log() -> Vec<LogEntry> {
     ]
 }
 
-fn pulse(signal: Signal, count: u64, minor: i64, oldest: u64) -> Pulse {
+fn pulse(signal: Signal, count: u64, minor: i64, oldest: u64) -> SignalCount {
     let money: Totals = (minor > 0)
         .then(|| Money::new(minor, "EUR"))
         .into_iter()
         .collect();
-    Pulse {
+    SignalCount {
         signal,
         count: Count::Exactly(count),
         money,
@@ -415,7 +416,7 @@ fn build_incident() -> Snapshot {
     Snapshot {
         db_now: at,
         behind: Seconds(0),
-        doubts: vec![],
+        warnings: vec![],
         remarks: Vec::new(),
         set_aside: None,
         live: Vec::new(),
@@ -426,7 +427,7 @@ fn build_incident() -> Snapshot {
             unpriced: 0,
             count: Some(Count::Exactly(9)),
         }),
-        pulse: Answer::known(
+        signals: Answer::known(
             vec![
                 pulse(Signal::Stuck, 9, 108_670, 1330),
                 pulse(Signal::Unknown, 6, 91_180, 1330),
@@ -501,13 +502,13 @@ fn build_incident() -> Snapshot {
         ),
         changes: Answer::known(
             vec![
-                WhatChanged {
+                ChangeEvent {
                     at: ago(1500),
                     kind: "deploy".into(),
                     what: "api v812".into(),
                     who: Some("lee".into()),
                 },
-                WhatChanged {
+                ChangeEvent {
                     at: ago(1330),
                     kind: "provider".into(),
                     what: "acme-psp time-outs begin".into(),
@@ -522,7 +523,7 @@ fn build_incident() -> Snapshot {
         resumes: Answer::known(vec![], at),
         reconciliation: Answer::known(breaks(), at),
         handed_over: Answer::known(
-            vec![HandedOver {
+            vec![Escalation {
                 id: RecordId::new("shop-eu", "ord-88101-CC0007"),
                 owner: Some(Operator::new("lee")),
                 by: Operator::new("kim"),
@@ -542,7 +543,7 @@ fn build_incident() -> Snapshot {
 pub fn calm() -> Snapshot {
     let at = noon();
     let mut snapshot = incident();
-    snapshot.pulse = Answer::known(
+    snapshot.signals = Answer::known(
         Signal::ALL.into_iter().map(|s| pulse(s, 0, 0, 0)).collect(),
         at,
     );
@@ -577,7 +578,7 @@ pub fn calm() -> Snapshot {
 pub fn nothing_known() -> Snapshot {
     let mut snapshot = incident();
     let why = "get_pulse.sql: column amount is float8, the contract says int8";
-    snapshot.pulse = Answer::not_known(why);
+    snapshot.signals = Answer::not_known(why);
     snapshot.at_risk = None;
     snapshot.stuck = Answer::not_known("this profile has no lease").into();
     snapshot.unknown = Answer::not_known("the role may not read payments").into();

@@ -29,7 +29,7 @@ use store::options::StoreOptions;
 use store::postgres::PgStore;
 use tokio::sync::{Notify, OnceCell, mpsc, watch};
 use unstuck::demo::lab_policy;
-use unstuck::shell::act::{EffectRunner, Keeping};
+use unstuck::shell::act::{EffectRunner, EvidenceStorage};
 
 use super::PATIENCE;
 use super::cluster::{prepared, shared};
@@ -605,12 +605,12 @@ impl Console {
 
     /// Reads what a screen wants to read.
     pub async fn answer(&mut self, effect: Effect) -> Msg {
-        self.hands.start(effect, Keeping::Stored);
+        self.hands.start(effect, EvidenceStorage::Database);
         self.answers.recv().await.expect("the hands live")
     }
 
     async fn send(&mut self, effect: Effect) -> Box<Acted> {
-        self.hands.start(effect, Keeping::Stored);
+        self.hands.start(effect, EvidenceStorage::Database);
         loop {
             if let Msg::Guard(_, GuardMsg::Acted(acted)) =
                 self.answers.recv().await.expect("the hands live")

@@ -44,7 +44,7 @@ pub enum TicketWish {
     /// Finds other cases with the same cause since a given time.
     Others(Cause, Instant),
     /// Looks up all those cases and writes the charges to refund to a file. The response is
-    /// `Msg::Said`.
+    /// `Msg::Notice`.
     Refunds(Cause, Instant, RecordId),
 }
 
@@ -76,16 +76,16 @@ pub enum Effect {
     /// Make, decide or withdraw an approval request, and reread the record. The response is
     /// `GuardMsg::Acted`, without evidence.
     ApprovalAction(Run, Box<ApprovalAction>),
-    /// Log that a finding is acknowledged. The response is `Msg::Said`.
+    /// Log that a finding is acknowledged. The response is `Msg::Notice`.
     Acknowledge(Box<Acknowledgement>),
     /// Read the outcome of an intent from the audit log. The response is `GuardMsg::ReadBack`.
     ReadBack(Run, LogId),
-    /// Copy text to the clipboard. The response is `Msg::Said`.
+    /// Copy text to the clipboard. The response is `Msg::Notice`.
     Copy(String),
     /// Read data for the ticket screen. The response is `Msg::Ticket`.
     Ticket(TicketWish),
     /// Write new files to the current directory, readable only by their owner. The response is
-    /// `Msg::Said`.
+    /// `Msg::Notice`.
     Export(Vec<ExportFile>),
     /// Log that the console refused something.
     Refused(RefusedEvent),

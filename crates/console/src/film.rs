@@ -113,7 +113,7 @@ impl MaskedConsole {
                 case::of_heard(&mut heard);
                 Msg::Ticket(self.masked(&heard)?)
             }
-            Msg::Said(text) => Msg::Said(
+            Msg::Notice(text) => Msg::Notice(
                 self.masks
                     .hide(&free_text::of_said(text, real))
                     .into_owned(),

@@ -48,7 +48,7 @@ pub enum Msg {
     /// A response for the ticket screen.
     Ticket(TicketMsg),
     /// A notice to show, such as a finished copy or a failed task.
-    Said(String),
+    Notice(String),
     /// The process was asked to end (SIGTERM, SIGHUP).
     Terminate,
 }

@@ -78,7 +78,7 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
         Msg::Ticket(TicketMsg::Others(cause, since, found)) => {
             model.screens.answer.on_others(cause, since, found);
         }
-        Msg::Said(text) => return Out::info(text, now),
+        Msg::Notice(text) => return Out::info(text, now),
         Msg::Terminate if model.plan().is_some_and(|plan| plan.sent().is_some()) => {
             model.in_plan(|plan, _| plan.steps.wish = Wish::Stop);
             model.leave = Leave::WhenSettled;

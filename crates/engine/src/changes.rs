@@ -10,7 +10,7 @@ use tokio::process::Command;
 use tokio::sync::watch;
 
 use super::clock;
-use monitor::snapshot::{Snapshot, WhatChanged};
+use monitor::snapshot::{ChangeEvent, Snapshot};
 use payments::answer::Answer;
 
 const RUN_EVERY: Duration = Duration::from_secs(30);
@@ -36,7 +36,7 @@ enum ChangesError {
     BadLine(usize),
 }
 
-type LastRun = Option<Result<Vec<WhatChanged>, ChangesError>>;
+type LastRun = Option<Result<Vec<ChangeEvent>, ChangesError>>;
 
 /// A shell command that runs repeatedly, from the first use of this value until it is dropped.
 pub struct ChangeFeed {
@@ -85,7 +85,7 @@ impl ChangeFeed {
     }
 }
 
-async fn read_changes(command: &str) -> Result<Vec<WhatChanged>, ChangesError> {
+async fn read_changes(command: &str) -> Result<Vec<ChangeEvent>, ChangesError> {
     let output = clock::within(TIMEOUT, run_command(command)).await;
     parse_changes(&output.ok_or(ChangesError::TimedOut)??)
 }
@@ -114,7 +114,7 @@ async fn run_command(command: &str) -> Result<String, ChangesError> {
 }
 
 /// Parses one change per line, and keeps the newest ones.
-fn parse_changes(text: &str) -> Result<Vec<WhatChanged>, ChangesError> {
+fn parse_changes(text: &str) -> Result<Vec<ChangeEvent>, ChangesError> {
     let mut changes = text
         .lines()
         .zip(1..)
@@ -127,10 +127,10 @@ fn parse_changes(text: &str) -> Result<Vec<WhatChanged>, ChangesError> {
 }
 
 /// Parses a time, a one-word kind and a description, separated by white space.
-fn parse_line(line: &str) -> Option<WhatChanged> {
+fn parse_line(line: &str) -> Option<ChangeEvent> {
     let (at, rest) = line.trim().split_once(char::is_whitespace)?;
     let (kind, description) = rest.trim().split_once(char::is_whitespace)?;
-    Some(WhatChanged {
+    Some(ChangeEvent {
         at: at.parse().ok()?,
         kind: kind.to_owned(),
         what: description

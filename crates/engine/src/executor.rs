@@ -18,11 +18,11 @@ use store::postgres::PgStore;
 
 /// Selects where the evidence of a look-up is kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Keeping {
+pub enum EvidenceStorage {
     /// In the database, with the intent and the outcome in the audit log.
-    Stored,
+    Database,
     /// In memory, until the program ends.
-    ForTheSession,
+    Memory,
 }
 
 /// The outcome of an action, with the look-up that it made.
@@ -37,10 +37,10 @@ pub struct Executor<'a> {
 }
 
 impl<'a> Executor<'a> {
-    /// Carries out a change that has passed the guard. `keeping` applies only to a look-up.
-    pub async fn execute(self, armed: Armed, keeping: Keeping) -> Executed {
+    /// Carries out a change that has passed the guard. `storage` applies only to a look-up.
+    pub async fn execute(self, armed: Armed, storage: EvidenceStorage) -> Executed {
         let sent = if armed.change() == &Change::LookUp {
-            Box::pin(self.look_up(armed, keeping)).await
+            Box::pin(self.look_up(armed, storage)).await
         } else if armed.change().claim().is_some() {
             Box::pin(self.confirm_and_act(armed)).await
         } else {
@@ -52,8 +52,8 @@ impl<'a> Executor<'a> {
     /// Checks with the provider once more, and then acts. A refund or a late charge can arrive
     /// between the operator's look-up and the confirmation.
     async fn confirm_and_act(self, armed: Armed) -> Result<Executed, NotAsked> {
-        let last_look = self.source(&armed).await?.answer().await;
-        if armed.is_confirmed_by(&last_look) {
+        let final_check = self.source(&armed).await?.answer().await;
+        if armed.is_confirmed_by(&final_check) {
             let command = armed.pending_command();
             let outcome = self.store.act(armed).await;
             if let (Outcome::Done { .. }, Some(command)) = (&outcome, command) {
@@ -64,13 +64,13 @@ impl<'a> Executor<'a> {
         // If the evidence cannot be stored, the caller keeps it in memory.
         let look_up = armed.into_look_up(self.context);
         if let Ok(intent) = self.store.begin_lookup(&look_up).await {
-            self.store.keep(look_up, intent, &last_look).await;
+            self.store.keep(look_up, intent, &final_check).await;
         }
         let why = format!(
             "the final check with {} did not confirm your look-up.",
-            last_look.provider
+            final_check.provider
         );
-        Ok((not_sent(&why), Some(last_look)))
+        Ok((not_sent(&why), Some(final_check)))
     }
 
     /// Runs the team's finish command, and logs its start and its end. The caller reads the result
@@ -88,10 +88,10 @@ impl<'a> Executor<'a> {
         }
     }
 
-    async fn look_up(self, armed: Armed, keeping: Keeping) -> Result<Executed, NotAsked> {
+    async fn look_up(self, armed: Armed, storage: EvidenceStorage) -> Result<Executed, NotAsked> {
         let source = self.source(&armed).await?;
-        match keeping {
-            Keeping::ForTheSession => {
+        match storage {
+            EvidenceStorage::Memory => {
                 let evidence = source.answer().await;
                 let outcome = Outcome::Done {
                     log: None,
@@ -99,7 +99,7 @@ impl<'a> Executor<'a> {
                 };
                 Ok((outcome, Some(evidence)))
             }
-            Keeping::Stored => {
+            EvidenceStorage::Database => {
                 let intent = self.store.begin_lookup(&armed).await;
                 let intent = intent.map_err(NotAsked::IntentNotLogged)?;
                 let evidence = source.answer().await;

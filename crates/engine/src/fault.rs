@@ -16,44 +16,44 @@ use futures_util::future::BoxFuture;
 use payments::fault::{Moment, watch};
 
 /// The environment variable that holds the test's address.
-const LINE: &str = "UNSTUCK_FAULT_LINE";
+const TEST_ADDRESS: &str = "UNSTUCK_FAULT_LINE";
 
 /// True while an action still pauses at each step. All tasks of one action share it.
-type Asks = Arc<AtomicBool>;
+type IsPausing = Arc<AtomicBool>;
 
 tokio::task_local! {
     /// Set only in the tasks of an action, so that polls and other reads never pause.
-    static IN_ACTION: Asks;
+    static IN_ACTION: IsPausing;
 }
 
 /// Marks a future as part of the current task's action, or as a new action if there is none.
 pub fn action<F: Future>(work: F) -> impl Future<Output = F::Output> {
-    let asks = IN_ACTION
+    let is_pausing = IN_ACTION
         .try_with(Arc::clone)
         .unwrap_or_else(|_| Arc::new(AtomicBool::new(true)));
-    IN_ACTION.scope(asks, work)
+    IN_ACTION.scope(is_pausing, work)
 }
 
 /// Installs the hook that pauses actions, if a test has set the variable.
 pub fn listen() {
-    if std::env::var_os(LINE).is_some() {
+    if std::env::var_os(TEST_ADDRESS).is_some() {
         watch(hook);
     }
 }
 
 /// The connection to the test. It is `None` before the first step and after the test disconnects.
-static OPEN: Mutex<Option<BufReader<TcpStream>>> = Mutex::const_new(None);
+static CONNECTION: Mutex<Option<BufReader<TcpStream>>> = Mutex::const_new(None);
 
 fn hook(moment: Moment, what: &str, about: &str) -> Option<BoxFuture<'static, ()>> {
-    let asks = IN_ACTION
+    let is_pausing = IN_ACTION
         .try_with(Arc::clone)
         .ok()
-        .filter(|asks| asks.load(Ordering::SeqCst))?;
-    let said = format!("at {} {what} {about}", moment.word());
+        .filter(|is_pausing| is_pausing.load(Ordering::SeqCst))?;
+    let message = format!("at {} {what} {about}", moment.word());
     Some(Box::pin(async move {
-        match report(&said).await {
-            Ok(Answer::Go) => {}
-            Ok(Answer::Run) => asks.store(false, Ordering::SeqCst),
+        match report(&message).await {
+            Ok(Reply::Go) => {}
+            Ok(Reply::Run) => is_pausing.store(false, Ordering::SeqCst),
             // A broken connection means that the test has ended, so the action continues.
             Err(error) => tracing::debug!(%error, "the test is no longer connected"),
         }
@@ -61,7 +61,7 @@ fn hook(moment: Moment, what: &str, about: &str) -> Option<BoxFuture<'static, ()
 }
 
 /// The test's reply at a step.
-enum Answer {
+enum Reply {
     /// Continue to the next step.
     Go,
     /// Continue to the end of the action.
@@ -69,21 +69,23 @@ enum Answer {
 }
 
 /// Reports the current step to the test, and waits for its reply.
-async fn report(said: &str) -> std::io::Result<Answer> {
-    let mut open = OPEN.lock().await;
+async fn report(message: &str) -> std::io::Result<Reply> {
+    let mut open = CONNECTION.lock().await;
     let mut line = match open.take() {
         Some(line) => line,
-        None => BufReader::new(TcpStream::connect(std::env::var(LINE).unwrap_or_default()).await?),
+        None => BufReader::new(
+            TcpStream::connect(std::env::var(TEST_ADDRESS).unwrap_or_default()).await?,
+        ),
     };
-    line.write_all(format!("{}\n", said.trim_end()).as_bytes())
+    line.write_all(format!("{}\n", message.trim_end()).as_bytes())
         .await?;
     let mut answer = String::new();
     if line.read_line(&mut answer).await? > 0 {
         *open = Some(line);
     }
     Ok(if answer.trim_end() == "run" {
-        Answer::Run
+        Reply::Run
     } else {
-        Answer::Go
+        Reply::Go
     })
 }

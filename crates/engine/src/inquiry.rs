@@ -25,10 +25,10 @@ use triage::verdict::Triage;
 pub const MOST_KEYS: usize = 25;
 
 /// One idempotency key of a case, with its record and its new look-ups.
-pub struct Key {
+pub struct CaseKey {
     pub id: RecordId,
     /// The record of this key, or `None` if it no longer exists.
-    pub dossier: Option<RecordFacts>,
+    pub facts: Option<RecordFacts>,
     /// The look-ups that this run has made.
     pub asked: Vec<Evidence>,
 }
@@ -36,7 +36,7 @@ pub struct Key {
 /// The rows and look-ups that were collected for one support question.
 pub struct Inquiry {
     pub case: Case,
-    pub keys: Vec<Key>,
+    pub keys: Vec<CaseKey>,
 }
 
 impl Inquiry {
@@ -64,10 +64,10 @@ impl Inquiry {
         }
         let mut keys = Vec::new();
         for id in known.into_iter().take(MOST_KEYS) {
-            let dossier = store.record_facts(&id).await?;
-            keys.push(Key {
+            let facts = store.record_facts(&id).await?;
+            keys.push(CaseKey {
                 id,
-                dossier,
+                facts,
                 asked: Vec::new(),
             });
         }
@@ -84,14 +84,14 @@ impl Inquiry {
     }
 
     pub fn answer(&self, context: &Context) -> (Case, Triage) {
-        let evidence: Vec<Vec<Evidence>> = self.keys.iter().map(Key::evidence).collect();
+        let evidence: Vec<Vec<Evidence>> = self.keys.iter().map(CaseKey::evidence).collect();
         let keys: Vec<KeyFile<'_>> = self
             .keys
             .iter()
             .zip(&evidence)
             .map(|(key, evidence)| KeyFile {
                 id: &key.id,
-                detail: key.dossier.as_ref().map(|dossier| &dossier.detail),
+                detail: key.facts.as_ref().map(|facts| &facts.detail),
                 evidence,
             })
             .collect();
@@ -103,8 +103,8 @@ impl Inquiry {
         let read = self
             .keys
             .iter()
-            .filter_map(|key| key.dossier.as_ref())
-            .map(|dossier| dossier.at)
+            .filter_map(|key| key.facts.as_ref())
+            .map(|facts| facts.at)
             .chain(self.case.now);
         let asked = self
             .keys
@@ -115,9 +115,9 @@ impl Inquiry {
     }
 }
 
-impl Key {
+impl CaseKey {
     fn evidence(&self) -> Vec<Evidence> {
-        let stored = self.dossier.iter().flat_map(|dossier| &dossier.evidence);
+        let stored = self.facts.iter().flat_map(|facts| &facts.evidence);
         self.asked.iter().chain(stored).cloned().collect()
     }
 }
@@ -132,8 +132,8 @@ pub async fn look_up(
     unanswered: &mut Vec<String>,
 ) {
     let not_asked =
-        |key: &Key, why: &str| format!("The provider was not asked about {}: {why}.", key.id);
-    let mut by_provider: BTreeMap<Option<ProviderName>, (Vec<&mut Key>, Vec<Query>)> =
+        |key: &CaseKey, why: &str| format!("The provider was not asked about {}: {why}.", key.id);
+    let mut by_provider: BTreeMap<Option<ProviderName>, (Vec<&mut CaseKey>, Vec<Query>)> =
         BTreeMap::new();
     for inquiry in &*inquiries {
         let more = inquiry.case.keys().len().saturating_sub(MOST_KEYS);
@@ -173,7 +173,7 @@ pub async fn look_up(
             .into_iter()
             .zip(ask_provider(store, provider, &queries).await)
         {
-            if let Some(facts) = &mut key.dossier {
+            if let Some(facts) = &mut key.facts {
                 let (completed, reread) = follow_up(store, provider, &facts.detail, evidence).await;
                 evidence = completed;
                 if let Some(reread) = reread {
@@ -208,23 +208,22 @@ fn no_answer(id: &RecordId, evidence: &Evidence) -> Option<String> {
 /// Returns the provider and the query for a key, or `None` if there is no id to search by.
 fn query(
     case: &Case,
-    key: &Key,
+    key: &CaseKey,
     operator: &Operator,
     policy: &Policy,
 ) -> Option<(Option<ProviderName>, Query)> {
-    match &key.dossier {
-        Some(dossier) => Some((
-            dossier.detail.record.provider.clone(),
-            Query::about(&dossier.detail, operator.clone())
-                .until_last_send(&dossier.detail, policy),
+    match &key.facts {
+        Some(facts) => Some((
+            facts.detail.record.provider.clone(),
+            Query::about(&facts.detail, operator.clone()).until_last_send(&facts.detail, policy),
         )),
         // The record may have been removed while its payment still exists.
-        None => of_the_payment(case, &key.id, operator)
-            .or_else(|| of_the_report(case, &key.id, operator)),
+        None => query_for_payment(case, &key.id, operator)
+            .or_else(|| query_for_report(case, &key.id, operator)),
     }
 }
 
-fn of_the_payment(
+fn query_for_payment(
     case: &Case,
     id: &RecordId,
     operator: &Operator,
@@ -251,7 +250,7 @@ fn of_the_payment(
 
 /// Builds the query for a charge that appears only in a settlement report. Its id has the provider
 /// as the scope and the charge id as the key.
-fn of_the_report(
+fn query_for_report(
     case: &Case,
     id: &RecordId,
     operator: &Operator,

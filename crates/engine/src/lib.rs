@@ -20,5 +20,6 @@ pub mod observer;
 pub mod poller;
 pub mod refunds;
 pub mod responses;
+pub mod session;
 pub mod sources;
 pub mod worker;

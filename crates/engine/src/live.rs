@@ -13,7 +13,7 @@ use futures_util::future::select_all;
 use tokio::sync::watch;
 
 use super::clock;
-use databases::{Databases, Patience};
+use databases::{Databases, SlowDatabases};
 use feed::Published;
 pub use feed::{Feed, Subscription};
 use payments::ids::ProviderName;
@@ -193,10 +193,10 @@ impl Reconciler {
         }
         let is_due = self.next_round(now).is_none();
         self.compare(now, is_due).await;
-        if self.databases.has_slow_one() {
+        if self.databases.has_slow_database() {
             // Publish the findings of the fast databases first, and then wait for the slow one.
             self.publish(now, Progress::WaitingForSlow);
-            self.databases.patience = Patience::WaitForAll;
+            self.databases.slow_databases = SlowDatabases::Await;
             self.databases.begin().await;
             self.compare(now, is_due).await;
         }
@@ -204,7 +204,7 @@ impl Reconciler {
     }
 
     async fn compare(&mut self, now: Instant, is_due: bool) {
-        if is_due && self.databases.has_answering_one() {
+        if is_due && self.databases.any_responding() {
             return Box::pin(self.round(now)).await;
         }
         let charges = self.state.charges();
@@ -276,7 +276,7 @@ impl Reconciler {
                     .summary(scope, index, acknowledged, problem.as_ref()),
             );
         }
-        let waiting = self.databases.slow_ones();
+        let waiting = self.databases.slow_indexes();
         self.published.send_replace(Published {
             summaries: summaries.clone(),
             waiting: waiting

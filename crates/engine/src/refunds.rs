@@ -19,14 +19,14 @@ use triage::verdict::Cause;
 const AT_ONCE: usize = 50;
 
 /// The other customers that a refund sheet covers.
-pub enum Reach {
+pub enum OtherCustomers {
     Searched(Vec<Other>),
     /// The mapping does not allow the search, for this reason. The sheet then covers only the
     /// requested order.
     NotSearched(String),
 }
 
-impl Reach {
+impl OtherCustomers {
     /// Searches for other customers with the same cause, if the cause is known and the mapping
     /// allows it.
     pub async fn search(

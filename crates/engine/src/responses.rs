@@ -163,7 +163,9 @@ impl ResponseFeed {
                 let server = read_token(token_variable, variable)
                     .and_then(|token| Prometheus::new(query, token, timeout));
                 tokio::spawn(async move {
-                    publisher.while_needed(ask(server, &publisher)).await;
+                    publisher
+                        .while_needed(poll_prometheus(server, &publisher))
+                        .await;
                 });
             }
         }
@@ -178,9 +180,9 @@ impl ResponseFeed {
     /// Waits until the source has been read once, at most for its timeout.
     pub async fn wait_for_first(&self) {
         // The extra second lets a reader report its own, more precise reason for timing out.
-        let patience = Duration::from_secs(self.timeout.0.saturating_add(1));
+        let timeout = Duration::from_secs(self.timeout.0.saturating_add(1));
         let mut latest = self.latest.clone();
-        clock::within(patience, latest.wait_for(Option::is_some)).await;
+        clock::within(timeout, latest.wait_for(Option::is_some)).await;
     }
 
     /// Returns the newest counts, or the reason why there are none.
@@ -219,7 +221,7 @@ fn read_token(
     }
 }
 
-async fn ask(server: Result<Prometheus, QueryError>, publisher: &Publisher) {
+async fn poll_prometheus(server: Result<Prometheus, QueryError>, publisher: &Publisher) {
     let server = match server {
         Ok(server) => server,
         Err(error) => return publisher.publish(Err(error)),

@@ -1,25 +1,27 @@
-//! The connection, providers and identity that one run of `unstuck resume` works with.
+//! Reads and looks up records for one run of `unstuck resume`, which has no terminal.
 
 use std::sync::Arc;
 
-use crate::cli::out::{Failure, Out};
-use crate::cli::settings::{Settings, connect};
-use engine::clock;
-use engine::executor::{Executor, Keeping, stored_copy};
+use crate::clock;
+use crate::executor::{EvidenceStorage, Executor, stored_copy};
+use crate::observer::{Depth, Observer};
 use guard::action::Request;
 use guard::log::Outcome;
 use guard::plan::{Refused, Words, draw};
 use guard::record_facts::RecordFacts;
 use guard::saved_plan::Origin;
 use guard::server::ServerFacts;
+use monitor::backlog::Backlog;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
+use payments::live::is_offline;
 use payments::policy::Context;
+use payments::record::Record;
 use provider::HttpProvider;
-use store::address::Variable;
 use store::postgres::PgStore;
 
+/// The database, the providers and the operator of one run.
 pub struct Session {
     pub store: Arc<PgStore>,
     pub context: Context,
@@ -43,27 +45,36 @@ pub enum Stopped {
 }
 
 impl Session {
-    /// Connects to the database, and warns about providers that cannot be asked.
-    pub async fn open(
-        settings: &Settings,
-        variable: Variable<'_>,
-        out: &mut Out<'_>,
-    ) -> Result<Self, Failure> {
-        let store = Arc::new(connect::patient_store(settings)?);
-        let server = store.connect().await.map_err(Failure::no_answer)?;
-        let (providers, unusable) = connect::open_providers(settings, variable);
-        for why in unusable {
-            out.error(&why);
-        }
+    /// Connects to the database, and adds the database role to the operator's context.
+    pub async fn connect(
+        store: PgStore,
+        providers: Vec<Arc<HttpProvider>>,
+        context: Context,
+    ) -> Result<Self, StoreError> {
+        let server = store.connect().await?;
         let context = Context {
             role: server.role.clone(),
-            ..settings.context()
+            ..context
         };
         Ok(Self {
-            store,
+            store: Arc::new(store),
             context,
             server,
             providers,
+        })
+    }
+
+    /// Reads every stuck record and every payment with an unknown outcome.
+    pub async fn backlog(&self) -> Result<Backlog, StoreError> {
+        let observer = Observer::without_sources(Arc::clone(&self.store));
+        let snapshot = Box::pin(observer.observe(Depth::AllRows)).await?;
+        Ok(Backlog::of(&snapshot, self.context.policy.stuck_after))
+    }
+
+    /// Returns true if a payment waits for a bank transfer or cash, so that no provider can be asked.
+    pub fn awaits_transfer(&self, record: &Record) -> bool {
+        record.provider.as_ref().is_some_and(|method| {
+            !self.context.terms.contains_key(method) && is_offline(&method.as_str().to_lowercase())
         })
     }
 
@@ -94,12 +105,12 @@ impl Session {
     pub async fn look_up(
         &self,
         facts: &RecordFacts,
-        keeping: Keeping,
+        storage: EvidenceStorage,
     ) -> Result<(RecordFacts, Evidence), Stopped> {
         let now = clock::now();
         let plan = draw(Request::LookUp, facts, &self.context, now)?;
         let armed = plan.arm(facts, &Words::default(), &self.context, now)?;
-        let evidence = match self.executor().execute(armed, keeping).await {
+        let evidence = match self.executor().execute(armed, storage).await {
             (Outcome::Done { .. }, Some(evidence)) => evidence,
             (Outcome::Done { .. }, None) => {
                 return Err(Stopped::LookUp("It returned no result.".to_owned()));

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use tokio::sync::Mutex;
 
-use super::executor::{Executed, Executor, Keeping, not_sent, stored_copy};
+use super::executor::{EvidenceStorage, Executed, Executor, not_sent, stored_copy};
 use super::find_charge::find_for_ticket;
 use super::poller::StoreSlot;
-use super::refunds::{self, Reach};
+use super::refunds::{self, OtherCustomers};
 use guard::acknowledgement::Acknowledgement;
 use guard::approval::ApprovalAction;
 use guard::log::{LogEntry, Outcome, RefusedEvent};
@@ -117,21 +117,21 @@ impl Worker {
         cause: Cause,
         since: Instant,
         asked: &RecordId,
-    ) -> Result<(Refunds, Reach), RefundSearchError> {
+    ) -> Result<(Refunds, OtherCustomers), RefundSearchError> {
         let Ok(_running) = self.refund_search.try_lock() else {
             return Err(RefundSearchError::AlreadyRunning);
         };
         let store = self.store()?;
-        let reach = Reach::search(&store, Some(cause), since).await?;
+        let covered = OtherCustomers::search(&store, Some(cause), since).await?;
         let found = refunds::find(
             &store,
             &self.providers,
             &self.context,
-            reach.others(),
+            covered.others(),
             asked,
         )
         .await?;
-        Ok((found, reach))
+        Ok((found, covered))
     }
 
     /// Writes to the audit log that the console refused a request, such as one to delete.
@@ -148,9 +148,9 @@ impl Worker {
     }
 
     /// Carries out a change that has passed the guard.
-    pub fn act(self, armed: Armed, keeping: Keeping) -> impl Future<Output = ActionReport> {
+    pub fn act(self, armed: Armed, storage: EvidenceStorage) -> impl Future<Output = ActionReport> {
         let id = armed.id();
-        let sending = self.clone().send_change(armed, keeping);
+        let sending = self.clone().send_change(armed, storage);
         as_action(self.run_and_reread(id, sending))
     }
 
@@ -185,7 +185,7 @@ impl Worker {
         }
     }
 
-    async fn send_change(self, armed: Armed, keeping: Keeping) -> Executed {
+    async fn send_change(self, armed: Armed, storage: EvidenceStorage) -> Executed {
         let store = match self.store() {
             Ok(store) => store,
             Err(error) => return (not_sent(&format!("{error}.")), None),
@@ -195,7 +195,7 @@ impl Worker {
             providers: &self.providers,
             context: &self.context,
         };
-        executor.execute(armed, keeping).await
+        executor.execute(armed, storage).await
     }
 
     async fn send_approval(self, action: ApprovalAction) -> Executed {

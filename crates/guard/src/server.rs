@@ -23,7 +23,7 @@ pub struct ServerFacts {
     /// The role's privileges beyond SELECT and EXECUTE. There should be none.
     pub excess_rights: Answer<Vec<String>>,
     /// The queries that are turned off, each with the reason.
-    pub off: Vec<PanelOff>,
+    pub off: Vec<DisabledQuery>,
     /// The SQL of each query as it is sent. The `s` key shows it, so that every number can be
     /// checked.
     #[serde(skip)]
@@ -37,15 +37,15 @@ pub struct ServerFacts {
 
 /// A query that is not run, and the reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PanelOff {
+pub struct DisabledQuery {
     /// The name of the query, such as `get_stuck`.
     pub question: String,
     pub why: String,
-    pub lack: Lack,
+    pub lack: DisabledReason,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Lack {
+pub enum DisabledReason {
     /// The mapping lacks the tables for the query. This raises no alarm.
     Off,
     /// The server refused the query, so its result is not known.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::snapshot::{Pulse, Signal, Snapshot};
+use crate::snapshot::{Signal, SignalCount, Snapshot};
 use guard::approval::{ResumeRequest, ResumeState};
 use payments::money::{AtRisk, Totals};
 use payments::rule::{RuleReport, RuleState};
@@ -19,7 +19,7 @@ mod settlement;
 mod unresolved;
 mod violations;
 
-pub use violations::told;
+pub use violations::describe_violations;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -43,7 +43,7 @@ impl Level {
         }
     }
 
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Ok => "OK",
             Self::Caution => "CAUTION",
@@ -65,7 +65,7 @@ pub struct Alarm {
     /// A short summary such as `6 payments stuck`. It has no full stop, because badges show it too.
     pub what: String,
     /// The consequence, in one or two sentences. It may be empty.
-    pub means: String,
+    pub consequence: String,
     /// The money affected, by currency.
     pub money: Totals,
     pub since: Option<Instant>,
@@ -78,12 +78,12 @@ pub struct Alarm {
 
 impl Alarm {
     fn new(key: &str, level: Level, what: String, next: impl Into<String>) -> Self {
-        let (means, money) = (String::new(), Totals::default());
+        let (consequence, money) = (String::new(), Totals::default());
         Self {
             key: key.to_owned(),
             level,
             what,
-            means,
+            consequence,
             money,
             since: None,
             signal: None,
@@ -93,26 +93,26 @@ impl Alarm {
     }
 
     /// Returns true for a spike of 409 or 422 responses.
-    pub fn is_wave(&self) -> bool {
+    pub fn is_spike(&self) -> bool {
         ["409", "422"].contains(&self.key.as_str())
     }
 
     /// Returns true if the alarm says that the data is old or incomplete.
-    pub fn is_doubt(&self) -> bool {
+    pub fn is_data_warning(&self) -> bool {
         ["data_in_doubt", "not_answered"].contains(&self.key.as_str())
     }
 
     /// Returns the summary and the consequence as full sentences.
     pub fn sentence(&self) -> String {
-        let mut said = self.what.clone();
-        if !said.ends_with('.') {
-            said.push('.');
+        let mut text = self.what.clone();
+        if !text.ends_with('.') {
+            text.push('.');
         }
-        if !self.means.is_empty() {
-            said.push(' ');
-            said.push_str(&self.means);
+        if !self.consequence.is_empty() {
+            text.push(' ');
+            text.push_str(&self.consequence);
         }
-        said
+        text
     }
 }
 
@@ -128,14 +128,14 @@ pub struct Assessment {
     /// The money of all stuck and unknown payments, even if another alarm comes first.
     pub at_risk: AtRisk,
     /// The sentence to show when there is no alarm. It claims only what was checked.
-    pub calm: String,
+    pub all_clear: String,
 }
 
 impl Assessment {
     /// Returns the alarms to show, worst first. Stuck, unknown and pending payments are merged into
     /// one.
-    pub fn told(&self) -> Vec<&Alarm> {
-        let told_in_one = |alarm: &&Alarm| {
+    pub fn shown(&self) -> Vec<&Alarm> {
+        let is_merged = |alarm: &&Alarm| {
             matches!(
                 alarm.signal,
                 Some(Signal::Stuck | Signal::Unknown | Signal::Pending)
@@ -146,7 +146,7 @@ impl Assessment {
             .chain(
                 self.alarms
                     .iter()
-                    .filter(|alarm| self.waiting.is_none() || !told_in_one(alarm)),
+                    .filter(|alarm| self.waiting.is_none() || !is_merged(alarm)),
             )
             .collect()
     }
@@ -154,12 +154,12 @@ impl Assessment {
 
 /// Returns the level of one signal. A count above normal is critical if money may have moved, and a
 /// caution otherwise.
-pub fn level_of(pulse: &Pulse, normals: &Normals) -> Level {
-    let normal = normals.get(pulse.signal.word()).copied().unwrap_or(0);
-    if pulse.count.least() <= normal {
+pub fn level_of(counted: &SignalCount, normals: &Normals) -> Level {
+    let normal = normals.get(counted.signal.as_str()).copied().unwrap_or(0);
+    if counted.count.least() <= normal {
         return Level::Ok;
     }
-    match pulse.signal {
+    match counted.signal {
         Signal::Unknown | Signal::Stuck => Level::Critical,
         Signal::Pending | Signal::Outbox | Signal::Webhooks | Signal::HandedOver => Level::Caution,
         // An open transaction is normal; it is shown as a cause, not raised as an alarm.
@@ -172,18 +172,19 @@ pub fn level_of(pulse: &Pulse, normals: &Normals) -> Level {
 pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
     let mut alarms: Vec<Alarm> = Signal::ALL
         .into_iter()
-        .filter_map(|signal| match snapshot.pulse_of(signal) {
-            Some(pulse) => signal_alarm(pulse, &pulse.count.to_string(), normals),
+        .filter_map(|signal| match snapshot.signal_count(signal) {
+            Some(counted) => signal_alarm(counted, &counted.count.to_string(), normals),
             // The count failed, but the list shows some rows, so there are at least that many.
-            None => incomplete::listed(snapshot, signal)
-                .and_then(|pulse| signal_alarm(&pulse, &format!("{}+", pulse.count), normals)),
+            None => incomplete::listed(snapshot, signal).and_then(|counted| {
+                signal_alarm(&counted, &format!("{}+", counted.count), normals)
+            }),
         })
         .collect();
     let stuck = alarms
         .iter()
         .any(|alarm| alarm.signal == Some(Signal::Stuck));
     decided::replace_alarms(snapshot, &mut alarms);
-    alarms.extend(unanswered(snapshot));
+    alarms.extend(unclaimed_retries(snapshot));
     alarms.extend(rates::mismatches(snapshot, normals));
     // Retries of a stuck record get 409. The alarm about stuck records already says so.
     alarms.extend(rates::conflicts(snapshot, normals).filter(|_| !stuck));
@@ -203,12 +204,12 @@ pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
         alarms,
         waiting,
         at_risk,
-        calm: calm(snapshot),
+        all_clear: all_clear_sentence(snapshot),
     }
 }
 
 /// Builds the sentence for a snapshot without alarms, and names what was checked.
-fn calm(snapshot: &Snapshot) -> String {
+fn all_clear_sentence(snapshot: &Snapshot) -> String {
     let holds = |report: &&RuleReport| matches!(report.state, RuleState::Holds { .. });
     let youngest = snapshot.rules.iter().filter_map(RuleReport::since).max();
     let rules = match snapshot.rules.iter().filter(holds).count() {
@@ -219,12 +220,12 @@ fn calm(snapshot: &Snapshot) -> String {
     let window = youngest
         .map(|at| format!(" for rows since {}", time::since(at, snapshot.db_now)))
         .unwrap_or_default();
-    let some = |signal| {
+    let has_any = |signal| {
         snapshot
-            .pulse_of(signal)
-            .is_some_and(|pulse| pulse.count.least() > 0)
+            .signal_count(signal)
+            .is_some_and(|counted| counted.count.least() > 0)
     };
-    let open = if some(Signal::Stuck) || some(Signal::Unknown) {
+    let open = if has_any(Signal::Stuck) || has_any(Signal::Unknown) {
         "No more stuck or unknown payments than is normal here"
     } else {
         "Nothing stuck, nothing unknown"
@@ -234,21 +235,21 @@ fn calm(snapshot: &Snapshot) -> String {
         .iter()
         .find(|report| report.rule.id == "P1")
         .map(|report| &report.state);
-    let but = if let Some(RuleState::Off { why }) = live {
+    let caveat = if let Some(RuleState::Off { why }) = live {
         format!(" Not compared with the provider: {why}")
     } else {
         String::new()
     };
-    format!("{open}; {rules}{window}.{but}")
+    format!("{open}; {rules}{window}.{caveat}")
 }
 
-fn signal_alarm(pulse: &Pulse, n: &str, normals: &Normals) -> Option<Alarm> {
-    let level = level_of(pulse, normals);
+fn signal_alarm(counted: &SignalCount, n: &str, normals: &Normals) -> Option<Alarm> {
+    let level = level_of(counted, normals);
     if level == Level::Ok {
         return None;
     }
     let s = if n == "1" { "" } else { "s" };
-    let (what, means, next) = match pulse.signal {
+    let (what, consequence, next) = match counted.signal {
         Signal::Unknown => (
             format!("{n} payment{s} with unknown outcome"),
             "Customers may have been charged.",
@@ -282,17 +283,17 @@ fn signal_alarm(pulse: &Pulse, n: &str, normals: &Normals) -> Option<Alarm> {
         Signal::Xmin => return None,
     };
     Some(Alarm {
-        means: means.to_owned(),
-        money: pulse.money.clone(),
-        since: pulse.oldest,
-        signal: Some(pulse.signal),
-        ..Alarm::new(pulse.signal.word(), level, what, next)
+        consequence: consequence.to_owned(),
+        money: counted.money.clone(),
+        since: counted.oldest,
+        signal: Some(counted.signal),
+        ..Alarm::new(counted.signal.as_str(), level, what, next)
     })
 }
 
 /// Raises an alarm for retry requests that no recoverer has claimed. A missing list raises none,
 /// because many databases have no such requests.
-fn unanswered(snapshot: &Snapshot) -> Option<Alarm> {
+fn unclaimed_retries(snapshot: &Snapshot) -> Option<Alarm> {
     let open = snapshot
         .resumes
         .value()?
@@ -305,7 +306,7 @@ fn unanswered(snapshot: &Snapshot) -> Option<Alarm> {
     let next = "See tab 8. Call the team that runs the recoverer, or press a, then w to withdraw the \
      request.";
     Some(Alarm {
-        means: "No recoverer has claimed the request.".to_owned(),
+        consequence: "No recoverer has claimed the request.".to_owned(),
         money: open.iter().filter_map(|one| one.money.clone()).collect(),
         since: Some(since),
         ..Alarm::new(
@@ -319,11 +320,11 @@ fn unanswered(snapshot: &Snapshot) -> Option<Alarm> {
 
 /// Builds the line of `check` from the worst alarm and the number of other alarms.
 pub fn check_line(assessment: &Assessment, now: Instant) -> String {
-    let told = assessment.told();
-    let Some(worst) = told.first() else {
-        return format!("{}: {}", Level::Ok.word(), assessment.calm);
+    let shown = assessment.shown();
+    let Some(worst) = shown.first() else {
+        return format!("{}: {}", Level::Ok.as_str(), assessment.all_clear);
     };
-    let mut line = format!("{}: {}", assessment.level.word(), worst.sentence());
+    let mut line = format!("{}: {}", assessment.level.as_str(), worst.sentence());
     // This counts each payment once, and includes those without a known amount.
     let money = if assessment.waiting.is_some() {
         assessment.at_risk.to_string()
@@ -340,7 +341,7 @@ pub fn check_line(assessment: &Assessment, now: Instant) -> String {
             time::spoken(time::age(since, now))
         );
     }
-    match told.len().saturating_sub(1) {
+    match shown.len().saturating_sub(1) {
         0 => line,
         1 => format!("{line} And 1 more alarm."),
         more => format!("{line} And {more} more alarms."),

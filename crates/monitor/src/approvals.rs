@@ -21,12 +21,12 @@ pub fn waiting(snapshot: &Snapshot) -> Option<Vec<&ApprovalRequest>> {
 pub fn waiting_sentence(snapshot: &Snapshot, now: Instant) -> Option<String> {
     let waiting = waiting(snapshot)?;
     let oldest = waiting.iter().map(|request| request.at).min()?;
-    let many = match waiting.len() {
+    let count = match waiting.len() {
         1 => "1 plan is waiting".to_owned(),
         several => format!("{several} plans are waiting"),
     };
     Some(format!(
-        "{many} for approval (oldest {})",
+        "{count} for approval (oldest {})",
         words(age(oldest, now))
     ))
 }
@@ -38,14 +38,14 @@ pub fn news(before: &Snapshot, after: &Snapshot, context: &Context) -> Option<St
     let known = |request: &ApprovalRequest| old.iter().find(|one| one.number == request.number);
     let answer = new.iter().find(|request| {
         let waited = known(request).is_none_or(|before| before.state == ApprovalState::Waiting);
-        let told = match request.state {
+        let is_reported = match request.state {
             ApprovalState::Approved | ApprovalState::Refused | ApprovalState::Expired => true,
             ApprovalState::Waiting
             | ApprovalState::Withdrawn
             | ApprovalState::Lapsed
             | ApprovalState::Used => false,
         };
-        request.is_of(context) && waited && told
+        request.is_of(context) && waited && is_reported
     });
     if let Some(request) = answer {
         return Some(format!(

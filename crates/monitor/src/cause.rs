@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use super::alarm::decided;
-use crate::snapshot::{Signal, Snapshot, WhatChanged};
+use crate::snapshot::{ChangeEvent, Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::money::Count;
 use payments::money::Totals;
@@ -16,7 +16,7 @@ use payments::rule::{Breach, RuleReport};
 use payments::time::{Instant, Seconds};
 
 /// Words in a change event that show that a worker process has exited.
-const ENDED: &[&str] = &[
+const EXIT_WORDS: &[&str] = &[
     "killed",
     "crash",
     "out of memory",
@@ -28,7 +28,7 @@ const ENDED: &[&str] = &[
 ];
 
 /// The first words of a change event that turns a recoverer off.
-const OFF: &[&str] = &[
+const OFF_WORDS: &[&str] = &[
     "switched off",
     "turned off",
     "disabled",
@@ -39,10 +39,10 @@ const OFF: &[&str] = &[
 ];
 
 /// A change is shown as possibly related if it happened at most this long before the first record.
-const BEFORE: Seconds = Seconds(600);
+const RELATED_WITHIN: Seconds = Seconds(600);
 
 /// The number of unresolved records at one provider from which the provider is named.
-const MANY: usize = 3;
+const FEWEST_FOR_PROVIDER: usize = 3;
 
 pub(super) const DAY: Seconds = Seconds(86_400);
 
@@ -77,8 +77,8 @@ impl Group {
 
 /// Returns the change events that may relate to an incident, without the routine runs of background
 /// jobs.
-pub fn telling(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
-    let is_round = |change: &WhatChanged| {
+pub fn relevant_changes(snapshot: &Snapshot) -> impl Iterator<Item = &ChangeEvent> {
+    let is_routine = |change: &ChangeEvent| {
         ["recoverer", "sweeper"].contains(&change.kind.as_str()) && !is_off(change)
     };
     snapshot
@@ -86,11 +86,11 @@ pub fn telling(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
         .value()
         .into_iter()
         .flatten()
-        .filter(move |change| !is_round(change))
+        .filter(move |change| !is_routine(change))
 }
 
 /// Returns the change events that report the exit of a worker process.
-fn endings(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
+fn exit_events(snapshot: &Snapshot) -> impl Iterator<Item = &ChangeEvent> {
     snapshot
         .changes
         .value()
@@ -98,13 +98,13 @@ fn endings(snapshot: &Snapshot) -> impl Iterator<Item = &WhatChanged> {
         .flatten()
         .filter(|change| {
             let what = change.what.to_lowercase();
-            ENDED.iter().any(|word| what.contains(word))
+            EXIT_WORDS.iter().any(|word| what.contains(word))
         })
 }
 
 /// Returns the time, the worker's name and the reason for each exit of a worker process.
-pub fn deaths(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
-    endings(snapshot)
+pub fn worker_exits(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
+    exit_events(snapshot)
         .filter_map(|change| {
             let (who, how) = change.what.split_once(' ')?;
             Some((
@@ -117,7 +117,7 @@ pub fn deaths(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
 }
 
 /// Returns the event that switched the service's recoverer off, if it is still off.
-pub fn no_recovery(snapshot: &Snapshot) -> Option<&WhatChanged> {
+pub fn recoverer_switched_off(snapshot: &Snapshot) -> Option<&ChangeEvent> {
     let recoverer = snapshot
         .changes
         .value()?
@@ -128,14 +128,14 @@ pub fn no_recovery(snapshot: &Snapshot) -> Option<&WhatChanged> {
         .filter(|change| is_off(change))
 }
 
-fn is_off(change: &WhatChanged) -> bool {
+fn is_off(change: &ChangeEvent) -> bool {
     let what = change.what.to_lowercase();
-    OFF.iter().any(|word| what.starts_with(word))
+    OFF_WORDS.iter().any(|word| what.starts_with(word))
 }
 
 /// Returns true if two snapshots give the same groups, so that these need not be computed again.
 /// Only snapshots that share their lists qualify, which also makes them close in time.
-pub fn has_same_grounds(old: &Snapshot, new: &Snapshot) -> bool {
+pub fn has_same_causes(old: &Snapshot, new: &Snapshot) -> bool {
     Arc::ptr_eq(&old.stuck, &new.stuck)
         && Arc::ptr_eq(&old.unknown, &new.unknown)
         && (&old.at_risk, old.changes.value(), old.providers.value())
@@ -155,7 +155,7 @@ fn short_leases(snapshot: &Snapshot) -> impl Iterator<Item = &Breach> {
 /// Groups unresolved records by cause, the largest group first.
 pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
     let mut by_reason: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
-    let endings: Vec<_> = endings(snapshot).collect();
+    let exit_events: Vec<_> = exit_events(snapshot).collect();
     let decided = decided::operations(snapshot);
     for record in waiting {
         if decided.contains(&record.id) {
@@ -165,12 +165,12 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
                 .push(record);
             continue;
         }
-        let ended = endings
+        let ended = exit_events
             .iter()
             .copied()
-            .find(|change| ended_its_worker(change, record));
+            .find(|change| is_exit_of_holder(change, record));
         by_reason
-            .entry(reason(record, ended, waiting, snapshot))
+            .entry(cause_of(record, ended, waiting, snapshot))
             .or_default()
             .push(record);
     }
@@ -215,7 +215,7 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
 /// Where the mapping has no state for an unknown outcome, every late open payment counts.
 /// Idempotency records then count only if no payment does, because they may belong to those same
 /// payments.
-pub fn waiting_places(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
+pub fn unresolved_positions(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
     let is_mapped = snapshot.signals_off.contains_key(&Signal::Pending);
     let open = |record: &Record| {
         record.payment_status == Some(PaymentStatus::Unknown)
@@ -226,8 +226,8 @@ pub fn waiting_places(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
         snapshot.stuck.value().map_or(0, Vec::len),
         HashSet::with_capacity(400),
     );
-    let waiting = listed(snapshot).filter(|(place, record)| {
-        if *place < stuck {
+    let waiting = listed(snapshot).filter(|(position, record)| {
+        if *position < stuck {
             takes_keys
         } else {
             open(record)
@@ -235,14 +235,14 @@ pub fn waiting_places(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
     });
     waiting
         .filter(|(_, record)| seen.insert(&record.id))
-        .map(|(place, _)| place)
+        .map(|(position, _)| position)
         .collect()
 }
 
-pub fn records_at<'s>(snapshot: &'s Snapshot, places: &[usize]) -> Vec<&'s Record> {
-    let mut places = places.iter().peekable();
+pub fn records_at<'s>(snapshot: &'s Snapshot, positions: &[usize]) -> Vec<&'s Record> {
+    let mut positions = positions.iter().peekable();
     listed(snapshot)
-        .filter_map(|(place, record)| places.next_if_eq(&&place).and(Some(record)))
+        .filter_map(|(position, record)| positions.next_if_eq(&&position).and(Some(record)))
         .collect()
 }
 
@@ -258,9 +258,9 @@ fn listed(snapshot: &Snapshot) -> impl Iterator<Item = (usize, &Record)> {
 }
 
 /// Returns the most specific cause for which there is evidence.
-fn reason(
+fn cause_of(
     record: &Record,
-    ended: Option<&WhatChanged>,
+    ended: Option<&ChangeEvent>,
     all: &[&Record],
     snapshot: &Snapshot,
 ) -> String {
@@ -290,7 +290,7 @@ fn reason(
         (_, Some(provider)) if times_out(provider) => {
             format!("{provider} responded late or not at all")
         }
-        (_, Some(provider)) if alike.take(MANY).count() == MANY => {
+        (_, Some(provider)) if alike.take(FEWEST_FOR_PROVIDER).count() == FEWEST_FOR_PROVIDER => {
             format!("no response from {provider} is stored; {NO_CAUSE}")
         }
         _ => NO_CAUSE.to_owned(),
@@ -298,7 +298,7 @@ fn reason(
 }
 
 /// Returns true if an exit event names the worker that held the record's lease at that time.
-fn ended_its_worker(change: &WhatChanged, record: &Record) -> bool {
+fn is_exit_of_holder(change: &ChangeEvent, record: &Record) -> bool {
     let Some((holder, until)) = record.lease.holder.as_ref().zip(record.lease.until) else {
         return false;
     };
@@ -311,9 +311,9 @@ fn ended_its_worker(change: &WhatChanged, record: &Record) -> bool {
 
 /// Returns the changes shortly before a moment, newest first. They are shown as context, not as
 /// causes.
-pub fn changed_before(moment: Instant, snapshot: &Snapshot) -> Vec<&WhatChanged> {
-    let before =
-        telling(snapshot).filter(|change| (BEFORE.before(moment)..=moment).contains(&change.at));
+pub fn changed_before(moment: Instant, snapshot: &Snapshot) -> Vec<&ChangeEvent> {
+    let before = relevant_changes(snapshot)
+        .filter(|change| (RELATED_WITHIN.before(moment)..=moment).contains(&change.at));
     let mut before: Vec<_> = before.filter(|change| change.kind != "recoverer").collect();
     before.sort_by_key(|change| Reverse(change.at));
     before

@@ -10,53 +10,54 @@ use payments::money::{Count, Sum, Totals};
 
 /// The current alarms and causes of one database.
 #[derive(Debug)]
-pub struct Part<'a> {
+pub struct DatabaseStatus<'a> {
     pub name: &'a str,
     /// This is `None` if the database is unreachable or its snapshot is stale.
     pub assessment: Option<&'a Assessment>,
     pub causes: &'a [Group],
 }
 
-impl Part<'_> {
+impl DatabaseStatus<'_> {
     pub fn level(&self) -> Level {
         self.assessment
             .map_or(Level::NotKnown, |assessment| assessment.level)
     }
 
     /// Returns true if the counts may be incomplete, even where a critical alarm is already known.
-    fn is_in_doubt(&self) -> bool {
+    fn is_uncertain(&self) -> bool {
         self.level() == Level::NotKnown
             || self
                 .assessment
-                .is_some_and(|all| all.alarms.iter().any(Alarm::is_doubt))
+                .is_some_and(|all| all.alarms.iter().any(Alarm::is_data_warning))
     }
 }
 
 /// Returns the worst level of all databases, and a sentence that summarises them.
-pub fn sentence(parts: &[Part<'_>]) -> (Level, String) {
-    let names = |has: &dyn Fn(&Part<'_>) -> bool| {
-        let names: Vec<&str> = parts
+pub fn sentence(databases: &[DatabaseStatus<'_>]) -> (Level, String) {
+    let names = |has: &dyn Fn(&DatabaseStatus<'_>) -> bool| {
+        let names: Vec<&str> = databases
             .iter()
-            .filter(|part| has(part))
-            .map(|part| part.name)
+            .filter(|database| has(database))
+            .map(|database| database.name)
             .collect();
         match names.len() {
             0 => None,
-            all @ 5.. if all == parts.len() => Some(format!("all {all} databases")),
+            all @ 5.. if all == databases.len() => Some(format!("all {all} databases")),
             _ => Some(names.join(", ")),
         }
     };
-    let waits = |part: &Part<'_>| {
-        part.assessment
+    let has_unresolved = |database: &DatabaseStatus<'_>| {
+        database
+            .assessment
             .is_some_and(|assessment| assessment.waiting.is_some())
     };
-    let unknown = names(&|part| part.is_in_doubt());
-    let waiting = names(&waits).map(|names| {
+    let unknown = names(&|database| database.is_uncertain());
+    let waiting = names(&has_unresolved).map(|names| {
         let risks = || {
-            parts
+            databases
                 .iter()
-                .filter(|part| waits(part))
-                .filter_map(|part| Some(&part.assessment?.at_risk))
+                .filter(|database| has_unresolved(database))
+                .filter_map(|database| Some(&database.assessment?.at_risk))
         };
         let count = risks()
             .map(|risk| risk.count.map_or(1, Count::least))
@@ -79,55 +80,55 @@ pub fn sentence(parts: &[Part<'_>]) -> (Level, String) {
         );
         format!("{least}{count} payment{s} stuck or with unknown outcome in {names}: {money}.")
     });
-    let others = names(&|part| {
-        let mut beside = part
+    let others = names(&|database| {
+        let mut others = database
             .assessment
             .into_iter()
-            .flat_map(Assessment::told)
-            .skip(usize::from(waits(part)));
-        beside.any(|alarm| matches!(alarm.level, Level::Critical | Level::Caution))
+            .flat_map(Assessment::shown)
+            .skip(usize::from(has_unresolved(database)));
+        others.any(|alarm| matches!(alarm.level, Level::Critical | Level::Caution))
     });
     let alarms = if waiting.is_some() {
         "Other alarms"
     } else {
         "Alarms"
     };
-    let said = [
+    let sentences = [
         waiting,
         others.map(|names| format!("{alarms} in {names}.")),
         unknown.map(|names| format!("Not known: {names}.")),
     ];
-    let said = said
+    let sentences = sentences
         .into_iter()
         .flatten()
         .reduce(|all, more| format!("{all} {more}"));
-    let level = parts
+    let level = databases
         .iter()
-        .map(Part::level)
+        .map(DatabaseStatus::level)
         .max()
         .unwrap_or(Level::NotKnown);
     (
         level,
-        said.unwrap_or_else(|| format!("No alarm in any of {} databases.", parts.len())),
+        sentences.unwrap_or_else(|| format!("No alarm in any of {} databases.", databases.len())),
     )
 }
 
 /// Lists each cause once, the largest first, with the number of listed records in each database. An
 /// example is `labpay responded late or not at all: eu 41, us 3`.
-pub fn causes(parts: &[Part<'_>]) -> Vec<String> {
+pub fn causes(databases: &[DatabaseStatus<'_>]) -> Vec<String> {
     let mut by_cause: BTreeMap<&str, (usize, Vec<String>)> = BTreeMap::new();
-    for (part, group) in parts
+    for (database, group) in databases
         .iter()
-        .flat_map(|part| part.causes.iter().map(move |group| (part, group)))
+        .flat_map(|database| database.causes.iter().map(move |group| (database, group)))
     {
-        let (all, places) = by_cause.entry(&group.why).or_default();
+        let (all, counts) = by_cause.entry(&group.why).or_default();
         *all += group.records.len();
-        places.push(format!("{} {}", part.name, group.count()));
+        counts.push(format!("{} {}", database.name, group.count()));
     }
     let mut causes: Vec<_> = by_cause.into_iter().collect();
     causes.sort_by_key(|(_, (all, _))| Reverse(*all));
     causes
         .into_iter()
-        .map(|(why, (_, places))| format!("{why}: {}", places.join(", ")))
+        .map(|(why, (_, counts))| format!("{why}: {}", counts.join(", ")))
         .collect()
 }

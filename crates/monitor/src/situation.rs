@@ -33,7 +33,7 @@ impl Situation {
     #[must_use]
     pub fn followed_by(&self, snapshot: Arc<Snapshot>) -> Self {
         let mut next = Self::new(snapshot);
-        if cause::has_same_grounds(&self.snapshot, &next.snapshot) {
+        if cause::has_same_causes(&self.snapshot, &next.snapshot) {
             next.unresolved = self.unresolved.clone();
             next.causes = self.causes.clone();
         }
@@ -54,7 +54,7 @@ impl Situation {
     pub fn unresolved(&self, stuck_after: Seconds) -> Vec<&Record> {
         let positions = self
             .unresolved
-            .get_or_init(|| cause::waiting_places(&self.snapshot, stuck_after));
+            .get_or_init(|| cause::unresolved_positions(&self.snapshot, stuck_after));
         cause::records_at(&self.snapshot, positions)
     }
 

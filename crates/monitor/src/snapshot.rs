@@ -66,7 +66,7 @@ impl Signal {
     ];
 
     /// Returns the signal's name in `get_pulse.sql`, in `[normal]` and in metrics.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 
@@ -85,7 +85,7 @@ impl Signal {
 
 /// The count, the money and the age of one signal in one poll.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Pulse {
+pub struct SignalCount {
     pub signal: Signal,
     pub count: Count,
     /// The money affected, by currency. It is empty for signals without amounts.
@@ -129,7 +129,7 @@ pub struct Offender {
 
 /// An event that may explain an incident, such as a deploy or a configuration change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WhatChanged {
+pub struct ChangeEvent {
     pub at: Instant,
     /// The kind of event, such as `deploy`, `sweeper`, `recoverer` or `config`.
     pub kind: String,
@@ -138,7 +138,7 @@ pub struct WhatChanged {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HandedOver {
+pub struct Escalation {
     pub id: RecordId,
     /// The person it was escalated to, or `None` if anyone may claim it.
     pub owner: Option<Operator>,
@@ -159,7 +159,7 @@ pub struct Cost {
 /// A reason why a snapshot may miss problems, such as rows hidden from our role or a lagging
 /// standby.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Doubt {
+pub struct DataWarning {
     /// A sentence that says which data is uncertain, and why.
     pub what: String,
     pub next: String,
@@ -197,11 +197,11 @@ pub struct Snapshot {
     pub behind: Seconds,
     /// The reasons why this snapshot may miss problems.
     #[serde(default)]
-    pub doubts: Vec<Doubt>,
+    pub warnings: Vec<DataWarning>,
     /// Notes that raise no alarm, such as a guess in the mapping or a failed `[changes]` command.
     pub remarks: Vec<String>,
     /// The count of each signal. A signal that is neither here nor in `signals_off` is not known.
-    pub pulse: Answer<Vec<Pulse>>,
+    pub signals: Answer<Vec<SignalCount>>,
     /// The signals that the mapping has no table for, each with the reason.
     #[serde(default)]
     pub signals_off: BTreeMap<Signal, String>,
@@ -224,11 +224,11 @@ pub struct Snapshot {
     pub providers: Answer<Vec<ProviderHealth>>,
     pub recoverer: Answer<Recoverer>,
     pub offenders: Answer<Vec<Offender>>,
-    pub changes: Answer<Vec<WhatChanged>>,
+    pub changes: Answer<Vec<ChangeEvent>>,
     pub rules: Vec<RuleReport>,
     /// The most recent rows of the audit log, newest first.
     pub log: Answer<Vec<LogEntry>>,
-    pub handed_over: Answer<Vec<HandedOver>>,
+    pub handed_over: Answer<Vec<Escalation>>,
     /// The open and recent requests for approval, newest first.
     pub approvals: Answer<Vec<ApprovalRequest>>,
     /// The decisions and retry requests for the service's recoverer, newest first.
@@ -246,17 +246,17 @@ fn not_asked() -> Answer<Reconciliation> {
 
 impl Snapshot {
     /// Returns the count of one signal, or `None` if it is off or not known.
-    pub fn pulse_of(&self, signal: Signal) -> Option<&Pulse> {
-        self.pulse
+    pub fn signal_count(&self, signal: Signal) -> Option<&SignalCount> {
+        self.signals
             .value()?
             .iter()
-            .find(|pulse| pulse.signal == signal)
+            .find(|counted| counted.signal == signal)
     }
 
     /// Returns the subject and the error of every query that failed.
     pub fn unanswered(&self) -> Vec<(&'static str, &str)> {
         let mut all: Vec<(&str, &str)> = [
-            ("The signal counts", self.pulse.unanswered()),
+            ("The signal counts", self.signals.unanswered()),
             ("The list of stuck records", self.stuck.unanswered()),
             ("The list of unknown payments", self.unknown.unanswered()),
             ("The responses per minute", self.rates.unanswered()),
@@ -276,11 +276,11 @@ impl Snapshot {
         .into_iter()
         .filter_map(|(what, why)| Some((what, why?)))
         .collect();
-        if self.pulse.value().is_some() {
+        if self.signals.value().is_some() {
             let missing = Signal::ALL.into_iter().filter(|signal| {
                 // The oldest transaction only explains slow polls, and says nothing about money.
                 *signal != Signal::Xmin
-                    && self.pulse_of(*signal).is_none()
+                    && self.signal_count(*signal).is_none()
                     && !self.signals_off.contains_key(signal)
             });
             all.splice(

@@ -20,7 +20,7 @@ use super::statement::Checked;
 use super::version::{self, SchemaVersion, UPGRADE};
 use super::{calls, citus};
 use guard::action::Request;
-use guard::server::{Lack, PanelOff, ServerFacts};
+use guard::server::{DisabledQuery, DisabledReason, ServerFacts};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::Environment;
@@ -227,10 +227,10 @@ impl Bound {
 
     /// Lists the features besides queries that are turned off.
     fn list_off(&mut self) {
-        let off = |name: &str, why: &str| PanelOff {
+        let off = |name: &str, why: &str| DisabledQuery {
             question: name.to_owned(),
             why: why.to_owned(),
-            lack: Lack::Off,
+            lack: DisabledReason::Off,
         };
         let remote = self.schema.remote_tables();
         if !remote.is_empty() {
@@ -317,11 +317,11 @@ impl Bound {
                 StoreError::CannotAnswer { .. } => Standing::Whole,
             });
             let lack = if matches!(why, StoreError::CannotAnswer { .. }) {
-                Lack::Off
+                DisabledReason::Off
             } else {
-                Lack::Failed
+                DisabledReason::Failed
             };
-            self.facts.off.push(PanelOff {
+            self.facts.off.push(DisabledQuery {
                 question,
                 why: why.to_string(),
                 lack,

@@ -21,7 +21,7 @@ mod vet;
 
 use std::collections::BTreeMap;
 
-use monitor::snapshot::Doubt;
+use monitor::snapshot::DataWarning;
 use payments::time::Seconds;
 use strum::VariantArray as _;
 use triage::case::OrderPaid;
@@ -256,13 +256,13 @@ impl Mapping {
     }
 
     /// Rows with a status that nobody named may be stuck, and no signal counts them.
-    pub(crate) fn doubts(&self) -> impl Iterator<Item = Doubt> {
+    pub(crate) fn doubts(&self) -> impl Iterator<Item = DataWarning> {
         self.tables.values().filter_map(|table| {
             let Placed { source, line } = table
                 .roles
                 .get("not_named")
                 .filter(|role| !role.source.words().is_empty())?;
-            Some(Doubt {
+            Some(DataWarning {
                 what: format!(
                     "The meaning of status {} in {} is NOT KNOWN.",
                     source.words().join(", "),

@@ -21,7 +21,7 @@ use super::reading::{Given, only};
 use super::{clock, locked, rows};
 use guard::approval::MOST_DECISIONS;
 use monitor::backlog::MOST_ROWS;
-use monitor::snapshot::{Attention, Cost, Pulse, Signal, Snapshot};
+use monitor::snapshot::{Attention, Cost, Signal, SignalCount, Snapshot};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::ids::ProviderName;
@@ -75,7 +75,7 @@ pub(super) struct PollState {
 struct Lists {
     due: Instant,
     page: i64,
-    signals: Vec<Pulse>,
+    signals: Vec<SignalCount>,
     stuck: Arc<Answer<Vec<Record>>>,
     unknown: Arc<Answer<Vec<Record>>>,
 }
@@ -172,8 +172,8 @@ pub(super) async fn poll(
     Snapshot {
         db_now,
         behind,
-        doubts,
-        pulse,
+        warnings: doubts,
+        signals: pulse,
         signals_off,
         at_risk,
         set_aside,
@@ -190,7 +190,7 @@ pub(super) async fn poll(
 async fn lists(
     asking: &mut Asking<'_>,
     last: Option<Lists>,
-    pulse: &Answer<Vec<Pulse>>,
+    pulse: &Answer<Vec<SignalCount>>,
     late: Seconds,
     page: i64,
     open_payments: Option<&OpenPayments>,
@@ -201,7 +201,7 @@ async fn lists(
         .into_iter()
         .flatten()
         .filter(|one| one.signal != Signal::Xmin);
-    let signals: Vec<Pulse> = signals.cloned().collect();
+    let signals: Vec<SignalCount> = signals.cloned().collect();
     if let Some(last) = last.filter(|last| !signals.is_empty() && last.signals == signals) {
         return last;
     }

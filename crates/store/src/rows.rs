@@ -12,7 +12,7 @@ mod reader;
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::chain::ChainRow;
 use guard::log::LogEntry;
-use monitor::snapshot::{HandedOver, Offender, ProviderHealth, Recoverer, WhatChanged};
+use monitor::snapshot::{ChangeEvent, Escalation, Offender, ProviderHealth, Recoverer};
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
 use payments::live::{PaymentRow, RowGroup, RowMatch};
@@ -57,11 +57,11 @@ rows! {
     Environment { name, kind }
     Minute { requests, ok, conflict, mismatch, replayed, unavailable, failed }
     RatesLine { minute, counts, next_id }
-    WhatChanged { at, kind, what, who }
+    ChangeEvent { at, kind, what, who }
     ProviderHealth { provider, calls, timeouts, errors, p95_ms, unknown }
     Recoverer { last_at, last_what, next_at }
     Offender { scope, route, key, conflicts, mismatches, last_at }
-    HandedOver { id, owner, by, at, note }
+    Escalation { id, owner, by, at, note }
     Other { id, order: "order_id", provider_ref: "ref", at, at_risk: "amount", what }
     TimelineEntry { at, lane, what, detail, reference: "ref", money: "amount" }
     Breach {

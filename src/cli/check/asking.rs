@@ -60,7 +60,7 @@ pub async fn verdicts(
         // CRITICAL is the worst level, so the slow database cannot change the exit code any more.
         let is_decided = so_far
             .iter()
-            .any(|one| one.part().level() == Level::Critical);
+            .any(|one| one.status().level() == Level::Critical);
         let usual_timeout = |fastest| match (is_decided, args.audit) {
             (_, true) => None,
             (true, _) => Some(several::patience(fastest)),
@@ -92,8 +92,8 @@ fn print_new_alarms(
     out: &mut Out<'_>,
 ) {
     for one in so_far {
-        let name = one.part().name;
-        let level = one.part().level();
+        let name = one.status().name;
+        let level = one.status().level();
         if matches!(level, Level::Caution | Level::Critical)
             && printed.insert((name.to_owned(), level))
         {

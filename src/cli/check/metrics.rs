@@ -67,7 +67,7 @@ pub(super) fn prometheus(all: &[Verdict]) -> String {
         })
         .collect();
     for one in all {
-        let place = (all.len() > 1).then_some(("environment", one.part().name));
+        let place = (all.len() > 1).then_some(("environment", one.status().name));
         samples(one, |metric, labels, value| {
             let labels: Vec<String> = place
                 .iter()
@@ -96,7 +96,7 @@ fn samples(verdict: &Verdict, mut put: impl FnMut(&str, &[(&str, &str)], Option<
     put(
         "level",
         &[],
-        Some(code_of(verdict.part().level()).number().into()),
+        Some(code_of(verdict.status().level()).number().into()),
     );
     put(
         "waiting_for_approval",
@@ -122,7 +122,7 @@ fn samples(verdict: &Verdict, mut put: impl FnMut(&str, &[(&str, &str)], Option<
     responses::samples(snapshot, &mut put);
     live::samples(snapshot, &mut put);
     for (signal, count) in counts(snapshot) {
-        let (label, pulse) = (("signal", signal.word()), snapshot.pulse_of(signal));
+        let (label, pulse) = (("signal", signal.as_str()), snapshot.signal_count(signal));
         put("signal_not_known", &[label], Some(count.is_none().into()));
         put("signal_rows", &[label], count.map(i128::from));
         put(
@@ -160,8 +160,8 @@ fn samples(verdict: &Verdict, mut put: impl FnMut(&str, &[(&str, &str)], Option<
 /// old.
 fn counts(snapshot: &Snapshot) -> impl Iterator<Item = (Signal, Option<u64>)> {
     let count = |signal| {
-        Some(snapshot.pulse_of(signal)?.count.least())
-            .filter(|count| *count > 0 || snapshot.doubts.is_empty())
+        Some(snapshot.signal_count(signal)?.count.least())
+            .filter(|count| *count > 0 || snapshot.warnings.is_empty())
     };
     Signal::ALL
         .into_iter()
@@ -181,7 +181,7 @@ pub(super) fn performance(all: &[Verdict]) -> String {
     let mut values = Vec::new();
     for one in all {
         let place = if all.len() > 1 {
-            format!("{}_", one.part().name)
+            format!("{}_", one.status().name)
         } else {
             String::new()
         };
@@ -190,7 +190,7 @@ pub(super) fn performance(all: &[Verdict]) -> String {
             .into_iter()
             .flat_map(counts)
             .filter(|(signal, _)| *signal != Signal::Xmin)
-            .map(|(signal, count)| (signal.word(), count));
+            .map(|(signal, count)| (signal.as_str(), count));
         let of_responses = one.snapshot().into_iter().flat_map(responses::performance);
         let set_aside = one
             .snapshot()

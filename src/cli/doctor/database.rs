@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{CheckState, Finding};
 use crate::cli::settings::{Settings, SettingsError};
-use guard::server::{Lack, ServerFacts};
+use guard::server::{DisabledReason, ServerFacts};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::EnvironmentKind;
@@ -187,7 +187,7 @@ fn few(all: &[String]) -> String {
 
 /// Lists the features that are off or whose queries failed, with one line per reason.
 fn panels(facts: &ServerFacts) -> Vec<Finding> {
-    let mut by_reason: BTreeMap<(Lack, &str), Vec<String>> = BTreeMap::new();
+    let mut by_reason: BTreeMap<(DisabledReason, &str), Vec<String>> = BTreeMap::new();
     for off in &facts.off {
         let names = by_reason.entry((off.lack, &off.why)).or_default();
         let name = super::features::describe(&off.question);
@@ -202,13 +202,16 @@ fn panels(facts: &ServerFacts) -> Vec<Finding> {
     }
     let fix = "correct the mapping, the rule file or the table. Until then these features show NOT \
      KNOWN";
-    let line = |((lack, why), names): ((Lack, &str), Vec<String>)| match (lack, names.join(", ")) {
-        (Lack::Off, names) => Finding {
+    let line = |((lack, why), names): ((DisabledReason, &str), Vec<String>)| match (
+        lack,
+        names.join(", "),
+    ) {
+        (DisabledReason::Off, names) => Finding {
             standing: CheckState::Off,
             what: format!("off: {names}: {why}"),
             fix: None,
         },
-        (Lack::Failed, names) => {
+        (DisabledReason::Failed, names) => {
             Finding::not_known(format!("queries: failed for {names}: {why}"), fix)
         }
     };

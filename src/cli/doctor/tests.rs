@@ -5,7 +5,7 @@ use std::path::Path;
 use super::*;
 use crate::cli::args::Common;
 use crate::cli::config;
-use guard::server::{Lack, PanelOff, ServerFacts};
+use guard::server::{DisabledQuery, DisabledReason, ServerFacts};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};
@@ -81,10 +81,10 @@ fn rights_environments_and_panels_are_told_apart() {
         kind: EnvironmentKind::Staging,
     });
     odd.off = ["get_log", "get_evidence"]
-        .map(|question| PanelOff {
+        .map(|question| DisabledQuery {
             question: question.into(),
             why: "no right".into(),
-            lack: Lack::Failed,
+            lack: DisabledReason::Failed,
         })
         .into();
     let all = database::facts(&odd, &settings(PROD));

@@ -143,7 +143,7 @@ impl<'a> Setup<'a> {
         let settings = self.settings(&draft).map_err(|failure| failure.why)?;
         let store = connect::patient_store(&settings).map_err(|why| why.to_string())?;
         let snapshot = store.poll().await.map_err(|why| why.to_string())?;
-        match snapshot.pulse.unanswered() {
+        match snapshot.signals.unanswered() {
             Some(why) => Err(why.to_string()),
             None => Ok(draft),
         }

@@ -3,13 +3,13 @@
 use super::ResumeArgs;
 use super::plan_files::PlanFiles;
 use super::report::{Results, Status, StepResult};
-use super::session::{Session, Stopped};
 use super::watch;
 use crate::cli::out::{CommandResult, Failure, Out};
 use crate::cli::settings::Settings;
 use console::world::Acting;
 use engine::clock;
-use engine::executor::Keeping;
+use engine::executor::EvidenceStorage;
+use engine::session::{Session, Stopped};
 use guard::action::Request;
 use guard::approval::{ApprovalProgress, ApprovalRequest, ApprovalState};
 use guard::log::Outcome;
@@ -52,7 +52,7 @@ pub async fn run(
     let plan = files.load(id)?;
     let applied = files.applied(id)?;
     let expired_at = plan.is_expired(clock::now()).then(|| plan.expires_at());
-    let session = Session::open(settings, variable, out).await?;
+    let session = super::open_session(settings, variable, out).await?;
     plan.check_origin(&session.origin())
         .map_err(|refused| Failure::finding(refused.to_string()))?;
     if let Some(why) = session.why_no_resume() {
@@ -156,7 +156,10 @@ impl Run<'_> {
             }
             Some(_) | None => self.check_not_expired()?,
         }
-        let (facts, _) = self.session.look_up(&before, Keeping::Stored).await?;
+        let (facts, _) = self
+            .session
+            .look_up(&before, EvidenceStorage::Database)
+            .await?;
         check_version(step, &facts)?;
         let plan = draw(Request::Resume, &facts, context, clock::now())?;
         if *plan.hash() != step.hash || plan.record().order != step.order {
@@ -235,7 +238,7 @@ impl Run<'_> {
         };
         let armed = plan.arm(facts, &words, &self.session.context, clock::now())?;
         let executor = self.session.executor();
-        let (mut outcome, _) = executor.execute(armed, Keeping::Stored).await;
+        let (mut outcome, _) = executor.execute(armed, EvidenceStorage::Database).await;
         if let Outcome::Unknown {
             intent: Some(intent),
             ..

@@ -6,11 +6,11 @@ use std::str::FromStr;
 
 use super::ResumeArgs;
 use super::report::{Results, Status, StepResult};
-use super::session::{Session, Stopped};
 use crate::cli::out::{CommandResult, Failure, Out};
 use crate::cli::settings::Settings;
 use console::world::Acting;
-use engine::executor::Keeping;
+use engine::executor::EvidenceStorage;
+use engine::session::{Session, Stopped};
 use guard::approval::{self, ApprovalRequest, ApprovalState};
 use guard::plan::{Refused, Words};
 use guard::plan_line::{PlanLine, ReadBack};
@@ -66,7 +66,7 @@ pub async fn run(
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let session = Session::open(settings, variable, out).await?;
+    let session = super::open_session(settings, variable, out).await?;
     if let Some(why) = &session.server.read_only {
         return Err(Failure::finding(format!("Nothing was approved. {why}")));
     }
@@ -161,7 +161,7 @@ async fn approve(
         session.store.name_order(&request.id, order.clone());
     }
     let before = session.read(&request.id).await?;
-    let (facts, _) = session.look_up(&before, Keeping::Stored).await?;
+    let (facts, _) = session.look_up(&before, EvidenceStorage::Database).await?;
     // The id that the approver typed takes the place of the phrase.
     let phrase = approval::approvable(request, &facts, context)?;
     let words = Words {

@@ -1,29 +1,24 @@
 //! Plans resumes: finds the records, looks each one up, and saves the steps that can be carried out.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use super::ResumeArgs;
 use super::plan_files::PlanFiles;
 use super::report::{self, Saved, Watched};
-use super::session::{Session, Stopped};
 use super::watch;
 use crate::cli::list::check_complete;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::settings::Settings;
 use console::world::Acting;
 use engine::clock;
-use engine::executor::Keeping;
-use engine::observer::{Depth, Observer};
+use engine::executor::EvidenceStorage;
+use engine::session::{Session, Stopped};
 use guard::record_facts::RecordFacts;
 use guard::saved_plan::{Proposal, SavedPlan, restrict_to_batch};
-use monitor::backlog::Backlog;
 use payments::answer::Answer;
 use payments::application::Agreement;
 use payments::evidence::LookupOutcome;
 use payments::ids::{OrderId, PaymentId, RecordId};
-use payments::live::is_offline;
-use payments::record::Record;
 use payments::time::Seconds;
 use store::address::Variable;
 use triage::search_term::SearchTerm;
@@ -40,11 +35,11 @@ pub async fn run(
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let session = Session::open(settings, variable, out).await?;
+    let session = super::open_session(settings, variable, out).await?;
     let keeping = if settings.acting == Acting::On && session.server.read_only.is_none() {
-        Keeping::Stored
+        EvidenceStorage::Database
     } else {
-        Keeping::ForTheSession
+        EvidenceStorage::Memory
     };
     let mut planner = Planner {
         session: &session,
@@ -144,7 +139,7 @@ fn with_named_order(mut proposal: Proposal, named: Option<&OrderId>) -> Result<P
 
 struct Planner<'a> {
     session: &'a Session,
-    keeping: Keeping,
+    keeping: EvidenceStorage,
     /// Everything that could not be determined. The steps are still printed, and the command exits
     /// with 3.
     gaps: Vec<String>,
@@ -224,10 +219,8 @@ impl Planner<'_> {
 
     /// Returns every record that is stuck or unknown, once.
     async fn backlog(&mut self) -> Result<Vec<RecordId>, Failure> {
-        let observer = Observer::without_sources(Arc::clone(&self.session.store));
-        let snapshot = observer.observe(Depth::AllRows).await;
-        let snapshot = snapshot.map_err(Failure::no_answer)?;
-        let backlog = Backlog::of(&snapshot, self.session.context.policy.stuck_after);
+        let backlog = self.session.backlog().await;
+        let backlog = backlog.map_err(Failure::no_answer)?;
         if let (Answer::Off { why }, Answer::Off { .. }) = (&backlog.stuck, &backlog.unknown) {
             return Err(Failure::no_answer(why));
         }
@@ -237,7 +230,10 @@ impl Planner<'_> {
                 Answer::Known { value: list, .. } => {
                     self.gaps
                         .extend(check_complete(&list).err().map(|cut| cut.why));
-                    let records = list.records.iter().filter(|one| !self.awaits_transfer(one));
+                    let records = list
+                        .records
+                        .iter()
+                        .filter(|one| !self.session.awaits_transfer(one));
                     ids.extend(records.map(|record| record.id.clone()));
                 }
                 Answer::NotKnown { why } => return Err(Failure::no_answer(why)),
@@ -247,14 +243,6 @@ impl Planner<'_> {
         let mut seen = BTreeSet::new();
         ids.retain(|id| seen.insert(id.clone()));
         Ok(ids)
-    }
-
-    /// Whether the payment waits for a bank transfer or cash, about which there is no provider to ask.
-    fn awaits_transfer(&self, record: &Record) -> bool {
-        record.provider.as_ref().is_some_and(|method| {
-            !self.session.context.terms.contains_key(method)
-                && is_offline(&method.as_str().to_lowercase())
-        })
     }
 
     async fn propose(&mut self, id: &RecordId) -> Result<Proposal, Stopped> {

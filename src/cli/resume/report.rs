@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::session::Stopped;
 use crate::cli::out::{ExitCode, Out};
 use crate::cli::settings::Settings;
+use engine::session::Stopped;
 use guard::approval::Need;
 use guard::log::Outcome;
 use guard::saved_plan::{Completion, PlanId, Proposal};

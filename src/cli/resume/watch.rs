@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::session::Session;
 use engine::clock;
+use engine::session::Session;
 use guard::record_facts::RecordFacts;
 use payments::ids::RecordId;
 use payments::time::Seconds;

@@ -160,7 +160,7 @@ async fn read(
 fn summarise(inquiry: &Inquiry, case: &Case, context: &Context) -> LookupSummary {
     let keys = inquiry.keys.iter().map(|key| KeyFile {
         id: &key.id,
-        detail: key.dossier.as_ref().map(|facts| &facts.detail),
+        detail: key.facts.as_ref().map(|facts| &facts.detail),
         evidence: &key.asked,
     });
     lookup_summary(case, &keys.collect::<Vec<_>>(), context)

@@ -9,7 +9,7 @@ use super::write_new;
 use crate::cli::args::TriageArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::shell::refund_sheet;
-use engine::refunds::{self, Reach};
+use engine::refunds::{self, OtherCustomers};
 use triage::refunds::LeftOut;
 use triage::verdict::Verdict;
 
@@ -47,10 +47,10 @@ pub(super) async fn write(
         return Err(others::no_cause(verdict));
     }
     let since = args.since.before(others::database_time(gathered)?);
-    let reach = Reach::search(&gathered.store, cause, since)
+    let covered = OtherCustomers::search(&gathered.store, cause, since)
         .await
         .map_err(Failure::no_answer)?;
-    let others = reach.others();
+    let others = covered.others();
     if others.len() > 1 {
         out.error(&format!(
             "Asking the provider about {} purchases …",
@@ -68,16 +68,18 @@ pub(super) async fn write(
         .await
         .map_err(Failure::no_answer)?;
     write_new(file, &refund_sheet::sheet(&found).csv())?;
-    out.line(&refund_sheet::sentence(&found, &reach));
-    let covers = match (cause, &reach) {
-        (Some(cause), Reach::Searched(_)) => {
+    out.line(&refund_sheet::sentence(&found, &covered));
+    let covers = match (cause, &covered) {
+        (Some(cause), OtherCustomers::Searched(_)) => {
             format!(
                 "{}, since {}",
                 cause.word(),
                 since.format("%Y-%m-%d %H:%MZ")
             )
         }
-        (None, _) | (_, Reach::NotSearched(_)) => "only the order that you searched for".to_owned(),
+        (None, _) | (_, OtherCustomers::NotSearched(_)) => {
+            "only the order that you searched for".to_owned()
+        }
     };
     out.line(&format!("{} covers: {covers}.", file.display()));
     for (why, words, most) in [
@@ -98,7 +100,7 @@ pub(super) async fn write(
             ));
         }
     }
-    Ok(if matches!(reach, Reach::NotSearched(_)) {
+    Ok(if matches!(covered, OtherCustomers::NotSearched(_)) {
         ExitCode::NotKnown
     } else if found.left_out(LeftOut::InDoubt).is_empty() {
         ExitCode::Ok

@@ -127,7 +127,7 @@ impl FilmWriter {
                      running, and the recording so far is kept."
                 );
                 // Nobody listens any more when the console is gone.
-                let _ = notices.blocking_send(Msg::Said(stopped));
+                let _ = notices.blocking_send(Msg::Notice(stopped));
             }
             let _ = done.send(());
         });
@@ -196,7 +196,7 @@ impl FilmWriter {
                 let why = "RECORDING STOPPED: the disk is too slow. The console keeps running, and the \
                  recording so far is kept.";
                 // A full channel has more pressing things to say.
-                let _ = self.said.try_send(Msg::Said(why.to_owned()));
+                let _ = self.said.try_send(Msg::Notice(why.to_owned()));
             }
         }
     }

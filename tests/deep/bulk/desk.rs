@@ -20,7 +20,7 @@ use sqlx::postgres::PgConnectOptions;
 use store::postgres::PgStore;
 use tokio::sync::mpsc;
 use unstuck::demo::lab_policy;
-use unstuck::shell::act::{EffectRunner, Keeping};
+use unstuck::shell::act::{EffectRunner, EvidenceStorage};
 use unstuck::shell::poll;
 
 use crate::support::PATIENCE;
@@ -102,7 +102,7 @@ impl Desk {
                     format!("{} {}", armed.order().action, armed.id().key),
                 ));
             }
-            self.hands.start(effect, Keeping::Stored);
+            self.hands.start(effect, EvidenceStorage::Database);
         }
         update(&mut self.model, Msg::Drawn, now);
     }

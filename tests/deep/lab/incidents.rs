@@ -202,7 +202,7 @@ fn breached(snapshot: &Snapshot, rule: &str) -> BTreeSet<String> {
 }
 
 fn count(snapshot: &Snapshot, signal: Signal) -> u64 {
-    snapshot.pulse_of(signal).unwrap().count.least()
+    snapshot.signal_count(signal).unwrap().count.least()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -222,7 +222,7 @@ async fn an_ordinary_day_raises_nothing() {
     while looks < 12 || seat.number(refused).await == 0 {
         let (snapshot, assessment) = seat.look().await;
         assert_eq!(assessment.level, Level::Ok, "{:#?}", assessment.alarms);
-        assert!(snapshot.rates.value().is_some() && snapshot.pulse.value().is_some());
+        assert!(snapshot.rates.value().is_some() && snapshot.signals.value().is_some());
         looks += 1;
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
@@ -243,7 +243,7 @@ async fn payload_reuse_is_a_wave_of_422_and_says_whose() {
     let means = alarm::assess(&snapshot, &Normals::new())
         .alarms
         .remove(0)
-        .means;
+        .consequence;
     assert_eq!(means, "Most to one key of partner-fit.");
     assert_eq!(alarms.len(), 1, "nothing else is wrong: {alarms:?}");
     assert_eq!(

@@ -15,7 +15,7 @@ use crate::view::{band_role, data_age};
 use crate::world::World;
 use monitor::alarm::{Assessment, Level};
 use monitor::cause::Group;
-use monitor::combined::{self, Part};
+use monitor::combined::{self, DatabaseStatus};
 use monitor::store_error::UNREACHABLE;
 use payments::time::{Now, clock};
 
@@ -54,8 +54,8 @@ impl<'w> Seen<'w> {
         }
     }
 
-    fn part(&self) -> Part<'_> {
-        Part {
+    fn status(&self) -> DatabaseStatus<'_> {
+        DatabaseStatus {
             name: &self.world.setup.context.environment.name,
             assessment: self.assessment,
             causes: self.causes,
@@ -63,15 +63,15 @@ impl<'w> Seen<'w> {
     }
 
     fn cells(&self, now: Now) -> Vec<Span> {
-        let (world, part) = (self.world, self.part());
+        let (world, part) = (self.world, self.status());
         let failed = world
             .picture
             .errors
             .back()
             .filter(|_| world.picture.failures() > 0);
         let what = match (&self.assessment, failed) {
-            (Some(all), _) => match all.told().as_slice() {
-                [] => all.calm.clone(),
+            (Some(all), _) => match all.shown().as_slice() {
+                [] => all.all_clear.clone(),
                 [one] => format!("{}  {}", one.what, one.money),
                 [worst, more @ ..] => {
                     format!("{} (+{} more)  {}", worst.what, more.len(), worst.money)
@@ -105,11 +105,11 @@ impl<'w> Seen<'w> {
 }
 
 fn head(all: &[Seen<'_>]) -> Vec<Line> {
-    let parts: Vec<Part<'_>> = all.iter().map(Seen::part).collect();
+    let parts: Vec<DatabaseStatus<'_>> = all.iter().map(Seen::status).collect();
     let (level, sentence) = combined::sentence(&parts);
     let badge = Line::plain(" ").and(
         level_role(level).badge(),
-        format!(" {} {} ", level.sign(), level.word()),
+        format!(" {} {} ", level.sign(), level.as_str()),
     );
     let causes = combined::causes(&parts)
         .into_iter()

@@ -127,7 +127,7 @@ impl Screen for State {
             top(area, self.story(rows, canvas, area)).1,
             world.db_now(now),
         );
-        let axis = Axis::for_incident(assessment.told().first().and_then(|alarm| alarm.since), at);
+        let axis = Axis::for_incident(assessment.shown().first().and_then(|alarm| alarm.since), at);
         let rest = inset(top(rest, u16::from(rest.height > 8)).1);
         if area.width >= WIDE && rest.height > 8 {
             let (left, right) = left(rest, rest.width.saturating_sub(SIGNALS));

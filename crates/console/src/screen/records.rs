@@ -281,7 +281,7 @@ impl Screen for State {
         }
         if self.list.order().is_empty() {
             let text = match self.records(world).len() {
-                0 if !snapshot.doubts.is_empty() => {
+                0 if !snapshot.warnings.is_empty() => {
                     " ? No records are visible, but there may be some."
                 }
                 0 => "ok No records.",
@@ -346,7 +346,7 @@ impl State {
     }
 
     fn head(&self, world: &World, snapshot: &Snapshot) -> Line {
-        let pulse = |signal| snapshot.pulse_of(signal);
+        let pulse = |signal| snapshot.signal_count(signal);
         let (signal, state) = match self.which {
             Which::Stuck => (Signal::Stuck, "STUCK"),
             Which::Unknown => (Signal::Unknown, "WITH UNKNOWN OUTCOME"),
@@ -369,7 +369,7 @@ impl State {
                 "   the number of payments {}",
                 state.to_lowercase()
             )),
-            Some(p) if p.count.least() == 0 => match snapshot.doubts.first() {
+            Some(p) if p.count.least() == 0 => match snapshot.warnings.first() {
                 Some(doubt) => Line::new(Role::Unknown, format!(" ? {}", doubt.what)),
                 None => Line::new(
                     Role::Good,
@@ -454,7 +454,7 @@ impl State {
 
     /// Returns the total number of records, if it is known.
     fn all(&self, snapshot: &Snapshot) -> Option<Count> {
-        let count = |signal| snapshot.pulse_of(signal).map(|pulse| pulse.count);
+        let count = |signal| snapshot.signal_count(signal).map(|pulse| pulse.count);
         match self.which {
             Which::Stuck => count(Signal::Stuck),
             Which::Unknown => match (count(Signal::Unknown)?, count(Signal::Pending)) {
@@ -512,11 +512,11 @@ fn count(world: &World, signal: Signal) -> (String, Role) {
     let Some(snapshot) = world.snapshot() else {
         return ("?".into(), Role::Unknown);
     };
-    match snapshot.pulse_of(signal) {
+    match snapshot.signal_count(signal) {
         None if snapshot.signals_off.contains_key(&signal) => ("-".into(), Role::Dim),
         None => ("?".into(), Role::Unknown),
         // A count of zero is not trusted while rows may be hidden or stale.
-        Some(pulse) if pulse.count.least() == 0 && !snapshot.doubts.is_empty() => {
+        Some(pulse) if pulse.count.least() == 0 && !snapshot.warnings.is_empty() => {
             ("?".into(), Role::Unknown)
         }
         Some(pulse) if pulse.count.least() == 0 => ("0".into(), Role::Normal),

@@ -180,7 +180,7 @@ impl Screen for State {
                 let doubts = world
                     .snapshot()
                     .into_iter()
-                    .flat_map(|snapshot| &snapshot.doubts);
+                    .flat_map(|snapshot| &snapshot.warnings);
                 lines.extend(
                     doubts.map(|doubt| Line::new(Role::Unknown, format!(" ? {}", doubt.what))),
                 );

@@ -36,7 +36,7 @@ pub fn take(
     };
     for pulse in [Signal::Stuck, Signal::Unknown]
         .into_iter()
-        .filter_map(|signal| snapshot.pulse_of(signal))
+        .filter_map(|signal| snapshot.signal_count(signal))
     {
         world
             .histories

@@ -18,7 +18,7 @@ use provider::HttpProvider;
 use store::postgres::PgStore;
 
 /// A database counts as slow when it takes twice as long as the fastest one, plus this margin.
-const SLACK: Duration = Duration::from_secs(1);
+const SLOW_MARGIN: Duration = Duration::from_secs(1);
 
 /// The timeout of one query, regardless of the timeouts in the database's address.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -45,14 +45,14 @@ struct Database {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Patience {
-    LeaveSlowOnesOut,
-    WaitForAll,
+pub enum SlowDatabases {
+    Skip,
+    Await,
 }
 
 pub struct Databases {
     all: Vec<Database>,
-    pub patience: Patience,
+    pub slow_databases: SlowDatabases,
 }
 
 impl Databases {
@@ -64,7 +64,7 @@ impl Databases {
         };
         Self {
             all: named.into_iter().map(database).collect(),
-            patience: Patience::LeaveSlowOnesOut,
+            slow_databases: SlowDatabases::Skip,
         }
     }
 
@@ -73,24 +73,24 @@ impl Databases {
     }
 
     /// Returns the databases that have not failed in this update.
-    pub fn answering(&self) -> impl Iterator<Item = &Arc<PgStore>> {
-        let answering = self.all.iter().filter(|one| one.failure.is_none());
-        answering.map(|one| &one.store)
+    pub fn responding(&self) -> impl Iterator<Item = &Arc<PgStore>> {
+        let responding = self.all.iter().filter(|one| one.failure.is_none());
+        responding.map(|one| &one.store)
     }
 
-    pub fn has_answering_one(&self) -> bool {
-        self.answering().next().is_some()
+    pub fn any_responding(&self) -> bool {
+        self.responding().next().is_some()
     }
 
     /// Returns the indexes of the databases that were skipped for being slow.
-    pub fn slow_ones(&self) -> impl Iterator<Item = usize> {
+    pub fn slow_indexes(&self) -> impl Iterator<Item = usize> {
         let is_slow = |one: &Database| matches!(one.failure, Some(Failure::Slow));
         let all = self.all.iter().enumerate();
         all.filter_map(move |(index, one)| is_slow(one).then_some(index))
     }
 
-    pub fn has_slow_one(&self) -> bool {
-        self.slow_ones().next().is_some()
+    pub fn has_slow_database(&self) -> bool {
+        self.slow_indexes().next().is_some()
     }
 
     pub fn problem_of(&self, index: usize) -> Option<Problem> {
@@ -129,21 +129,24 @@ impl Databases {
         let began = Moment::now();
         let fastest = SetOnce::<Duration>::new();
         let are_several = self.all.len() > 1;
-        let leaves_slow_ones_out = self.patience == Patience::LeaveSlowOnesOut;
+        let skips_slow = self.slow_databases == SlowDatabases::Skip;
         let mut queries = Vec::new();
         for database in &mut self.all {
             let store = Arc::clone(&database.store);
-            let running = database.failure.is_none().then(|| spawned(query(store)));
+            let running = database
+                .failure
+                .is_none()
+                .then(|| run_detached(query(store)));
             let fastest = &fastest;
             queries.push(async move {
                 let running = running?;
                 let too_slow =
-                    async { sleep_until(began + SLACK + *fastest.wait().await * 2).await };
+                    async { sleep_until(began + SLOW_MARGIN + *fastest.wait().await * 2).await };
                 let response = tokio::select! {
                     biased;
                     error = database.store.failure(), if are_several => Err(error.into()),
                     response = running => response.map_err(Failure::from),
-                    () = too_slow, if leaves_slow_ones_out => Err(Failure::Slow),
+                    () = too_slow, if skips_slow => Err(Failure::Slow),
                 };
                 if response.is_ok() {
                     // This fails when another database was faster.
@@ -174,7 +177,7 @@ impl Databases {
                     if links.has(LinkColumn::OrderCode) || links.has(LinkColumn::Reference) {
                         store.attribute(piece, &links).await?;
                     }
-                    let found = matches_in_step(&store, piece).await?;
+                    let found = matches_with_clock_check(&store, piece).await?;
                     all.paid_once = found.paid_once;
                     all.rows.extend(found.rows.into_iter().map(|hit| RowMatch {
                         charge: first + hit.charge,
@@ -200,7 +203,7 @@ impl Databases {
 
 /// Runs a query in its own task, so that it is never cancelled. Cancelling would close its
 /// connection, and the server may have no free one.
-async fn spawned<T: Send + 'static>(
+async fn run_detached<T: Send + 'static>(
     query: impl Future<Output = Result<T, StoreError>> + Send + 'static,
 ) -> Result<T, StoreError> {
     let ended = tokio::spawn(timeout(TIMEOUT, query)).await;
@@ -214,7 +217,10 @@ async fn spawned<T: Send + 'static>(
 
 /// Reads the rows that match these charges, and fails if the database's clock differs too much from
 /// ours.
-pub async fn matches_in_step(store: &PgStore, charges: &[Observed]) -> Result<Matches, StoreError> {
+pub async fn matches_with_clock_check(
+    store: &PgStore,
+    charges: &[Observed],
+) -> Result<Matches, StoreError> {
     let before = clock::now().0;
     let (matches, at) = store.matches(charges).await?;
     let skew = age(at, before).max(age(clock::now().0, at));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::databases::{Databases, matches_in_step};
+use super::databases::{Databases, matches_with_clock_check};
 use crate::calibration::calibrate;
 use payments::calibration::Calibration;
 use payments::evidence::Observed;
@@ -43,7 +43,7 @@ impl Worker<'_> {
             Step::Judge => self.judge(round).await,
         }
         match self.databases.problem() {
-            Some(problem) if !self.databases.has_answering_one() => Err(problem),
+            Some(problem) if !self.databases.any_responding() => Err(problem),
             Some(_) | None => Ok(()),
         }
     }
@@ -54,7 +54,7 @@ impl Worker<'_> {
         let stored = round.state().calibration().cloned();
         let mut report = stored
             .filter(|one| one.calibration == Calibration::Confirmed && one.is_current(self.now));
-        for store in self.databases.answering() {
+        for store in self.databases.responding() {
             if report
                 .as_ref()
                 .is_none_or(|one| one.calibration == Calibration::NoPaidRows)
@@ -69,7 +69,7 @@ impl Worker<'_> {
         let since = self.scope.back.before(self.now);
         let groups = self.databases.ask(|store| async move {
             // Check the clocks first, because a wrong clock would only show as an empty list.
-            matches_in_step(&store, &[]).await?;
+            matches_with_clock_check(&store, &[]).await?;
             store.row_groups(since).await
         });
         round.take_groups(groups.await.into_iter().flatten().flatten().collect());
@@ -80,7 +80,7 @@ impl Worker<'_> {
         for account in round.state().accounts(self.scope) {
             let mut rest = Some(ChargeList::from(window).in_account(account.clone()));
             let mut requests = 0;
-            while let Some(list) = rest.filter(|_| self.databases.has_answering_one()) {
+            while let Some(list) = rest.filter(|_| self.databases.any_responding()) {
                 if requests >= MOST_PAGES {
                     return Err(failed(format!(
                         "its list of charges has more than {requests} pages"

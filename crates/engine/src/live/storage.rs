@@ -69,7 +69,7 @@ impl Storage {
         let Persistence::Stored { directory } = &self.persistence else {
             return;
         };
-        if let Some(store) = databases.answering().next()
+        if let Some(store) = databases.responding().next()
             && store.save_live_state(&self.key, state).await.is_ok()
         {
             self.last_error = None;

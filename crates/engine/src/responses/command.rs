@@ -35,7 +35,7 @@ const PUBLISH_EVERY: Duration = Duration::from_millis(500);
 const DRAIN_WITHIN: Duration = Duration::from_secs(1);
 
 const BUFFER: usize = 16 * 1024;
-const LONGEST_COMPLAINT: usize = 200;
+const LONGEST_ERROR_LINE: usize = 200;
 
 /// A failure of the log command. Each message follows the name of the command.
 #[derive(Debug, thiserror::Error)]
@@ -44,10 +44,10 @@ pub enum CommandError {
     NotStarted(io::Error),
     #[error("cannot be read from: {0}")]
     Unreadable(io::Error),
-    #[error("failed ({status}): {complaint}")]
+    #[error("failed ({status}): {last_error_line}")]
     Failed {
         status: ExitStatus,
-        complaint: String,
+        last_error_line: String,
     },
 }
 
@@ -76,13 +76,13 @@ impl LogCommand {
         let mut stdout = Pipe::new(child.stdout.take());
         let mut stderr = Pipe::new(child.stderr.take());
         let mut output = Output::new(self.options.clone());
-        let mut complaint = String::new();
+        let mut last_error_line = String::new();
         let mut ticks = tokio::time::interval(PUBLISH_EVERY);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let status = loop {
             tokio::select! {
                 () = stdout.read(|line| output.add(line)), if stdout.is_open() => {}
-                () = stderr.read(|line| keep(line, &mut complaint)), if stderr.is_open() => {}
+                () = stderr.read(|line| keep_last_line(line, &mut last_error_line)), if stderr.is_open() => {}
                 status = child.wait() => break status.map_err(CommandError::Unreadable)?,
                 _ = ticks.tick() => output.publish(self.timeout, publisher),
             }
@@ -92,14 +92,18 @@ impl LogCommand {
         let drained = async {
             tokio::join!(
                 stdout.drain(|line| output.add(line)),
-                stderr.drain(|line| keep(line, &mut complaint)),
+                stderr.drain(|line| keep_last_line(line, &mut last_error_line)),
             )
         };
         clock::within(DRAIN_WITHIN, drained).await;
         drop(group);
         if !status.success() {
-            let complaint = quotable(&complaint);
-            return Err(CommandError::Failed { status, complaint }.into());
+            let last_error_line = quotable(&last_error_line);
+            return Err(CommandError::Failed {
+                status,
+                last_error_line,
+            }
+            .into());
         }
         Ok(output.tally.counts(&publisher.name, clock::now().0)?)
     }
@@ -242,17 +246,17 @@ impl Output {
 }
 
 /// Keeps the last line of standard error.
-fn keep(line: RawLine<'_>, complaint: &mut String) {
+fn keep_last_line(line: RawLine<'_>, last_error_line: &mut String) {
     if let RawLine::Whole(bytes) = line {
-        *complaint = String::from_utf8_lossy(bytes).into_owned();
+        *last_error_line = String::from_utf8_lossy(bytes).into_owned();
     }
 }
 
 /// Masks credentials in a line of standard error, and shortens it.
-fn quotable(complaint: &str) -> String {
-    if complaint.is_empty() {
+fn quotable(last_error_line: &str) -> String {
+    if last_error_line.is_empty() {
         return "it printed nothing on standard error".to_owned();
     }
-    let masked = Masks::default().hide(complaint);
-    masked.chars().take(LONGEST_COMPLAINT).collect()
+    let masked = Masks::default().hide(last_error_line);
+    masked.chars().take(LONGEST_ERROR_LINE).collect()
 }

@@ -46,7 +46,7 @@ fn is_all_decided(snapshot: &Snapshot, signal: Signal, decided: &HashSet<&Record
         Signal::Unknown | Signal::Pending => &snapshot.unknown,
         Signal::Outbox | Signal::Webhooks | Signal::HandedOver | Signal::Xmin => return false,
     };
-    let count = snapshot.pulse_of(signal).map(|pulse| pulse.count);
+    let count = snapshot.signal_count(signal).map(|counted| counted.count);
     let (Some(Count::Exactly(count)), Some(list)) = (count, list.value()) else {
         return false;
     };
@@ -85,7 +85,7 @@ fn warning(snapshot: &Snapshot) -> Option<Alarm> {
         time::clock(first_expiry)
     );
     Some(Alarm {
-        means: "The outcome is known, but your tables do not show it yet.".to_owned(),
+        consequence: "The outcome is known, but your tables do not show it yet.".to_owned(),
         money: waiting.iter().filter_map(|one| one.money.clone()).collect(),
         since: waiting.iter().map(|decision| decision.at).min(),
         ..Alarm::new(KEY, Level::Caution, counted(&waiting), next)
@@ -104,7 +104,7 @@ fn counted(waiting: &[&ResumeRequest]) -> String {
 /// stop.
 pub fn remark(snapshot: &Snapshot, assessment: &Assessment) -> Option<String> {
     if assessment
-        .told()
+        .shown()
         .first()
         .is_some_and(|first| first.is_waiting_for_service())
     {

@@ -4,7 +4,7 @@
 //! records raises an alarm even if counting them failed.
 
 use super::{Alarm, Level};
-use crate::snapshot::{Pulse, Signal, Snapshot};
+use crate::snapshot::{Signal, SignalCount, Snapshot};
 use payments::money::{AtRisk, Count};
 use payments::payment::PaymentStatus;
 use payments::record::Record;
@@ -13,14 +13,14 @@ use payments::record::Record;
 /// together.
 pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     let mut alarms: Vec<Alarm> = snapshot
-        .doubts
+        .warnings
         .iter()
-        .map(|doubt| {
+        .map(|warning| {
             Alarm::new(
                 "data_in_doubt",
                 Level::NotKnown,
-                doubt.what.clone(),
-                &doubt.next,
+                warning.what.clone(),
+                &warning.next,
             )
         })
         .collect();
@@ -43,7 +43,7 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
 
 /// Counts a signal from its list, for use when the count query has failed. An empty list gives
 /// `None`.
-pub(super) fn listed(snapshot: &Snapshot, signal: Signal) -> Option<Pulse> {
+pub(super) fn listed(snapshot: &Snapshot, signal: Signal) -> Option<SignalCount> {
     let found: Vec<&Record> = match signal {
         Signal::Stuck => snapshot.stuck.value()?.iter().collect(),
         Signal::Unknown => {
@@ -54,7 +54,7 @@ pub(super) fn listed(snapshot: &Snapshot, signal: Signal) -> Option<Pulse> {
             return None;
         }
     };
-    Some(Pulse {
+    Some(SignalCount {
         signal,
         count: Count::Exactly(u64::try_from(found.len()).unwrap_or(u64::MAX)),
         money: found
@@ -73,10 +73,10 @@ pub(super) fn at_risk(snapshot: &Snapshot) -> AtRisk {
     }
     let money = |signal: Signal| {
         let counted = snapshot
-            .pulse_of(signal)
+            .signal_count(signal)
             .cloned()
             .or_else(|| listed(snapshot, signal));
-        counted.map(|pulse| pulse.money).unwrap_or_default()
+        counted.map(|count| count.money).unwrap_or_default()
     };
     AtRisk {
         money: money(Signal::Stuck).at_least(&money(Signal::Unknown)),

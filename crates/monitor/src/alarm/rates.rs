@@ -15,19 +15,19 @@ use payments::time::{Instant, Seconds};
 /// The period in which spikes are detected. The Overview and tab 4 show the same five minutes.
 const WINDOW: Seconds = Seconds(300);
 /// The fewest responses that count as a spike, whatever their share.
-const FEWEST: u64 = 10;
+const FEWEST_RESPONSES: u64 = 10;
 /// The smallest share of all responses that counts as a spike, in tenths of a percent.
-const SHARE: u64 = 50;
+const SMALLEST_SHARE: u64 = 50;
 /// A rise counts when the share is this many times that of the previous hour.
-const TIMES: u64 = 3;
+const RISE_FACTOR: u64 = 3;
 /// The fewest responses in the previous hour that allow a comparison.
-const COMPARED: u64 = 100;
+const FEWEST_TO_COMPARE: u64 = 100;
 /// The number of 422 responses for a single key that raises an alarm.
-const ONE_KEY: u64 = 5;
+const REFUSALS_OF_ONE_KEY: u64 = 5;
 
 /// The reason why a count of responses is a spike.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Why {
+enum SpikeReason {
     /// The share exceeds this threshold from `[normal]`, in tenths of a percent.
     AboveNormal(u64),
     /// The share is several times this share of the previous hour, in tenths of a percent.
@@ -43,10 +43,9 @@ pub(super) fn mismatches(snapshot: &Snapshot, normals: &Normals) -> Option<Alarm
     let rates = snapshot.rates.value()?;
     let (now, pick) = (snapshot.db_now, |minute: Minute| minute.mismatch);
     let why = match normals.get("422") {
-        Some(normal) => above(rates, now, pick, *normal),
-        None => {
-            rose(rates, now, pick).or_else(|| one_client(rates, now, snapshot.offenders.value()?))
-        }
+        Some(normal) => above_normal(rates, now, pick, *normal),
+        None => rise_in_hour(rates, now, pick)
+            .or_else(|| one_client(rates, now, snapshot.offenders.value()?)),
     }?;
     let next = "Tab 4 shows the client. Ask its team to use a new key for each payment. If rule I15 is \
      violated too, the fault is in the service.";
@@ -64,11 +63,11 @@ pub(super) fn mismatches(snapshot: &Snapshot, normals: &Normals) -> Option<Alarm
 /// Detects a spike of 409 responses, which mean that a key is still in use.
 pub(super) fn conflicts(snapshot: &Snapshot, normals: &Normals) -> impl Iterator<Item = Alarm> {
     let now = snapshot.db_now;
-    let told = snapshot.rates.value().and_then(|rates| {
+    let found = snapshot.rates.value().and_then(|rates| {
         let pick = |minute: Minute| minute.conflict;
         let why = match normals.get("409") {
-            Some(normal) => above(rates, now, pick, *normal),
-            None => rose(rates, now, pick),
+            Some(normal) => above_normal(rates, now, pick, *normal),
+            None => rise_in_hour(rates, now, pick),
         }?;
         let next = "Tab 4 shows which clients retry which keys. Do not touch records whose lease is \
          still active.";
@@ -82,31 +81,38 @@ pub(super) fn conflicts(snapshot: &Snapshot, normals: &Normals) -> impl Iterator
             next,
         ))
     });
-    told.into_iter()
+    found.into_iter()
 }
 
-fn above(rates: &Rates, now: Instant, pick: fn(Minute) -> u64, normal: u64) -> Option<Why> {
+fn above_normal(
+    rates: &Rates,
+    now: Instant,
+    pick: fn(Minute) -> u64,
+    normal: u64,
+) -> Option<SpikeReason> {
     let sum = rates.over(WINDOW, now);
-    (pick(sum) >= FEWEST && sum.share(pick(sum))? > normal).then_some(Why::AboveNormal(normal))
+    (pick(sum) >= FEWEST_RESPONSES && sum.share(pick(sum))? > normal)
+        .then_some(SpikeReason::AboveNormal(normal))
 }
 
-fn rose(rates: &Rates, now: Instant, pick: fn(Minute) -> u64) -> Option<Why> {
+fn rise_in_hour(rates: &Rates, now: Instant, pick: fn(Minute) -> u64) -> Option<SpikeReason> {
     let (sum, earlier) = (rates.over(WINDOW, now), rates.before(WINDOW, now));
-    if earlier.requests < COMPARED || !many(sum, pick) {
+    if earlier.requests < FEWEST_TO_COMPARE || !is_significant(sum, pick) {
         return None;
     }
     let before = earlier.share(pick(earlier))?;
-    (sum.share(pick(sum))? >= before.saturating_mul(TIMES)).then_some(Why::Rose(before))
+    (sum.share(pick(sum))? >= before.saturating_mul(RISE_FACTOR))
+        .then_some(SpikeReason::Rose(before))
 }
 
-fn one_client(rates: &Rates, now: Instant, offenders: &[Offender]) -> Option<Why> {
+fn one_client(rates: &Rates, now: Instant, offenders: &[Offender]) -> Option<SpikeReason> {
     let sum = rates.over(WINDOW, now);
     let worst = offenders
         .iter()
         .filter(|one| one.key.is_some())
         .max_by_key(|one| one.mismatches)?;
-    if worst.mismatches >= ONE_KEY && sum.mismatch >= ONE_KEY {
-        return Some(Why::OneKey(worst.scope.clone()));
+    if worst.mismatches >= REFUSALS_OF_ONE_KEY && sum.mismatch >= REFUSALS_OF_ONE_KEY {
+        return Some(SpikeReason::OneKey(worst.scope.clone()));
     }
     let mut clients: BTreeMap<&Scope, u64> = BTreeMap::new();
     for one in offenders {
@@ -115,22 +121,25 @@ fn one_client(rates: &Rates, now: Instant, offenders: &[Offender]) -> Option<Why
     }
     let all = clients.values().copied().fold(0, u64::saturating_add);
     let (client, count) = clients.into_iter().max_by_key(|(_, count)| *count)?;
-    (many(sum, |minute| minute.mismatch) && count.saturating_mul(2) >= all)
-        .then(|| Why::OneClient(client.clone()))
+    (is_significant(sum, |minute| minute.mismatch) && count.saturating_mul(2) >= all)
+        .then(|| SpikeReason::OneClient(client.clone()))
 }
 
 /// Returns true if both the count and the share are high enough for an alarm.
-fn many(sum: Minute, pick: fn(Minute) -> u64) -> bool {
-    pick(sum) >= FEWEST && sum.share(pick(sum)).is_some_and(|share| share >= SHARE)
+fn is_significant(sum: Minute, pick: fn(Minute) -> u64) -> bool {
+    pick(sum) >= FEWEST_RESPONSES
+        && sum
+            .share(pick(sum))
+            .is_some_and(|share| share >= SMALLEST_SHARE)
 }
 
 fn alarm(
     code: &str,
-    words: &str,
+    summary: &str,
     rates: &Rates,
     now: Instant,
     pick: fn(Minute) -> u64,
-    why: &Why,
+    why: &SpikeReason,
     next: &str,
 ) -> Alarm {
     let sum = rates.over(WINDOW, now);
@@ -139,27 +148,27 @@ fn alarm(
         .share(count)
         .map_or_else(|| "share not known".to_owned(), percent);
     let why = match why {
-        Why::AboveNormal(normal) => format!("normal is under {}", percent(*normal)),
-        Why::Rose(before) => format!("it was {} in the hour before", percent(*before)),
-        Why::OneKey(client) => format!("most are for one key of {client}"),
-        Why::OneClient(client) => format!("most are from {client}"),
+        SpikeReason::AboveNormal(normal) => format!("normal is under {}", percent(*normal)),
+        SpikeReason::Rose(before) => format!("it was {} in the hour before", percent(*before)),
+        SpikeReason::OneKey(client) => format!("most are for one key of {client}"),
+        SpikeReason::OneClient(client) => format!("most are from {client}"),
     };
     let (first, rest) = why.split_at_checked(1).unwrap_or_default();
-    let loud = rates
+    let recent = rates
         .iter()
         .rev()
         .skip_while(|(_, minute)| pick(*minute) == 0);
-    let since = loud
-        .take_while(|(_, minute)| minute.share(pick(*minute)) >= Some(SHARE))
+    let since = recent
+        .take_while(|(_, minute)| minute.share(pick(*minute)) >= Some(SMALLEST_SHARE))
         .last()
         .map(|(at, _)| at);
     Alarm {
         since,
-        means: format!("{}{rest}.", first.to_uppercase()),
+        consequence: format!("{}{rest}.", first.to_uppercase()),
         ..Alarm::new(
             code,
             Level::Caution,
-            format!("{count} {words} ({code}, {share} in 5 min)"),
+            format!("{count} {summary} ({code}, {share} in 5 min)"),
             next,
         )
     }
@@ -212,12 +221,15 @@ mod tests {
     fn a_normal_that_is_given_decides() {
         let pick = |minute: Minute| minute.mismatch;
         assert_eq!(
-            above(&rates((400, 40), (0, 0)), now(), pick, 50),
-            Some(Why::AboveNormal(50))
+            above_normal(&rates((400, 40), (0, 0)), now(), pick, 50),
+            Some(SpikeReason::AboveNormal(50))
         );
-        assert_eq!(above(&rates((400, 40), (0, 0)), now(), pick, 100), None);
         assert_eq!(
-            above(&rates((12, 9), (0, 0)), now(), pick, 2),
+            above_normal(&rates((400, 40), (0, 0)), now(), pick, 100),
+            None
+        );
+        assert_eq!(
+            above_normal(&rates((12, 9), (0, 0)), now(), pick, 2),
             None,
             "too few to be a spike"
         );
@@ -227,21 +239,21 @@ mod tests {
     fn a_rise_needs_an_hour_to_compare_with() {
         let pick = |minute: Minute| minute.conflict;
         assert_eq!(
-            rose(&rates((400, 40), (400, 4)), now(), pick),
-            Some(Why::Rose(10))
+            rise_in_hour(&rates((400, 40), (400, 4)), now(), pick),
+            Some(SpikeReason::Rose(10))
         );
         assert_eq!(
-            rose(&rates((400, 40), (400, 20)), now(), pick),
+            rise_in_hour(&rates((400, 40), (400, 20)), now(), pick),
             None,
             "it is always like that here"
         );
         assert_eq!(
-            rose(&rates((400, 40), (50, 0)), now(), pick),
+            rise_in_hour(&rates((400, 40), (50, 0)), now(), pick),
             None,
             "nothing to compare with is no rise"
         );
         assert_eq!(
-            rose(&rates((4000, 40), (400, 0)), now(), pick),
+            rise_in_hour(&rates((4000, 40), (400, 0)), now(), pick),
             None,
             "one in a hundred wakes nobody"
         );
@@ -254,7 +266,7 @@ mod tests {
             offender("partner-fit", "SESSION", 8),
         ];
         let found = one_client(&rates((4000, 9), (0, 0)), now(), &one_key);
-        assert_eq!(found, Some(Why::OneKey(Scope::new("partner-fit"))));
+        assert_eq!(found, Some(SpikeReason::OneKey(Scope::new("partner-fit"))));
         let ordinary: Vec<Offender> = (0..40)
             .map(|n| offender("partner-fit", &n.to_string(), 1))
             .collect();
@@ -264,6 +276,9 @@ mod tests {
             "two in a hundred is an ordinary day"
         );
         let found = one_client(&rates((400, 40), (0, 0)), now(), &ordinary);
-        assert_eq!(found, Some(Why::OneClient(Scope::new("partner-fit"))));
+        assert_eq!(
+            found,
+            Some(SpikeReason::OneClient(Scope::new("partner-fit")))
+        );
     }
 }

@@ -19,8 +19,8 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
         counted(snapshot, Signal::Unknown),
     );
     let (n, state) = match (stuck_count.0.least(), unknown_count.0.least()) {
-        (_, 0) => (said(stuck_count), "stuck"),
-        (0, _) => (said(unknown_count), "with unknown outcome"),
+        (_, 0) => (format_count(stuck_count), "stuck"),
+        (0, _) => (format_count(unknown_count), "with unknown outcome"),
         (stuck, unknown) => {
             let most = stuck.max(unknown);
             let n = match at_risk.count.filter(|all| all.least() >= most) {
@@ -58,14 +58,14 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
         .flatten()
         .filter_map(|alarm| alarm.since)
         .min();
-    let (day, today) = (DAY.before(snapshot.db_now), began(snapshot));
+    let (day, today) = (DAY.before(snapshot.db_now), incident_start(snapshot));
     let older = if today.is_some() && oldest.is_some_and(|at| at <= day) {
         " Some are older than a day."
     } else {
         ""
     };
     Some(Alarm {
-        means: format!("Customers may have been charged.{retries}{older}"),
+        consequence: format!("Customers may have been charged.{retries}{older}"),
         money: at_risk.money.clone(),
         since: today.or(oldest),
         signal: first.signal,
@@ -80,7 +80,7 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
 
 /// Returns the creation time of the oldest record of the last day. Older ones say nothing about
 /// when an incident began.
-fn began(snapshot: &Snapshot) -> Option<Instant> {
+fn incident_start(snapshot: &Snapshot) -> Option<Instant> {
     let day = DAY.before(snapshot.db_now);
     let listed = snapshot
         .stuck
@@ -102,16 +102,16 @@ enum Source {
 }
 
 fn counted(snapshot: &Snapshot, signal: Signal) -> (Count, Source) {
-    match snapshot.pulse_of(signal) {
-        Some(pulse) => (pulse.count, Source::Count),
+    match snapshot.signal_count(signal) {
+        Some(counted) => (counted.count, Source::Count),
         None => (
-            incomplete::listed(snapshot, signal).map_or(Count::Exactly(0), |pulse| pulse.count),
+            incomplete::listed(snapshot, signal).map_or(Count::Exactly(0), |counted| counted.count),
             Source::List,
         ),
     }
 }
 
-fn said((count, source): (Count, Source)) -> String {
+fn format_count((count, source): (Count, Source)) -> String {
     match source {
         Source::Count => count.to_string(),
         Source::List => format!("{count}+"),

@@ -9,7 +9,7 @@ use payments::rule::{RuleReport, RuleState, Severity};
 /// The wording for each built-in rule: its id, the singular, the plural, and the words that follow
 /// the amount. Other rules are described by their own sentence.
 #[rustfmt::skip]
-const TOLD: &[(&str, &str, &str, &str)] = &[
+const WORDING: &[(&str, &str, &str, &str)] = &[
     ("I1", "order was paid more than once", "orders were paid more than once", "too much"),
     ("I2", "finished request has no stored response", "finished requests have no stored response", ""),
     ("I3", "payment and its record disagree", "payments and their records disagree", ""),
@@ -34,23 +34,23 @@ const TOLD: &[(&str, &str, &str, &str)] = &[
 
 pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     let mut alarms = Vec::new();
-    let mut unjudged = Vec::new();
+    let mut unchecked = Vec::new();
     for report in &snapshot.rules {
         match &report.state {
             RuleState::Holds { .. } | RuleState::Off { .. } => {}
-            RuleState::NotKnown { why } => unjudged.push((&report.rule.id, why)),
+            RuleState::NotKnown { why } => unchecked.push((&report.rule.id, why)),
             RuleState::Violated { since, .. } => {
                 let level = match report.rule.severity {
                     Severity::Critical => Level::Critical,
                     Severity::Unclear => Level::NotKnown,
                     Severity::Caution => Level::Caution,
                 };
-                let (what, means) = told(report);
+                let (what, consequence) = describe_violations(report);
                 let next = format!("See rule {} in tab 5. {}", report.rule.id, report.rule.next);
                 let rule = Some(report.rule.id.clone());
                 let (money, since) = (report.money(), Some(*since));
                 alarms.push(Alarm {
-                    means,
+                    consequence,
                     money,
                     since,
                     rule,
@@ -59,15 +59,15 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
             }
         }
     }
-    if let Some((id, why)) = unjudged.first() {
-        let more = unjudged.len().saturating_sub(1);
+    if let Some((id, why)) = unchecked.first() {
+        let more = unchecked.len().saturating_sub(1);
         let others = if more == 0 {
             String::new()
         } else {
             format!(" and {more} more")
         };
         let why = why.trim_end_matches('.');
-        let what = if unjudged.iter().all(|(id, _)| is_live_rule(id)) {
+        let what = if unchecked.iter().all(|(id, _)| is_live_rule(id)) {
             format!("Live reconciliation NOT KNOWN: {why}")
         } else {
             format!("Rule {id}{others} NOT KNOWN: {why}")
@@ -83,9 +83,10 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
 }
 
 /// Returns a summary of a rule's violations, and a sentence about the money affected.
-pub fn told(report: &RuleReport) -> (String, String) {
+pub fn describe_violations(report: &RuleReport) -> (String, String) {
     let count = report.count();
-    let Some((_, one, several, money)) = TOLD.iter().find(|(id, ..)| *id == report.rule.id) else {
+    let Some((_, one, several, money)) = WORDING.iter().find(|(id, ..)| *id == report.rule.id)
+    else {
         let s = if count == "1" { "" } else { "s" };
         let unclear = if report.rule.severity == Severity::Unclear {
             "could not be checked against a rule"
@@ -101,10 +102,10 @@ pub fn told(report: &RuleReport) -> (String, String) {
     let total = report.money();
     // The amount is a lower bound, because only one payment is listed for an order that was paid
     // three times.
-    let means = if money.is_empty() || total.is_empty() {
+    let consequence = if money.is_empty() || total.is_empty() {
         String::new()
     } else {
         format!("At least {total} {money}.")
     };
-    (what, means)
+    (what, consequence)
 }

@@ -100,6 +100,7 @@ mod tests {
             ("IDR", 100),
             ("KWD", 1_000),
             ("CLF", 10_000),
+            ("UYW", 10_000),
         ] {
             let case = cases
                 .split("WHEN ")

@@ -11,7 +11,7 @@ use crate::locked;
 use crate::question::Question;
 use crate::reading::{Fit, Given, only};
 use crate::rows::rows;
-use monitor::snapshot::Doubt;
+use monitor::snapshot::DataWarning;
 use monitor::store_error::StoreError;
 use payments::time::{Instant, Seconds, age, clock, words};
 
@@ -70,12 +70,12 @@ enum Role {
 #[derive(Default)]
 pub(super) struct Doubts {
     pub(super) behind: Seconds,
-    pub(super) doubts: Vec<Doubt>,
+    pub(super) doubts: Vec<DataWarning>,
 }
 
 impl Doubts {
     fn add(&mut self, what: String, next: &str) {
-        self.doubts.push(Doubt {
+        self.doubts.push(DataWarning {
             what,
             next: next.to_owned(),
         });

@@ -2,7 +2,7 @@
 
 use super::Reader;
 use super::column::Field;
-use monitor::snapshot::{Pulse, Signal};
+use monitor::snapshot::{Signal, SignalCount};
 use monitor::store_error::StoreError;
 use payments::live::SetAside;
 use payments::money::{AtRisk, Count, Money, Totals};
@@ -80,8 +80,8 @@ impl Line {
 
 /// Folds the rows of `get_pulse`, one per signal and currency, into one value per signal and the money at risk.
 /// A signal without a row is not known, and stays out; so does one of which none was met before the counting stopped.
-pub(crate) fn pulses(lines: &[Line]) -> (Vec<Pulse>, Option<AtRisk>) {
-    let mut pulses: Vec<Pulse> = Vec::new();
+pub(crate) fn pulses(lines: &[Line]) -> (Vec<SignalCount>, Option<AtRisk>) {
+    let mut pulses: Vec<SignalCount> = Vec::new();
     // Everything that is unknown, or stuck without that: each payment once.
     let mut at_risk = AtRisk::default();
     for line in lines {
@@ -107,7 +107,7 @@ pub(crate) fn pulses(lines: &[Line]) -> (Vec<Pulse>, Option<AtRisk>) {
             .iter()
             .position(|pulse| pulse.signal == signal)
             .map(|place| pulses.swap_remove(place));
-        let mut pulse = known.unwrap_or(Pulse {
+        let mut pulse = known.unwrap_or(SignalCount {
             signal,
             count: Count::Exactly(0),
             money: Totals::default(),

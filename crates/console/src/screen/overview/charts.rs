@@ -9,7 +9,7 @@ use crate::ui::widgets::chart::{Chart, SCALE};
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
 use monitor::cause;
-use monitor::snapshot::{Signal, Snapshot, WhatChanged};
+use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use payments::record::Record;
 use payments::time::{clock, since};
 
@@ -68,7 +68,7 @@ pub fn view(
 fn waiting(world: &World, snapshot: &Snapshot, axis: Axis, width: usize, rows: usize) -> Vec<Line> {
     let records = world.waiting();
     let counted = [Signal::Stuck, Signal::Unknown]
-        .map(|signal| snapshot.pulse_of(signal).map_or(0, |p| p.count.least()));
+        .map(|signal| snapshot.signal_count(signal).map_or(0, |p| p.count.least()));
     let all = counted.into_iter().max().unwrap_or(0);
     let listed = u64::try_from(records.len()).unwrap_or(0);
     // The poll returns only the oldest payments, so the start times of the others are not known.
@@ -107,9 +107,9 @@ fn waiting(world: &World, snapshot: &Snapshot, axis: Axis, width: usize, rows: u
 }
 
 /// Returns the newest changes within the axis, each with its column.
-fn marks(snapshot: &Snapshot, axis: Axis, width: usize) -> Vec<(usize, &WhatChanged)> {
-    let place = |change: &'_ WhatChanged| axis.place(change.at, width);
-    let mut marks: Vec<(usize, &WhatChanged)> = cause::telling(snapshot)
+fn marks(snapshot: &Snapshot, axis: Axis, width: usize) -> Vec<(usize, &ChangeEvent)> {
+    let place = |change: &'_ ChangeEvent| axis.place(change.at, width);
+    let mut marks: Vec<(usize, &ChangeEvent)> = cause::relevant_changes(snapshot)
         .filter_map(|change| Some((place(change)?, change)))
         .collect();
     marks.sort_by_key(|(_, change)| change.at);
@@ -118,7 +118,7 @@ fn marks(snapshot: &Snapshot, axis: Axis, width: usize) -> Vec<(usize, &WhatChan
     marks
 }
 
-fn mark_row(marks: &[(usize, &WhatChanged)], width: usize) -> Line {
+fn mark_row(marks: &[(usize, &ChangeEvent)], width: usize) -> Line {
     let mut row: Vec<&str> = vec![" "; width];
     let mut free = 0;
     for ((place, _), number) in marks.iter().zip(NUMBERS) {
@@ -132,7 +132,7 @@ fn mark_row(marks: &[(usize, &WhatChanged)], width: usize) -> Line {
     Line::new(Role::Info, format!("{:>SCALE$}{}", "", row.concat()))
 }
 
-fn legend(marks: &[(usize, &WhatChanged)], width: usize) -> Vec<Line> {
+fn legend(marks: &[(usize, &ChangeEvent)], width: usize) -> Vec<Line> {
     let said = marks.iter().zip(NUMBERS).map(|((_, change), number)| {
         let words = if change.kind == "deploy" {
             change.what.clone()

@@ -138,8 +138,8 @@ fn pulse(
     }
     // A count of zero is not trusted while rows may be hidden or stale.
     let counted = snapshot
-        .pulse_of(signal)
-        .filter(|pulse| pulse.count.least() > 0 || snapshot.doubts.is_empty());
+        .signal_count(signal)
+        .filter(|pulse| pulse.count.least() > 0 || snapshot.warnings.is_empty());
     let Some(pulse) = counted else {
         return (signal != Signal::Xmin).then(|| Row::not_known(name));
     };
@@ -180,7 +180,7 @@ fn pulse(
     } else {
         Vec::new()
     };
-    let normal = world.setup.normals.get(signal.word()).map_or_else(
+    let normal = world.setup.normals.get(signal.as_str()).map_or_else(
         || if main { "0".into() } else { String::new() },
         ToString::to_string,
     );

@@ -9,7 +9,7 @@ use crate::world::picture::Freshness;
 use monitor::alarm::{self, Alarm, Assessment, Level};
 use monitor::approvals::waiting_sentence;
 use monitor::cause::{self, Group};
-use monitor::snapshot::{Signal, Snapshot, WhatChanged};
+use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use monitor::store_error::StoreError;
 use monitor::trend::History;
 use payments::live::{SetAside, is_live_rule};
@@ -66,7 +66,9 @@ fn item_of(alarm: &Alarm) -> Option<Item> {
         return Some(Item::Screen(ScreenId::SETTLEMENT));
     }
     let Some(signal) = alarm.signal else {
-        return alarm.is_wave().then_some(Item::Screen(ScreenId::CONFLICTS));
+        return alarm
+            .is_spike()
+            .then_some(Item::Screen(ScreenId::CONFLICTS));
     };
     let screen = match signal {
         Signal::Stuck => ScreenId::STUCK,
@@ -88,7 +90,7 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
         rows: Vec::new(),
         width,
     };
-    match assessment.told().first() {
+    match assessment.shown().first() {
         None => story.calm(world, assessment, old),
         Some(first) => {
             story.headline(first);
@@ -105,7 +107,7 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
             }
         }
     }
-    match (old, assessment.told().first()) {
+    match (old, assessment.shown().first()) {
         (Some(old), _) => story.labelled("DO", Line::plain(old), None),
         (None, Some(first)) if assessment.waiting.is_some() => story.ask(world, snapshot, first),
         (None, Some(first)) => story.labelled(
@@ -233,10 +235,10 @@ impl Story {
         let what = if short {
             first.what.to_uppercase()
         } else {
-            first.level.word().to_owned()
+            first.level.as_str().to_owned()
         };
         let words = if short {
-            first.means.clone()
+            first.consequence.clone()
         } else {
             first.sentence()
         };
@@ -261,9 +263,9 @@ impl Story {
             first.money.to_string()
         };
         let money =
-            (!first.means.contains(&money)).then(|| Line::plain(money.replace(" + ", " · ")));
+            (!first.consequence.contains(&money)).then(|| Line::plain(money.replace(" + ", " · ")));
         let since = first.since.map(|since| {
-            let is_exact = age(since, at) < Seconds(3_600) && !first.is_wave();
+            let is_exact = age(since, at) < Seconds(3_600) && !first.is_spike();
             let when = if is_exact {
                 clock(since)
             } else {
@@ -283,7 +285,7 @@ impl Story {
     }
 
     fn calm(&mut self, world: &World, assessment: &Assessment, old: Option<&str>) {
-        let calm = &assessment.calm;
+        let calm = &assessment.all_clear;
         let line = match old {
             // A stale snapshot without alarms says nothing about the present.
             Some(_) => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then(format!(
@@ -326,7 +328,7 @@ impl Story {
                 None,
             );
         }
-        if let Some(off) = cause::no_recovery(snapshot) {
+        if let Some(off) = cause::recoverer_switched_off(snapshot) {
             self.aside(
                 "no recovery",
                 &format!("{} ({})", off.what, time::since(off.at, at)),
@@ -347,7 +349,7 @@ impl Story {
     fn before(&mut self, first: &Alarm, snapshot: &Snapshot) {
         let Some(since) = first.since else { return };
         let changes = cause::changed_before(
-            Seconds(if first.is_wave() { 60 } else { 1 }).after(since),
+            Seconds(if first.is_spike() { 60 } else { 1 }).after(since),
             snapshot,
         );
         self.heading(
@@ -368,10 +370,10 @@ impl Story {
         {
             self.aside("oldest case", &oldest.detail);
         }
-        self.changes(&changes, Some(since).filter(|_| !first.is_wave()));
+        self.changes(&changes, Some(since).filter(|_| !first.is_spike()));
     }
 
-    fn changes(&mut self, changes: &[&WhatChanged], since: Option<Instant>) {
+    fn changes(&mut self, changes: &[&ChangeEvent], since: Option<Instant>) {
         for change in changes.iter().take(CHANGES) {
             let when = match since.map(|since| age(change.at, since)) {
                 Some(Seconds(0)) => "just before".to_owned(),
@@ -432,7 +434,7 @@ impl Story {
             line.and(Role::Dim, " (read-only, charges nothing)"),
             None,
         );
-        if let Some(off) = cause::no_recovery(snapshot) {
+        if let Some(off) = cause::recoverer_switched_off(snapshot) {
             let who = off.who.as_deref().unwrap_or("its owner");
             self.labelled(
                 "",
@@ -481,7 +483,7 @@ impl Story {
             match &report.state {
                 RuleState::Violated { .. } => {
                     agrees = false;
-                    let (what, means) = alarm::told(report);
+                    let (what, means) = alarm::describe_violations(report);
                     let money = if means.is_empty() {
                         report.money().to_string()
                     } else {
@@ -521,7 +523,7 @@ impl Story {
         let has_no_part =
             |alarm: &&Alarm| alarm.rule.as_ref().is_none_or(|rule| !is_live_rule(rule));
         let others: Vec<&Alarm> = assessment
-            .told()
+            .shown()
             .into_iter()
             .skip(1)
             .filter(has_no_part)
@@ -531,10 +533,10 @@ impl Story {
         }
         self.heading("ALSO", "");
         for alarm in others.iter().take(OTHERS) {
-            let money = if alarm.means.is_empty() {
+            let money = if alarm.consequence.is_empty() {
                 alarm.money.to_string()
             } else {
-                alarm.means.clone()
+                alarm.consequence.clone()
             };
             self.alarm(alarm.level, &alarm.what, &money, item_of(alarm).as_ref());
         }
@@ -568,7 +570,7 @@ fn trend(world: &World, first: &Alarm, at: Instant) -> Option<String> {
     }
     let snapshot = world.snapshot()?;
     let waiting = world.waiting();
-    let counted = snapshot.pulse_of(signal)?.count.least();
+    let counted = snapshot.signal_count(signal)?.count.least();
     if u64::try_from(waiting.len()).is_ok_and(|listed| listed < counted) {
         return None;
     }

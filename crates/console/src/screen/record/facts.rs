@@ -113,7 +113,7 @@ fn next_try(world: &World, now: Now) -> String {
         return "not known".into();
     };
     match (
-        cause::no_recovery(snapshot),
+        cause::recoverer_switched_off(snapshot),
         snapshot
             .recoverer
             .value()

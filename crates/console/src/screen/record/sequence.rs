@@ -18,10 +18,13 @@ pub fn lines(world: &World, id: &RecordId, width: usize) -> Option<Vec<Line>> {
         .provider
         .as_ref()
         .map_or("provider", |name| name.as_str());
-    let deaths = world.snapshot().map(cause::deaths).unwrap_or_default();
+    let deaths = world
+        .snapshot()
+        .map(cause::worker_exits)
+        .unwrap_or_default();
     let sequence = Sequence::from_timeline(entries, provider, &deaths);
     let mut lines = lanes::drawing(&sequence, width, world.setup.look.charset())?;
-    if let Some(off) = cause::no_recovery(world.snapshot()?) {
+    if let Some(off) = cause::recoverer_switched_off(world.snapshot()?) {
         let who = off
             .who
             .as_ref()
