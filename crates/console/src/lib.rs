@@ -24,6 +24,7 @@ pub mod screen;
 pub mod sheet;
 pub mod sides;
 pub mod tab;
+pub mod texts;
 pub mod ui;
 pub mod update;
 pub mod view;

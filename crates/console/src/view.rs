@@ -11,6 +11,7 @@ use crate::keys::keymap::{self, AppCommand, Command, RowCommand, TicketCommand};
 use crate::model::{Model, Typing};
 use crate::place::{Place, ScreenId};
 use crate::screen::record;
+use crate::texts::DATABASE_LOST;
 use crate::ui::layout::{LayoutSize, Page, bottom, inset, top};
 use crate::ui::widgets::band::{self, Band};
 use crate::ui::widgets::footer;
@@ -308,7 +309,7 @@ fn lost_banner(model: &Model, now: Now) -> String {
     } else {
         "No data has been read yet.".to_owned()
     };
-    format!("XX DATABASE LOST{since}. {seen} Actions are off. XX")
+    format!("XX {DATABASE_LOST}{since}. {seen} Actions are off. XX")
 }
 
 fn notice(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness, now: Now) {

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use crate::keys::keymap::Command;
 use crate::msg::GuardMsg;
 use crate::place::TimeFormat;
+use crate::texts::READ_ONLY;
 use crate::ui::Look;
 use guard::action::Request;
 use guard::plan::step_for;
@@ -237,7 +238,7 @@ impl World {
             );
         }
         if self.setup.acting == Acting::Off {
-            return Some("Read-only mode. Restart with --act to make changes.".into());
+            return Some(READ_ONLY.into());
         }
         match &self.facts {
             None => Some(

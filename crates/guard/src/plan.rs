@@ -37,6 +37,9 @@ pub(super) use pending_command::{COMMAND_PART, command_part};
 pub use pending_command::{PendingCommand, promised_command};
 pub use phrase::Phrase;
 
+/// The refusal of a plan whose time has run out.
+pub const EXPIRED: &str = "The plan has expired.";
+
 /// A plan for one change of one record at one version. Not `Clone`: it is used up by arming it.
 #[derive(Debug)]
 pub struct Plan {

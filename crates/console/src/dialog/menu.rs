@@ -10,6 +10,7 @@ use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope, label};
 use crate::list::moved;
 use crate::out::{MarkChange, Open, Out, Start};
 use crate::screen::record::next_lines;
+use crate::texts::NOTHING_SENT;
 use crate::ui::widgets::panel::dialog;
 use crate::ui::widgets::table::mark;
 use crate::ui::{Canvas, Line, Role};
@@ -106,7 +107,7 @@ impl Menu {
         );
         lines.extend([
             Line::empty(),
-            Line::new(Role::Dim, "Nothing has been sent. Esc closes this menu."),
+            Line::new(Role::Dim, format!("{NOTHING_SENT}. Esc closes this menu.")),
         ]);
         if self.id.is_none() {
             lines.push(Line::plain(

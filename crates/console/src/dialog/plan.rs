@@ -249,7 +249,7 @@ impl PlanDialog {
             .one()
             .and_then(|one| one.second.over(world.picture.db_now(now)));
         if self.plans().iter().any(|plan| now.0 > plan.expires_at()) {
-            self.steps.refuse(plan_again("The plan has expired."));
+            self.steps.refuse(plan_again(guard::plan::EXPIRED));
         } else if let Some(why) = over.filter(|_| self.steps.is_open()) {
             self.steps.refuse(Refused::new(
                 why,

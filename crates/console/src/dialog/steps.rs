@@ -6,6 +6,7 @@ use crate::keys::field::Field;
 use crate::keys::input::OnScreen;
 use crate::msg::Acted;
 use crate::out::Start;
+use crate::texts::{MORE_TO_TYPE, PHRASE_MATCHES};
 use crate::ui::{Line, Role};
 use guard::action::Request;
 use guard::log::{LogEntry, Outcome};
@@ -139,10 +140,12 @@ impl Steps {
             self.on_screen.can_be_answered(now),
             phrase.left(typed),
         ) {
-            (true, true, _) => Line::new(Role::Write, format!(" matches: Enter {does} the plan ")),
+            (true, true, _) => {
+                Line::new(Role::Write, format!(" {PHRASE_MATCHES} {does} the plan "))
+            }
             (true, false, _) => Line::new(Role::Write, " matches "),
             (false, _, Some(left)) => {
-                Line::new(Role::Dim, format!("incomplete ({left} more to type)"))
+                Line::new(Role::Dim, format!("incomplete ({left} {MORE_TO_TYPE})"))
             }
             (false, _, None) => Line::new(
                 Role::Caution,

@@ -14,6 +14,7 @@ use crate::model::{Leave, Model, Typing};
 use crate::out::{Go, Open, Out, Start};
 use crate::place::{Focus, Place, ScreenId};
 use crate::screen::{overview, record};
+use crate::texts::TYPED_TOO_FAST;
 use guard::action::Request;
 use payments::time::Now;
 
@@ -25,8 +26,7 @@ pub fn press(model: &mut Model, chord: Chord, now: Now) -> Out {
         Verdict::Burst(_) if scopes.contains(&Scope::Phrase) => {
             line::edit(model, |phrase| phrase.set(""));
             return Out::caution(
-                "The input was too fast to be typed, so the phrase was cleared. Type it \
-                 again.",
+                format!("{TYPED_TOO_FAST}, so the phrase was cleared. Type it again."),
                 now,
             );
         }

@@ -7,6 +7,7 @@ use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope};
 use crate::model::{LineInput, Model, Typing};
 use crate::out::{Open, Out};
 use crate::place::Focus;
+use crate::texts::NO_PASTING;
 use payments::time::Now;
 
 /// The maximum length of a filter or a command.
@@ -38,7 +39,7 @@ pub(super) fn paste(model: &mut Model, text: &str, now: Now) -> Out {
     };
     match model.scopes(now).first() {
         Some(Scope::Phrase) => {
-            return Out::caution("Pasting is disabled here. Type the phrase.", now);
+            return Out::caution(NO_PASTING, now);
         }
         Some(scope) if scope.takes_text() => edit(model, |field| field.paste(text)),
         _ => {

@@ -154,7 +154,7 @@ impl Plan {
     /// Checks on freshly read facts that the plan is still valid.
     fn still_true(&self, facts: &RecordFacts, context: &Context, now: Now) -> Result<(), Refused> {
         if now.0 > self.expires_at || now.0 < self.made_at {
-            return Err(Refused::new("The plan has expired.", AGAIN));
+            return Err(Refused::new(super::EXPIRED, AGAIN));
         }
         self.unchanged(facts, context, now)
     }

@@ -230,7 +230,7 @@ impl BulkPlan {
         }
         if now.0 > self.expires_at || now.0 < self.made_at {
             return Err(Refused::new(
-                "The plan has expired.",
+                super::EXPIRED,
                 "Nothing was sent. Make a new plan.",
             ));
         }

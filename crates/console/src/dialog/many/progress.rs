@@ -3,6 +3,7 @@
 use super::{Entry, Many};
 use crate::decision;
 use crate::dialog::steps::{Finished, Phase, Steps, Wish};
+use crate::texts::CANARY_DONE;
 use crate::ui::{Line, Role};
 use crate::world::World;
 use guard::log::Outcome;
@@ -40,7 +41,7 @@ pub fn running(world: &World, bulk: &Many, steps: &Steps, now: Now) -> Vec<Line>
         _ if waits => {
             let rules = world.snapshot().map_or(&[][..], |s| &s.rules);
             let unread = bulk.armed.as_ref().map_or(0, |armed| armed.unread(rules));
-            Line::new(Role::Info, " i The canary is done. ").then(format!(
+            Line::new(Role::Info, format!(" i {CANARY_DONE} ")).then(format!(
                 "The rules are checked again before the rest start; {unread} still to check."
             ))
         }

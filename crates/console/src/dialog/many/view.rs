@@ -2,6 +2,7 @@
 
 use super::{Many, progress};
 use crate::dialog::steps::{self, Phase, Steps};
+use crate::texts::{NOTHING_SENT, WILL_NOT_HAPPEN};
 use crate::ui::{Line, Role};
 use crate::world::World;
 use guard::plan::{Baseline, BulkPlan, BulkRequest, LeftOut, Plan};
@@ -32,7 +33,7 @@ impl Many {
                     self.read.len(),
                     self.targets.len()
                 )),
-                Line::new(Role::Dim, "Nothing has been sent. Esc cancels."),
+                Line::new(Role::Dim, format!("{NOTHING_SENT}. Esc cancels.")),
             ],
             (Phase::Plan, Some(plan)) => plan_lines(world, self, plan, width, now),
             (Phase::Reason, Some(plan)) => {
@@ -206,7 +207,7 @@ fn terms(world: &World, request: BulkRequest, plan: &BulkPlan) -> Vec<Line> {
     }
     line("THE RUN STOPS ON", &stops);
     if let Some(wording) = wording {
-        line("WHAT WILL NOT HAPPEN", &wording.will_not);
+        line(WILL_NOT_HAPPEN, &wording.will_not);
         line("CANNOT BE UNDONE", &wording.cannot_undo);
     }
     lines

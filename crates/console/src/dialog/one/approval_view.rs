@@ -4,6 +4,7 @@ use super::One;
 use super::view::{expiry, words_of};
 use crate::dialog::second::{Answering, PlanGoal, Second};
 use crate::dialog::steps::row;
+use crate::texts::NEEDS_APPROVAL;
 use crate::ui::{Line, Role};
 use guard::approval::{ApprovalProgress, ApprovalRequest, ApprovalState, Need};
 use guard::plan::Words;
@@ -22,7 +23,7 @@ pub fn standing_lines(standing: &ApprovalProgress) -> Vec<Line> {
         ApprovalProgress::NotNeeded => return Vec::new(),
         ApprovalProgress::ToAsk { why, last } => {
             let mut lines =
-                vec![Line::new(Role::Caution, " ! This plan needs approval. ").then(why.clone())];
+                vec![Line::new(Role::Caution, format!(" ! {NEEDS_APPROVAL} ")).then(why.clone())];
             if let Some(last) = last {
                 lines.push(indented(format!(
                     "Previous request {}: {}. {}",

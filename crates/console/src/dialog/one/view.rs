@@ -6,6 +6,7 @@ use crate::dialog::second::{PlanGoal, Second};
 use crate::dialog::steps::{Finished, Phase, Steps, Wish, row};
 use crate::handed;
 use crate::screen::record::next_lines;
+use crate::texts::{NOTHING_SENT, WILL_NOT_HAPPEN};
 use crate::ui::{Line, Role};
 use crate::world::{SecondOperator, World};
 use guard::action::{ConfirmLevel, Request};
@@ -57,7 +58,7 @@ impl One {
         let context = &world.setup.context;
         match (&steps.phase, &self.second, &self.plan) {
             (Phase::Preparing, ..) => {
-                vec![Line::plain("Reading the record. Nothing has been sent.")]
+                vec![Line::plain(format!("Reading the record. {NOTHING_SENT}."))]
             }
             (Phase::Plan, Second::Reading(answering), _) => {
                 second::request_lines(answering, context)
@@ -83,7 +84,7 @@ impl One {
                     "Rereading the record to check that nothing the plan relies on has \
                      changed.",
                 ),
-                Line::new(Role::Dim, "Nothing has been sent yet. Esc cancels."),
+                Line::new(Role::Dim, format!("{NOTHING_SENT} yet. Esc cancels.")),
             ],
             (Phase::Acting, ..) if steps.wish == Wish::Leave => vec![
                 Line::new(Role::Write, " SENT ").and(Role::Caution, "  no response yet."),
@@ -231,7 +232,7 @@ pub fn words_of(hash: &PlanHash, promises: &[PlanLine], wording: &Wording) -> Ve
         )));
     }
     lines.push(Line::empty());
-    lines.push(row("WHAT WILL NOT HAPPEN", &wording.will_not));
+    lines.push(row(WILL_NOT_HAPPEN, &wording.will_not));
     lines.push(row("RELIES ON", wording.relies_on.join(" · ")));
     lines.push(row("CANNOT BE UNDONE", &wording.cannot_undo));
     lines.push(row("IF A STEP FAILS", &wording.if_it_fails));
