@@ -378,7 +378,10 @@ async fn a_decision_is_stored_taken_and_closed() {
     citus.worker.kill9().unwrap();
     let away = store.poll().await.unwrap();
     assert!(
-        away.signals.unanswered().unwrap().contains("is away"),
+        away.signals
+            .unanswered()
+            .unwrap()
+            .contains("tables is unreachable"),
         "{away:?}"
     );
 }
@@ -393,10 +396,7 @@ async fn doctor_and_init_see_the_shards() {
         .with("UNSTUCK_DATABASE_URL", &url)
         .file("unstuck.toml", TEAM);
     let said = place.run(&["doctor"]).said;
-    assert!(
-        said.contains("On Citus direct writes are off, because"),
-        "{said}"
-    );
+    assert!(said.contains("off on Citus, because"), "{said}");
 
     let by_order = "CREATE INDEX CONCURRENTLY ON charges (\"order_no\")";
     let lacks_it = async |store: PgStore| {

@@ -98,11 +98,11 @@ async fn check_show_and_doctor_tell_of_an_incident() {
     let doctor = place.run(&["doctor"]);
     for line in [
         "ok  database:",
-        "ok  profile: reference",
-        "ok  environment: both sides say demo",
+        "ok  mapping: reference",
+        "ok  environment: the database and the configuration both say demo",
         "ok  rights:",
         "ok  actions:",
-        "ok  contract:",
+        "ok  queries:",
         "ok  clocks:",
         "ok  indexes:",
         "!!  providers: none is configured",

@@ -119,7 +119,7 @@ async fn with_the_systems_programs_hidden_the_bundled_server_runs_and_says_so() 
         cluster
             .source()
             .to_string()
-            .ends_with("(bundled, no server time-outs)")
+            .ends_with("(bundled, no server timeouts)")
     );
     assert!(!cluster.source().has_server_timeouts());
 }

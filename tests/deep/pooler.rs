@@ -200,7 +200,7 @@ async fn a_pooler_with_one_connection_is_paused_and_restarted() {
         if mode == "transaction" {
             while store.poll().await.is_ok() {}
             let why = store.poll().await.unwrap_err().to_string();
-            assert!(why.contains("a pooler that is paused"), "{why}");
+            assert!(why.contains("pooler is paused"), "{why}");
         } else {
             back().await;
         }
@@ -223,7 +223,7 @@ async fn a_pooler_with_one_connection_is_paused_and_restarted() {
                 .await
                 .unwrap_err()
                 .to_string()
-                .contains("nothing listens at")
+                .contains("nothing is listening")
         );
         pooler.process = pooler.command.spawn().unwrap();
         back().await;

@@ -71,15 +71,13 @@ async fn only_charges_that_are_surely_too_many_are_on_the_sheet() {
     let ran = place.run(&["triage", "ord_20", "--refunds", "refunds.csv"]);
     let left = TWICE - REFUNDED - IN_DOUBT;
     assert!(
-        ran.said.contains(&format!(
-            "{left} charges to give back, EUR {}.00",
-            left * 20
-        )),
+        ran.said
+            .contains(&format!("{left} charges to refund, EUR {}.00", left * 20)),
         "{ran:?}"
     );
     assert!(
-        ran.said.contains(&format!("refunded already: {REFUNDED} "))
-            && ran.said.contains("a person has to look"),
+        ran.said.contains(&format!("already refunded: {REFUNDED} "))
+            && ran.said.contains("because in doubt"),
         "{ran:?}"
     );
     let sheet = std::fs::read_to_string(place.path().join("refunds.csv")).unwrap();

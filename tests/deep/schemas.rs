@@ -114,7 +114,7 @@ async fn what_nobody_confirmed_is_said_by_init_check_doctor_and_the_first_screen
         5,
     )
     .await;
-    let guess = "Not confirmed in unstuck.toml: payments.amount_unit";
+    let guess = "unstuck.toml are not confirmed yet: payments.amount_unit";
     for said in [
         &shop.said,
         &shop.place.run(&["check"]).said,
@@ -141,7 +141,10 @@ async fn old_rows_with_a_status_that_nobody_can_read_are_never_good() {
         let said = Described::new(&shape, 40, 5).await.check(&[]);
         assert_eq!(said["exit_code"], json!(3), "{said}");
         assert!(
-            said["line"].as_str().unwrap().contains("What status Q7 of"),
+            said["line"]
+                .as_str()
+                .unwrap()
+                .contains("meaning of status Q7 in"),
             "{said}"
         );
     }

@@ -31,6 +31,12 @@ use crate::support::cluster::own;
 use crate::support::command::Place;
 use crate::support::store::{Ground, Tables, demo, policy};
 
+/// What `doctor` says when schema `unstuck` has not been changed.
+const SCHEMA_IS_CURRENT: &str = "match what this version installs";
+
+/// The line of `doctor` that appears when a query failed, or when no query is turned off.
+const QUERIES_LINE: &str = "queries:";
+
 /// Spreads every table over two new servers. The tables as they were stay in schema `whole`.
 async fn spread(ground: &mut Ground) -> [Cluster; 2] {
     let shards = [own().await, own().await];
@@ -280,11 +286,11 @@ async fn the_reference_tables_are_read_and_noted_and_no_payment_is_changed() {
     let store = ground.store();
     let said = doctor(&ground, "");
     assert!(
-        said.contains("--  off: finish.adopt, ") && said.contains("not one commit"),
+        said.contains("--  off: finish.adopt, ") && said.contains("would not commit together"),
         "{said}"
     );
     assert!(
-        said.contains("run unstuck doctor on each") && !said.contains("CREATE INDEX"),
+        said.contains("unstuck doctor on each") && !said.contains("CREATE INDEX"),
         "{said}"
     );
 
@@ -294,7 +300,7 @@ async fn the_reference_tables_are_read_and_noted_and_no_payment_is_changed() {
     let half = store.poll().await.unwrap();
     let why = half.signals.unanswered().unwrap();
     assert!(
-        why.contains("holds a part of the tables is away") && why.contains("shard1"),
+        why.contains("part of the tables is unreachable") && why.contains("shard1"),
         "{why}"
     );
     shards[1].restart().await.unwrap();
@@ -365,12 +371,12 @@ async fn over_a_mapping_people_decide_as_on_one_server() {
     );
     let said = doctor(&ground, DESCRIBED);
     assert!(
-        said.contains("rows of public.payments are on other servers")
+        said.contains("rows of public.payments are stored on other servers")
             && said.contains("finish.hold"),
         "{said}"
     );
     assert!(
-        said.contains("is as this version installs it") && !said.contains("contract:"),
+        said.contains(SCHEMA_IS_CURRENT) && !said.contains(QUERIES_LINE),
         "{said}"
     );
 }
@@ -440,9 +446,9 @@ async fn a_decision_is_stored(ground: &mut Ground, options: StoreOptions) {
 
 fn doctor_says_that_writes_are_off(ground: &Ground, configuration: &str) {
     let said = doctor(ground, configuration);
-    assert!(said.contains("On Citus direct writes are off"), "{said}");
+    assert!(said.contains("Direct writes are off on Citus"), "{said}");
     assert!(
-        said.contains("is as this version installs it") && !said.contains("contract:"),
+        said.contains(SCHEMA_IS_CURRENT) && !said.contains(QUERIES_LINE),
         "{said}"
     );
 }
@@ -502,7 +508,7 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
         .unwrap()
         .state;
     assert!(
-        matches!(sagas, RuleState::Off { why } if why.contains("cannot run it: complex joins")),
+        matches!(sagas, RuleState::Off { why } if why.contains("support the statement: complex joins")),
         "{sagas:?}"
     );
     assert!(
@@ -510,13 +516,13 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
             .stuck
             .unanswered()
             .unwrap()
-            .contains("Citus would copy more than 16 MB")
+            .contains("copy more than 16 MB")
     );
     assert_eq!(
         snapshot.signal_count(Signal::Stuck).unwrap().count.least(),
         2
     );
-    assert!(doctor(&ground, "").contains("--  off: I13: "));
+    assert!(doctor(&ground, "").contains("--  off: rule I13: "));
 
     failing(
         &mut ground,
@@ -529,7 +535,7 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
     assert!(
         facts.off.iter().any(|off| off.question == "I6"
             && off.lack == DisabledReason::Off
-            && off.why.contains("Citus cannot run it: Distributed")),
+            && off.why.contains("Citus cannot run this query: Distributed")),
         "{facts:?}"
     );
 }

@@ -31,6 +31,9 @@ use crate::support::launch::Launch;
 use crate::support::seat::step;
 use crate::support::store::{Ground, Tables};
 
+/// The data warning of a standby that is behind its primary.
+const LAGGING: &str = "this standby shows the primary's data";
+
 /// A streaming copy of a cluster; it ends with this value, its files with the cluster.
 struct Standby {
     programs: PathBuf,
@@ -215,11 +218,9 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
         "{:?}",
         late.behind
     );
-    console.wait_for("this standby shows its primary as it was at");
+    console.wait_for(LAGGING);
     assert!(
-        late.warnings[0]
-            .what
-            .contains("this standby shows its primary as it was at"),
+        late.warnings[0].what.contains(LAGGING),
         "{:?}",
         late.warnings
     );
@@ -300,7 +301,7 @@ async fn after_a_failover_the_console_finds_the_new_primary_and_acts_there() {
     primary.kill9().unwrap();
     while store.poll().await.is_ok() {}
     let why = store.poll().await.unwrap_err().to_string();
-    assert!(why.contains("is a standby, not the primary"), "{why}");
+    assert!(why.contains("is a standby"), "{why}");
     run_sql(
         &mut standby
             .reach(ground.database.admin_options())
@@ -377,7 +378,7 @@ async fn when_the_clock_of_this_machine_jumps_the_console_goes_on_and_compares_n
         .into_iter()
         .fold(launch, |launch, (name, value)| launch.env(name, value))
         .start();
-    console.wait_for("its charges and our payments agree");
+    console.wait_for("charges match our payments");
     console.press(Key::Char('1'));
     std::fs::write(&offset, "-2h").unwrap();
     console.wait_for_within(

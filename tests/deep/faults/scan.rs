@@ -282,7 +282,7 @@ fn every_await_of_an_action_can_be_stopped() {
         .collect();
     assert!(
         forgotten.is_empty(),
-        "awaits of an action that no test can stop (use domain::fault::step): {forgotten:#?}"
+        "awaits of an action that no test can stop (use payments::fault::step): {forgotten:#?}"
     );
     // Each entry of the list is still needed.
     for (file, what, why) in NO_STEPS {

@@ -112,7 +112,7 @@ async fn ended_at(moment: &'static str, job: Job) {
         );
         let said = audit(&seat, &["read-back", &open]);
         assert!(
-            said.contains(&open) && said.contains(": not done (read back"),
+            said.contains(&open) && said.contains(": not done (checked afterwards"),
             "{said}"
         );
     }

@@ -172,7 +172,7 @@ async fn a_carrier_that_is_down_for_hours_after_the_capture_gives_nothing_back()
     assert!(
         breaches.len() == 1
             && breaches[0].contains("I13")
-            && breaches[0].ends_with("waits at ship"),
+            && breaches[0].ends_with("waiting at ship"),
         "{breaches:?}"
     );
     town.carrier.desk().set_reach(Reach::Up);

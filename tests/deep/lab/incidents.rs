@@ -244,7 +244,7 @@ async fn payload_reuse_is_a_wave_of_422_and_says_whose() {
         .alarms
         .remove(0)
         .consequence;
-    assert_eq!(means, "Most to one key of partner-fit.");
+    assert_eq!(means, "Most are for one key of partner-fit.");
     assert_eq!(alarms.len(), 1, "nothing else is wrong: {alarms:?}");
     assert_eq!(
         count(&snapshot, Signal::Stuck) + count(&snapshot, Signal::Unknown),
@@ -261,7 +261,7 @@ async fn payload_reuse_is_a_wave_of_422_and_says_whose() {
 async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge() {
     let seat = Box::pin(Seat::at("cron-deletes-keys")).await;
     let (snapshot, _) = seat
-        .named(&["4 payments have lost their records", "pending for long"])
+        .named(&["4 payments have lost their records", "pending too long"])
         .await;
     assert_eq!(
         breached(&snapshot, "I5"),
@@ -303,8 +303,8 @@ async fn key_per_attempt_is_an_order_with_several_keys() {
     let seat = Box::pin(Seat::at("key-per-attempt")).await;
     let (snapshot, _) = seat
         .named(&[
-            "4 orders came with several keys",
-            "4 payments without an answer",
+            "4 orders were sent with several keys",
+            "4 payments with unknown outcome",
         ])
         .await;
     assert_eq!(
@@ -319,8 +319,8 @@ async fn timeout_as_failed_is_a_failure_that_nobody_told() {
     let seat = Box::pin(Seat::at("timeout-as-failed")).await;
     let (snapshot, alarms) = seat
         .named(&[
-            "4 payments were called failed without an answer",
-            "3 orders came with several keys",
+            "4 payments were marked failed",
+            "3 orders were sent with several keys",
         ])
         .await;
     assert_eq!(
@@ -328,7 +328,7 @@ async fn timeout_as_failed_is_a_failure_that_nobody_told() {
         seat.orders(&[Truth::ChargedTwice, Truth::Charged])
     );
     assert!(
-        alarms[0].contains("called failed without an answer"),
+        alarms[0].contains("were marked failed"),
         "the worst comes first: {alarms:?}"
     );
     assert_eq!(seat.not_yet().await, ["OneChargeEach", "BooksAgree"]);
@@ -344,7 +344,7 @@ async fn timeout_as_failed_is_a_failure_that_nobody_told() {
 async fn a_global_key_is_an_answer_from_another_scope() {
     let seat = Box::pin(Seat::at("global-key")).await;
     let (snapshot, alarms) = seat
-        .named(&["3 requests got another client's answer"])
+        .named(&["3 requests got another client's response"])
         .await;
     assert_eq!(breached(&snapshot, "I8"), seat.orders(&[Truth::Charged]));
     assert_eq!(alarms.len(), 1, "nothing else is wrong: {alarms:?}");
@@ -354,9 +354,9 @@ async fn a_global_key_is_an_answer_from_another_scope() {
 async fn a_tight_fingerprint_is_honest_retries_refused() {
     let seat = Box::pin(Seat::at("tight-fingerprint")).await;
     let words = [
-        "3 keys were refused an honest retry",
+        "3 keys were refused although",
         "2 orders were paid more than once",
-        "2 orders came with several keys",
+        "2 orders were sent with several keys",
     ];
     let (snapshot, _) = seat.named(&words).await;
     assert_eq!(
@@ -408,7 +408,7 @@ async fn an_expired_key_is_a_lost_record_and_an_order_paid_twice() {
 async fn a_lost_webhook_is_unknown_payments_and_no_event() {
     let seat = Box::pin(Seat::at("lost-webhook")).await;
     let (snapshot, _) = seat
-        .named(&["4 records stuck", "4 payments without an answer"])
+        .named(&["4 records stuck", "4 payments with unknown outcome"])
         .await;
     assert_eq!(count(&snapshot, Signal::Webhooks), 0, "none waits");
     assert_eq!(
@@ -422,7 +422,7 @@ async fn a_lost_webhook_is_unknown_payments_and_no_event() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn orphan_charges_are_named_by_ref_and_amount() {
     let seat = Box::pin(Seat::at("orphan-charges")).await;
-    let (snapshot, alarms) = seat.named(&["3 charges of the settlement reports"]).await;
+    let (snapshot, alarms) = seat.named(&["3 charges in the settlement reports"]).await;
     let report = snapshot
         .rules
         .iter()
@@ -453,7 +453,7 @@ async fn orphan_charges_are_named_by_ref_and_amount() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_carrier_that_is_down_is_a_saga_past_its_pivot() {
     let seat = Box::pin(Seat::at("shipment-down")).await;
-    let (snapshot, alarms) = seat.named(&["4 paid orders stand still"]).await;
+    let (snapshot, alarms) = seat.named(&["4 paid orders have stalled"]).await;
     assert_eq!(breached(&snapshot, "I13"), seat.orders(&[Truth::Charged]));
     assert_eq!(alarms.len(), 1, "the payments are fine: {alarms:?}");
     assert_eq!(seat.not_yet().await, ["Shipped"]);
@@ -479,8 +479,7 @@ async fn a_carrier_that_is_down_is_a_saga_past_its_pivot() {
         );
     }
     assert!(
-        told.iter()
-            .any(|line| line.contains("the pivot: from here only forward")),
+        told.iter().any(|line| line.contains("pivot step")),
         "{told:#?}"
     );
     assert!(

@@ -116,7 +116,10 @@ async fn what_a_person_has_to_judge_is_left_as_it_was() {
     let Recovered::Left(why) = &left else {
         panic!("{left:?}")
     };
-    assert!(why.starts_with("row 8: Two charges for one order"), "{why}");
+    assert!(
+        why.starts_with("row 8: This order has two charges"),
+        "{why}"
+    );
     assert_eq!(scene.text(version).await, before, "not even taken");
     scene.close().await;
 }

@@ -123,7 +123,7 @@ fn the_command_prints_both_columns_and_leaves_the_consoles_database_alone() {
     assert_eq!((ran.code, ran.complained.as_str()), (0, ""), "{ran:?}");
     let lines: Vec<&str> = ran.said.lines().collect();
     assert!(
-        lines[0].starts_with("The table this product rests on"),
+        lines[0].starts_with("This experiment"),
         "what runs is said first"
     );
     assert_eq!(lines.last(), Some(&"11 runs, all as expected."));

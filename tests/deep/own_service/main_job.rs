@@ -3,6 +3,7 @@
 use std::thread;
 use std::time::Duration;
 
+use ::console::texts::{MORE_TO_TYPE, PHRASE_MATCHES, WILL_NOT_HAPPEN};
 use serde_json::json;
 use tokio::task::block_in_place;
 
@@ -39,23 +40,23 @@ fn resume_in_console(operator: &Operator) {
     console.wait_for("NEXT +resume.*ch_4");
 
     console.press(Key::Char('a'));
-    read_step(&mut console, "r +Resume +adopt the charge, no new charge");
+    read_step(&mut console, "r +Resume +mark as paid");
     console.press(Key::Char('r'));
-    read_step(&mut console, "WHAT WILL NOT HAPPEN");
+    read_step(&mut console, WILL_NOT_HAPPEN);
     console.press(Key::Enter);
     read_step(&mut console, "Ticket or incident");
     console.type_text("the worker died after the charge");
     console.press(Key::Tab);
     console.type_text("INC-1");
     console.press(Key::Enter);
-    read_step(&mut console, "not yet the same");
+    read_step(&mut console, MORE_TO_TYPE);
     let phrase = console.wait_for(r"staging acme \w+ EUR 42\.50");
     console.type_text(&phrase);
-    read_step(&mut console, "the same: Enter runs it");
+    read_step(&mut console, PHRASE_MATCHES);
     console.press(Key::Enter);
 
     read_step(&mut console, "ok DONE +Resume");
-    console.wait_for("payment SUCCEEDED with ch_4 +ok yes");
+    console.wait_for("payment becomes SUCCEEDED with ch_4 +ok yes");
     console.wait_for("ok yes +done, 201");
     console.press(Key::Enter);
     console.wait_for("Payment SUCCEEDED");

@@ -253,7 +253,7 @@ async fn no_fail_is_planned_right_after_a_retry_has_freed_its_lock() {
     operator
         .propose()
         .await
-        .assert_not_planned("refuse", "until when it may have been sent");
+        .assert_not_planned("refuse", "may have been sent again");
     assert_eq!(sleeper.end(Fate::Continue).await.code, 201);
     shop.assert_paid_once(2).await;
 }

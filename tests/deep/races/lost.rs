@@ -53,7 +53,7 @@ async fn an_answer_that_was_lost_is_unknown_and_reads_back_as_done() {
     else {
         panic!("{outcome:?}")
     };
-    assert!(why.contains("may or may not have been done"), "{why}");
+    assert!(why.contains("may or may not"), "{why}");
     let entry = kim
         .store
         .read_back(*intent)

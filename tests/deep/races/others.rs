@@ -110,7 +110,7 @@ async fn a_plan_that_was_overtaken_is_refused_with_the_difference() {
     assert_eq!(scene.pay(1, &stuck).await, Some(201));
     let refused = kim.arm(plan, &stuck).await.unwrap_err().to_string();
     for said in [
-        "The record changed while you read",
+        "The record changed",
         "record processing -> done",
         "attempt 1 -> 2",
         "Nothing was sent",
@@ -126,7 +126,7 @@ async fn a_plan_that_was_overtaken_is_refused_with_the_difference() {
     let Outcome::Conflict { why } = &outcome else {
         panic!("{outcome:?}")
     };
-    assert!(why.contains("changed since the plan was made"), "{why}");
+    assert!(why.contains("changed after the plan was made"), "{why}");
     assert_eq!(scene.payments(&stuck.order).await, "unknown -");
     // A phrase that is not the plan's own arms nothing.
     let stuck = records.remove(0);
@@ -142,6 +142,6 @@ async fn a_plan_that_was_overtaken_is_refused_with_the_difference() {
         .arm(&dossier, &words, &kim.context, clock::now())
         .unwrap_err()
         .to_string();
-    assert!(refused.contains("The phrase is not the same"), "{refused}");
+    assert!(refused.contains("phrase does not match"), "{refused}");
     scene.close().await;
 }

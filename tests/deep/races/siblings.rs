@@ -119,9 +119,7 @@ async fn an_order_sent_straight_to_the_function_does_not_adopt_it_either() {
     let answered = call(&mut raw, "do_adopt", &order).await;
     assert_eq!(answered.outcome, "refused", "{answered:?}");
     assert!(
-        answered
-            .why
-            .contains("carries this record's provider key, payment id"),
+        answered.why.contains("has this record's provider key"),
         "{answered:?}"
     );
     // The first payment gets what is its own.
