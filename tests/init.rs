@@ -257,7 +257,7 @@ async fn what_is_written_can_be_used_at_once_and_stays_as_a_person_changes_it() 
     assert_eq!(first.code, 0, "{first:?}");
     assert!(
         first.said.contains("Right now: 3 payments open")
-            && first.said.contains("Added to unstuck.toml"),
+            && first.said.contains("written to unstuck.toml"),
         "{first:?}"
     );
     let file = place.path().join("unstuck.toml");
@@ -266,7 +266,7 @@ async fn what_is_written_can_be_used_at_once_and_stays_as_a_person_changes_it() 
         .replace("provider_ref = \"rail_reference\"\n", "");
     std::fs::write(&file, &changed).unwrap();
     let again = place.run(&["init", "--yes"]);
-    assert!(again.said.contains("nothing was changed"), "{again:?}");
+    assert!(again.said.contains("Nothing was changed"), "{again:?}");
     assert_eq!(std::fs::read_to_string(&file).unwrap(), changed);
     let check = place.run(&["check"]);
     assert!(check.said.contains('3'), "{check:?}");

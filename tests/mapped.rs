@@ -144,7 +144,7 @@ async fn any_id_finds_its_payment_and_the_other_payments_of_its_order() {
     assert_eq!(case.payments.unwrap().len(), 2);
     let snapshot = audited(&store).await;
     assert!(
-        alarms(&snapshot).contains("rule I1)"),
+        alarms(&snapshot).contains("rule I1 "),
         "an order paid twice: {}",
         alarms(&snapshot)
     );
@@ -191,7 +191,7 @@ async fn a_state_may_be_a_condition_and_an_order_may_be_paid_several_times() {
     let snapshot = audited(&store).await;
     assert_eq!(unknown(&snapshot), (1, "USD 5.00".to_owned()));
     assert!(
-        !alarms(&snapshot).contains("rule I1)"),
+        !alarms(&snapshot).contains("rule I1 "),
         "renewals are no double charge: {}",
         alarms(&snapshot)
     );
@@ -253,7 +253,7 @@ async fn a_column_that_is_not_there_is_named_with_its_line() {
     assert!(
         said.contains("unstuck.toml:6")
             && said.contains("totl")
-            && said.contains("it has id, invoice"),
+            && said.contains("are id, invoice"),
         "{said}"
     );
 }
@@ -274,12 +274,13 @@ async fn a_description_can_not_change_anything() {
         let (_ground, store) = opened(&format!("{function}{TRANSFERS}"), &described).await;
         let said = store.connect().await.unwrap_err().to_string();
         assert!(
-            said.contains("unstuck.toml:9: open in [schemas.bank.tables.payments], line 1, column"),
+            said.contains(
+                "unstuck.toml:9: open in [schemas.bank.tables.payments], at line 1, column"
+            ),
             "{said}"
         );
         assert!(
-            said.contains("; is not understood")
-                || said.contains("Write one that is not, such as now()"),
+            said.contains("; is not supported") || said.contains("is volatile"),
             "{said}"
         );
     }
@@ -393,7 +394,7 @@ async fn an_e_mail_address_or_card_digits_give_candidates_and_never_an_answer() 
     ] {
         let told = told(text);
         assert!(
-            told.contains("1 candidate;") && told.contains("order 7,") && told.contains(by),
+            told.contains("1 candidate found") && told.contains("order 7,") && told.contains(by),
             "{text}: {told}"
         );
     }

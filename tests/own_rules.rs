@@ -120,7 +120,7 @@ async fn a_rule_without_a_window_checks_all_rows_and_needs_no_ids() {
         .with("UNSTUCK_DATABASE_URL", &address);
     let check = place.run(&["check"]);
     assert_eq!(check.code, 1, "{check:?}");
-    assert_prints(&check, "3 rows that should not be");
+    assert_prints(&check, "3 rows violated a rule");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -134,11 +134,11 @@ async fn a_rule_that_does_not_fit_the_database_is_not_known() {
         ),
         (
             "SELECT id AS key\nFROM refund",
-            "rules/1.sql:7: the statement does not fit this database: relation \"refund\" does not exist",
+            "rules/1.sql:7: the statement is not valid for this database: relation \"refund\" does not exist",
         ),
         (
             "SELECT p.id AS key\nFROM payments p\nWHERE p.order_id IS NULL",
-            "rules/2.sql:8: the statement does not fit this database: column p.order_id does not exist",
+            "rules/2.sql:8: the statement is not valid for this database: column p.order_id does not exist",
         ),
         (
             "SELECT id AS key,\n invoice FROM payments WHERE false",
@@ -205,10 +205,10 @@ fn mistakes_in_rule_files_are_listed_with_their_lines() {
         "rules/d.sql:3: `severity: high` is not a severity",
         "rules/d.sql:4: `cadence: 0s` is not a duration",
         "rules/e.sql:1: the header has no `next`",
-        "rules/f.sql:6: UPDATE does not belong here",
-        "rules/g.sql:6: a rule is one SELECT",
+        "rules/f.sql:6: UPDATE is not allowed",
+        "rules/g.sql:6: a rule must be a single SELECT",
         "rules/h.sql:7: a rule has no parameter $4",
-        "rules/i.sql:6: there is no query",
+        "rules/i.sql:6: the file has no query",
         "rules/j.sql:6: $3 has no key 'retention'",
         "rules/k.sql:1: `id: refunds` is not a rule id",
         "11 mistakes",

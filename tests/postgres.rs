@@ -12,3 +12,9 @@ mod polling;
 mod reported;
 mod search;
 mod upgrading;
+
+// Fragments of the refusals that several of these tests expect.
+const UNDECIDED: &str = "not been decided";
+const SAME_USER: &str = "same database user";
+const RESULTS_DIFFER: &str = "have different results";
+const USED_WITHOUT_APPROVAL: &str = "carried out without approval";

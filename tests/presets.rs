@@ -93,14 +93,14 @@ async fn goes_from_init_to_a_recorded_payment(application: Application) {
     let mut shop = Shop::open(&application, "").await;
     let said = shop.init(&[]);
     assert!(
-        said.contains(&format!("This is {}.", application.name)),
+        said.contains(&format!("This is a {} database", application.name)),
         "{said}"
     );
     assert!(
-        said.contains("cards knows 1 of 1 recent paid payments"),
+        said.contains("cards found 1 of 1 recent paid payments"),
         "{said}"
     );
-    assert!(shop.init(&[]).contains("nothing was changed"));
+    assert!(shop.init(&[]).contains("Nothing was changed"));
 
     let paid = shop.json(&["triage", application.paid_order, "--lookup"]);
     assert_eq!(paid["verdict"], "charged_once", "{paid}");
@@ -122,7 +122,7 @@ async fn goes_from_init_to_a_recorded_payment(application: Application) {
         .unwrap();
     let mut output =
         std::io::BufRead::lines(std::io::BufReader::new(watching.stdout.take().unwrap()));
-    assert!(output.any(|line| line.unwrap().starts_with("Waiting for your service")));
+    assert!(output.any(|line| line.unwrap().starts_with("Waiting up to")));
     let (_, recorded) = application.fixture.split_once(STEP).unwrap();
     sql::run(&mut shop.admin, recorded).await.unwrap();
     let rest: String = output.map(Result::unwrap).collect();
@@ -257,7 +257,7 @@ async fn an_event_is_named_by_its_type_without_the_right_to_read_events() {
         step.starts_with("Send the charge.succeeded event of pi_stuck again."),
         "{step}"
     );
-    assert!(step.contains("let the key read events"), "{step}");
+    assert!(step.contains("permission to read events"), "{step}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -293,7 +293,7 @@ async fn a_preset_that_does_not_fit_or_is_ignored_leaves_the_general_path() {
     let misfits = [
         (
             "ALTER TABLE pretixbase_order RENAME testmode TO is_test",
-            "it has no pretixbase_order.testmode",
+            "has no pretixbase_order.testmode",
         ),
         (
             "ALTER TABLE pretixbase_order ALTER event_id TYPE text",

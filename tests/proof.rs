@@ -415,7 +415,7 @@ async fn an_operator_who_leaves_the_console_is_refused_by_the_server() {
                 panic!("{statement}: {refused:?}")
             };
             assert!(
-                error.message().contains("only grows"),
+                error.message().contains("append-only"),
                 "{statement}: {error}"
             );
         }

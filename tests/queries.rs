@@ -157,7 +157,7 @@ async fn a_database_that_is_nearly_the_reference_one_is_told_what_it_lacks() {
         .run("ALTER TABLE payments RENAME COLUMN order_id TO order_number")
         .await;
     let error = ground.store().connect().await.unwrap_err().to_string();
-    assert!(error.contains("also have payments.order_id"), "{error}");
+    assert!(error.contains("lack payments.order_id"), "{error}");
 }
 
 /// Name and type of every column that a statement answers with.

@@ -195,7 +195,7 @@ async fn a_forged_order_is_refused_by_the_server() {
                 &order(&over(read.clone(), &json!({ "intent": number }))),
             )
             .await;
-            assert_is(&said, "refused", "The log has no such intent");
+            assert_is(&said, "refused", "no such intent");
         }
         let real = intent(&mut kim, action, &read).await;
         for (forged, why) in [
@@ -218,7 +218,7 @@ async fn a_forged_order_is_refused_by_the_server() {
             (json!({ "operator": "lee" }), "Make your own plan"),
             (
                 json!({ "environment": "prod" }),
-                "The plan is for environment prod, this database is demo",
+                "The plan is for environment prod, but this database is demo",
             ),
         ] {
             // An order that does not fit its intent leaves the intent as it is, so each can be tried.
@@ -274,7 +274,7 @@ async fn a_forged_order_is_refused_by_the_server() {
         assert_is(
             &call(&mut kim, function, &real).await,
             "conflict",
-            "already ended: not done",
+            "already ended with the result: not done",
         );
     }
     assert_eq!(
@@ -324,21 +324,21 @@ async fn an_old_picture_or_somebody_elses_look_up_is_no_ground_to_act_on() {
             "hold",
             json!({ "version": "00" }),
             "conflict",
-            "changed since the plan was made",
+            "changed after the plan was made",
         ),
         (
             "do_hold",
             "hold",
             json!({ "version": null }),
             "conflict",
-            "changed since the plan was made",
+            "changed after the plan was made",
         ),
         (
             "do_hold",
             "hold",
             json!({ "attempt": 7 }),
             "conflict",
-            "The lease was taken",
+            "took the lease",
         ),
         (
             "do_hold",
@@ -352,7 +352,7 @@ async fn an_old_picture_or_somebody_elses_look_up_is_no_ground_to_act_on() {
             "release",
             json!({ "version": "00" }),
             "conflict",
-            "changed since the plan was made",
+            "changed after the plan was made",
         ),
         (
             "do_release",
@@ -366,14 +366,14 @@ async fn an_old_picture_or_somebody_elses_look_up_is_no_ground_to_act_on() {
             "adopt",
             json!({ "evidence_id": null }),
             "refused",
-            "No stored look-up is named",
+            "no stored look-up",
         ),
         (
             "do_adopt",
             "adopt",
             json!({ "evidence_id": 9_999 }),
             "refused",
-            "No stored look-up is named",
+            "no stored look-up",
         ),
         (
             "do_adopt",
@@ -551,7 +551,7 @@ async fn in_production_rights_that_are_not_known_are_too_many() {
         .read_only
         .expect("read only");
     assert!(
-        why.contains("What this role may do is not known (") && why.contains("get_rights.sql"),
+        why.contains("privileges are not known (") && why.contains("get_rights.sql"),
         "{why}"
     );
 }
@@ -563,12 +563,12 @@ async fn when_console_and_database_disagree_about_the_environment_the_console_re
         (
             "prod",
             EnvironmentKind::Demo,
-            "The database says it is demo (DEMO DATA), the configuration says prod (DEMO DATA).",
+            "The database's environment is demo (DEMO DATA), but the configuration says prod (DEMO DATA).",
         ),
         (
             "demo",
             EnvironmentKind::Production,
-            "The database says it is demo (DEMO DATA), the configuration says demo (PROD).",
+            "The database's environment is demo (DEMO DATA), but the configuration says demo (PROD).",
         ),
     ] {
         let mut options = ground.options();
@@ -606,7 +606,7 @@ async fn a_login_that_may_not_act_hears_it_before_the_plan_and_still_looks_up() 
             .keys("2l")
             .shows("ok DONE")
             .keys("ar")
-            .shows("is no operator");
+            .shows("not an operator");
         assert!(console.model.plan().is_none(), "{group}");
     }
 }

@@ -182,7 +182,7 @@ async fn a_page_for_the_incident_report_has_a_line_for_each_thing_done() {
     let page = &ran.said;
     assert!(
         page.starts_with(
-            "# What was done in demo\n\n- Where: demo (DEMO DATA), database unstuck_lab_"
+            "# Audit log of demo\n\n- Source: demo (DEMO DATA), database unstuck_lab_"
         ),
         "{page}"
     );
@@ -218,18 +218,20 @@ async fn a_page_for_the_incident_report_has_a_line_for_each_thing_done() {
     );
     assert_eq!(column(7)[1..], ["INC-1", "INC-2", "INC-1", "INC-1"]);
     assert_eq!(column(5)[1], "done");
+    assert!(column(5)[4].starts_with("**UNKNOWN** (for "), "{page}");
+    assert!(column(1).iter().all(|when| when.ends_with('Z')), "{page}");
     assert!(
-        column(5)[4].starts_with("**UNKNOWN** until read back (for "),
+        column(2)[1].starts_with("kim (database user console_"),
         "{page}"
     );
-    assert!(column(1).iter().all(|when| when.ends_with('Z')), "{page}");
-    assert!(column(2)[1].starts_with("kim (login console_"), "{page}");
     let bare = page.replace("\\<", "");
     for never in ["https://", "<", "`c`", "[l]", "\u{1b}", "\u{202e}"] {
         assert!(!bare.contains(never), "{never:?} in\n{page}");
     }
     assert!(
-        page.contains("- Rows: 7 of 7 in the log\n- Hash chain: intact, au_1 to au_7\n- Head: `"),
+        page.contains(
+            "- Rows: 7 of 7 in the log\n- Hash chain: intact, au_1 to au_7\n- Latest hash: `"
+        ),
         "{page}"
     );
     let some = place
@@ -238,7 +240,7 @@ async fn a_page_for_the_incident_report_has_a_line_for_each_thing_done() {
         ])
         .said;
     assert!(
-        some.contains("- Shows: scope acme, key k-102\n")
+        some.contains("- Filters: scope acme, key k-102\n")
             && some.contains("- Rows: 3 of 7 in the log"),
         "{some}"
     );
@@ -274,10 +276,7 @@ async fn a_reader_that_leaves_ends_it_and_a_full_disk_is_told() {
                 .unwrap(),
         );
         assert_eq!(ran.code, 3, "{format}: {ran:?}");
-        assert!(
-            ran.complained.contains("could not be written whole"),
-            "{ran:?}"
-        );
+        assert!(ran.complained.contains("could not be written"), "{ran:?}");
     }
     let lines = export(&place, &[]);
     assert_eq!(

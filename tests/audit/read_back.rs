@@ -8,9 +8,9 @@ async fn what_was_left_open_is_closed_once_and_what_is_young_is_left_alone() {
     let place = place(&ground);
     let ran = place.run(&["audit", "read-back"]);
     assert_eq!(ran.code, 0, "{ran:?}");
-    let young = "left alone: au_5 hold on acme/k-102 by kim, for ";
+    let young = "Skipped: au_5 hold on acme/k-102 by kim, unfinished for ";
     assert!(
-        ran.said.contains(young) && ran.said.ends_with("nothing to read back\n"),
+        ran.said.contains(young) && ran.said.ends_with("no unfinished actions to resolve.\n"),
         "{}",
         ran.said
     );
@@ -24,13 +24,14 @@ async fn what_was_left_open_is_closed_once_and_what_is_young_is_left_alone() {
     let ran = place.run(&["audit", "read-back", "au_5"]);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert!(
-        ran.said.contains("au_5 hold on acme/k-102 by kim, for "),
+        ran.said
+            .contains("au_5 hold on acme/k-102 by kim, unfinished for "),
         "{}",
         ran.said
     );
     assert!(
         ran.said
-            .ends_with(": not done (read back: the change did not arrive)\n"),
+            .ends_with(": not done (checked afterwards: the change did not reach the database)\n"),
         "{}",
         ran.said
     );
@@ -41,7 +42,10 @@ async fn what_was_left_open_is_closed_once_and_what_is_young_is_left_alone() {
     let again = place.run(&["audit", "read-back", "5"]);
     assert_eq!(
         (again.code, again.complained.as_str()),
-        (1, "au_5 is no intent that is open\n"),
+        (
+            1,
+            "au_5 is not an unfinished action. To list those, run unstuck audit verify.\n"
+        ),
         "{again:?}"
     );
     assert_eq!(
@@ -69,7 +73,10 @@ async fn an_old_intent_needs_no_name_even_in_a_log_that_is_broken() {
     let place = place(&ground);
     let ran = place.run(&["audit", "read-back"]);
     assert!(
-        ran.code == 0 && ran.said.contains("au_5 hold on acme/k-102 by kim, for 5m"),
+        ran.code == 0
+            && ran
+                .said
+                .contains("au_5 hold on acme/k-102 by kim, unfinished for 5m"),
         "{ran:?}"
     );
     assert!(ran.said.contains(": not done"), "{}", ran.said);

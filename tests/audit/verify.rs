@@ -50,7 +50,7 @@ async fn an_intact_log_is_intact_hostile_words_and_all() {
     assert_eq!(ran.code, 0, "{ran:?}");
     assert!(
         ran.said
-            .starts_with("log of demo (DEMO DATA), database unstuck_lab_"),
+            .starts_with("Audit log of demo (DEMO DATA), database unstuck_lab_"),
         "{}",
         ran.said
     );
@@ -71,10 +71,10 @@ async fn an_intact_log_is_intact_hostile_words_and_all() {
         .find(|line| line.starts_with("open: "))
         .unwrap();
     assert!(
-        open.starts_with("open: au_5 hold on acme/k-102 by kim, for "),
+        open.starts_with("open: au_5 hold on acme/k-102 by kim, unfinished for "),
         "{open}"
     );
-    assert!(open.ends_with("Unknown until read back"), "{open}");
+    assert!(open.ends_with("is unknown."), "{open}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -191,7 +191,7 @@ async fn a_tail_that_was_cut_off_is_found_by_a_head_noted_before() {
     assert!(
         whole
             .said
-            .contains("the noted head is that of au_5: nothing up to it was cut off"),
+            .contains("belongs to au_5. No row up to that one was removed"),
         "{}",
         whole.said
     );
@@ -202,8 +202,7 @@ async fn a_tail_that_was_cut_off_is_found_by_a_head_noted_before() {
     let cut = place.run(&["audit", "verify", "--head", &head]);
     assert_eq!(cut.code, 1, "{cut:?}");
     assert!(
-        cut.said
-            .contains("BROKEN: no row has the noted head. Rows after au_5 were cut off"),
+        cut.said.contains("rows after au_5 were removed"),
         "{}",
         cut.said
     );
@@ -227,7 +226,7 @@ async fn a_tail_that_was_cut_off_is_found_by_a_head_noted_before() {
     assert!(
         emptied
             .said
-            .contains("BROKEN at au_1: au_1 is missing: the log is empty"),
+            .contains("BROKEN at au_1: au_1 is missing: the audit log is empty"),
         "{}",
         emptied.said
     );
@@ -251,8 +250,7 @@ async fn the_first_broken_row_is_named_on_whatever_page_it_is() {
     let ran = place(&ground).run(&["audit", "verify"]);
     assert_eq!(ran.code, 1, "{ran:?}");
     assert!(
-        ran.said
-            .contains("BROKEN at au_500: au_500 was altered: its fields do not give its hash"),
+        ran.said.contains("BROKEN at au_500: au_500 was altered"),
         "{}",
         ran.said
     );

@@ -52,14 +52,14 @@ async fn an_order_of_two_tenants_and_an_amount_are_for_a_person_to_choose() {
         &amount,
         1,
         &[
-            "1 candidate;",
+            "1 candidate found",
             "x-honest",
             "matched by amount and day",
-            "may be anybody's",
+            "may belong to another customer",
         ],
     );
     let none = place.run(&["triage", "EUR 77.77 today"]);
-    says(&none, 1, &["Nothing was found", "an amount with its day"]);
+    says(&none, 1, &["Nothing was found", "an amount with its date"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -77,7 +77,7 @@ async fn a_page_that_is_full_is_no_answer_about_what_was_not_read() {
     says(
         &place.run(&["triage", "X-many", "--scope", "globex"]),
         3,
-        &["NOT KNOWN", "name the key"],
+        &["NOT KNOWN", "Search by the key"],
     );
     assert!(
         place

@@ -16,11 +16,11 @@ fn what_is_no_recording_is_refused_with_1_and_what_cannot_be_read_is_3() {
     fs::create_dir(place.path().join("folder")).unwrap();
     nix::unistd::mkfifo(&place.path().join("pipe"), nix::sys::stat::Mode::S_IRWXU).unwrap();
     for (file, code, words) in [
-        ("notes.txt", 1, "is not a film"),
-        ("empty", 1, "is not a film"),
-        ("newer.cast", 1, "is not a film"),
-        ("folder", 3, "is not a file"),
-        ("pipe", 3, "is not a file"),
+        ("notes.txt", 1, "is not a recording"),
+        ("empty", 1, "is not a recording"),
+        ("newer.cast", 1, "is not a recording"),
+        ("folder", 3, "is not a regular file"),
+        ("pipe", 3, "is not a regular file"),
         ("none.rec", 3, "cannot be read"),
     ] {
         let ran = place.run(&["replay", file]);
@@ -60,7 +60,7 @@ fn record_belongs_to_the_consoles_and_overwrites_nothing() {
         let ran = place.run(&words);
         assert_eq!(ran.code, 3, "{words:?}: {ran:?}");
         assert!(
-            ran.complained.contains("without a terminal"),
+            ran.complained.contains("needs a terminal"),
             "{words:?}: {ran:?}"
         );
         assert!(
@@ -72,8 +72,7 @@ fn record_belongs_to_the_consoles_and_overwrites_nothing() {
         let ran = place.run(&[other, "--record", "other.rec"]);
         assert_eq!(ran.code, 3, "{ran:?}");
         assert!(
-            ran.complained
-                .contains("--record belongs to the console and to demo"),
+            ran.complained.contains("--record works only with"),
             "{ran:?}"
         );
     }

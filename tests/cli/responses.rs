@@ -69,7 +69,7 @@ fn read_config(text: &str) -> Result<config::Config, ConfigError> {
 fn a_mistake_names_its_line_and_what_to_write() {
     let prometheus = "[responses.prometheus]\nurl = 'https://p.test'";
     for (text, line, advice) in [
-        ("[responses]", 1, "write file = "),
+        ("[responses]", 1, "Add file = "),
         ("[responses]\nfile = 'a'\ncommand = ['b']", 1, "keep one"),
         (
             "[responses]\ncommand = 'kubectl logs'",
@@ -77,7 +77,7 @@ fn a_mistake_names_its_line_and_what_to_write() {
             "no shell is used",
         ),
         ("[responses]\ncommand = []", 2, "is empty"),
-        ("[responses]\nfile = 'a'\nformat = 'csv'", 3, "\"logfmt\""),
+        ("[responses]\nfile = 'a'\nformat = 'csv'", 3, "logfmt"),
         ("[responses]\nfile = 'a'\npath = ['/p']", 3, "mean `paths`"),
         (
             "[responses]\nfile = 'a'\npaths = ['/p.*']",
@@ -94,7 +94,7 @@ fn a_mistake_names_its_line_and_what_to_write() {
         (
             &format!("{prometheus}\nquery = 'rate(a[1m])'"),
             3,
-            "add values",
+            "Add values",
         ),
         (
             &format!("{prometheus}\nquery = 'sum(a)'\nvalues = 'counter'"),

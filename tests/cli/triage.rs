@@ -77,7 +77,7 @@ fn the_answer_comes_as_text_as_markdown_and_as_a_picture() {
     let first = text.said.lines().next().unwrap();
     assert_eq!(first, "ANSWER  CHARGED TWICE. Confidence MEDIUM.");
     assert!(
-        text.said.contains("we do not have this source"),
+        text.said.contains("this source is not available"),
         "{}",
         text.said
     );
@@ -171,12 +171,12 @@ fn a_hostile_bundle_is_a_clear_error_or_a_cautious_verdict() {
     for (file, words) in [
         ("empty.toml", "is empty"),
         ("types.toml", "amount"),
-        ("fraction.json", "not a case"),
-        ("deep.json", "not a case"),
+        ("fraction.json", "not valid TOML or JSON"),
+        ("deep.json", "not valid TOML or JSON"),
         ("many.toml", "more than 1000000 values"),
-        ("latin.toml", "byte 12 is not UTF-8"),
-        ("folder", "is not a file"),
-        ("pipe", "is not a file"),
+        ("latin.toml", "byte 12 is not valid UTF-8"),
+        ("folder", "is not a regular file"),
+        ("pipe", "is not a regular file"),
         ("huge.toml", "larger than 64 MiB"),
         ("none.toml", "cannot be read"),
     ] {
@@ -213,7 +213,7 @@ fn what_is_misspelt_is_told_and_the_answer_stays_one_object() {
     assert_eq!(ran.said.lines().count(), 1, "{ran:?}");
     assert!(
         ran.complained
-            .contains("the whole document has payments, which no case has"),
+            .contains("the whole document has payments, which is not"),
         "{ran:?}"
     );
     assert!(
@@ -257,7 +257,7 @@ fn a_pipe_that_never_ends_is_cut() {
     );
     let device = place.run(&["triage", "--from", "/dev/zero", "--json"]);
     assert!(
-        device.code == 3 && device.complained.contains("is not a file"),
+        device.code == 3 && device.complained.contains("is not a regular file"),
         "{device:?}"
     );
 }

@@ -216,7 +216,7 @@ async fn a_key_of_another_account_teaches_nothing_and_the_file_still_works() {
     let place = with_provider(place, &stripe);
     let ran = place.run(&["init", "--yes"]);
     assert!(
-        ran.code == 0 && ran.said.contains("knows none of 5"),
+        ran.code == 0 && ran.said.contains("found none of 5"),
         "{ran:?}"
     );
     let text = configuration(&place);

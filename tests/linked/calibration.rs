@@ -68,7 +68,7 @@ async fn the_doctor_reports_mode_rights_links_and_what_was_found() {
         .run(&["doctor"])
         .said;
     assert!(
-        said.contains("Replace the key in UNSTUCK_STRIPE_KEY with a live key"),
+        said.contains("Replace the API key in UNSTUCK_STRIPE_KEY with a live key"),
         "{said}"
     );
 
@@ -106,7 +106,7 @@ async fn wrong_links_and_headers_are_refused_with_their_line() {
     for (line, message) in [
         (
             "links = { basket = 'metadata.a' }",
-            "a link is one of: order_code, order",
+            "one of: order_code, order",
         ),
         (
             "links = { order = '/metadata/a' }",
@@ -118,7 +118,7 @@ async fn wrong_links_and_headers_are_refused_with_their_line() {
         ),
         (
             "headers = { X-HTTP-Method-Override = 'POST' }",
-            "not free to set",
+            "cannot be set here",
         ),
     ] {
         let ran = shop.machine(PRODUCTION, "rk_live_1", line).run(&["doctor"]);

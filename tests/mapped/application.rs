@@ -123,9 +123,9 @@ async fn a_login_that_only_reads_is_told_the_step_and_can_watch() {
         .start();
     console.wait_for("2 Stuck 1");
     console.press(Key::Char('2'));
-    step(&mut console, "rows keep their place");
+    step(&mut console, "rows stay in place");
     console.press(Key::Enter);
-    console.wait_for("NEXT +look up first");
+    console.wait_for("NEXT +look up at");
     console.press(Key::Char('l'));
     console.wait_for("YOUR STEP +Confirm ch_1");
 }
@@ -221,7 +221,7 @@ async fn a_command_is_killed_at_its_limit_and_the_database_refuses_a_second_star
         .fetch_one(&mut operator)
         .await
         .unwrap();
-    assert!(why.contains("was started before"), "{why}");
+    assert!(why.contains("already been started"), "{why}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -271,10 +271,10 @@ async fn a_value_stays_one_argument_and_never_becomes_an_option() {
 #[test]
 fn mistakes_in_the_step_say_what_to_write() {
     let mistakes = [
-        ("step = 'Pay {reff}'", "no placeholder {reff}"),
+        ("step = 'Pay {reff}'", "{reff} is not a valid placeholder"),
         ("event = 'charge.*'", "the type of one event"),
         ("command = []", "begins with the program"),
-        ("command = ['{order}']", "cannot have a placeholder"),
+        ("command = ['{order}']", "cannot contain a placeholder"),
         ("command = ['x']\ncommand_timeout = '1h'", "from 1s to 15m"),
         ("step = 'x'\ncommand_timeout = '5s'", "needs `command`"),
         ("step_without_ref = 'x'", "Add one of them"),

@@ -192,11 +192,11 @@ async fn a_column_of_the_wrong_type_is_named_with_its_line() {
     for (described, expected) in [
         (
             TRANSFERS_DESCRIBED.replace("made", "invoice"),
-            ":13: created_at needs a time, and invoice of shop.transfers is int8",
+            ":13: created_at must be a time, but invoice of shop.transfers has type int8",
         ),
         (
             format!("{log}{TRANSFERS_DESCRIBED}"),
-            ":3: id needs a number, and id of shop.transfers is uuid",
+            ":3: id must be a number, but id of shop.transfers has type uuid",
         ),
     ] {
         let (_ground, store) = opened(TRANSFERS, &described).await;

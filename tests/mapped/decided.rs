@@ -223,7 +223,7 @@ async fn a_late_worker_and_another_status_in_between_are_refused() {
         .await;
     let said = carry_out(&mut service, 1).await;
     assert!(
-        said.0 == "refused" && said.1.contains("its row changed"),
+        said.0 == "refused" && said.1.contains("row changed"),
         "{said:?}"
     );
     assert_eq!(ground.text(STATE).await, "BOUNCED b2");
@@ -235,7 +235,7 @@ async fn a_late_worker_and_another_status_in_between_are_refused() {
         .await;
     let said = carry_out(&mut service, 1).await;
     assert!(
-        said.0 == "refused" && said.1.contains("was to be taken until"),
+        said.0 == "refused" && said.1.contains("claimed until"),
         "{said:?}"
     );
     // What nobody took in time stands in nobody's way.
@@ -316,7 +316,7 @@ async fn two_people_let_the_service_charge_once() {
     assert_eq!(given["resume_id"], 1);
     kim.go("hand_back", "do_hand_back", &order)
         .await
-        .is("refused", "left to the service already");
+        .is("refused", "already waiting for the service");
 
     let mut service = worker(&mut ground, "payments").await;
     assert_eq!(carry_out(&mut service, 1).await.0, "taken");
@@ -360,7 +360,7 @@ async fn notes_are_kept_and_another_description_only_reads() {
         .unwrap()
         .read_only
         .expect("read only");
-    assert!(why.contains("another description"), "{why}");
+    assert!(why.contains("different mapping"), "{why}");
 }
 
 #[tokio::test]

@@ -42,7 +42,7 @@ const MISTAKES: &[Mistake] = &[
         right: LINK,
         wrong: "record = { key = \"idempotency_key\" }",
         line_with: "record = ",
-        advice: "write record = { scope = \"column\", key = \"column\" }",
+        advice: "record = { scope = \"column\", key = \"column\" }",
     },
     Mistake {
         right: LINK,
@@ -60,13 +60,13 @@ const MISTAKES: &[Mistake] = &[
         right: "pay:{scope}:{key}",
         wrong: "pay:{tenant}:{key}",
         line_with: "provider_key = ",
-        advice: "There are scope, key, payment, order",
+        advice: "one of scope, key, payment, order",
     },
     Mistake {
         right: "pay:{scope}:{key}",
         wrong: "pay:{scope}",
         line_with: "provider_key = ",
-        advice: "every payment would have the same key",
+        advice: "every payment the same key",
     },
     Mistake {
         right: "lease_until = \"locked_until\"",
@@ -78,7 +78,7 @@ const MISTAKES: &[Mistake] = &[
         right: "lease_until = \"locked_until\"",
         wrong: "locked_at = \"locked_until\"",
         line_with: "finish.adopt]",
-        advice: "Add lease = ",
+        advice: "such as lease = ",
     },
     Mistake {
         right: "late_worker = \"guarded\"",
@@ -96,7 +96,7 @@ const MISTAKES: &[Mistake] = &[
         right: ADOPTED_PAYMENT,
         wrong: "payments = { status = \"succeeded\", charge = \"{ref}\" }",
         line_with: "charge = ",
-        advice: "has no column charge; it has",
+        advice: "has no column charge. Its columns",
     },
     Mistake {
         right: ADOPTED_PAYMENT,

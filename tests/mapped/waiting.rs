@@ -1,5 +1,6 @@
 //! Without `[finish]` a decision waits for the team's service, and every command and screen says so.
 
+use ::console::texts::{MORE_TO_TYPE, PHRASE_MATCHES};
 use regex::Regex;
 use serde_json::Value;
 
@@ -99,9 +100,9 @@ async fn a_record_that_says_unknown_is_listed_at_once_beside_a_young_payment() {
 fn resume_in(console: &mut Pty) {
     console.wait_for("2 Stuck 1");
     console.press(Key::Char('2'));
-    step(console, "rows keep their place");
+    step(console, "rows stay in place");
     console.press(Key::Enter);
-    console.wait_for("NEXT +look up first");
+    console.wait_for("NEXT +look up at");
     console.press(Key::Char('a'));
     step(console, "o +Hold +advisory");
     console.press(Key::Char('l'));
@@ -111,7 +112,7 @@ fn resume_in(console: &mut Pty) {
     console.press(Key::Enter);
     console.wait_for("J/K next|l ask the provider");
     console.press(Key::Char('a'));
-    step(console, "r +Resume +adopt");
+    step(console, "r +Resume +mark as paid");
     console.press(Key::Char('r'));
     step(console, "store the decision");
     console.press(Key::Enter);
@@ -120,11 +121,11 @@ fn resume_in(console: &mut Pty) {
     console.press(Key::Tab);
     console.type_text("INC-1");
     console.press(Key::Enter);
-    step(console, "not yet the same");
+    step(console, MORE_TO_TYPE);
     let screen = console.screen();
     let phrase = Regex::new(r"demo acme \S+ EUR [\d.]+").unwrap();
     console.type_text(phrase.find(&screen).expect("a phrase").as_str());
-    step(console, "the same: Enter runs it");
+    step(console, PHRASE_MATCHES);
     console.press(Key::Enter);
 }
 
@@ -140,7 +141,7 @@ async fn the_console_follows_a_decision_and_never_says_that_it_may_charge() {
     resume_in(&mut console);
     console.wait_for("ok DONE +The decision is stored");
     console.wait_for(r"\[schemas.till.finish\]");
-    let untrue = Regex::new("(?i)does not say so|charging|recoverer|retry").unwrap();
+    let untrue = Regex::new("(?i)does not confirm it|charging|recoverer|retry").unwrap();
     assert!(!untrue.is_match(&console.screen()), "{}", console.screen());
 
     console.press(Key::Enter);

@@ -290,7 +290,7 @@ async fn nothing_is_sent_where_nothing_can_be_changed() {
         panic!("{outcome:?}")
     };
     assert!(
-        why.contains("The database says it is demo") && why.contains("Nothing was sent"),
+        why.contains("environment is demo") && why.contains("Nothing was sent"),
         "{why}"
     );
 }

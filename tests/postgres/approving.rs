@@ -16,6 +16,7 @@ use sqlx::Row;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
+use super::{RESULTS_DIFFER, SAME_USER, UNDECIDED, USED_WITHOUT_APPROVAL};
 use crate::support::people::{Person, charge, with};
 use crate::support::store::{Ground, Tables, demo, policy};
 
@@ -100,11 +101,11 @@ async fn without_a_second_person_nothing_is_handed_back() {
     asker
         .go("hand_back", "do_hand_back", &with(&order, "approval", 999))
         .await
-        .is("refused", "no such request");
+        .is("refused", "request does not exist");
     asker
         .go("hand_back", "do_hand_back", &order)
         .await
-        .is("refused", "Nobody has decided");
+        .is("refused", UNDECIDED);
     asker
         .go(
             "hand_back",
@@ -112,18 +113,18 @@ async fn without_a_second_person_nothing_is_handed_back() {
             &with(&order, "incident", "INC-9"),
         )
         .await
-        .is("refused", "Nobody has decided");
+        .is("refused", UNDECIDED);
     asker
         .go("ask", "do_ask", &order)
         .await
-        .is("refused", "waits for approval already");
+        .is("refused", "already waiting for approval");
     approve(&mut approver, &order, request, "not_found", json!([])).await;
     // Approved is this plan, by this person, for this record, and nothing else.
     let forged = with(&order, "plan_hash", "f".repeat(64));
     asker
         .go("hand_back", "do_hand_back", &forged)
         .await
-        .is("refused", "another plan");
+        .is("refused", "different plan");
     asker
         .go("not_charged", "do_not_charged", &order)
         .await
@@ -133,7 +134,7 @@ async fn without_a_second_person_nothing_is_handed_back() {
     asker
         .go("hand_back", "do_hand_back", &dearer)
         .await
-        .is("refused", "another amount");
+        .is("refused", "amount differs");
     let mut thief = Person::new(&mut ground, "pat", OPERATOR).await;
     let own = thief.look_up("not_found", json!([])).await;
     thief
@@ -143,18 +144,18 @@ async fn without_a_second_person_nothing_is_handed_back() {
             &with(&order, "evidence_id", own),
         )
         .await
-        .is("refused", "only who asked");
+        .is("refused", "only the requester");
     // The thief's look-up agreed; the asker's own, made after the approval, is still needed.
     asker
         .go("hand_back", "do_hand_back", &order)
         .await
-        .is("refused", "Look the payment up again");
+        .is("refused", "on which the approval is based");
     let order = again(&mut asker, &order, "not_found", json!([])).await;
     asker.go("hand_back", "do_hand_back", &order).await.done();
     asker
         .go("hand_back", "do_hand_back", &order)
         .await
-        .is("refused", "left to the service already");
+        .is("refused", "already waiting for the service");
     assert_eq!(ground.text(PAYMENT).await, "unknown -");
     assert_eq!(
         ground.text(RECORD).await,
@@ -172,7 +173,7 @@ async fn nobody_approves_their_own_plan_and_only_an_approver_decides() {
     asker
         .go("approve", "do_decide", &yes(own))
         .await
-        .is("refused", "this very login");
+        .is("refused", SAME_USER);
     asker
         .go(
             "refuse",
@@ -180,7 +181,7 @@ async fn nobody_approves_their_own_plan_and_only_an_approver_decides() {
             &decision(&order, request, "refused", None),
         )
         .await
-        .is("refused", "this very login");
+        .is("refused", SAME_USER);
     // The same person with a second login, and the same login under a second name.
     let mut second = Person::new(&mut ground, "KIM ", APPROVER).await;
     for name in [
@@ -195,14 +196,14 @@ async fn nobody_approves_their_own_plan_and_only_an_approver_decides() {
         second
             .go("approve", "do_decide", &yes(seconds))
             .await
-            .is("refused", "Nobody decides about their own plan");
+            .is("refused", "their own plan");
     }
     asker.name = "lee";
     let lent = asker.look_up("not_found", json!([])).await;
     asker
         .go("approve", "do_decide", &yes(lent))
         .await
-        .is("refused", "this very login");
+        .is("refused", SAME_USER);
     asker.name = "kim";
     // An operator who is no approver, and an approver who is no operator.
     let mut operator = Person::new(&mut ground, "pat", OPERATOR).await;
@@ -214,7 +215,7 @@ async fn nobody_approves_their_own_plan_and_only_an_approver_decides() {
     approver
         .go("adopt", "do_adopt", &order)
         .await
-        .is("refused", "not one of the operators");
+        .is("refused", "not an operator");
     approver
         .call("do_hand_back", &order)
         .await
@@ -231,7 +232,7 @@ async fn nobody_approves_their_own_plan_and_only_an_approver_decides() {
             &decision(&order, request, "approved", None),
         )
         .await
-        .is("refused", "No stored look-up");
+        .is("refused", "no stored look-up");
     approver
         .go("approve", "do_decide", &yes(pats))
         .await
@@ -244,7 +245,7 @@ async fn nobody_approves_their_own_plan_and_only_an_approver_decides() {
             &with(&yes(theirs), "plan_hash", "0".repeat(64)),
         )
         .await
-        .is("refused", "another plan");
+        .is("refused", "different plan");
     approver
         .go(
             "refuse",
@@ -264,7 +265,7 @@ async fn nobody_approves_their_own_plan_and_only_an_approver_decides() {
         &decision(&order, request, "refused", None),
     )
     .await
-    .is("conflict", "approved by lee already");
+    .is("conflict", "already approved by lee");
 }
 
 #[tokio::test]
@@ -279,7 +280,7 @@ async fn an_approver_whose_look_up_says_something_else_cannot_approve() {
             &decision(&order, request, "approved", Some(other)),
         )
         .await
-        .is("conflict", "do not say the same");
+        .is("conflict", RESULTS_DIFFER);
     // Nor can the next one, although theirs agrees: one look-up since then did not.
     let mut next = Person::new(&mut ground, "ann", APPROVER).await;
     let own = next.look_up("not_found", json!([])).await;
@@ -289,7 +290,7 @@ async fn an_approver_whose_look_up_says_something_else_cannot_approve() {
         &decision(&order, request, "approved", Some(own)),
     )
     .await
-    .is("conflict", "something else");
+    .is("conflict", "has a different result");
     next.go(
         "refuse",
         "do_decide",
@@ -300,7 +301,7 @@ async fn an_approver_whose_look_up_says_something_else_cannot_approve() {
     asker
         .go("hand_back", "do_hand_back", &order)
         .await
-        .is("refused", "found a charge");
+        .is("refused", "found a charge for this record");
     assert_eq!(
         ground
             .text("SELECT verdict FROM unstuck.approval_decision")
@@ -326,16 +327,16 @@ async fn a_plan_that_is_over_forged_or_stale_is_not_approved() {
     asker
         .go("ask", "do_ask", &forged)
         .await
-        .is("refused", "does not fit its hash");
+        .is("refused", "does not match its hash");
     let elsewhere = ground.plan("pat", "hand_back", evidence).await;
     asker
         .go("ask", "do_ask", &elsewhere)
         .await
-        .is("refused", "something else than the order");
+        .is("refused", "does not match the requested action");
     asker
         .go("ask", "do_ask", &with(&order, "for_action", "hold"))
         .await
-        .is("refused", "Nothing called hold");
+        .is("refused", "for the action hold");
     asker
         .go("ask", "do_ask", &with(&order, "version", "0".repeat(64)))
         .await
@@ -352,7 +353,7 @@ async fn a_plan_that_is_over_forged_or_stale_is_not_approved() {
             &decision(&order, request, "approved", Some(own)),
         )
         .await
-        .is("refused", "is over");
+        .is("refused", "has expired");
     // Asked again, and then the record moves.
     ground.limit("approval_wait_s", 1800).await;
     let request = asker.go("ask", "do_ask", &order).await.done()["request_id"]
@@ -396,7 +397,7 @@ async fn an_approval_is_for_two_minutes_and_once() {
     asker
         .go("hand_back", "do_hand_back", &order)
         .await
-        .is("refused", "is over. Ask again");
+        .is("refused", "and has expired");
     ground.limit("act_window_s", 120).await;
     let evidence = asker.look_up("found", charge("failed")).await;
     asker
@@ -406,7 +407,7 @@ async fn an_approval_is_for_two_minutes_and_once() {
             &with(&order, "evidence_id", evidence),
         )
         .await
-        .is("refused", "no proof");
+        .is("refused", "does not prove");
     let states = "SELECT count(*) FROM unstuck.approval_use";
     assert_eq!(ground.number(states).await, 0);
 }
@@ -479,7 +480,7 @@ async fn a_record_is_handed_back_taken_once_and_closed_by_who_took_it() {
         take(&mut other, id).await,
         (
             "refused".to_owned(),
-            format!("Decision {id} was taken by recoverer-1 already.")
+            format!("Decision {id} is already taken by recoverer-1.")
         )
     );
     assert_eq!(
@@ -536,29 +537,19 @@ async fn a_hand_back_that_was_withdrawn_is_late_or_moved_on_is_not_taken() {
     asker
         .go("hand_back", "do_hand_back", &order)
         .await
-        .is("refused", "used already");
+        .is("refused", "already been used");
     // Late.
     ground.limit("resume_life_s", 1).await;
     let (_, late) = handed_back(&mut ground, &mut asker, &mut approver).await;
     tokio::time::sleep(std::time::Duration::from_millis(1_100)).await;
-    assert!(
-        take(&mut recoverer, late)
-            .await
-            .1
-            .contains("was to be taken until")
-    );
+    assert!(take(&mut recoverer, late).await.1.contains("claimed until"));
     ground.limit("resume_life_s", 900).await;
     // Another attempt.
     let (order, moved) = handed_back(&mut ground, &mut asker, &mut approver).await;
     ground
         .run("UPDATE idempotency_keys SET attempt = 2, locked_until = now() WHERE key = 'k-102'")
         .await;
-    assert!(
-        take(&mut recoverer, moved)
-            .await
-            .1
-            .contains("not what was decided on")
-    );
+    assert!(take(&mut recoverer, moved).await.1.contains("row changed"));
     assert_eq!(close(&mut recoverer, moved, "refused").await.0, "done");
     let withdraw = with(&with(&order, "resume", moved), "request", Value::Null);
     asker
@@ -578,13 +569,13 @@ async fn absence_is_proven_by_two_look_ups_apart_and_the_key_must_last() {
     };
     back(&mut asker, with(&order, "proof_id", Value::Null))
         .await
-        .is("refused", "A second one has to agree");
+        .is("refused", "A second look-up");
     back(
         &mut asker,
         with(&order, "proof_id", order["evidence_id"].clone()),
     )
     .await
-    .is("refused", "A second one has to agree");
+    .is("refused", "A second look-up");
     let near = ground.nothing_found(60).await;
     back(&mut asker, with(&order, "proof_id", near))
         .await
@@ -592,10 +583,10 @@ async fn absence_is_proven_by_two_look_ups_apart_and_the_key_must_last() {
     let before = ground.nothing_found(620).await;
     back(&mut asker, with(&order, "proof_id", before))
         .await
-        .is("refused", "A charge may have been sent until");
+        .is("refused", "can still appear until");
     back(&mut asker, with(&order, "settle_s", 300))
         .await
-        .is("refused", "A charge may have been sent until");
+        .is("refused", "can still appear until");
     back(&mut asker, with(&order, "key_retention_s", Value::Null))
         .await
         .is("refused", "is not known");
@@ -673,12 +664,12 @@ async fn not_charged_waits_for_the_end_of_the_key_and_keeps_its_proof() {
     asker
         .go("not_charged", "do_not_charged", &short)
         .await
-        .is("refused", "The provider may know the key until");
+        .is("refused", "may remember the key until");
     ground.limit("max_key_retention_s", 300).await;
     asker
         .go("not_charged", "do_not_charged", &order)
         .await
-        .is("refused", "The provider may know the key until");
+        .is("refused", "may remember the key until");
     let short = again(&mut asker, &short, "not_found", json!([])).await;
     let evidence = &short["evidence_id"];
     asker
@@ -718,13 +709,13 @@ async fn in_production_large_amounts_need_approval_and_breaking_the_glass_is_log
     asker
         .go("adopt", "do_adopt", &glass)
         .await
-        .is("refused", "break-glass opens at");
+        .is("refused", "Break-glass becomes available");
     ground.limit("break_glass_after_s", 1).await;
     tokio::time::sleep(std::time::Duration::from_millis(1_100)).await;
     asker
         .go("adopt", "do_adopt", &order)
         .await
-        .is("refused", "Nobody has decided");
+        .is("refused", UNDECIDED);
     asker.go("adopt", "do_adopt", &glass).await.done();
     assert_eq!(ground.text(PAYMENT).await, "succeeded ch_102");
     let logged = ground
@@ -738,7 +729,7 @@ async fn in_production_large_amounts_need_approval_and_breaking_the_glass_is_log
     approver
         .go("refuse", "do_decide", &no)
         .await
-        .is("conflict", "acted on without waiting");
+        .is("conflict", USED_WITHOUT_APPROVAL);
 }
 
 #[tokio::test]
@@ -807,7 +798,7 @@ async fn what_was_asked_and_decided_only_grows_and_nobody_sets_the_limits() {
                     .await
                     .unwrap_err();
                 assert!(
-                    tried.to_string().contains("only grows"),
+                    tried.to_string().contains("append-only"),
                     "{statement}: {tried}"
                 );
             }

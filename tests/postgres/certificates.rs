@@ -205,7 +205,7 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
             "localhost",
             "verify-full",
             None,
-            Some(".postgresql/root.crt: put the certificate"),
+            Some(".postgresql/root.crt does not exist"),
         ),
         (
             "unfounded",

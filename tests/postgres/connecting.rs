@@ -175,10 +175,7 @@ async fn of_several_servers_the_wanted_one_is_taken() {
     let none = wanting("standby", format!("{port},{reads_only}"))
         .await
         .unwrap_err();
-    assert!(
-        none.matches("the primary, not a standby").count() == 2,
-        "{none}"
-    );
+    assert!(none.matches("is the primary").count() == 2, "{none}");
 }
 
 #[tokio::test]
@@ -197,25 +194,28 @@ async fn each_way_to_fail_has_its_own_sentence() {
     let ways: [(String, &[&str]); 9] = [
         (
             "host=no-such-host.invalid".to_owned(),
-            &["there is no host", "no-such-host.invalid", "DNS"],
+            &["cannot resolve", "no-such-host.invalid", "DNS"],
         ),
         (
             "host=127.0.0.1 port=1".to_owned(),
-            &["nothing listens at 127.0.0.1 port 1", "onnection refused"],
+            &[
+                "nothing is listening at 127.0.0.1 port 1",
+                "onnection refused",
+            ],
         ),
         (
             "host=/nowhere".to_owned(),
-            &["there is no socket /nowhere/.s.PGSQL.5432", "PGHOST"],
+            &["/nowhere/.s.PGSQL.5432 does not exist", "PGHOST"],
         ),
         (
             format!("host=127.0.0.1 port={silent} connect_timeout=1"),
-            &["did not answer within 1 s"],
+            &["did not respond within 1 s"],
         ),
         (
             format!("host=127.0.0.1 {server} password=hunter2"),
             &[
                 &format!("password authentication failed for user \"{user}\""),
-                "The password is from the address",
+                "comes from the address",
             ],
         ),
         (
@@ -224,7 +224,7 @@ async fn each_way_to_fail_has_its_own_sentence() {
         ),
         (
             format!("host=127.0.0.1 {server} password={password} sslmode=require"),
-            &["has no SSL", "sslmode=disable"],
+            &["does not support SSL", "sslmode=disable"],
         ),
         (
             format!("host={sockets} port={port} user={user} dbname=gone"),

@@ -4,6 +4,7 @@
 use serde_json::{Value, json};
 
 use super::approving::{again, approve, handed_back, take, world};
+use super::{SAME_USER, UNDECIDED};
 use crate::support::people::{Person, charge, with};
 use crate::support::store::{Ground, Tables};
 
@@ -36,17 +37,17 @@ async fn a_forged_charge_no_longer_stops_an_honest_adopt_which_then_needs_a_seco
     let order = ground.plan("kim", "adopt", evidence).await;
     kim.go("adopt", "do_adopt", &order)
         .await
-        .is("refused", "does not show it");
+        .is("refused", "does not show");
     // Only somebody else may say so, with their own login, a reason and a ticket.
     dispute(&mut mallory, &mut ground, lie)
         .await
-        .is("refused", "this very login");
+        .is("refused", SAME_USER);
     mallory.name = "kim";
     dispute(&mut mallory, &mut ground, lie)
         .await
-        .is("refused", "this very login");
+        .is("refused", SAME_USER);
     for (field, gone) in [
-        ("reason", "No reason is given"),
+        ("reason", "reason is missing"),
         ("ticket", "a reason and a ticket"),
     ] {
         let bare = with(&ground.plan("lee", "dispute", lie).await, field, " ");
@@ -60,7 +61,7 @@ async fn a_forged_charge_no_longer_stops_an_honest_adopt_which_then_needs_a_seco
     dispute(&mut lee, &mut ground, lie).await.done();
     dispute(&mut lee, &mut ground, lie)
         .await
-        .is("conflict", "disputed already");
+        .is("conflict", "already disputed");
     // It is with a person now, and one alone does not end it, not even in a demo or with broken glass.
     let handed =
         "SELECT kind || ' ' || note FROM unstuck.note WHERE key = 'k-102' ORDER BY id DESC LIMIT 1";
@@ -68,11 +69,11 @@ async fn a_forged_charge_no_longer_stops_an_honest_adopt_which_then_needs_a_seco
         ground
             .text(handed)
             .await
-            .starts_with("hand over Look-up 1 of mallory (found) is disputed")
+            .starts_with("hand over Look-up 1 by mallory (found) is disputed")
     );
     kim.go("adopt", "do_adopt", &order)
         .await
-        .is("refused", "needs approval by a second person");
+        .is("refused", "needs approval");
     let request = kim.go("ask", "do_ask", &order).await.done()["request_id"]
         .as_i64()
         .unwrap();
@@ -81,7 +82,7 @@ async fn a_forged_charge_no_longer_stops_an_honest_adopt_which_then_needs_a_seco
     tokio::time::sleep(std::time::Duration::from_millis(1_100)).await;
     kim.go("adopt", "do_adopt", &with(&order, "incident", "INC-1"))
         .await
-        .is("refused", "Nobody has decided");
+        .is("refused", UNDECIDED);
     approve(&mut lee, &order, request, "found", charge("succeeded")).await;
     let order = again(&mut kim, &order, "found", charge("succeeded")).await;
     kim.go("adopt", "do_adopt", &order).await.done();
@@ -98,15 +99,15 @@ async fn a_disputed_look_up_is_never_proof_that_nothing_was_charged() {
     dispute(&mut lee, &mut ground, used).await.done();
     let (outcome, why) = take(&mut pod, given).await;
     assert!(
-        outcome == "refused" && why.contains("is disputed: a person decides"),
+        outcome == "refused" && why.contains("is disputed, so a person"),
         "{outcome} {why}"
     );
     // Neither that look-up nor two others prove an absence beside it.
     let proof = ground.nothing_found(400).await;
     let fresh = kim.look_up("not_found", json!([])).await;
     for (evidence, why) in [
-        (used, "is disputed by a second person"),
-        (fresh, "is disputed, so nothing is proven"),
+        (used, "is disputed. Look"),
+        (fresh, "is disputed, so it cannot be proven"),
     ] {
         for (action, function) in [
             ("hand_back", "do_hand_back"),
@@ -137,7 +138,7 @@ async fn a_disputed_charge_still_stops_every_end_but_being_adopted() {
     );
     kim.go("fail", "do_fail", &order)
         .await
-        .is("refused", "does not show it");
+        .is("refused", "does not show");
     assert_eq!(ground.text(PAYMENT).await, "unknown -");
 }
 
@@ -172,7 +173,7 @@ async fn it_is_said_on_the_command_line_and_read_with_the_record() {
         ran.code == 0
             && ran
                 .said
-                .contains("is disputed, and the record is handed over"),
+                .contains("is disputed, and the record is escalated"),
         "{ran:?}"
     );
     let again = place.run(&words);
@@ -180,7 +181,7 @@ async fn it_is_said_on_the_command_line_and_read_with_the_record() {
         again.code == 1
             && again
                 .complained
-                .contains("disputed already, by ann (INC-7): the provider has no such"),
+                .contains("already disputed by ann (INC-7): the provider has no such"),
         "{again:?}"
     );
     let id = payments::ids::RecordId::new("acme", "k-102");

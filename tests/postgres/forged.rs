@@ -3,6 +3,7 @@
 
 use serde_json::{Value, json};
 
+use super::{RESULTS_DIFFER, USED_WITHOUT_APPROVAL};
 use crate::support::people::{Person, charge, with};
 use crate::support::store::{Ground, Tables};
 
@@ -97,7 +98,7 @@ async fn look_ups_that_differ_in_what_was_given_back_or_whose_it_is_do_not_agree
         let own = lee.look_up("found", seen.clone()).await;
         approve(&mut lee, &order, own)
             .await
-            .is("conflict", "do not say the same");
+            .is("conflict", RESULTS_DIFFER);
         let withdraw = with(&order, "request", order["approval"].clone());
         kim.go("withdraw", "do_withdraw", &withdraw).await.done();
     }
@@ -124,12 +125,12 @@ async fn a_charge_that_vanished_from_the_look_up_refuses_to_end_the_payment() {
     );
     kim.go("fail", "do_fail", &order)
         .await
-        .is("refused", "does not show it");
+        .is("refused", "does not show");
     let evidence = kim.look_up("found", charge("succeeded")).await;
     let order = ground.plan("kim", "adopt", evidence).await;
     kim.go("adopt", "do_adopt", &order)
         .await
-        .is("refused", "does not show it");
+        .is("refused", "does not show");
     assert_eq!(ground.text(PAYMENT).await, "unknown -");
 }
 
@@ -148,7 +149,7 @@ async fn an_approval_is_acted_on_with_a_look_up_made_after_it() {
     approve(&mut lee, &order, own).await.done();
     kim.go("adopt", "do_adopt", &order)
         .await
-        .is("refused", "Look the payment up again, then act");
+        .is("refused", "on which the approval is based");
     let again = kim.look_up("found", charge("succeeded")).await;
     kim.go("adopt", "do_adopt", &with(&order, "evidence_id", again))
         .await
@@ -170,7 +171,7 @@ async fn a_request_that_was_used_or_is_over_is_not_taken_back() {
     let withdraw = |order: &Value| with(order, "request", order["approval"].clone());
     kim.go("withdraw", "do_withdraw", &withdraw(&over))
         .await
-        .is("refused", "is over");
+        .is("refused", "expired");
     ground.limit("approval_wait_s", 1_800).await;
     ground.limit("break_glass_after_s", 1).await;
     let order = ask(&mut kim, &order).await;
@@ -180,7 +181,7 @@ async fn a_request_that_was_used_or_is_over_is_not_taken_back() {
         .done();
     kim.go("withdraw", "do_withdraw", &withdraw(&order))
         .await
-        .is("conflict", "acted on without waiting");
+        .is("conflict", USED_WITHOUT_APPROVAL);
     assert_eq!(
         ground
             .number("SELECT count(*) FROM unstuck.approval_decision")

@@ -107,7 +107,7 @@ async fn no_login_locks_the_log_without_being_named() {
         .done();
     kim.call("do_refusal", &json!({ "why": "rm" }))
         .await
-        .is("conflict", "(login mallory");
+        .is("conflict", "(database user mallory");
     let silence: String = sqlx::query_scalar("SHOW idle_in_transaction_session_timeout")
         .fetch_one(&mut mallory.line)
         .await
@@ -127,12 +127,12 @@ async fn what_has_no_end_is_refused_and_what_is_kept_is_short() {
     for (field, why) in [
         (
             "reason",
-            "The reason is 210000 characters long, and 4000 is the most",
+            "The reason is 210000 characters long, but the limit is 4000",
         ),
         ("note", "The note is 210000"),
         (
             "ticket",
-            "The ticket is 210000 characters long, and 500 is the most",
+            "The ticket is 210000 characters long, but the limit is 500",
         ),
         ("owner", "The owner is"),
         ("operator", "The operator is"),
@@ -243,7 +243,7 @@ async fn money_that_moved_in_any_way_is_never_adopted_as_paid_nor_forgotten() {
         let evidence = kim.look_up("found", charges).await;
         adopt(&mut ground, &mut kim, evidence)
             .await
-            .is("refused", &format!("{whose}, this is payment P-102"));
+            .is("refused", &format!("{whose}, but this is payment P-102"));
     }
     // One of its ids is stored with another payment.
     let mut charges = charge("succeeded");
@@ -262,7 +262,7 @@ async fn money_that_moved_in_any_way_is_never_adopted_as_paid_nor_forgotten() {
         let evidence = kim.look_up("found", charge(class)).await;
         adopt(&mut ground, &mut kim, evidence)
             .await
-            .is("refused", "No charge of the look-up that succeeded");
+            .is("refused", "no charge that succeeded");
     }
     for class in ["refunding", "disputed", "charged_back"] {
         let beside = json!([
@@ -278,7 +278,7 @@ async fn money_that_moved_in_any_way_is_never_adopted_as_paid_nor_forgotten() {
     let evidence = kim.look_up("found", charge("succeeded")).await;
     adopt(&mut ground, &mut kim, evidence)
         .await
-        .is("refused", "does not show it");
+        .is("refused", "does not show");
     assert_eq!(
         ground
             .text("SELECT status FROM payments WHERE id = 'P-102'")
@@ -298,7 +298,7 @@ async fn a_charge_the_service_knows_by_another_id_is_the_same_charge() {
     let order = ground.plan("kim", "adopt", evidence).await;
     kim.go("adopt", "do_adopt", &order)
         .await
-        .is("refused", "The record stores provider ref pi_102");
+        .is("refused", "The record stores provider id pi_102");
     let mut charges = charge("succeeded");
     charges[0]["aliases"] = json!(["pi_102"]);
     let evidence = kim.look_up("found", charges).await;

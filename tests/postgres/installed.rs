@@ -100,16 +100,16 @@ async fn whatever_is_changed_behind_our_back_is_named() {
         ),
         (
             "CREATE RULE quiet AS ON INSERT TO unstuck.note DO INSTEAD NOTHING",
-            "rule quiet on note: not of this version",
+            "rule quiet on note: not part of this version",
         ),
         (
             "CREATE FUNCTION public.swallow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'; \
              CREATE TRIGGER aa BEFORE INSERT ON unstuck.action_log FOR EACH ROW EXECUTE FUNCTION public.swallow()",
-            "trigger aa on action_log: not of this version",
+            "trigger aa on action_log: not part of this version",
         ),
         (
             "CREATE FUNCTION unstuck.number(p int) RETURNS bigint LANGUAGE sql AS 'SELECT 1::bigint'",
-            "function number(int4): not of this version",
+            "function number(int4): not part of this version",
         ),
     ];
     for (nth, (deed, named)) in deeds.iter().enumerate() {

@@ -219,7 +219,7 @@ async fn a_locked_table_makes_its_panels_not_known_and_leaves_the_others() {
         .unwrap();
     let snapshot = store.poll().await.unwrap();
     let why = snapshot.stuck.why_not().unwrap();
-    assert!(why.contains("somebody holds a lock on the table"), "{why}");
+    assert!(why.contains("holds a lock on the table"), "{why}");
     assert!(snapshot.signals.why_not().is_some() && snapshot.unknown.why_not().is_some());
     assert_eq!(snapshot.rates.why_not(), None, "api_requests is not locked");
     locker.execute("ROLLBACK").await.unwrap();
@@ -272,7 +272,10 @@ async fn an_audit_that_does_not_finish_is_not_known() {
     let RuleState::NotKnown { why } = state(&snapshot, "I13") else {
         panic!("{:?}", state(&snapshot, "I13"))
     };
-    assert!(why.contains("the past of I13 could not be read"), "{why}");
+    assert!(
+        why.contains("could not be checked against rule I13"),
+        "{why}"
+    );
     assert!(matches!(state(&snapshot, "I1"), RuleState::Holds { .. }));
 }
 

@@ -222,7 +222,7 @@ async fn a_timeline_says_what_was_stored_by_reference_and_what_had_no_key() {
         })
         .collect();
     for wanted in [
-        "record done stored answer 201, too large to keep: by reference",
+        "record done stored response 201, too large, stored by reference",
         "sent PUT /checkouts without a key",
     ] {
         assert!(

@@ -47,7 +47,7 @@ async fn a_planned_failure_never_turns_into_an_adopt() {
     let before = shop.rows().await;
     let ran = shop.apply(&plan);
     assert_results(&ran, 1, &["k-102 skipped"]);
-    assert!(ran.said.contains("does not lead to the step"), "{ran:?}");
+    assert!(ran.said.contains("no longer leads to"), "{ran:?}");
     assert_eq!(shop.rows().await, before);
 }
 
@@ -59,7 +59,7 @@ async fn the_last_look_stops_an_adopt_of_a_charge_that_was_just_refunded() {
     let before = shop.rows().await;
     let ran = shop.apply(&plan);
     assert_results(&ran, 1, &["k-106 skipped"]);
-    assert!(ran.said.contains("does not confirm"), "{ran:?}");
+    assert!(ran.said.contains("did not confirm"), "{ran:?}");
     assert_eq!(shop.rows().await, before);
 }
 
@@ -94,7 +94,7 @@ async fn applying_needs_act_a_reason_a_ticket_and_the_operators_own_unaltered_pl
     refused(&replacing("--act", "--ascii"), &[], "needs --act");
     refused(&replacing("is final", "because"), &[], "--reason needs");
     refused(&replacing("INC-1", "none"), &[], "--ticket must match");
-    refused(&apply_words("0123456789abcdef"), &[], "there is no plan");
+    refused(&apply_words("0123456789abcdef"), &[], "There is no plan");
     refused(&words, &[("UNSTUCK_OPERATOR", "eve")], "was made by dana");
 
     let file = format!(".local/state/unstuck/plans/{plan}.json");

@@ -57,7 +57,7 @@ async fn the_approvers_own_look_up_must_lead_to_the_same_step() {
     shop.provider.charge("ch_late", "k-102", 4200);
     let ran = approver.run(&["resume", "--approve", request, "--act", "--json"]);
     assert_results(&ran, 1, &["k-102 skipped"]);
-    assert!(ran.said.contains("leads to another step"), "{ran:?}");
+    assert!(ran.said.contains("leads to a different step"), "{ran:?}");
     let decisions = "SELECT count(*) FROM unstuck.approval_decision";
     assert_eq!(shop.ground.number(decisions).await, 0);
 }

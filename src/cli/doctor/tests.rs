@@ -74,8 +74,9 @@ fn rights_environments_and_panels_are_told_apart() {
         (0..9).map(|n| format!("INSERT on t{n}")).collect(),
         clock::now().0,
     );
-    odd.read_only =
-        Some("This database has no schema unstuck. See: unstuck install --print".into());
+    odd.read_only = Some(
+        "Schema unstuck is not installed in this database. See: unstuck install --print".into(),
+    );
     odd.environment = Some(Environment {
         name: "prod".into(),
         kind: EnvironmentKind::Staging,

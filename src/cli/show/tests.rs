@@ -35,7 +35,7 @@ fn the_next_step_stands_last_and_in_words() {
     let last = said.lines().last().unwrap();
     assert_eq!(
         last,
-        "Next step: adopt the charge, no new charge: ch_1 EUR 128.40."
+        "Next step: mark as paid (adopt), no new charge: ch_1 EUR 128.40."
     );
     assert!(
         said.starts_with("shop-eu/7Q4K-91ab  as of 2026-11-"),
