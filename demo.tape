@@ -49,7 +49,7 @@ Sleep 1s
 
 # One record, with its timeline.
 Enter
-Wait+Screen /No look-up has been made/
+Wait+Screen /NEXT +look up at the provider first/
 Sleep 6s
 Screenshot docs/record.png
 
@@ -70,7 +70,7 @@ Sleep 2s
 
 # Resume it: the plan, the reason and ticket, the confirmation phrase, and the verified result.
 Type "a"
-Wait+Screen /Resume +adopt the charge, no new charge/
+Wait+Screen /Resume +mark as paid.*no new charge/
 Sleep 2s
 Type "r"
 Wait+Screen /NO new charge/
@@ -84,11 +84,11 @@ Tab
 Type "INC-1"
 Sleep 1s
 Enter
-Wait+Screen /not yet the same/
+Wait+Screen /more to type/
 Sleep 2s
 # The demo is seeded, so the phrase is known: environment, scope, end of the key, amount.
 Type "demo shop-eu 6KWSAW EUR 75.95"
-Wait+Screen /the same: Enter runs it/
+Wait+Screen /matches: Enter/
 Sleep 2s
 Enter
 Wait+Screen /ok DONE/

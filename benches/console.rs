@@ -275,7 +275,8 @@ fn left_alone(url: &str) {
     println!(
         "start to first frame {:.0?}, to the first picture {:.0?}",
         until("Overview"),
-        until("fresh")
+        // The header then shows the age of the data, such as "data 0 s old".
+        until("old")
     );
     thread::sleep(SETTLE);
     let before = written.load(Ordering::SeqCst);

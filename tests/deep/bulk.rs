@@ -4,6 +4,7 @@ mod desk;
 
 use console::dialog::steps::Phase;
 use console::keys::key::Key;
+use console::texts::CANARY_DONE;
 use demo::sql;
 use guard::plan::Progress;
 
@@ -70,7 +71,7 @@ async fn three_are_adopted_with_the_canary_first_in_two_currencies() {
     );
     kim.press(&[Key::Esc]).await;
     kim.adopt().await;
-    kim.until_shown("Canary done.").await;
+    kim.until_shown(CANARY_DONE).await;
     assert_eq!(
         kim.sent.len(),
         4,
@@ -119,7 +120,7 @@ async fn a_record_that_somebody_else_takes_in_between_stops_the_run() {
     kim.look_up().await;
     kim.press(&[Key::Esc]).await;
     kim.adopt().await;
-    kim.until_shown("Canary done.").await;
+    kim.until_shown(CANARY_DONE).await;
     let second = kim.flow().entries[1].id.clone();
     // A pod takes the lease after the plan was confirmed.
     let key = sql::literal(second.key.as_str());
@@ -130,7 +131,7 @@ async fn a_record_that_somebody_else_takes_in_between_stops_the_run() {
             .is_some_and(|plan| plan.steps.phase == Phase::Result)
     })
     .await;
-    let picture = kim.picture();
+    let picture = kim.unwrapped();
     assert!(
         picture.contains("STOPPED. 1 of 3 done") && picture.contains("attempt 1 -> 2"),
         "{picture}"
@@ -173,7 +174,7 @@ async fn a_rule_that_the_canary_breaks_stops_the_run() {
     kim.look_up().await;
     kim.press(&[Key::Esc]).await;
     kim.adopt().await;
-    kim.until_shown("Canary done.").await;
+    kim.until_shown(CANARY_DONE).await;
     // The books lose what the canary wrote: the client is told 201, and no payment succeeded.
     scene
         .run(
@@ -181,8 +182,11 @@ async fn a_rule_that_the_canary_breaks_stops_the_run() {
         )
         .await;
     kim.until_shown("STOPPED. 1 of 2 done").await;
-    let picture = kim.picture();
-    assert!(picture.contains("A new breach of I"), "{picture}");
+    let picture = kim.unwrapped();
+    assert!(
+        picture.contains("Rule I") && picture.contains("has a new violation"),
+        "{picture}"
+    );
     assert_eq!(
         kim.sent
             .iter()
@@ -219,11 +223,11 @@ async fn a_connection_cut_in_the_middle_is_unknown_and_the_last() {
     kim.look_up().await;
     kim.press(&[Key::Esc]).await;
     kim.adopt().await;
-    kim.until_shown("Canary done.").await;
+    kim.until_shown(CANARY_DONE).await;
     wire.cut(Cut::AfterSending);
-    kim.until_shown("The log says: done.").await;
+    kim.until_shown("The audit log shows: done.").await;
     assert!(wire.is_whole(), "the wire was cut");
-    let picture = kim.picture();
+    let picture = kim.unwrapped();
     assert!(
         picture.contains("STOPPED. 1 of 3 done") && picture.contains("Do NOT repeat it"),
         "{picture}"

@@ -3,6 +3,7 @@
 use std::net::TcpListener;
 use std::time::Duration;
 
+use console::texts::{MORE_TO_TYPE, PHRASE_MATCHES};
 use demo::world::World;
 
 use super::team::{Team, ask, money, world};
@@ -42,10 +43,10 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
     let all = money(records.iter().chain(&records));
 
     let mut console = team.console(&["-e", "eu,us,dead,mute", "--act"]).start();
-    console.wait_for("At least 12 payments stuck or without an answer in eu, us");
+    console.wait_for("At least 12 payments stuck or with unknown outcome in eu, us");
     console.wait_for(r"pod-b was killed.*: eu \d, us \d");
     console.wait_for(r"Not\s+known:\s+dead,\s+mute");
-    console.wait_for("did not answer within");
+    console.wait_for("did not respond within");
     let mut top = console.view();
     top.rows.truncate(14);
     still::keep("databases", &top);
@@ -68,10 +69,10 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
     console.press(Key::Enter);
     step(&mut console, "Reason");
     console.type_text("the pod died after the charge\tINC-1\r");
-    step(&mut console, "not yet the same");
+    step(&mut console, MORE_TO_TYPE);
     let phrase = console.wait_for(r"\bus shop-\w+ \S+ [A-Z]{3} [\d.,]+");
     console.type_text(&phrase);
-    step(&mut console, "the same: Enter runs it");
+    step(&mut console, PHRASE_MATCHES);
     console.press(Key::Enter);
     console.wait_for("ok DONE");
     let open = "SELECT count(*) FROM idempotency_keys WHERE status = 'processing'";
@@ -97,18 +98,18 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
     ] {
         let (code, said) = team.run(&[&["-e", "eu,us"], command].concat());
         assert!(
-            code == 3 && said.contains("each of eu, us has it"),
+            code == 3 && said.contains("several databases (eu, us)"),
             "{code}: {said}"
         );
         let (code, said) = team.run(&[&["-e", "us,dead"], command].concat());
         assert!(
-            code == 3 && said.contains("more in dead") && said.contains("EUR 75.95"),
+            code == 3 && said.contains("more matches in dead") && said.contains("EUR 75.95"),
             "{code}: {said}"
         );
     }
     let (_, said) = team.run(&["-e", "us,dead", "triage", &first.order, "--json"]);
     assert!(
-        said.contains("\"NOT KNOWN whether there is more in dead"),
+        said.contains("\"NOT KNOWN whether there are more matches in dead"),
         "a script reads it too: {said}"
     );
 
@@ -155,9 +156,9 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
     .unwrap();
 
     let mut console = team.console(&["-e", "eu,us"]).start();
-    console.wait_for("At least 6 payments stuck or without an answer in us");
+    console.wait_for("At least 6 payments stuck or with unknown outcome in us");
     assert!(
-        !console.screen().contains("did not answer"),
+        !console.screen().contains("did not respond"),
         "it still waits for eu"
     );
     console.press(Key::Down);
@@ -168,7 +169,7 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
         Duration::from_mins(4),
     );
     console.press(Key::Char('G'));
-    console.wait_for("charges that may be of eu");
+    console.wait_for("charges that may belong to eu");
 
     // Each of these would take an hour if it waited.
     let first = us.told().unwrap().records.remove(0);
@@ -178,14 +179,16 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
     ] {
         let (code, said) = team.run(&[&["-e", "eu,us"], command].concat());
         assert!(
-            code == 3 && said.contains("more in eu: it is slower") && said.contains("EUR 75.95"),
+            code == 3
+                && said.contains("more matches in eu: this database was slower")
+                && said.contains("EUR 75.95"),
             "{code}: {said}"
         );
     }
     let (code, said) = team.run(&["-e", "eu,us", "check"]);
     assert!(
         code == 2
-            && said.contains("eu NOT KNOWN: it has not answered")
+            && said.contains("eu NOT KNOWN: the database did not respond in time")
             && said.contains("us CRITICAL"),
         "{code}: {said}"
     );
@@ -194,7 +197,7 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
         .wait_for("So far: us CRITICAL");
     team.console(&["-e", "eu,us", "triage", "ord_none"])
         .start()
-        .wait_for("Not found so far. Still asking eu.");
+        .wait_for("Not found so far. Still searching eu.");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

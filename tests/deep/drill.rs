@@ -20,7 +20,7 @@ fn the_oom_kill_drill_is_played_to_its_debrief() {
     pty.wait_for(r"COACH \d\d:\d\d  Something is wrong\.");
     pty.wait_for("2 Stuck 6");
     pty.press(Key::Char('2'));
-    step(&mut pty, "6 stuck, the oldest on top");
+    step(&mut pty, "6 stuck, oldest first");
     pty.press(Key::Enter);
     pty.wait_for("Was this customer charged");
     pty.press(Key::Delete);
@@ -30,7 +30,7 @@ fn the_oom_kill_drill_is_played_to_its_debrief() {
     pty.press(Key::Char('l'));
     step(&mut pty, "ok DONE");
     pty.press(Key::Enter);
-    step(&mut pty, "The provider took the money. a r finishes it");
+    step(&mut pty, r"Already charged\. Press a, then r");
     still::keep("drill", &pty.view());
     pty.press(Key::Char('8'));
     pty.wait_for("lookup .* found");
@@ -46,15 +46,15 @@ fn the_oom_kill_drill_is_played_to_its_debrief() {
     let text = fs::read_to_string(&file).expect("a debrief");
     for said in [
         "# Debrief: oom-kill",
-        "from the first alarm",
-        "you reached for Delete (1)",
+        "since the first alarm",
+        "delete (attempts: 1)",
         "lookup of shop-eu/",
-        "next: adopt the charge",
+        "next: mark as paid",
         "next: look up first",
-        "- I5: No payment within the key's retention has lost its record",
-        "## What the provider knew",
-        "1 charge that took money, or still may; still stuck",
-        "no charge that took money; still stuck",
+        "- I5: No idempotency record is deleted",
+        "## What really happened at the provider",
+        "1 charge that succeeded or still may; still stuck",
+        "no successful charge; still stuck",
     ] {
         assert!(text.contains(said), "not in the debrief: {said:?}\n{text}");
     }
@@ -74,7 +74,7 @@ fn a_drill_that_cannot_be_played_says_why_before_there_is_a_world() {
         (vec!["demo", "--debrief", "x.md"], "--drill"),
         (
             vec!["demo", "--drill", "oom-kill", "--debrief", taken],
-            "nothing is overwritten",
+            "already exists",
         ),
     ] {
         let mut pty = place.at_home(Launch::unstuck(&words)).start();

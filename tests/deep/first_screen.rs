@@ -24,27 +24,32 @@ struct Told {
     /// What follows their number.
     what: &'static str,
     why: &'static str,
-    key: char,
+    /// The advice after DO.
+    advice: &'static [&'static str],
 }
+
+const LOOK_UP: &[&str] = &["DO L ask"];
+const SEE_CONFLICTS: &[&str] = &["DO Tab 4"];
+const SEE_RULE: &[&str] = &["DO See rule", "in tab 5."];
 
 const ALL: fn(&StuckRecord) -> bool = |_| true;
 const TWICE: fn(&StuckRecord) -> bool = |record| record.truth == Truth::ChargedTwice;
 
 #[rustfmt::skip]
 const TOLD: [Told; 13] = [
-    Told { incident: "oom-kill", counts: ALL, what: "payments stuck", why: "pod-b was killed: out of memory", key: 'L' },
-    Told { incident: "slow-provider", counts: ALL, what: "payments", why: "labpay answered late or not at all", key: 'L' },
-    Told { incident: "cron-deletes-keys", counts: ALL, what: "payments have lost their records", why: "cron: remove keys", key: '5' },
-    Told { incident: "key-per-attempt", counts: ALL, what: "payments", why: "orders came with several keys", key: 'L' },
-    Told { incident: "payload-reuse", counts: |_| false, what: "requests refused", why: "one key of partner-fit", key: '4' },
-    Told { incident: "timeout-as-failed", counts: ALL, what: "payments were called failed", why: "a time-out is a failure", key: '5' },
-    Told { incident: "lost-webhook", counts: ALL, what: "payments", why: "refuses /webhooks", key: 'L' },
-    Told { incident: "short-lease", counts: ALL, what: "payments stuck", why: "the lease is shorter", key: 'L' },
-    Told { incident: "orphan-charges", counts: ALL, what: "charges", why: "no payment of ours", key: '5' },
-    Told { incident: "key-expired", counts: TWICE, what: "orders were paid more than once", why: "lost their records", key: '5' },
-    Told { incident: "global-key", counts: ALL, what: "requests got", why: "another client's answer", key: '5' },
-    Told { incident: "tight-fingerprint", counts: TWICE, what: "orders were paid more than once", why: "refused an honest retry", key: '5' },
-    Told { incident: "shipment-down", counts: ALL, what: "paid orders stand still", why: "waits at ship", key: '5' },
+    Told { incident: "oom-kill", counts: ALL, what: "payments stuck", why: "pod-b was killed: out of memory", advice: LOOK_UP },
+    Told { incident: "slow-provider", counts: ALL, what: "payments", why: "labpay responded late or not at all", advice: LOOK_UP },
+    Told { incident: "cron-deletes-keys", counts: ALL, what: "payments have lost their records", why: "cron: remove keys", advice: SEE_RULE },
+    Told { incident: "key-per-attempt", counts: ALL, what: "payments", why: "orders were sent with several keys", advice: LOOK_UP },
+    Told { incident: "payload-reuse", counts: |_| false, what: "requests refused", why: "one key of partner-fit", advice: SEE_CONFLICTS },
+    Told { incident: "timeout-as-failed", counts: ALL, what: "payments were marked failed", why: "a time-out is a failure", advice: SEE_RULE },
+    Told { incident: "lost-webhook", counts: ALL, what: "payments", why: "refuses /webhooks", advice: LOOK_UP },
+    Told { incident: "short-lease", counts: ALL, what: "payments stuck", why: "the lease is shorter", advice: LOOK_UP },
+    Told { incident: "orphan-charges", counts: ALL, what: "charges", why: "no payment in our database", advice: SEE_RULE },
+    Told { incident: "key-expired", counts: TWICE, what: "orders were paid more than once", why: "lost their records", advice: SEE_RULE },
+    Told { incident: "global-key", counts: ALL, what: "requests got", why: "another client's response", advice: SEE_RULE },
+    Told { incident: "tight-fingerprint", counts: TWICE, what: "orders were paid more than once", why: "refused although", advice: SEE_RULE },
+    Told { incident: "shipment-down", counts: ALL, what: "paid orders have stalled", why: "waiting at ship", advice: SEE_RULE },
 ];
 
 fn flat(text: &str) -> String {
@@ -136,8 +141,8 @@ async fn compare(told: &Told, seed: u64) {
         format!("{count} {}", told.what),
         money(counted),
         told.why.to_owned(),
-        format!("DO {} ", told.key),
     ]);
+    words.extend(told.advice.iter().copied().map(str::to_owned));
     let team = Team::for_world(&world).await;
     let screen = shown(&mut team.console(&[]).start(), &words);
     println!("{}, seed {seed}:\n{screen}", told.incident);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use console::texts::{DATABASE_LOST, MORE_TO_TYPE, NEEDS_APPROVAL, NOTHING_SENT, PHRASE_MATCHES};
 use demo::service::{Recoverer, ServiceOptions};
 use nix::sys::signal::Signal;
 use regex::Regex;
@@ -39,23 +40,23 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
     };
     tokio::task::spawn_blocking(move || {
         let mut pty = seat.sit();
-        pty.wait_for(r"! left to the service 1 NOBODY ANSWERS · oldest \d+");
+        pty.wait_for(r"! released for retry 1 NOT CLAIMED · oldest \d+");
         pty.press(Key::Char('2'));
-        step(&mut pty, "(?i)rows keep their place");
-        pty.wait_for(r"NO ANSWER \d+s|next NO ANSWER");
+        step(&mut pty, "(?i)rows stay in place");
+        pty.wait_for(r"UNCLAIMED \d+s|next UNCLAIMED");
         pty.press(Key::Enter);
-        pty.wait_for(r"! NOBODY ANSWERS +hb_1, left to the service \d+m?\d*s by kim: no recoverer took it");
-        pty.wait_for("not running: the node is drained. Call platform-team.");
+        pty.wait_for(r"! NOT CLAIMED +hb_1 was released for retry \d+m?\d*s( ago)? by kim\. No recoverer has claimed");
+        pty.wait_for(r"not running: the node is drained\.\s+Call\s+platform-team");
         pty.press(Key::Char('a'));
-        step(&mut pty, "Nothing has been sent");
-        pty.wait_for(r"because: Left to the service at \d\d:\d\d:\d\dZ \(hb_1\): the recoverer may be charging");
+        step(&mut pty, NOTHING_SENT);
+        pty.wait_for(r"(?s)because: .*retry at \d\d:\d\d:\d\dZ \(hb_1\).*charging");
         pty.press(Key::Char('w'));
-        step(&mut pty, "hb_1 ends: no recoverer takes it up any more");
+        step(&mut pty, "withdraw hb_1: no recoverer can claim it");
         pty.press(Key::Enter);
-        step(&mut pty, "at least 15 letters");
+        step(&mut pty, "at least 15 needed");
         pty.type_text("the recoverer does not run today");
         pty.press(Key::Enter);
-        step(&mut pty, r"ok DONE +Withdraw the service retry: log");
+        step(&mut pty, r"ok DONE +Withdraw the retry request: log");
         pty.wait_for(r"ok yes +hb_1 withdrawn at");
         pty.press(Key::Enter);
         pty.wait_for("withdrawn by operator:pat at .*: the recoverer does not run today");
@@ -87,7 +88,7 @@ fn leave(mut pty: Pty) {
 #[track_caller]
 fn look_up(pty: &mut Pty) {
     pty.press(Key::Char('a'));
-    step(pty, "Nothing has been sent");
+    step(pty, NOTHING_SENT);
     pty.press(Key::Char('l'));
     step(pty, "Enter asks the provider now");
     pty.press(Key::Enter);
@@ -98,7 +99,7 @@ fn look_up(pty: &mut Pty) {
 /// Types what the step asks for, and sends it.
 #[track_caller]
 fn confirm(pty: &mut Pty, pattern: &str) {
-    step(pty, "not yet the same");
+    step(pty, MORE_TO_TYPE);
     let regex = Regex::new(pattern).expect("a pattern");
     let phrase = regex
         .find(&pty.screen())
@@ -106,7 +107,7 @@ fn confirm(pty: &mut Pty, pattern: &str) {
         .as_str()
         .to_owned();
     pty.type_text(&phrase);
-    step(pty, "the same: Enter");
+    step(pty, PHRASE_MATCHES);
     pty.press(Key::Enter);
 }
 
@@ -131,7 +132,7 @@ fn second_seat(pty: &mut Pty) -> String {
 fn open_the_absent_one(pty: &mut Pty) -> String {
     pty.wait_for("2 Stuck 6");
     pty.press(Key::Char('2'));
-    step(pty, "(?i)rows keep their place");
+    step(pty, "(?i)rows stay in place");
     pty.press(Key::Char('G'));
     pty.press(Key::Enter);
     pty.wait_for("shop-kw/");
@@ -184,21 +185,18 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
         std::thread::sleep(Duration::from_secs(1));
     }
     first.press(Key::Char('a'));
-    step(&mut first, "Nothing has been sent");
+    step(&mut first, NOTHING_SENT);
     first.press(Key::Char('r'));
-    step(&mut first, "A second person is needed");
+    step(&mut first, NEEDS_APPROVAL);
     first.press(Key::Enter);
-    step(&mut first, "at least 15 letters");
+    step(&mut first, "at least 15 needed");
     first.type_text("two look-ups found nothing");
     first.press(Key::Tab);
     first.type_text("INC-1");
     first.press(Key::Enter);
     step(&mut first, "NOTHING IS CHANGED");
     first.press(Key::Enter);
-    step(
-        &mut first,
-        "Alone\\? :second shows how to be the second person",
-    );
+    step(&mut first, r"alone\? Type :second");
     let said = first.screen();
     let hash = Regex::new(":approve ([0-9a-f]{6})")
         .expect("a pattern")
@@ -207,7 +205,7 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
         .to_owned();
     first.press(Key::Enter);
 
-    second.wait_for("plan waits for a second person|asks for a second person");
+    second.wait_for("plan is waiting for approval|asks for approval");
     second.press(Key::Char(':'));
     second.type_text(&format!("approve {hash}"));
     second.press(Key::Enter);
@@ -227,7 +225,7 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     look_up(&mut first);
     first.wait_for("NEXT");
     first.press(Key::Char('a'));
-    step(&mut first, "Nothing has been sent");
+    step(&mut first, NOTHING_SENT);
     first.press(Key::Char('r'));
     step(&mut first, r"ok ap_\d+ approved by second");
     first.press(Key::Enter);
@@ -239,10 +237,10 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     first.wait_for(r"ok FINISHED +hb_1, by recoverer at");
     first.wait_for("at most ONE charge, with key");
     first.wait_for(r"payment SUCCEEDED, KWD 33\.000");
-    first.wait_for("ok yes +done, stored answer 201");
+    first.wait_for("ok yes +done, stored response 201");
     first.press(Key::Enter);
     look_up(&mut first);
-    first.wait_for(r"ok yes +one: ch_\w+, KWD 33\.000");
+    first.wait_for(r"ok yes +one charge: ch_\w+, KWD 33\.000");
     assert_eq!(
         provider.charges_that_may_move_money(&order),
         1,
@@ -254,11 +252,11 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     first.wait_for(r"\[1 Overview\]");
     first.press(Key::Char('q'));
     assert_eq!(first.wait_exit(), Ended::Code(0), "{}", first.screen());
-    second.wait_for("DATABASE LOST");
+    second.wait_for(DATABASE_LOST);
     second.signal(Signal::SIGTERM);
     second.wait_exit();
     place.assert_nothing_left();
     let mut late = join().start();
     assert_eq!(late.wait_exit(), Ended::Code(1), "{}", late.screen());
-    late.wait_for("Nobody can sit down: there is no demo in");
+    late.wait_for("Cannot join the demo: no demo is running in");
 }

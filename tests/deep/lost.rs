@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use console::texts::DATABASE_LOST;
 use demo::incident;
 use demo::world::{World, WorldOptions};
 use nix::sys::signal::Signal;
@@ -16,7 +17,7 @@ use crate::support::pty::{Ended, Pty};
 /// Says LOST, keeps the last picture and says of when it is, and says why nothing can be done.
 #[track_caller]
 fn says_what_it_knows(pty: &mut Pty) {
-    pty.wait_for("DATABASE LOST");
+    pty.wait_for(DATABASE_LOST);
     pty.wait_for(r"as of \d\d:\d\d:\d\dZ");
     assert!(
         ["3 Unkn 1", "3 Unknown 1"]
@@ -28,7 +29,7 @@ fn says_what_it_knows(pty: &mut Pty) {
     pty.press(Key::Char('3'));
     pty.wait_for(r"\[3 Unkn(own)? 1\]");
     pty.press(Key::Char('a'));
-    pty.wait_for("(?i)lost|not answer|old");
+    pty.wait_for("(?i)lost|not respond|old");
     pty.press(Key::Escape);
     pty.press(Key::Char('1'));
     pty.wait_for(r"\[1 Overview\]");
@@ -56,7 +57,7 @@ async fn a_database_that_dies_or_freezes_is_a_banner_and_comes_back() {
     says_what_it_knows(&mut pty);
     cluster.restart().await.expect("the server comes back");
     pty.wait_for(r"data \d s old");
-    pty.wait_gone("DATABASE LOST");
+    pty.wait_gone(DATABASE_LOST);
 
     cluster.pause().await.expect("a server of ours");
     says_what_it_knows(&mut pty);
@@ -66,7 +67,7 @@ async fn a_database_that_dies_or_freezes_is_a_banner_and_comes_back() {
     assert!(pty.bytes_written() > written, "its clock goes on");
     cluster.resume().expect("a server of ours");
     pty.wait_for(r"data \d s old");
-    pty.wait_gone("DATABASE LOST");
+    pty.wait_gone(DATABASE_LOST);
 
     pty.signal(Signal::SIGTERM);
     assert_eq!(pty.wait_exit(), Ended::Code(0));

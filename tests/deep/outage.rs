@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use console::texts::NOTHING_SENT;
 use console::world::picture::Freshness;
 use console::{Acting, Model, Msg, update};
 use engine::clock;
@@ -20,6 +21,8 @@ use crate::support::scene::{Scene, by_hand};
 use crate::support::seat::Seat;
 use crate::support::store::server_timers;
 use crate::support::{PATIENCE, picture, scenario};
+
+const LOCK_HELD: &str = "session holds a lock";
 
 /// The console without its terminal: the real poller and store, the real model and view.
 struct Screen {
@@ -146,7 +149,7 @@ impl Screen {
             .why_not(Request::Resume, clock::now())
             .expect("actions are off");
         assert!(
-            why.contains("Actions are off: the database does not answer"),
+            why.contains("Actions are off: the database does not respond"),
             "{why}"
         );
         assert_eq!(
@@ -204,7 +207,7 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
             .model
             .notice
             .as_ref()
-            .is_some_and(|n| format!("{n:?}").contains("answers again"))
+            .is_some_and(|n| format!("{n:?}").contains("reachable again"))
     );
     assert_eq!(
         (
@@ -294,7 +297,7 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
         .why_not()
         .expect("the list of the locked table")
         .to_owned();
-    assert!(why.contains("somebody holds a lock on the table"), "{why}");
+    assert!(why.contains(LOCK_HELD), "{why}");
     assert_eq!(
         (
             snapshot.rates.why_not(),
@@ -313,7 +316,7 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
     screen
         .until("known again", |model| stuck(model) == Some(1))
         .await;
-    let locked = |screen: &str| screen.contains("somebody holds a lock");
+    let locked = |screen: &str| screen.contains(LOCK_HELD);
     let drawn = |model: &Model| picture::words(&picture::draw(model, 80, 24, clock::now()));
     // Invariants are read again in their turn.
     screen
@@ -325,7 +328,7 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
 /// What is on the screen while the database is away, and that the keyboard still is in charge.
 #[track_caller]
 fn away(pty: &mut Pty) {
-    pty.wait_for("(?i)database does not answer|lost");
+    pty.wait_for("(?i)database does not respond|lost");
     pty.wait_for(r"as of \d\d:\d\d:\d\dZ");
     pty.press(Key::Char('2'));
     pty.wait_for(r"\[2 Stuck");
@@ -380,7 +383,7 @@ async fn the_real_binary_outlives_its_database_its_connections_and_a_lock() {
         pty.press(Key::Char('2'));
         pty.wait_for(r"\[2 Stuck 2");
         pty.press(Key::Char('a'));
-        pty.wait_for("Nothing has been sent");
+        pty.wait_for(NOTHING_SENT);
         assert!(
             !pty.screen().to_lowercase().contains("actions are off"),
             "{}",

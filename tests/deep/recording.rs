@@ -83,7 +83,7 @@ fn a_demo_is_recorded_and_played_without_it() {
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
     assert_given_back(&pty);
     assert!(
-        pty.screen().contains("The film is cut off"),
+        pty.screen().contains("The recording is incomplete"),
         "{}",
         pty.screen()
     );

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use console::texts::{MORE_TO_TYPE, NEEDS_APPROVAL, NOTHING_SENT, PHRASE_MATCHES};
 use demo::provider::{Answer, ChargeScript};
 use demo::service::{Recoverer, ServiceOptions};
 use regex::Regex;
@@ -77,7 +78,7 @@ impl Two {
 #[track_caller]
 fn look_up(pty: &mut Pty) {
     pty.press(Key::Char('a'));
-    step(pty, "Nothing has been sent");
+    step(pty, NOTHING_SENT);
     pty.press(Key::Char('l'));
     step(pty, "Enter asks the provider now");
     pty.press(Key::Enter);
@@ -89,7 +90,7 @@ fn look_up(pty: &mut Pty) {
 fn open_the_record(pty: &mut Pty, order: &str) {
     pty.wait_for("2 Stuck 1");
     pty.press(Key::Char('2'));
-    step(pty, "(?i)rows keep their place");
+    step(pty, "(?i)rows stay in place");
     pty.press(Key::Enter);
     pty.wait_for(&format!("order {order}"));
 }
@@ -97,7 +98,7 @@ fn open_the_record(pty: &mut Pty, order: &str) {
 #[track_caller]
 fn resume(pty: &mut Pty, shows: &str) {
     pty.press(Key::Char('a'));
-    step(pty, "Nothing has been sent");
+    step(pty, NOTHING_SENT);
     pty.press(Key::Char('r'));
     step(pty, shows);
 }
@@ -105,9 +106,9 @@ fn resume(pty: &mut Pty, shows: &str) {
 /// From the plan to the request that is stored; the beginning of the plan's hash.
 #[track_caller]
 fn ask(pty: &mut Pty) -> String {
-    resume(pty, "A second person is needed");
+    resume(pty, NEEDS_APPROVAL);
     pty.press(Key::Enter);
-    step(pty, "at least 15 letters");
+    step(pty, "at least 15 needed");
     pty.type_text("the pod died after the charge");
     // The second time in a session the ticket is there already.
     if !pty.screen().contains("INC-1") {
@@ -117,8 +118,8 @@ fn ask(pty: &mut Pty) -> String {
     pty.press(Key::Enter);
     step(pty, "NOTHING IS CHANGED");
     pty.press(Key::Enter);
-    step(pty, r"ok DONE +Asked a second person");
-    pty.wait_for(r"ok yes +ap_\d+: waits since");
+    step(pty, r"ok DONE +Approval requested");
+    pty.wait_for(r"ok yes +ap_\d+: waiting since");
     let said = pty.screen();
     let hash = Regex::new(":approve ([0-9a-f]{6})")
         .expect("a pattern")
@@ -133,7 +134,7 @@ fn ask(pty: &mut Pty) -> String {
 /// Types what the step asks for, and sends it.
 #[track_caller]
 fn confirm(pty: &mut Pty, pattern: &str) {
-    step(pty, "not yet the same");
+    step(pty, MORE_TO_TYPE);
     let regex = Regex::new(pattern).expect("a pattern");
     let phrase = regex
         .find(&pty.screen())
@@ -141,14 +142,14 @@ fn confirm(pty: &mut Pty, pattern: &str) {
         .as_str()
         .to_owned();
     pty.type_text(&phrase);
-    step(pty, "the same: Enter");
+    step(pty, PHRASE_MATCHES);
     pty.press(Key::Enter);
 }
 
 #[track_caller]
 fn open_the_request(pty: &mut Pty, hash: &str) {
     pty.press(Key::Char('1'));
-    pty.wait_for("plan waits for a second person");
+    pty.wait_for("plan is waiting for approval");
     pty.press(Key::Char(':'));
     pty.type_text(&format!("approve {hash}"));
     pty.press(Key::Enter);
@@ -189,16 +190,16 @@ async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
         let hash = ask(&mut kim);
         // kim is an approver, too; not of this.
         open_the_request(&mut kim, &hash);
-        kim.wait_for("off: Nobody decides about their own plan");
+        kim.wait_for("off: You cannot approve or refuse your own plan");
         kim.press(Key::Char('A'));
-        kim.wait_for("! Nobody decides about their own plan");
+        kim.wait_for("! You cannot approve or refuse your own plan");
         kim.press(Key::Escape);
         open_the_record(&mut kim, &order);
 
         open_the_request(&mut lee, &hash);
-        lee.wait_for("you have not looked up yet");
+        lee.wait_for("YOUR LOOK-UP +none yet");
         lee.press(Key::Char('A'));
-        lee.wait_for("! The latest look-up is kim's");
+        lee.wait_for("! The latest look-up was made by kim");
         look_up(&mut lee);
         step(&mut lee, "your look-up at");
         lee.press(Key::Char('A'));
@@ -208,7 +209,7 @@ async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
 
         kim.wait_for("approved by lee at");
         kim.wait_for("order ord_1");
-        resume(&mut kim, "The latest look-up is lee's");
+        resume(&mut kim, "The latest look-up was made by lee");
         kim.press(Key::Escape);
         look_up(&mut kim);
         kim.wait_for("NEXT +resume");
@@ -335,7 +336,7 @@ async fn a_no_is_one_enter_and_binds_and_another_question_runs_out() {
         let hash = ask(&mut kim);
         open_the_request(&mut lee, &hash);
         lee.press(Key::Char('R'));
-        step(&mut lee, "Why not");
+        step(&mut lee, "Reason for refusing");
         lee.type_text("the customer says otherwise");
         lee.press(Key::Enter);
         step(&mut lee, "ok DONE +Refused");
@@ -344,10 +345,10 @@ async fn a_no_is_one_enter_and_binds_and_another_question_runs_out() {
         // The glass does not help against a no.
         resume(
             &mut kim,
-            "Asked before: ap_1: refused by lee at .*: the customer says otherwise",
+            "Previous request ap_1: refused by lee at .*: the customer says otherwise",
         );
         kim.press(Key::Char('b'));
-        kim.wait_for("No request for this very plan waits");
+        kim.wait_for("no pending approval request");
         kim.press(Key::Escape);
         (kim, lee)
     })
@@ -360,8 +361,8 @@ async fn a_no_is_one_enter_and_binds_and_another_question_runs_out() {
         let (mut kim, lee) = (kim, lee);
         kim.wait_for("TIMELINE|WHAT HAPPENED");
         ask(&mut kim);
-        kim.wait_for("nobody answered until");
-        resume(&mut kim, "Asked before: ap_2: nobody answered until");
+        kim.wait_for(r"expired at \S+ without a");
+        resume(&mut kim, "Previous request ap_2: expired at");
         leave(kim);
         leave(lee);
     })
@@ -407,19 +408,19 @@ async fn the_glass_is_broken_for_an_incident_and_a_question_is_taken_back() {
         look_up(&mut kim);
         ask(&mut kim);
         // Taken back from the plan that waits.
-        resume(&mut kim, "reads the request; there it can be taken back");
+        resume(&mut kim, "opens the request, where you can withdraw it");
         kim.press(Key::Char('w'));
-        step(&mut kim, "w +take it back");
+        step(&mut kim, "w +withdraw +then");
         kim.press(Key::Char('w'));
-        step(&mut kim, "Enter takes it back");
+        step(&mut kim, "Enter withdraws the request");
         kim.press(Key::Enter);
-        step(&mut kim, "ok DONE +Taken back");
-        kim.wait_for("ok yes +taken back by kim at");
+        step(&mut kim, "ok DONE +Withdrawn");
+        kim.wait_for("ok yes +withdrawn by kim at");
         kim.press(Key::Enter);
         kim.wait_for("TIMELINE|WHAT HAPPENED");
         ask(&mut kim);
         std::thread::sleep(Duration::from_secs(3));
-        resume(&mut kim, "goes on without an answer");
+        resume(&mut kim, "act without approval");
         kim.press(Key::Char('b'));
         step(&mut kim, "BREAK GLASS");
         kim.type_text("INC-7");
@@ -487,7 +488,7 @@ async fn who_is_no_approver_is_told_so_and_nothing_is_decided() {
         let hash = ask(&mut kim);
         let line = here.check(&[]);
         assert!(
-            line.contains("1 plan waits for a second person (oldest "),
+            line.contains("1 plan is waiting for approval (oldest "),
             "{line}"
         );
         let json: serde_json::Value =
@@ -495,7 +496,7 @@ async fn who_is_no_approver_is_told_so_and_nothing_is_decided() {
         assert_eq!(json["waiting_for_approval"], 1, "{json}");
         open_the_request(&mut pat, &hash);
         pat.press(Key::Char('R'));
-        step(&mut pat, "Why not");
+        step(&mut pat, "Reason for refusing");
         pat.press(Key::Enter);
         step(&mut pat, "REFUSED");
         leave(kim);

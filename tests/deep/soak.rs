@@ -299,7 +299,7 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
         sleep(Duration::from_secs(1)).await;
     }
     console.press(Key::Escape);
-    console.wait_for("its charges and our payments agree");
+    console.wait_for("the charges match our payments");
     let paid =
         "SELECT order_id || ' ' || count(*) FILTER (WHERE status = 'succeeded') FROM payments";
     let orders = ask(&world, &format!("{paid} WHERE {early} GROUP BY order_id")).await;

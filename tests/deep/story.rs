@@ -6,6 +6,7 @@
 use std::thread;
 use std::time::Duration;
 
+use console::texts::{MORE_TO_TYPE, NOTHING_SENT, PHRASE_MATCHES, WILL_NOT_HAPPEN};
 use regex::Regex;
 
 use crate::support::demo::{Place, Provider, wait_for_console};
@@ -47,7 +48,7 @@ fn phrase(pty: &Pty) -> String {
         .lines()
         .map(|line| line.trim_matches(|c: char| c == '│' || c.is_whitespace()));
     let mut after = words
-        .skip_while(|line| !line.ends_with("it:"))
+        .skip_while(|line| !line.ends_with("amount:"))
         .skip(1)
         .filter(|line| !line.is_empty());
     after
@@ -72,7 +73,7 @@ fn sentence_says_where_to_go(pty: &mut Pty) -> char {
 #[track_caller]
 fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
     pty.press(Key::Char(screen));
-    step(pty, "(?i)rows keep their place");
+    step(pty, "(?i)rows stay in place");
     pty.press(Key::Enter);
     pty.wait_for("TIMELINE|WHAT HAPPENED");
     let order = read(pty, r"order (ord_\w+)");
@@ -80,9 +81,9 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
     let before = provider.charges_that_may_move_money(&order);
 
     pty.press(Key::Char('a'));
-    step(pty, "Nothing has been sent");
+    step(pty, NOTHING_SENT);
     assert!(
-        pty.screen().contains("Do l first"),
+        pty.screen().contains("Look the payment up first"),
         "resume says why it cannot be done yet:\n{}",
         pty.screen()
     );
@@ -90,23 +91,23 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
     step(pty, "Enter asks the provider now");
     pty.press(Key::Enter);
     step(pty, "ok DONE");
-    pty.wait_for("ASKED +CONFIRMED BY READING BACK");
+    pty.wait_for("PLANNED +VERIFIED");
     pty.wait_for("ok yes +CAPTURED");
     pty.press(Key::Enter);
     pty.wait_for("NEXT +resume");
 
     pty.press(Key::Char('a'));
-    step(pty, "r +Resume +adopt the charge, no new charge");
+    step(pty, "r +Resume +mark as paid.*no new charge");
     pty.press(Key::Char('r'));
     step(pty, "NO new charge");
-    pty.wait_for("WHAT WILL NOT HAPPEN");
+    pty.wait_for(WILL_NOT_HAPPEN);
     pty.press(Key::Enter);
     step(pty, "Reason");
     pty.type_text("the pod died after the charge");
     pty.press(Key::Tab);
     pty.type_text("INC-1");
     pty.press(Key::Enter);
-    step(pty, "not yet the same");
+    step(pty, MORE_TO_TYPE);
     let phrase = phrase(pty);
     assert!(
         phrase.starts_with("demo ") && phrase.ends_with(char::is_numeric),
@@ -119,7 +120,7 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
         .zip(phrase.get(..phrase.len() - 1))
         .expect("a phrase");
     pty.type_text(rest);
-    pty.wait_for(r"not yet the same \(1 to go\)");
+    pty.wait_for(&format!(r"\(1 {MORE_TO_TYPE}\)"));
     pty.press(Key::Enter);
     pty.wait_quiet(READING);
     assert!(
@@ -128,12 +129,12 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
         pty.screen()
     );
     pty.press(Key::Char(last));
-    step(pty, "the same: Enter runs it");
+    step(pty, PHRASE_MATCHES);
     pty.press(Key::Enter);
 
     step(pty, "ok DONE");
-    pty.wait_for("ASKED +CONFIRMED BY READING BACK");
-    pty.wait_for("(?s)payment SUCCEEDED.*ok yes +SUCCEEDED");
+    pty.wait_for("PLANNED +VERIFIED");
+    pty.wait_for("(?s)payment becomes SUCCEEDED.*ok yes +SUCCEEDED");
     pty.wait_for("record done.*ok yes +done, 201");
     pty.press(Key::Enter);
     pty.wait_for("Payment SUCCEEDED");
@@ -230,7 +231,7 @@ fn a_paste_is_one_notice(pty: &mut Pty) {
     );
     // The same from a terminal that knows no brackets: fast keys.
     pty.raw(text.replace('\n', "\r").as_bytes());
-    pty.wait_for(r"Ignored \d+ fast keys");
+    pty.wait_for(r"Ignored \d+ keys");
     pty.wait_quiet(Duration::from_millis(500));
     // What was taken before the guard woke (a few keys) may have opened something: nothing that acts.
     for _ in 0..4 {

@@ -300,7 +300,7 @@ fn timeless(screen: &str) -> String {
         (r"\bconsole_\w+", "L"),
         // The provider's list and calls are read in their own turn.
         (
-            r"\b(read|compared) \d+ s ago|\blabpay +\d+ +\d+|\banswers a minute +\S+",
+            r"\b(read|compared) \d+ s ago|\blabpay +\d+ +\d+|\bresponses/min +\S+",
             "N",
         ),
         // Seconds in front of a drawing whose head is covered.

@@ -77,7 +77,7 @@ fn ctrl_c_twice_leaves() {
         pty.bytes_written() - written
     );
     pty.press(Key::Ctrl('c'));
-    pty.wait_for("Ctrl-c once more");
+    pty.wait_for("Ctrl-c again");
     assert_eq!(pty.ended(), None);
     pty.press(Key::Ctrl('c'));
     assert_eq!(pty.wait_exit(), Ended::Code(0));
@@ -133,7 +133,7 @@ fn a_panic_in_a_background_task_is_a_notice_and_the_console_goes_on() {
     let place = Place::new();
     let mut pty = open_with(&place, "UNSTUCK_PANIC", "task");
     pty.press(Key::Ctrl('l'));
-    pty.wait_for("A background task died");
+    pty.wait_for("A background task crashed");
     assert_taken_over(&pty);
     assert!(
         !pty.screen().contains("asked for a panic"),
@@ -334,7 +334,7 @@ async fn support_gets_the_ticket_screen_and_no_way_out_of_it() {
     pty.type_text(&format!("{order}\r"));
     step(&mut pty, "ANSWER");
     pty.press(Key::Char('l'));
-    step(&mut pty, "Enter close");
+    step(&mut pty, "Enter (to )?close");
     pty.press(Key::Enter);
     step(&mut pty, "HIGH");
     still::keep("ticket", &pty.view());
@@ -359,7 +359,7 @@ async fn no_escape_of_a_database_reaches_the_clipboard() {
     let mut pty = team.console(&[]).start();
     step(&mut pty, "6 PAYMENTS STUCK");
     pty.press(Key::Char('y'));
-    pty.wait_for("Copied by OSC 52");
+    pty.wait_for("Copied with OSC 52");
     let copied = pty.said().copied.concat();
     assert!(
         copied.contains("touch it") && !copied.contains(['\x1b', '\r']),

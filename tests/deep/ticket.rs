@@ -1,6 +1,7 @@
 //! Three customers write. Somebody who was never told anything but what stands on the screen answers them: the real
 //! binary in a real terminal, a real database, and a provider that keeps its own count of charges.
 
+use console::texts::NOTHING_SENT;
 use demo::provider::{Answer, ChargeScript, Reach, ResponseMode};
 use payments::ids::RecordId;
 use regex::Regex;
@@ -10,6 +11,8 @@ use crate::support::keys::Key;
 use crate::support::pty::{Ended, Pty};
 use crate::support::scene::{Scene, Stuck, by_hand};
 use crate::support::seat::{Seat, step};
+
+const COPIED: &str = "Copied with OSC 52";
 
 fn order(key: &str, order: &str) -> Stuck {
     Stuck {
@@ -72,11 +75,11 @@ fn answer(pty: &mut Pty, what: &str) -> String {
     pty.press(Key::Char('7'));
     step(pty, "Paste what the customer gave you, or press /");
     pty.press(Key::Char('/'));
-    step(pty, "Enter finds it");
+    step(pty, "Enter searches");
     pty.type_text(what);
     pty.press(Key::Enter);
     step(pty, "ANSWER +");
-    if said(pty, "NEXT").contains("l charges nothing") {
+    if said(pty, "NEXT").contains("l to ask the provider") {
         pty.press(Key::Char('l'));
         // The answer behind the dialog may say NOT KNOWN, too.
         step(pty, r"│ +(ok |!! | \? |\? )?(DONE|STOPPED|NOT KNOWN)");
@@ -92,11 +95,11 @@ fn answer(pty: &mut Pty, what: &str) -> String {
 #[track_caller]
 fn reply(pty: &mut Pty) -> String {
     pty.press(Key::Char('y'));
-    pty.wait_for("Copied by OSC 52");
+    pty.wait_for(COPIED);
     let screen = pty.screen();
     let rows = screen
         .lines()
-        .skip_while(|line| !line.contains("Copied by OSC 52"))
+        .skip_while(|line| !line.contains(COPIED))
         .map(str::trim);
     rows.collect::<Vec<_>>().join(" ")
 }
@@ -132,7 +135,7 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
         "{second}\n{}",
         pty.screen()
     );
-    assert!(said(&pty, "NEXT").contains("a h"), "{}", pty.screen());
+    assert!(said(&pty, "NEXT").contains("a, then h"), "{}", pty.screen());
     let text = reply(&mut pty);
     assert!(
         text.contains("more than one charge") && !text.contains("refund"),
@@ -159,7 +162,7 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
     hand_over(&mut pty);
     pty.press(Key::Char('1'));
     pty.wait_for(r"\[1 Overview\]");
-    pty.wait_for(r"1 record escalated and not taken up");
+    pty.wait_for(r"1 record escalated and not yet claimed");
     let check = seat.check(&["--json"]);
     assert!(check.contains("handed"), "{check}");
 
@@ -175,11 +178,11 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
 #[track_caller]
 fn hand_over(pty: &mut Pty) {
     pty.press(Key::Char('a'));
-    step(pty, "Nothing has been sent");
+    step(pty, NOTHING_SENT);
     pty.press(Key::Char('h'));
     step(pty, "Escalate");
     pty.press(Key::Enter);
-    step(pty, "To whom");
+    step(pty, "Escalate to .*leave empty");
     pty.press(Key::Tab);
     pty.type_text("customer asks, provider does not answer");
     pty.press(Key::Enter);

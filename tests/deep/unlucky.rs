@@ -235,7 +235,7 @@ async fn a_configuration_without_an_end_or_a_bottom_is_refused() {
             .success()
     );
     for (file, says) in [
-        ("query", "too long or too deep: make a view of it"),
+        ("query", "too long or too deeply nested"),
         ("lists", "lists:1"),
         ("huge", "larger than 256 KiB"),
         ("pipe", "if it is a pipe, check that a process writes to it"),

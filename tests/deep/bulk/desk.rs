@@ -85,6 +85,12 @@ impl Desk {
         words(&draw(&self.model, 120, 60, clock::now()))
     }
 
+    /// Returns the screen's words on one line, so that a sentence is found wherever it wraps.
+    pub fn unwrapped(&self) -> String {
+        let picture = self.picture().replace('│', " ");
+        picture.split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
     #[track_caller]
     pub fn flow(&self) -> &Many {
         match &self.model.dialog {
