@@ -8,9 +8,10 @@ use console::dialog::plan::Subject;
 use console::keys::key::{Chord, Key};
 use console::model::Leave;
 use console::msg::GuardMsg;
+use console::texts::{CANARY_DONE, NO_PASTING, READ_ONLY, TYPED_TOO_FAST};
 use console::{Acting, Effect, Msg, update};
 use guard::log::Outcome;
-use guard::plan::Progress;
+use guard::plan::{EXPIRED, Progress};
 use payments::evidence::{Absence, Class, LookupOutcome, Observed};
 use payments::ids::{Attempt, LogId, ProviderRef, RecordId, Version};
 use payments::money::Money;
@@ -18,7 +19,7 @@ use payments::record::Record;
 use payments::rule::RuleState;
 
 use crate::support::console::Console;
-use crate::support::picture::{draw, words};
+use crate::support::picture::{draw, has_text, words};
 use crate::support::scenario::{charge, incident, stuck_records};
 
 /// A charge of its own for each record, captured.
@@ -45,7 +46,10 @@ fn picture(console: &Console) -> String {
 #[track_caller]
 fn shows(console: &Console, text: &str) {
     let picture = picture(console);
-    assert!(picture.contains(text), "not on screen: {text:?}\n{picture}");
+    assert!(
+        has_text(&picture, text),
+        "not on screen: {text:?}\n{picture}"
+    );
 }
 
 #[track_caller]
@@ -87,6 +91,8 @@ pub fn at_the_phrase(look: &str) -> Console {
 
 pub const PHRASE: &str = "prod 3 EUR 789.40";
 
+const STOPPING: &str = "The run stops after this record.";
+
 /// Started: the canary is done, the rules are to be read.
 pub fn canary_done(look: &str) -> Console {
     let mut console = at_the_phrase(look);
@@ -115,7 +121,7 @@ fn three_are_looked_up_and_adopted_with_the_canary_first() {
     shows(&console, "TOTAL  3 records, EUR 789.40");
     shows(&console, "1 canary: shop-eu/ord-88213-7Q4K91  EUR 128.40");
     console.keys("<Enter>");
-    shows(&console, "Reason for all of them");
+    shows(&console, "Reason for all records");
     console
         .write("look-ups show them captured")
         .keys("<Tab>")
@@ -128,7 +134,7 @@ fn three_are_looked_up_and_adopted_with_the_canary_first() {
     assert_eq!(console.acts, 0, "not yet the same");
     console.write("0").keys("<Enter>");
     assert_eq!(console.acts, 1, "the canary alone");
-    shows(&console, "Canary done.");
+    shows(&console, CANARY_DONE);
     console.wait(5);
     console.settle();
     assert_eq!(console.acts, 1, "time alone does not let the others go");
@@ -140,7 +146,7 @@ fn three_are_looked_up_and_adopted_with_the_canary_first() {
     assert_eq!(console.acts, 3);
     shows(
         &console,
-        "ok DONE  3 of 3, EUR 789.40. Each was read back as asked.",
+        "ok DONE  3 of 3, EUR 789.40. Each change was verified.",
     );
     assert!(!picture(&console).contains("WRITE"));
     let adopted: Vec<String> = (0..3)
@@ -153,7 +159,7 @@ fn three_are_looked_up_and_adopted_with_the_canary_first() {
     );
     console.keys("y");
     assert!(
-        console.copied[0].contains("read back: ok yes  SUCCEEDED, stored charge is ch_7Q4K91"),
+        console.copied[0].contains("verified: ok yes  SUCCEEDED, stored charge is ch_7Q4K91"),
         "{:?}",
         console.copied
     );
@@ -195,7 +201,7 @@ fn a_record_that_changed_in_between_stops_the_run_and_nothing_else_is_sent() {
     assert_eq!(console.acts, 1);
     shows(
         &console,
-        "! STOPPED. 1 of 3 done, EUR 128.40. The record changed while you read",
+        "! STOPPED. 1 of 3 done, EUR 128.40. The record changed after the plan was made",
     );
     shows(&console, "STOPPED AT, 1");
     shows(&console, "NOT SENT");
@@ -208,7 +214,7 @@ fn a_record_that_changed_in_between_stops_the_run_and_nothing_else_is_sent() {
     console.keys("nr");
     console.run_for(9);
     assert_eq!(console.acts, 1, "n only plans");
-    shows(&console, "It changed since it was marked");
+    shows(&console, "It changed after it was marked");
 }
 
 #[test]
@@ -222,7 +228,7 @@ fn an_outcome_that_is_not_known_stops_the_run_and_is_read_back() {
     assert_eq!(console.acts, 2);
     shows(&console, "STOPPED. 1 of 3 done");
     shows(&console, "Do NOT repeat it");
-    shows(&console, "The log says: not done.");
+    shows(&console, "log shows: not done.");
     assert_eq!(
         console
             .effects
@@ -291,7 +297,8 @@ fn a_new_breach_after_the_canary_stops_it() {
     console.settle();
     console.run_for(9);
     assert_eq!(console.acts, 1);
-    shows(&console, "A new breach of I3");
+    shows(&console, "Rule I3 (");
+    shows(&console, ") has a new");
     let mut console = canary_done("dark");
     let mut world = incident();
     world.rules[0].state = RuleState::NotKnown {
@@ -300,7 +307,7 @@ fn a_new_breach_after_the_canary_stops_it() {
     console.poll(world);
     console.run_for(9);
     assert_eq!(console.acts, 1);
-    shows(&console, "Whether I1 still holds is NOT KNOWN.");
+    shows(&console, "Whether rule I1 is now violated is NOT KNOWN.");
 }
 
 #[test]
@@ -312,11 +319,11 @@ fn a_lost_database_stops_it() {
     console.settle();
     assert_eq!(console.acts, 1);
     shows(&console, "STOPPED. 1 of 3 done");
-    shows(&console, "the database does not answer");
+    shows(&console, "the database does not respond");
     let mut console = canary_done("dark");
     console.wait(60);
     console.settle();
-    shows(&console, "Actions are off: the picture is 1m01s old");
+    shows(&console, "Actions are off: the data is 1m01s old");
     assert_eq!(
         console.acts, 1,
         "a console that was stopped for a minute does not go on by itself"
@@ -331,14 +338,11 @@ fn escape_stops_after_the_one_on_its_way_and_twice_asks_whether_to_leave() {
     console.settle_reads();
     shows(&console, " SENT ");
     console.keys("<Esc>");
-    shows(&console, "It stops after this one.");
+    shows(&console, STOPPING);
     console.keys("<Esc>");
-    shows(
-        &console,
-        "If you leave now you do not see what came of this one",
-    );
+    shows(&console, "you will not see this record's result");
     console.keys("<Enter>");
-    shows(&console, "It stops after this one.");
+    shows(&console, STOPPING);
     let run = console.model.last_run;
     let dossier = console.records.get(&nth(0)).cloned();
     let acted = console::msg::Acted {
@@ -361,7 +365,7 @@ fn escape_stops_after_the_one_on_its_way_and_twice_asks_whether_to_leave() {
     console.keys("<Esc>");
     shows(
         &console,
-        "STOPPED. 1 of 3 done, EUR 128.40. You stopped it.",
+        "STOPPED. 1 of 3 done, EUR 128.40. You stopped the run.",
     );
     console.run_for(9);
     assert_eq!(console.acts, 1);
@@ -430,17 +434,17 @@ fn an_answer_to_another_run_is_not_taken_for_this_one() {
 fn the_phrase_takes_no_paste_and_no_burst_and_the_plan_ends_with_its_life() {
     let mut console = at_the_phrase("dark");
     console.send(Msg::Paste(PHRASE.into()));
-    shows(&console, "Pasting is off here: type what you read.");
+    shows(&console, NO_PASTING);
     for c in PHRASE.chars() {
         console.send(Msg::Key(Chord::char(c)));
     }
-    shows(&console, "Too fast for typing: the phrase was cleared.");
+    shows(&console, TYPED_TOO_FAST);
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
     let mut console = at_the_phrase("dark");
     console.write(PHRASE);
     console.wait(121);
-    shows(&console, "The plan is too old.");
+    shows(&console, EXPIRED);
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
 }
@@ -458,7 +462,7 @@ fn a_planned_record_with_a_newer_version_refuses_the_plan_aloud() {
     console.poll(world);
     shows(
         &console,
-        "REFUSED. shop-eu/ord-88231-B81C55 changed while you read (",
+        "REFUSED. shop-eu/ord-88231-B81C55 changed while the plan was open",
     );
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
@@ -478,7 +482,7 @@ fn a_reason_of_dots_and_a_missing_ticket_are_not_accepted() {
         .keys("<Tab><C-u>")
         .write("later")
         .keys("<Enter>");
-    shows(&console, "The ticket is not an incident or ticket id.");
+    shows(&console, "The ticket is not a valid");
     assert_eq!(console.acts, 0);
 }
 
@@ -531,11 +535,8 @@ fn a_sick_provider_is_asked_three_times() {
     console.keys("al<Enter>");
     console.run_for(9);
     assert_eq!(console.lookups, 3);
-    shows(
-        &console,
-        "STOPPED. 0 of 5 done. 3 look-ups got no answer from the provider.",
-    );
-    shows(&console, "WITHOUT AN ANSWER, OR NOT SENT, 3");
+    shows(&console, "STOPPED. 0 of 5 done. 3 look-ups got no response");
+    shows(&console, "NO RESPONSE, OR NOT SENT, 3");
 }
 
 #[test]
@@ -543,7 +544,7 @@ fn without_act_look_ups_are_kept_for_the_session_and_nothing_else_is_planned() {
     let mut console = Console::with(incident(), "dark", Acting::Off);
     console.each = Some(captured);
     console.keys("2 j a");
-    shows(&console, "Start with --act to plan it.");
+    shows(&console, READ_ONLY);
     console.keys("r");
     assert!(matches!(&console.model.dialog, Some(Dialog::Menu(menu)) if menu.id.is_none()));
     console.keys("l<Enter>");
@@ -580,7 +581,7 @@ fn two_currencies_are_typed_side_by_side() {
 fn what_cannot_be_adopted_is_left_out_by_name_and_enter_on_nothing_closes() {
     let mut console = three_marked("dark");
     console.keys("ar");
-    shows(&console, "None of these records can be done like this.");
+    shows(&console, "not possible for any of these records");
     shows(
         &console,
         "shop-eu/ord-88219-2MZ017  No look-up has been made",

@@ -36,20 +36,20 @@ fn shown(console: &Console) -> String {
 type Silence = (&'static str, fn(&mut Snapshot));
 
 const SILENCES: &[Silence] = &[
-    ("The signals", |s| s.signals = slow()),
+    ("The signal counts", |s| s.signals = slow()),
     ("The list of stuck records", |s| s.stuck = slow().into()),
     ("The list of unknown payments", |s| {
         s.unknown = slow().into();
     }),
-    ("Answers per minute", |s| s.rates = slow()),
-    ("Calls to providers", |s| s.providers = slow()),
-    ("The recoverer", |s| s.recoverer = slow()),
-    ("Who causes 409 and 422", |s| s.offenders = slow()),
-    ("What changed", |s| s.changes = slow()),
-    ("The action log", |s| s.log = slow()),
-    ("What was escalated", |s| s.handed_over = slow()),
-    ("What waits for approval", |s| s.approvals = slow()),
-    ("What was left to the service", |s| s.resumes = slow()),
+    ("The responses per minute", |s| s.rates = slow()),
+    ("The calls to providers", |s| s.providers = slow()),
+    ("The recoverer's status", |s| s.recoverer = slow()),
+    ("The clients that get 409 and 422", |s| s.offenders = slow()),
+    ("The recent changes", |s| s.changes = slow()),
+    ("The audit log", |s| s.log = slow()),
+    ("The escalated records", |s| s.handed_over = slow()),
+    ("The approval requests", |s| s.approvals = slow()),
+    ("The decisions for the service", |s| s.resumes = slow()),
     ("The settlement reports", |s| s.reconciliation = slow()),
     ("Rule I1", |s| {
         s.rules[0].state = RuleState::NotKnown {
@@ -87,7 +87,9 @@ fn a_good_day_is_ok_and_says_what_that_rests_on() {
     let count = calm().rules.len();
     assert_eq!(
         line(&calm()),
-        format!("OK: Nothing stuck, nothing unknown; {count} rules were checked and hold.")
+        format!(
+            "OK: Nothing stuck, nothing unknown; {count} rules were checked, with no violations."
+        )
     );
 }
 
@@ -102,7 +104,7 @@ fn what_is_normal_is_not_called_nothing() {
     };
     let calm = alarm::assess(&snapshot, &normals).all_clear;
     assert!(
-        calm.starts_with("No more stuck or unknown than is normal here"),
+        calm.starts_with("No more stuck or unknown payments than is normal"),
         "{calm}"
     );
 }
@@ -177,7 +179,7 @@ fn approvals_that_are_off_are_not_called_not_known() {
         .keys("8")
         .words()
     };
-    assert!(audit(slow()).contains("what waits for a second person"));
+    assert!(audit(slow()).contains("pending approval requests"));
     assert!(!audit(Answer::off("nothing is decided on Citus")).contains("NOT KNOWN"));
 }
 
@@ -229,7 +231,7 @@ fn old_good_news_is_no_news() {
     console.wait(40);
     let old = shown(&console);
     assert!(
-        old.contains(" ? NOT KNOWN    what is now. At 14:03:27Z: Nothing stuck"),
+        old.contains(" ? NOT KNOWN    The data is not current. At 14:03:27Z: Nothing stuck"),
         "{old}"
     );
     assert!(!old.contains("ok   "), "{old}");
@@ -252,7 +254,8 @@ fn a_standby_that_is_behind_is_as_old_as_its_data() {
         console.keys(list);
         let list = shown(&console);
         assert!(
-            list.contains(" ? None is seen.") && !list.contains("ok "),
+            list.contains(" ? No records are visible")
+                && !list.split_whitespace().any(|word| word == "ok"),
             "{list}"
         );
     }

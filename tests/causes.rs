@@ -84,7 +84,10 @@ fn a_worker_that_died_with_the_lease_is_the_cause_of_all_it_held() {
         told(&groups),
         [
             (2, why),
-            (1, "no answer of acme-psp is stored; no common cause found")
+            (
+                1,
+                "no response from acme-psp is stored; no common cause found"
+            )
         ]
     );
     let before: Vec<_> = changed_before(groups[0].since, &snapshot)
@@ -136,7 +139,10 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
         "open payments are counted under Unknown".to_owned(),
     );
     let expected = [
-        (5, "no answer of stripe is stored; no common cause found"),
+        (
+            5,
+            "no response from stripe is stored; no common cause found",
+        ),
         (1, "open for more than a day"),
         (1, "no common cause found"),
     ];

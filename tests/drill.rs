@@ -139,24 +139,21 @@ fn a_drill_from_the_first_calm_second_to_the_debrief() {
     console.poll(calm());
     console.wait(5);
     says(&console, "COACH --:--  No alarm now.");
-    tells(&console, "No alarm showed.");
+    tells(&console, "No alarm was raised.");
     console.poll(incident());
     says(
         &console,
         "COACH 00:00  Something is wrong. Read the first sentence, then press 2.",
     );
     console.wait(6);
-    says(
-        console.keys("2"),
-        "COACH 00:06  9 stuck, the oldest on top.",
-    );
+    says(console.keys("2"), "COACH 00:06  9 stuck, oldest first.");
     says(
         console.keys("<Enter>"),
-        "Was this customer charged? l asks the provider",
+        "Was this customer charged? Press l",
     );
     says(
         console.keys("<Del><Esc>l<Enter>"),
-        "The provider took the money. a r finishes it",
+        "Already charged. Press a, then r",
     );
     console
         .keys("ar<Enter>")
@@ -164,7 +161,7 @@ fn a_drill_from_the_first_calm_second_to_the_debrief() {
         .keys("<Tab>INC-2291<Enter>");
     says(
         console.write(PHRASE).keys("<Enter><Enter>"),
-        "This one is finished.",
+        "This record is finished.",
     );
     assert_eq!((console.acts, console.lookups), (1, 1));
     console.poll_now();
@@ -194,7 +191,7 @@ fn after_a_hand_back_the_coach_says_that_the_service_may_charge() {
 #[test]
 fn learn_lists_every_drill_with_its_command_and_starts_nothing() {
     for (second, drilled, says) in [
-        (SecondOperator::None, None, "This console starts nothing."),
+        (SecondOperator::None, None, "Start one in another terminal"),
         (
             SecondOperator::Free("x".into()),
             None,
@@ -249,7 +246,7 @@ fn what_cannot_be_finished_yet_is_left_with_its_next_step() {
 fn to_understand_is_a_job_too() {
     let mut console = drilled(Job::Understand, ScreenId::CONFLICTS);
     says(console.keys("2"), "then press 4.");
-    says(console.keys("4"), "Whom does it harm, and what stops it?");
+    says(console.keys("4"), "Who is affected");
 }
 
 #[test]
@@ -273,7 +270,7 @@ fn an_intent_without_an_outcome_is_not_known_in_the_debrief() {
 fn typed_deletes_and_pressed_ones_are_counted_and_nothing_else_is() {
     tells(
         finishing().keys("2<Del><Esc>x:delete<Enter><Esc>dd<BS>"),
-        "- you reached for Delete (3): here it does nothing",
+        "- try to delete (attempts: 3)",
     );
 }
 

@@ -64,7 +64,9 @@ fn one_sentence_adds_them_up_and_a_lost_one_makes_it_a_lower_limit() {
         36,
     );
     assert!(
-        whole.contains("CRITICAL   72 payments stuck or without an answer in eu, us: EUR 105.50."),
+        whole.contains(
+            "CRITICAL   72 payments stuck or with unknown outcome in eu, us: EUR 105.50."
+        ),
         "{whole}"
     );
     let part = |look| fleet(look, [Some(stuck(41, 10_000)), Some(stuck(31, 550)), None]);
@@ -177,7 +179,8 @@ fn many_databases_with_the_same_trouble_are_counted_and_not_listed() {
             .collect(),
     );
     assert!(
-        drawn(&five, 130, 36).contains("10 payments stuck or without an answer in all 5 databases")
+        drawn(&five, 130, 36)
+            .contains("10 payments stuck or with unknown outcome in all 5 databases")
     );
 }
 

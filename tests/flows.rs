@@ -4,9 +4,11 @@ use console::dialog::Dialog;
 use console::model::Leave;
 use console::msg::{GuardMsg, Msg};
 use console::place::{Place, ScreenId};
+use console::texts::{DATABASE_LOST, MORE_TO_TYPE, NO_PASTING, TYPED_TOO_FAST, WILL_NOT_HAPPEN};
 use console::world::picture::Freshness;
 use console::{Acting, Effect, update};
 use guard::log::Outcome;
+use guard::plan::EXPIRED;
 use payments::answer::Answer;
 use payments::evidence::{Absence, LookupOutcome};
 use payments::ids::{Key, LogId, RecordId, Version};
@@ -14,7 +16,7 @@ use payments::rule::{RuleState, Severity};
 use payments::time::Seconds;
 
 use crate::support::console::Console;
-use crate::support::picture::{draw, words};
+use crate::support::picture::{draw, has_text, words};
 use crate::support::scenario::{calm, incident, stuck_records};
 
 fn picture(console: &Console) -> String {
@@ -24,14 +26,17 @@ fn picture(console: &Console) -> String {
 #[track_caller]
 fn shows(console: &Console, text: &str) {
     let picture = picture(console);
-    assert!(picture.contains(text), "not on screen: {text:?}\n{picture}");
+    assert!(
+        has_text(&picture, text),
+        "not on screen: {text:?}\n{picture}"
+    );
 }
 
 #[track_caller]
 fn shows_not(console: &Console, text: &str) {
     let picture = picture(console);
     assert!(
-        !picture.contains(text),
+        !has_text(&picture, text),
         "should not be on screen: {text:?}\n{picture}"
     );
 }
@@ -66,19 +71,19 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
     console.keys("<Enter>");
     shows(
         &console,
-        "We asked acme-psp to charge EUR 128.40. We have no final answer.",
+        "We asked acme-psp to charge EUR 128.40. The outcome is unknown.",
     );
-    shows(&console, "NEXT  look up first (a l)");
+    shows(&console, "NEXT  look up at the provider first");
     console.keys("al");
     shows(&console, "GET only, no charge, no state change");
     console.keys("<Enter>");
     shows(&console, "ok yes  CAPTURED at");
     shows(
         &console,
-        "NEXT  resume (a r): finish as SUCCEEDED with ch_77ab. No new charge.",
+        "NEXT  resume (press a, then r) to mark as paid with ch_77ab. No new charge.",
     );
     console.keys("<Enter>ar");
-    shows(&console, "WHAT WILL NOT HAPPEN");
+    shows(&console, WILL_NOT_HAPPEN);
     shows(&console, "WRITE (this plan only)");
     console.keys("<Enter>");
     console
@@ -89,12 +94,12 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
     console
         .write(PHRASE.strip_suffix('0').expect("the last digit"))
         .keys("<Enter>");
-    shows(&console, "not yet the same (1 to go)");
+    shows(&console, &format!("(1 {MORE_TO_TYPE})"));
     assert_eq!(console.acts, 0, "Enter did nothing");
     console.write("0").keys("<Enter>");
     assert_eq!((console.acts, console.lookups), (1, 1));
     shows(&console, "ok DONE");
-    shows(&console, "CONFIRMED BY READING BACK");
+    shows(&console, "VERIFIED");
     shows(&console, "ok yes  SUCCEEDED, stored charge is");
     shows_not(&console, "WRITE");
     console.wait(2);
@@ -113,13 +118,13 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
 fn the_phrase_takes_no_paste_and_no_burst() {
     let mut console = at_the_phrase();
     console.send(Msg::Paste(PHRASE.into()));
-    shows(&console, "Pasting is off here: type what you read.");
+    shows(&console, NO_PASTING);
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
     for c in PHRASE.chars() {
         console.send(Msg::Key(console::keys::key::Chord::char(c)));
     }
-    shows(&console, "Too fast for typing: the phrase was cleared.");
+    shows(&console, TYPED_TOO_FAST);
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
 }
@@ -132,7 +137,10 @@ fn a_newer_version_refuses_the_plan_aloud() {
         value[0].version = Version::new("e".repeat(64));
     }
     console.poll(snapshot);
-    shows(&console, "REFUSED. The record changed while you read");
+    shows(
+        &console,
+        "REFUSED. The record changed while the plan was open",
+    );
     shows(&console, "Nothing was sent.");
     console.write(PHRASE).keys("<Enter>");
     assert_eq!(console.acts, 0);
@@ -163,7 +171,7 @@ fn a_record_that_changed_between_poll_and_enter_is_refused_at_the_check() {
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
     shows(&console, "attempt 3 -> 4");
-    shows(&console, "n = new plan");
+    shows(&console, "Press n for a new plan");
 }
 
 #[test]
@@ -171,7 +179,7 @@ fn a_plan_ends_with_its_life() {
     let mut console = at_the_phrase();
     console.write(PHRASE);
     console.wait(121);
-    shows(&console, "The plan is too old.");
+    shows(&console, EXPIRED);
     console.poll(incident());
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
@@ -186,10 +194,7 @@ fn not_found_is_not_proof() {
         why: "no charge with this key".into(),
     };
     console.keys("<Enter>");
-    shows(
-        &console,
-        "NOT FOUND once. A second look-up 5m00s later has to agree.",
-    );
+    shows(&console, "NOT FOUND once. A second look-up 5m00s later");
     console.keys("<Enter>ar");
     shows(&console, "REFUSED.");
     assert_eq!(console.acts, 0);
@@ -205,7 +210,7 @@ fn an_outcome_that_is_not_known_is_read_back_and_never_repeated() {
     console.write(PHRASE).keys("<Enter>");
     shows(&console, "? UNKNOWN");
     shows(&console, "Do NOT repeat it");
-    shows(&console, "The log says: not done.");
+    shows(&console, "log shows: not done.");
     assert!(console.effects.iter().any(|e| e.starts_with("ReadBack")));
     assert_eq!(console.acts, 1);
 }
@@ -262,7 +267,7 @@ fn a_lost_database_keeps_the_picture_and_says_how_old_it_is() {
     );
     console.wait(2);
     console.fail();
-    shows(&console, "XX DATABASE LOST");
+    shows(&console, &format!("XX {DATABASE_LOST}"));
     shows(&console, "as of 14:03:27Z");
     shows(&console, "9 PAYMENTS STUCK");
     shows_not(&console, "in the last");
@@ -272,14 +277,14 @@ fn a_lost_database_keeps_the_picture_and_says_how_old_it_is() {
     console.keys("2a");
     shows(
         &console,
-        "Actions are off: the database does not answer. Nothing is queued.",
+        "Actions are off: the database does not respond. Nothing is queued.",
     );
     console.keys("r");
     assert_eq!(console.effects.last().map(String::as_str), Some("PollNow"));
     console.wait(3_600);
-    shows(&console, "DATABASE LOST");
+    shows(&console, DATABASE_LOST);
     console.poll(incident());
-    shows(&console, "The database answers again. Numbers are now.");
+    shows(&console, "The database is reachable again");
     shows_not(&console, "XX");
     console.keys("1");
     shows(&console, "5 of them in the last 10 min");
@@ -315,9 +320,9 @@ fn pausing_holds_the_picture_and_turns_actions_off() {
     shows(&console, "PAUSED");
     shows(&console, "9 STUCK");
     console.keys("a");
-    shows(&console, "Actions are off while the picture is paused.");
+    shows(&console, "Actions are off while the display is paused.");
     console.keys("p");
-    shows(&console, "Nothing is stuck.");
+    shows(&console, "No payments stuck.");
 }
 
 #[test]
@@ -366,12 +371,9 @@ fn five_then_enter_opens_the_worst_rule_that_broke_though_all_held_before() {
     };
     console.poll(broken);
     console.keys("5");
-    shows(
-        &console,
-        "invariants VIOLATED: every success has a done record",
-    );
+    shows(&console, "rules VIOLATED: every success has a done record");
     console.keys("<Enter>");
-    shows_not(&console, "No rows break this rule.");
+    shows_not(&console, "no violations to show");
     console.keys("<Enter>");
     shows(&console, "ord-88252-4QPE63");
     assert!(
@@ -441,7 +443,7 @@ fn the_command_line_opens_screens_and_records_and_nothing_else() {
     console.keys(":resume shop-eu ord-88213-7Q4K91<Enter>");
     shows(&console, "There is no command :resume.");
     console.keys(":find ord_88213<Enter>");
-    shows(&console, "Nothing carries ord_88213.");
+    shows(&console, "No record matches ord_88213.");
     console.keys(":open shop-eu none<Enter>");
     shows(&console, "there is no record with this scope and key");
     assert_eq!(console.acts, 0);
@@ -468,9 +470,9 @@ fn leaving_while_something_was_sent_asks_first() {
     console.settle_reads();
     shows(&console, "SENT");
     console.keys("<C-c>");
-    shows(&console, "If you leave now you do not see what came of it");
+    shows(&console, "you will not see the result");
     console.keys("<Esc>");
-    shows(&console, "Waiting for the answer");
+    shows(&console, "Waiting for the response");
     let effects = update(&mut console.model, Msg::Terminate, console.now);
     assert!(effects.is_empty());
     assert_eq!(console.model.leave, Leave::WhenSettled);
@@ -558,8 +560,8 @@ fn a_charge_that_does_not_fit_is_never_called_this_payment() {
     observed[0].money.captured = Some(999_999);
     let mut second = observed[0].clone();
     console.keys("2<Enter>al<Enter><Enter>");
-    shows(&console, "acme-psp has ch_77ab CAPTURED over EUR 9,999.99");
-    shows_not(&console, "was taken once");
+    shows(&console, "acme-psp has ch_77ab CAPTURED for EUR 9,999.99");
+    shows_not(&console, "was charged once");
     second.provider_ref = payments::ids::ProviderRef::new("ch_77ac");
     let LookupOutcome::Found { observed, .. } = &mut console.provider else {
         unreachable!()

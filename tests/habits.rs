@@ -151,14 +151,14 @@ fn the_help_is_searched() {
     let mut console = with("");
     console
         .keys("?/break-glass")
-        .shows("Guard: plan")
-        .shows("Break-glass: adopt")
+        .shows("Action: plan")
+        .shows("Break-glass: start to mark as paid")
         .shows_not("Everywhere");
     console
         .keys("<Enter><Esc>")
         .shows("Everywhere")
         .keys("/zzz")
-        .shows("No line has these letters");
+        .shows("No line matches");
 }
 
 #[test]
@@ -178,18 +178,18 @@ fn mistakes_in_a_teams_sections_are_named_with_their_line() {
     is_refused(
         "[keys]\ndown = \"a\"",
         &[],
-        ":2: `keys.down`: a cannot be both \"down\" and \"Actions for this record",
+        ":2: `keys.down`: a cannot be used for \"down\" because it is already bound to \"Open the action menu",
     );
     is_refused(
         "[keys]\ndown = \"n\"\nup = \"n\"",
         &[],
-        "n cannot be both \"up\" and \"down\"",
+        "n cannot be used for \"up\" because it is already bound to \"down\"",
     );
     is_refused("[keys]\nresume = \"n\"", &[], "keys of actions are fixed");
     is_refused(
         "[links]\nlogs = \"https://l/{ordr}\"",
         &[],
-        "braces are for {scope}, {key}, {order}",
+        "placeholders {scope}, {key}, {order}",
     );
     is_refused(
         "[runbooks]\nstuk = \"RB-1\"",
@@ -265,17 +265,17 @@ fn texts_and_themes_are_files_beside_the_configuration() {
             "replies/de.toml",
             &english.replace("[, {amount} each]", "{amount}"),
         )],
-        "`texts.twice` needs words",
+        "`texts.twice` must have text",
     );
     is_refused(
         "",
         &[("replies/de.toml", &english.replace("\nchecking", "\n#"))],
-        "`texts.checking` needs words",
+        "`texts.checking` must have text",
     );
     is_refused(
         "",
         &[("replies/de.toml", &english.replace("%B", "%!"))],
-        "`date` is no format",
+        "`date` is not a valid",
     );
     let theme = "inherits = \"dark\"\n[roles]\nkey = { fg = \"159\" }";
     assert!(configured("theme = \"ours\"", &[("themes/ours.toml", theme)]).is_ok());
@@ -297,7 +297,7 @@ fn down_and_enter_work_in_the_menu_and_a_refused_field_has_the_cursor() {
     console
         .keys(" it, it was captured once<Enter>")
         .shows("> 12_")
-        .shows("Type it like INC-2291");
+        .shows("such as INC-2291");
     assert_eq!(console.acts, 0);
 }
 
@@ -327,7 +327,7 @@ fn a_charge_of_the_other_mode_is_refused_at_the_plan() {
     observed[0].mode = Some(Mode::Test);
     console
         .keys("2l<Enter>ar")
-        .shows("REFUSED. The provider answered in the wrong mode");
+        .shows("REFUSED. The provider responded in the wrong mode");
 }
 
 #[test]
@@ -355,7 +355,7 @@ fn more_than_25_are_looked_up_after_one_question_and_one_that_changes_stops_no_o
     console
         .keys("2L")
         .shows("30 records")
-        .shows("Enter asks about all: about 15s");
+        .shows("Enter looks up all of them, in about 15s");
     assert_eq!(console.lookups, 0);
     console
         .records
@@ -467,7 +467,7 @@ async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_said() {
     Console::showing(told).shows("21 s earlier   deploy checkout 7.1");
     for (command, why) in [
         ("exit 4", "exit status: 4"),
-        ("echo yesterday a b", "line 1 unlike"),
+        ("echo yesterday a b", "line 1 in a form other than"),
         ("yes", "more than 1 MiB"),
     ] {
         assert!(
@@ -484,7 +484,7 @@ fn a_limit_that_is_none_is_said() {
             .keys("2/")
             .write(term)
             .keys("<Enter>")
-            .shows(&format!("{term} is not understood"));
+            .shows(&format!("Invalid filter term {term}"));
     }
 }
 

@@ -18,10 +18,13 @@ use payments::record::{Lease, RecordStatus};
 use payments::time::{Instant, Seconds};
 
 use crate::support::console::Console;
-use crate::support::picture::{draw, words};
+use crate::support::picture::{draw, has_text, words};
 use crate::support::scenario::{ago, incident, noon, stuck_records};
 
 mod pictures;
+
+/// The start of the refusal that an open retry request causes.
+const RELEASED_AT: &str = "The record was released for retry at";
 
 /// The record all of this is about: the oldest stuck one.
 fn id() -> RecordId {
@@ -156,14 +159,17 @@ fn picture(console: &Console) -> String {
 #[track_caller]
 fn shows(console: &Console, text: &str) {
     let picture = picture(console);
-    assert!(picture.contains(text), "not on screen: {text:?}\n{picture}");
+    assert!(
+        has_text(&picture, text),
+        "not on screen: {text:?}\n{picture}"
+    );
 }
 
 #[track_caller]
 fn shows_not(console: &Console, text: &str) {
     let picture = picture(console);
     assert!(
-        !picture.contains(text),
+        !has_text(&picture, text),
         "should not be on screen: {text:?}\n{picture}"
     );
 }
@@ -181,33 +187,30 @@ fn notice(console: &Console) -> String {
 fn the_list_says_since_when_and_the_record_says_the_same() {
     let mut console = console(ResumeState::Waiting);
     console.keys("2");
-    shows(&console, "at service 40s");
+    shows(&console, "released 40s");
     console.keys("<Enter>");
     shows(
         &console,
-        "i Left to the service 41s  hb_7 by dana: waiting for the recoverer, until 14:17:47Z (14m",
+        "i Released for retry 41s  hb_7 by dana: waiting for the recoverer, until 14:17:47Z (14m",
     );
     shows(
         &console,
-        "NEXT  wait for the recoverer, or withdraw it (a w).",
+        "NEXT  wait for the recoverer, or withdraw the request",
     );
     turns(&mut console, ResumeState::Unanswered);
+    shows(&console, "! NOT CLAIMED  hb_7 was released for retry 41s");
     shows(
         &console,
-        "! NOBODY ANSWERS  hb_7, left to the service 41s by dana: no recoverer took it",
-    );
-    shows(
-        &console,
-        "The recoverer's last sign, 11m01s ago: attempt 3 timed out, 6 records. Call whoever runs it.",
+        "last active 11m01s ago: attempt 3 timed out, 6 records. Call whoever runs it.",
     );
     console.keys("<Esc>");
-    shows(&console, "NO ANSWER 41s");
+    shows(&console, "UNCLAIMED 41s");
     turns(&mut console, ResumeState::Taken);
-    shows(&console, "taken 0s");
+    shows(&console, "claimed 0s");
     console.keys("<Enter>");
     shows(
         &console,
-        "recoverer-1 took it 0s ago and may be CHARGING now.",
+        "recoverer-1 claimed it 0s ago and may be CHARGING now.",
     );
 }
 
@@ -220,7 +223,7 @@ fn the_end_is_told_wherever_one_is_and_read_back_from_the_record() {
     turns(&mut console, ResumeState::Finished);
     assert_eq!(
         notice(&console),
-        "hb_7 of shop-eu/ord-88213-7Q4K91 is FINISHED, says recoverer-1: charged once, ch_5150."
+        "hb_7 of shop-eu/ord-88213-7Q4K91 was FINISHED by recoverer-1: charged once, ch_5150."
     );
     assert!(
         console
@@ -236,7 +239,7 @@ fn the_end_is_told_wherever_one_is_and_read_back_from_the_record() {
     shows(&console, "? NOT KNOWN  ch_5150 is stored;");
     shows(&console, "ok yes  attempt 4");
     shows(&console, "payment SUCCEEDED, EUR");
-    shows(&console, "ok yes  done, stored answer 201");
+    shows(&console, "ok yes  done, stored response 201");
     assert_eq!(console.acts, 0);
 }
 
@@ -245,7 +248,7 @@ fn every_end_has_its_words_and_only_what_needs_somebody_is_a_caution() {
     let ends = [
         (
             ResumeState::Finished,
-            "is FINISHED, says recoverer-1",
+            "was FINISHED by recoverer-1",
             "ok FINISHED",
         ),
         (
@@ -260,8 +263,8 @@ fn every_end_has_its_words_and_only_what_needs_somebody_is_a_caution() {
         ),
         (
             ResumeState::Expired,
-            "is over: nobody took it up in time",
-            "NOBODY TOOK IT UP",
+            "has expired: no recoverer claimed it",
+            "EXPIRED UNCLAIMED",
         ),
     ];
     for (state, told, shown) in ends {
@@ -293,19 +296,16 @@ fn taken_and_never_said_is_not_known_and_may_still_be_said_later() {
     console.poll(with(&[late], console.now.0));
     console.settle();
     assert!(
-        notice(&console).contains("how it ended is NOT KNOWN"),
+        notice(&console).contains("its result is NOT KNOWN"),
         "{}",
         notice(&console)
     );
-    shows(
-        &console,
-        "? Left to the service, and how it ended is NOT KNOWN",
-    );
-    shows(&console, "It may have charged. Look up (a l)");
+    shows(&console, "? Released for retry, result NOT KNOWN");
+    shows(&console, "may have been charged. To look it up");
     console.wait(1);
     turns(&mut console, ResumeState::Finished);
     assert!(
-        notice(&console).contains("is FINISHED"),
+        notice(&console).contains("was FINISHED"),
         "{}",
         notice(&console)
     );
@@ -321,18 +321,18 @@ fn a_database_that_is_away_leaves_it_not_known_and_never_finished() {
     }
     shows(
         &console,
-        "? Left to the service, and now NOT KNOWN  hb_7: the picture is old.",
+        "? Released to the service, state NOT KNOWN  hb_7: the data is stale.",
     );
     shows(&console, "Last seen taken at 14:03:2");
     console.wait(3_600);
     shows(&console, "Last seen taken at");
     shows_not(&console, "FINISHED");
     console.keys("<Esc>");
-    shows(&console, "at service ?");
+    shows(&console, "released ?");
     assert_eq!(notice(&console), "");
     turns(&mut console, ResumeState::Finished);
     assert!(
-        notice(&console).contains("is FINISHED"),
+        notice(&console).contains("was FINISHED"),
         "{}",
         notice(&console)
     );
@@ -351,7 +351,7 @@ fn a_list_that_cannot_be_read_is_said_once_the_last_reading_is_old() {
         };
         console.poll(unread);
     }
-    shows(&console, "at service ?");
+    shows(&console, "released ?");
     // The record, read whole, still has it: that reading is new.
     console.keys("<Enter>");
     shows(&console, "waiting for the recoverer");
@@ -404,13 +404,13 @@ fn one_that_vanishes_is_not_known_and_told_once() {
         console.settle();
     }
     assert!(
-        notice(&console).contains("hb_7 of shop-eu/ord-88213-7Q4K91 is not listed any more"),
+        notice(&console).contains("hb_7 of shop-eu/ord-88213-7Q4K91 is no longer listed"),
         "{}",
         notice(&console)
     );
-    shows(&console, "at service ?");
+    shows(&console, "released ?");
     console.keys("<Enter>");
-    shows(&console, "the database does not list it any more");
+    shows(&console, "the database no longer lists it");
     shows_not(&console, "FINISHED");
     console.wait(9);
     console.poll(with(&[], console.now.0));
@@ -445,7 +445,7 @@ fn one_that_ended_before_it_was_first_seen_is_told_all_the_same() {
         console.now.0,
     ));
     assert!(
-        notice(&console).contains("hb_7 of shop-eu/ord-88213-7Q4K91 is FINISHED"),
+        notice(&console).contains("hb_7 of shop-eu/ord-88213-7Q4K91 was FINISHED"),
         "{}",
         notice(&console)
     );
@@ -459,7 +459,7 @@ fn what_others_handed_back_is_shown_and_not_announced() {
     };
     let mut console = console_in("dark", &request(ResumeState::Taken));
     console.keys("2");
-    shows(&console, "taken 12s");
+    shows(&console, "claimed 12s");
     console.wait(2);
     console.poll(with(&[request(ResumeState::Finished)], console.now.0));
     assert_eq!(notice(&console), "");
@@ -494,7 +494,7 @@ fn two_ends_in_one_poll_are_one_notice_that_names_the_worse() {
     assert!(
         said.contains("hb_8")
             && said.contains("REFUSED")
-            && said.ends_with("And 1 more: 8 lists them."),
+            && said.ends_with("See tab 8 for 1 more."),
         "{said}"
     );
 }
@@ -521,7 +521,7 @@ fn a_finished_record_that_cannot_be_read_is_asked_for_again() {
     ));
     shows(
         &console,
-        "? NOT KNOWN  what the record says now: no answer within the time limit (the record)",
+        "? NOT KNOWN  the record's current state: the database timed out (the record)",
     );
     let asked = |console: &Console| {
         console
@@ -554,9 +554,12 @@ fn a_recoverer_that_died_is_not_said_to_be_charging() {
         .lease
         .until = Some(ago(1));
     console.keys("2<Enter>");
-    shows(&console, "recoverer-1 took it 13s ago, its lease is over");
-    shows(&console, "It may have died after charging.");
-    shows(&console, "NEXT  look up first (a l)");
+    shows(
+        &console,
+        "recoverer-1 claimed it 13s ago. Its lease expired",
+    );
+    shows(&console, "may have crashed after charging");
+    shows(&console, "NEXT  look up at the provider first");
 }
 
 #[test]
@@ -573,27 +576,30 @@ fn finished_is_an_alarm_when_the_record_says_otherwise() {
 fn while_it_waits_nobody_else_goes_on_and_the_menu_says_why() {
     let mut console = console(ResumeState::Waiting);
     console.keys("2<Enter>a");
-    shows(&console, "w  Withdraw the service retry");
+    shows(&console, "w  Withdraw the retry request");
     shows(
         &console,
-        "because: Left to the service at 14:02:47Z (hb_7): the recoverer may be charging.",
+        &format!("because: {RELEASED_AT} 14:02:47Z (hb_7), so the recoverer may be charging."),
     );
-    shows(&console, "or withdraw it first (a w).");
+    shows(&console, "or withdraw the retry request first");
     for letter in ["r", "o"] {
         console.keys(letter);
-        shows(&console, "REFUSED. Left to the service at 14:02:47Z (hb_7)");
+        shows(
+            &console,
+            &format!("REFUSED. {RELEASED_AT} 14:02:47Z (hb_7)"),
+        );
         console.keys("<Esc>a");
     }
     console.keys("<Esc>");
     turns(&mut console, ResumeState::Taken);
     console.keys("aw");
-    shows(&console, "It cannot be withdrawn any more.");
+    shows(&console, "It can no longer be withdrawn.");
     assert_eq!(console.acts, 0);
     let mut other = Console::showing(incident());
     other.keys("2<Enter>a");
     shows_not(&other, "Withdraw");
     other.keys("w");
-    shows(&other, "It is not left to the service, or that has ended.");
+    shows(&other, "no open retry request");
 }
 
 const REASON: &str = "the recoverer is switched off";
@@ -602,7 +608,7 @@ const REASON: &str = "the recoverer is switched off";
 fn withdrawing_takes_a_reason_and_is_read_back() {
     let mut console = console(ResumeState::Unanswered);
     console.keys("2<Enter>aw");
-    shows(&console, "hb_7 ends: no recoverer takes it up any more");
+    shows(&console, "withdraw hb_7: no recoverer can claim it");
     console.keys("<Enter>");
     console.write("too short").keys("<Enter>");
     assert_eq!(console.acts, 0, "{:?}", console.effects);
@@ -613,7 +619,7 @@ fn withdrawing_takes_a_reason_and_is_read_back() {
     console.keys("<Esc>");
     shows(&console, "withdrawn by");
     console.keys("ar");
-    shows_not(&console, "Left to the service at");
+    shows_not(&console, RELEASED_AT);
 }
 
 #[test]
@@ -624,7 +630,7 @@ fn withdrawing_what_was_taken_meanwhile_sends_nothing() {
     let dossier = console.records.get_mut(&id()).expect("a record");
     dossier.resumes = vec![handed_back(ResumeState::Taken)];
     console.keys("<Enter>");
-    shows(&console, "REFUSED. recoverer-1 took hb_7 at");
+    shows(&console, "REFUSED. recoverer-1 claimed hb_7 at");
     assert_eq!(console.acts, 0);
 }
 
@@ -661,9 +667,9 @@ fn no_key_withdraws_anything_before_its_reason() {
 #[test]
 fn the_overview_counts_open_ones_and_is_calm_without() {
     let mut console = Console::showing(incident());
-    shows_not(&console, "left to the service");
+    shows_not(&console, "released for retry");
     console.poll(with(&[handed_back(ResumeState::Finished)], noon()));
-    shows_not(&console, "left to the service ");
+    shows_not(&console, "released for retry ");
     let two = ResumeRequest {
         number: ResumeId(8),
         action: guard::approval::DecisionKind::HandBack,
@@ -676,19 +682,22 @@ fn the_overview_counts_open_ones_and_is_calm_without() {
     ));
     shows(
         &console,
-        "left to the service 1 waiting · 1 taken, may be charging · oldest 2m10s (8)",
+        "released for retry 1 waiting · 1 claimed, may be charging · oldest 2m10s (tab 8)",
     );
     console.poll(with(&[two, handed_back(ResumeState::Unanswered)], noon()));
     shows(
         &console,
-        "! left to the service 1 NOBODY ANSWERS · 1 taken, may be charging",
+        "! released for retry 1 NOT CLAIMED · 1 claimed, may be charging",
     );
     let calm = Snapshot {
         resumes: Answer::known(vec![handed_back(ResumeState::Unanswered)], noon()),
         ..crate::support::scenario::calm()
     };
     console.poll(calm);
-    shows(&console, "1 RECORD LEFT TO THE SERVICE, AND NOBODY ANSWERS");
+    shows(
+        &console,
+        "1 RECORD RELEASED FOR RETRY, BUT THE SERVICE HAS NOT RESPONDED",
+    );
     shows(&console, "EUR 128.40");
 }
 
@@ -722,12 +731,12 @@ fn a_demo_shows_the_way_to_its_second_seat_and_nobody_else_has_one() {
     console.keys(":second<Enter>");
     assert_eq!(
         notice(&console),
-        "Only a demo has a second seat. Here the second person has a console of their own."
+        "The :second command works only in a demo. Here, the approver starts their own console."
     );
     console.model.world.setup.second = SecondOperator::Here;
     console.keys(":second<Enter>");
     assert!(
-        notice(&console).starts_with("This is the second seat:"),
+        notice(&console).starts_with("This is already the approver's console."),
         "{}",
         notice(&console)
     );

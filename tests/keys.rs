@@ -3,6 +3,7 @@
 use console::dialog::Dialog;
 use console::effect::Effect;
 use console::keys::key::{Chord, Key, every_key};
+use console::texts::READ_ONLY;
 use console::{Acting, Msg, update};
 use payments::time::Now;
 
@@ -72,7 +73,7 @@ fn the_delete_habits_open_the_card_and_nothing_is_sent() {
                 .as_ref()
                 .map(|n| n.text.clone())
                 .unwrap_or_default();
-            assert!(notice.contains("Del again for the full text"), "{notice}");
+            assert!(notice.contains("Press Del again"), "{notice}");
             console.key(habit);
             assert!(matches!(console.model.dialog, Some(Dialog::NoDelete(_))));
             assert_eq!(console.model.delete_presses, 3);
@@ -165,7 +166,7 @@ fn a_paste_without_brackets_is_swallowed_as_a_burst() {
         .map(|n| n.text.clone())
         .unwrap_or_default();
     assert!(
-        notice.starts_with("Ignored ") && notice.ends_with("looks like pasted text."),
+        notice.starts_with("Ignored ") && notice.ends_with("looked like pasted text."),
         "{notice}"
     );
 }
@@ -273,7 +274,7 @@ fn without_act_only_look_ups_can_be_planned() {
                 .as_ref()
                 .map(|n| n.text.clone())
                 .unwrap_or_default();
-            assert!(notice.contains("Start with --act"), "{notice}");
+            assert!(notice.contains(READ_ONLY), "{notice}");
         }
     }
 }

@@ -9,7 +9,7 @@ use payments::money::Money;
 use payments::settlement::{BreakKind, Reconciliation};
 
 use crate::support::console::Console;
-use crate::support::picture::{draw, words};
+use crate::support::picture::{draw, has_text, words};
 use crate::support::scenario::{ago, calm, incident, noon, nothing_known, stuck_records};
 use crate::support::settled::{breaks, hostile_breaks, matching};
 
@@ -20,14 +20,17 @@ fn picture(console: &Console, width: u16, height: u16) -> String {
 #[track_caller]
 fn shows(console: &Console, text: &str) {
     let picture = picture(console, 80, 24);
-    assert!(picture.contains(text), "not on screen: {text:?}\n{picture}");
+    assert!(
+        has_text(&picture, text),
+        "not on screen: {text:?}\n{picture}"
+    );
 }
 
 #[track_caller]
 fn shows_not(console: &Console, text: &str) {
     let picture = picture(console, 80, 24);
     assert!(
-        !picture.contains(text),
+        !has_text(&picture, text),
         "should not be on screen: {text:?}\n{picture}"
     );
 }
@@ -63,14 +66,11 @@ fn breaks_stand_with_their_kind_money_and_age_and_currencies_are_never_added() {
         "! 4 breaks · EUR 227.68 + USD 19.90 · oldest 1d07h · Matched 99.995%",
     );
     shows(&console, "<1h 1   1-24h 1   24-48h 2   >48h 0");
-    shows(&console, "theirs, not ours: likely stuck");
+    shows(&console, "only in the report: likely stuck");
+    shows(&console, "not always an error. This tab only reads.");
     shows(
         &console,
-        "A break is a question, not an error. This screen never changes the books.",
-    );
-    shows(
-        &console,
-        "Theirs EUR 1,206,327.34 · ours EUR 1,206,440.22 · as it states itself",
+        "Theirs EUR 1,206,327.34 · ours EUR 1,206,440.22 · report total agrees",
     );
     assert_eq!(order(&console), [64, 66, 68, 71], "oldest first");
 }
@@ -78,28 +78,22 @@ fn breaks_stand_with_their_kind_money_and_age_and_currencies_are_never_added() {
 #[test]
 fn what_is_not_known_is_never_zero() {
     let none = at_six(with(Reconciliation::default()));
-    shows(
-        &none,
-        "NOT KNOWN  No settlement report is loaded: nothing was compared.",
-    );
+    shows(&none, "NOT KNOWN  No settlement report is loaded");
     shows(&none, "unstuck reconcile --provider stripe FILE");
     shows(&none, "[6 Settled]");
     shows_not(&none, "No breaks");
     let failed = at_six(nothing_known());
-    shows(
-        &failed,
-        "NOT KNOWN  where the reports and our books disagree: there is no schema",
-    );
+    shows(&failed, "NOT KNOWN  settlement breaks: there is no schema");
     shows(&failed, "[6 Settled ?]");
     let mut console = Console::showing(nothing_known());
     console.keys("1");
     let row = picture(&console, 140, 40);
-    assert!(!row.contains("mismatch"), "{row}");
+    assert!(!row.contains("settlement break"), "{row}");
     let unstated = at_six(with(Reconciliation {
         reports: matching().reports.split_off(1),
         breaks: vec![],
     }));
-    shows(&unstated, "not stated by the provider");
+    shows(&unstated, "the report states no total");
     shows(&unstated, "ok No breaks.");
 }
 
@@ -119,10 +113,7 @@ fn one_line_in_a_million_that_does_not_match_is_not_rounded_away() {
 fn the_overview_counts_the_open_mismatches_and_leads_here() {
     let mut console = Console::showing(incident());
     let wide = picture(&console, 140, 40);
-    assert!(
-        wide.contains("!! 4 settlement mismatches are open"),
-        "{wide}"
-    );
+    assert!(wide.contains("!! 4 settlement breaks are open"), "{wide}");
     let overview = console.screen::<console::screen::overview::State>(ScreenId::OVERVIEW);
     let settlement = console::screen::overview::Item::Screen(ScreenId::SETTLEMENT);
     let mut items = overview.list.order().iter();
@@ -130,7 +121,7 @@ fn the_overview_counts_the_open_mismatches_and_leads_here() {
     console.keys(&"j".repeat(row)).keys("<Enter>");
     assert_eq!(console.model.place.screen(), ScreenId::SETTLEMENT);
     assert!(
-        !picture(&Console::showing(calm()), 140, 40).contains("mismatch"),
+        !picture(&Console::showing(calm()), 140, 40).contains("settlement break"),
         "quiet when there is none"
     );
 }
@@ -191,7 +182,7 @@ fn o_sorts_and_a_poll_does_not_move_rows() {
         under,
         "the cursor is on an identity"
     );
-    shows(&console, "i 1 new: press R to take them in.");
+    shows(&console, "i 1 new break");
     console.keys("R");
     assert_eq!(order(&console), [71, 90, 66, 68]);
 }
@@ -200,9 +191,9 @@ fn o_sorts_and_a_poll_does_not_move_rows() {
 fn enter_opens_the_record_when_there_is_one_and_the_menu_acts_on_it() {
     let mut console = at_six(incident());
     console.keys("<Enter>");
-    shows(&console, "No record of ours is known for this break.");
+    shows(&console, "This break has no known record.");
     console.keys("a");
-    shows(&console, "none is under the cursor");
+    shows(&console, "Select a record first.");
     assert!(console.model.dialog.is_none());
     let id: RecordId = stuck_records().remove(0).id;
     console.keys("G<Enter>");
@@ -281,7 +272,7 @@ fn e_writes_the_breaks_that_are_listed() {
         ..breaks()
     }));
     console.keys("e");
-    shows(&console, "There is no row to export here.");
+    shows(&console, "no rows to export");
     assert!(console.desk.exported.is_empty() && console.acts == 0);
 }
 
@@ -291,7 +282,7 @@ fn v_judges_the_customer_of_a_break() {
     console.keys("v");
     match console.model.target() {
         Some(id) => assert_eq!(console.model.place, Place::Ticket(id, ScreenId::SETTLEMENT)),
-        None => shows(&console, "There is no record under the cursor."),
+        None => shows(&console, "No record is selected."),
     }
     let with_record = breaks().breaks.iter().position(|one| one.record.is_some());
     assert!(with_record.is_some(), "the scene has a break with a record");
@@ -311,7 +302,7 @@ fn v_judges_the_customer_of_a_break() {
 fn screens_without_kinds_say_so() {
     let mut console = Console::showing(incident());
     console.keys("4f");
-    shows(&console, "2, 3 and 6 have several.");
+    shows(&console, "This screen has no groups.");
     console.keys("6/");
     shows(&console, "This screen has no filter.");
     assert!(console.model.line.is_none());
@@ -324,7 +315,7 @@ fn what_does_not_add_up_is_not_called_good() {
     let console = at_six(with(all.clone()));
     shows(
         &console,
-        " ? No break is open, and yet not every line matched. Matched 99.995%",
+        " ? No break is open, but not every line matched. Matched 99.995%",
     );
     shows_not(&console, "ok ");
     all.reports[0].matched = u64::MAX;
@@ -332,7 +323,7 @@ fn what_does_not_add_up_is_not_called_good() {
     shows(&console, "Matched NOT KNOWN");
     shows_not(&console, "ok ");
     all.reports[0].stated = Some([Money::new(1, "EUR")].into_iter().collect());
-    shows(&at_six(with(all)), "but it states EUR 0.01");
+    shows(&at_six(with(all)), "but the report states EUR 0.01");
 }
 
 #[test]
@@ -351,7 +342,7 @@ fn a_recording_from_before_reports_were_asked_for_still_plays() {
         .expect("an object")
         .remove("reconciliation");
     let read: Snapshot = serde_json::from_value(old).expect("a picture");
-    shows(&at_six(read), "it was not asked about");
+    shows(&at_six(read), "the settlement reports were not read");
     let new = serde_json::to_value(incident()).expect("a value");
     assert_eq!(
         serde_json::from_value::<Snapshot>(new).expect("a picture"),

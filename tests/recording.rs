@@ -2,6 +2,7 @@
 
 use chrono::TimeDelta;
 use console::place::{Place, ScreenId};
+use console::texts::CANARY_DONE;
 use console::{Acting, Msg};
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
@@ -121,7 +122,7 @@ fn a_run_over_several_records_is_filmed_without_what_was_typed() {
     }
     let last = words(&film.pictures.last().expect("a picture").1);
     assert!(
-        last.contains("Canary done") && last.contains("DONE"),
+        last.contains(CANARY_DONE) && last.contains("DONE"),
         "{last}"
     );
 }

@@ -7,25 +7,17 @@ use console::keys::key::{Chord, Key, every_key};
 use console::keys::keymap::KEYMAP;
 
 use crate::support::console::Console;
-use crate::support::picture::{draw, words};
+use crate::support::picture::{draw, has_text, words};
 
 fn picture(console: &Console) -> String {
     words(&draw(&console.model, 100, 40, console.now))
-}
-
-/// Rows joined, as they are read: a sentence that goes on in the next row is one.
-fn read(picture: &str) -> String {
-    let rows = picture
-        .lines()
-        .map(|row| row.trim_matches(|c: char| c == '│' || c.is_whitespace()));
-    rows.collect::<Vec<&str>>().join(" ")
 }
 
 #[track_caller]
 fn shows(console: &Console, text: &str) {
     let picture = picture(console);
     assert!(
-        picture.contains(text) || read(&picture).contains(text),
+        has_text(&picture, text),
         "not on screen: {text:?}\n{picture}"
     );
 }
@@ -34,7 +26,7 @@ fn shows(console: &Console, text: &str) {
 fn shows_not(console: &Console, text: &str) {
     let picture = picture(console);
     assert!(
-        !picture.contains(text),
+        !has_text(&picture, text),
         "should not be on screen: {text:?}\n{picture}"
     );
 }

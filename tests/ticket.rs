@@ -9,8 +9,10 @@ use triage::verdict::Verdict;
 use crate::support::console::Console;
 use crate::support::desk::{Desk, ambiguous, candidate, case, oldest, unasked};
 use crate::support::filmed::Filmed;
-use crate::support::picture::{draw, words};
+use crate::support::picture::{draw, has_text, words};
 use crate::support::scenario::{facts, incident};
+
+const NOT_ASKED: &str = "The provider was not asked or did not respond";
 
 fn with(look: &str, desk: Desk, acting: Acting) -> Console {
     let mut console = Console::with(incident(), look, acting);
@@ -85,14 +87,17 @@ fn picture(console: &Console, width: u16, height: u16) -> String {
 #[track_caller]
 fn shows(console: &Console, text: &str) {
     let picture = picture(console, 80, 60);
-    assert!(picture.contains(text), "not on screen: {text:?}\n{picture}");
+    assert!(
+        has_text(&picture, text),
+        "not on screen: {text:?}\n{picture}"
+    );
 }
 
 #[track_caller]
 fn shows_not(console: &Console, text: &str) {
     let picture = picture(console, 80, 60);
     assert!(
-        !picture.contains(text),
+        !has_text(&picture, text),
         "should not be on screen: {text:?}\n{picture}"
     );
 }
@@ -168,27 +173,27 @@ fn a_paste_anywhere_else_stays_ignored() {
 #[test]
 fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
     let mut console = several("dark");
-    shows(&console, "3 records may be meant.");
-    shows(&console, "They are of 2 scopes: ");
+    shows(&console, "3 records match.");
+    shows(&console, "from 2 scopes: ");
     assert_eq!(console.model.place, Place::Screen(ScreenId::TICKET));
     console.keys("<Enter>");
     shows(
         &console,
-        "NOT KNOWN  the answer: nothing is known about it any more",
+        "NOT KNOWN  the answer: the database no longer has any data",
     );
     console.keys("<Esc>k<Enter>");
     shows(&console, "ANSWER  Charged TWICE.");
     console.keys("<Esc>");
     assert_eq!(console.model.place, Place::Screen(ScreenId::TICKET));
-    shows(&console, "3 records may be meant.");
+    shows(&console, "3 records match.");
 }
 
 #[test]
 fn nothing_found_is_not_nothing_charged() {
     let mut console = with("dark", Desk::default(), Acting::On);
     console.keys("7/ord_1<Enter>");
-    shows(&console, "NOT KNOWN  whose payment it is");
-    shows(&console, "Nothing found does not mean nothing charged");
+    shows(&console, "NOT KNOWN  which payment this is");
+    shows(&console, "may still have been charged");
     console.keys("y");
     assert!(
         !console.copied.iter().any(|text| text.contains("charged")),
@@ -208,7 +213,7 @@ fn an_answer_to_an_older_question_is_dropped() {
     wish(&mut console);
     let old = console::effect::Question(0);
     console.send(Msg::Ticket(console::msg::TicketMsg::Found(old, Ok(vec![]))));
-    shows(&console, "being looked for");
+    shows(&console, "i searching");
     console.settle();
     shows(&console, "ANSWER  Charged TWICE.");
 }
@@ -243,7 +248,7 @@ fn what_is_copied_is_what_may_be_said_in_the_language_on_screen() {
     let mut console = answered("dark", "hold");
     shows(
         &console,
-        "ANSWER  Charged ONCE.  The other line is a hold that was never captured",
+        "ANSWER  Charged ONCE.  The other statement line is an authorisation hold",
     );
     console.keys("y");
     let english = console.copied.last().expect("a text").clone();
@@ -270,10 +275,7 @@ fn what_is_copied_is_what_may_be_said_in_the_language_on_screen() {
 fn an_answer_that_is_not_carried_promises_nothing_and_says_hand_over() {
     let mut console = answered("dark", "contradiction");
     shows(&console, "SURE?   LOW: ");
-    shows(
-        &console,
-        "NEXT    Escalate: a h gives it to payments on-call.",
-    );
+    shows(&console, "NEXT    Press a, then h, to escalate");
     console.keys("y");
     let said = console.copied.last().expect("a text").to_lowercase();
     for promise in ["refund", "charged once", "charged twice", "returned"] {
@@ -324,7 +326,7 @@ fn a_look_up_from_the_page_asks_about_every_record_of_the_case_and_answers_anew(
         let mut console = with("dark", before, acting);
         console.each = Some(both_captured);
         console.keys("7/ord_88213<Enter>");
-        shows(&console, "NOT KNOWN  the provider was not asked");
+        shows(&console, &format!("NOT KNOWN  {NOT_ASKED}"));
         console.keys("al");
         shows(&console, "ord-88213-7Q4K91");
         shows(&console, "ord-88219-2MZ017");
@@ -344,7 +346,7 @@ fn a_look_up_from_the_page_asks_about_every_record_of_the_case_and_answers_anew(
         assert!(matches!(console.model.place, Place::Ticket(..)));
         assert_eq!(verdict(&console), Verdict::ChargedTwice, "{acting:?}");
         shows(&console, "ANSWER  Charged TWICE.");
-        shows_not(&console, "the provider was not asked");
+        shows_not(&console, NOT_ASKED);
     }
 }
 
@@ -354,12 +356,12 @@ fn others_like_it_are_listed_with_the_money_at_risk_and_exported() {
     console.keys("w");
     shows(
         &console,
-        "3 in the last 24 hours. At risk: EUR 61.00, and 1 of NOT KNOWN amount.",
+        "3 in the last 24 hours. At risk: EUR 61.00, and 1 whose amount is NOT KNOWN.",
     );
     console.keys("w");
     shows(
         &console,
-        "4 in the last 7 days. At risk: EUR 61.00 + JPY 500, and 1 of NOT KNOWN amount.",
+        "4 in the last 7 days. At risk: EUR 61.00 + JPY 500, and 1 whose amount is NOT KNOWN.",
     );
     console.keys("ey");
     let file = &console.desk.exported[0];
@@ -391,16 +393,13 @@ fn others_like_it_are_listed_with_the_money_at_risk_and_exported() {
         console.copied
     );
     console.keys("jj<Enter>");
-    shows(
-        &console,
-        "No record is named here: its ref is all there is.",
-    );
+    shows(&console, "there is no record to open");
     console.keys("k<Enter>");
     shows(&console, "ord-88231-B81C55");
     console.keys("<Esc><Esc>");
     let mut console = answered("dark", "hold");
     console.keys("w");
-    shows(&console, "There is no cause here to look for others by.");
+    shows(&console, "No cause was identified");
 }
 
 #[test]
@@ -459,7 +458,7 @@ fn a_case_that_cannot_be_read_again_keeps_its_answer_and_says_so() {
     console.desk.cases.clear();
     console.keys("R");
     shows(&console, "ANSWER  Charged TWICE.");
-    shows(&console, "NOT KNOWN  whether it is still so");
+    shows(&console, "NOT KNOWN  whether this is still current");
 }
 
 #[test]

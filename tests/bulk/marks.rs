@@ -82,7 +82,7 @@ fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
     });
     shows(
         &console,
-        "Marked: 3, EUR 789.40   1 changed since (~)   1 left the lists",
+        "Marked: 3, EUR 789.40   1 changed since marked (~)   1 no longer listed",
     );
     shows(&console, "!!~shop-eu");
     let mark = console
@@ -99,7 +99,7 @@ fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
     console.keys("g ");
     shows(
         &console,
-        "Unmarked: it had changed since. Space once more marks it as it is now.",
+        "Unmarked. The record changed after you marked it.",
     );
     console.keys(" ");
     assert_eq!(
@@ -115,7 +115,7 @@ fn a_mark_whose_record_changed_or_left_is_said_to_be_so_and_not_moved() {
         world.stuck = Answer::not_known("the role may not read it").into();
         world.unknown = Answer::known(vec![], noon()).into();
     });
-    shows(&console, "NOT KNOWN: a list was not read");
+    shows(&console, "NOT KNOWN: a list could not be read");
     assert_eq!(console.model.world.marks.len(), 3, "nothing is dropped");
 }
 
@@ -127,10 +127,7 @@ fn twenty_five_are_the_most() {
         console.keys(" j");
     }
     assert_eq!(console.model.world.marks.len(), 25);
-    shows(
-        &console,
-        "25 are marked: no more at once. Act on these (a) or clear all (U).",
-    );
+    shows(&console, "at most 25 records");
     console.keys("k ");
     assert_eq!(
         console.model.world.marks.len(),
@@ -146,10 +143,7 @@ fn with_marks_the_menu_is_theirs_and_a_record_page_still_acts_on_one() {
     let mut console = three_marked("dark");
     console.keys("a");
     shows(&console, "Actions for the 3 MARKED (PROD)");
-    shows(
-        &console,
-        "All other actions are for one record: Esc, Enter on its row, then a.",
-    );
+    shows(&console, "Other actions need one record");
     console.keys("<Enter>o");
     assert_eq!(
         (flow(&console).progress(), console.lookups),
@@ -170,10 +164,10 @@ fn marks_belong_to_the_two_lists() {
     let mut console = Console::showing(incident());
     for screen in ["1", "4", "5", "8"] {
         console.keys(screen).keys(" U");
-        shows(&console, "Marks are for records on 2 and 3.");
+        shows(&console, "marked only on tabs 2 and 3");
     }
     console.keys("2U");
-    shows(&console, "Nothing is marked. Space marks a record.");
+    shows(&console, "Nothing is marked. Press Space");
 }
 
 #[test]

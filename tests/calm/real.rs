@@ -104,5 +104,5 @@ async fn a_row_from_the_future_is_not_known() {
         .find(|alarm| alarm.rule.as_deref() == Some("I16"))
         .unwrap();
     assert_eq!(said.level, Level::NotKnown);
-    assert!(said.what.contains("cannot be judged"), "{}", said.what);
+    assert!(said.what.contains("could not be checked"), "{}", said.what);
 }

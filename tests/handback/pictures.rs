@@ -177,7 +177,7 @@ fn withdrawing_page_by_page() {
 fn the_page_reads_the_record_again_while_it_is_open() {
     let mut console = made();
     console.keys("<Esc>");
-    shows(&console, "Left to the service");
+    shows(&console, "Released for retry");
     let (before, acts) = (console.effects.len(), console.acts);
     console.wait(7);
     console.poll(with(&[handed_back(ResumeState::Taken)], console.now.0));

@@ -1,6 +1,7 @@
 //! The approver: finding the request, reading the whole plan, the own look-up, and a yes or a no.
 
 use console::dialog::Dialog;
+use console::texts::{MORE_TO_TYPE, NO_PASTING, READ_ONLY, TYPED_TOO_FAST, WILL_NOT_HAPPEN};
 use console::{Acting, Model, Msg};
 use guard::approval::ApprovalState;
 use payments::evidence::{Absence, LookupOutcome};
@@ -17,15 +18,21 @@ fn yes() -> String {
 #[test]
 fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     let mut console = reads_it("dark");
-    shows(&console, "ASKED BY              dana (login ops_dana)");
+    shows(
+        &console,
+        "ASKED BY              dana (database user ops_dana)",
+    );
     shows(&console, REASON);
     shows(&console, "INC-2291");
-    shows(&console, "you have not looked up yet: a l.");
-    shows(&console, "A  approve  off: The latest look-up is dana's.");
+    shows(&console, "none yet (press a, then l)");
+    shows(
+        &console,
+        "A  approve  off: The latest look-up was made by dana.",
+    );
     for line in [
         "WHAT WILL HAPPEN, IN ORDER",
         "take the lease (attempt 3 -> 4)",
-        "WHAT WILL NOT HAPPEN",
+        WILL_NOT_HAPPEN,
         "PLAN HASH",
     ] {
         shows(&console, line);
@@ -33,7 +40,7 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     console.keys("A");
     shows(
         &console,
-        "! The latest look-up is dana's. Look the payment up yourself (a l)",
+        "! The latest look-up was made by dana. Look the payment up yourself.",
     );
     console.keys("al<Enter>");
     shows(&console, "ok DONE  Provider look-up");
@@ -44,13 +51,13 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
         .keys("A")
         .write(yes().strip_suffix('0').expect("the last digit"))
         .keys("<Enter>");
-    shows(&console, "not yet the same (1 to go)");
+    shows(&console, &format!("(1 {MORE_TO_TYPE})"));
     assert_eq!(sent(&console), Vec::<&str>::new());
     console.write("0").keys("<Enter>");
     assert_eq!(sent(&console), ["approve"]);
     shows(&console, "ok DONE  Approved: log au_9921.");
     shows(&console, "ok yes  approved by lee at");
-    shows(&console, "Nothing was changed by your yes.");
+    shows(&console, "Your approval changed nothing yet.");
     console.keys("<Enter>");
     assert!(console.model.dialog.is_none());
 }
@@ -59,7 +66,7 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
 fn a_no_needs_enter_only_and_its_words_reach_whoever_asked() {
     let mut console = reads_it("dark");
     console.keys("R");
-    shows(&console, "Why not (may be empty; whoever asked reads it):");
+    shows(&console, "Reason for refusing (optional");
     console.write("ask the customer first").keys("<Enter>");
     assert_eq!(sent(&console), ["refuse"]);
     shows(&console, "ok yes  refused by lee at");
@@ -67,12 +74,9 @@ fn a_no_needs_enter_only_and_its_words_reach_whoever_asked() {
     console.keys("8<Enter>");
     shows(&console, "ap_12 REFUSED");
     shows(&console, "ask the customer first");
-    shows(
-        &console,
-        "Ask who refused it, or escalate the record (a h).",
-    );
+    shows(&console, "Talk to the approver who refused it");
     console.keys("A");
-    shows(&console, "The request is refused already.");
+    shows(&console, "The request is already refused.");
 }
 
 #[test]
@@ -104,11 +108,11 @@ fn a_yes_takes_no_paste_and_no_burst() {
     let mut console = looked_up_too("dark");
     console.keys("A");
     console.send(Msg::Paste(yes()));
-    shows(&console, "Pasting is off here: type what you read.");
+    shows(&console, NO_PASTING);
     for c in yes().chars() {
         console.send(Msg::Key(console::keys::key::Chord::char(c)));
     }
-    shows(&console, "Too fast for typing: the phrase was cleared.");
+    shows(&console, TYPED_TOO_FAST);
     console.keys("<Enter>");
     assert_eq!(sent(&console), Vec::<&str>::new());
 }
@@ -117,21 +121,24 @@ fn a_yes_takes_no_paste_and_no_burst() {
 fn nobody_decides_about_their_own_plan_and_takes_it_back_instead() {
     let mut console = asked("dark");
     console.keys("8<Enter>");
-    shows(&console, "off: Nobody decides about their own plan.");
+    shows(&console, "off: You cannot approve or refuse your own plan.");
     console.keys("AR");
     shows(
         &console,
-        "! Nobody decides about their own plan. Ask a second person.",
+        "! You cannot approve or refuse your own plan. Ask another approver.",
     );
     console.keys("w");
-    shows(&console, "Enter takes it back. Nothing else is asked.");
+    shows(
+        &console,
+        "Enter withdraws the request. There is no further confirmation.",
+    );
     console.keys("<Enter>");
     assert_eq!(sent(&console), ["withdraw"]);
-    shows(&console, "ok yes  taken back by dana at");
+    shows(&console, "ok yes  withdrawn by dana at");
     // Another person cannot take it back.
     let mut console = reads_it("dark");
     console.keys("w");
-    shows(&console, "Only dana may take it back.");
+    shows(&console, "Only dana can withdraw");
 }
 
 #[test]
@@ -171,11 +178,11 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
                     plan.promises.clear();
                 }
             },
-            "The plan does not fit its hash",
+            "The plan does not match its hash",
         ),
         (
             |console| record_facts(console).approvals[0].plan = None,
-            "? NOT KNOWN  the plan cannot be read",
+            "? NOT KNOWN  The plan cannot be read",
         ),
     ];
     for (spoil, says) in spoils {
@@ -230,11 +237,11 @@ fn a_request_that_is_answered_or_runs_out_while_it_is_read_is_over() {
     request.state = ApprovalState::Withdrawn;
     request.decided_by = Some(Operator::new("dana"));
     console.poll_now();
-    shows(&console, "ap_12: taken back by dana");
+    shows(&console, "ap_12: withdrawn by dana");
     console.keys("<Enter>");
     let mut console = looked_up_too("dark");
     console.wait(1_800);
-    shows(&console, "nobody answered until");
+    shows(&console, "expired at 14:33");
     console.poll_now();
     console.keys("<Enter>");
     assert_eq!(sent(&console), Vec::<&str>::new());
@@ -244,7 +251,7 @@ fn a_request_that_is_answered_or_runs_out_while_it_is_read_is_over() {
     console.poll_now();
     console.settle();
     shows(&console, "ap_12 WITHDRAWN");
-    shows(&console, "Nobody answers it any more.");
+    shows(&console, "can no longer be approved or refused");
 }
 
 #[test]
@@ -262,8 +269,8 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
         console.keys("<Esc>");
     }
     for (typed, says) in [
-        ("zz", "No plan that was asked for begins with zz."),
-        ("\u{202e}\u{7}x", "No plan that was asked for begins with"),
+        ("zz", "has a plan hash that starts with zz."),
+        ("\u{202e}\u{7}x", "has a plan hash that starts with"),
     ] {
         console.keys(&format!(":approve {typed}<Enter>"));
         shows(&console, says);
@@ -281,7 +288,7 @@ fn a_hash_opens_its_request_and_only_one_that_is_meant() {
     record_facts(&mut console).approvals.push(twin);
     console.poll_now();
     console.keys(&format!(":approve {short}<Enter>"));
-    shows(&console, "2 plans begin with");
+    shows(&console, "2 plan hashes start with");
     record_facts(&mut console).approvals[1].state = ApprovalState::Refused;
     console.poll_now();
     console.keys(&format!(":approve {short}<Enter>"));
@@ -295,9 +302,9 @@ fn a_console_that_only_reads_shows_the_request_and_answers_nothing() {
     sits_down(&mut console, "lee");
     console.model.world.setup.acting = Acting::Off;
     console.keys("8<Enter>R");
-    shows(&console, "Start with --act");
+    shows(&console, READ_ONLY);
     console.keys("<Enter>");
-    shows_not(&console, "Why not");
+    shows_not(&console, "Reason for refusing");
     assert_eq!(sent(&console), Vec::<&str>::new());
 }
 

@@ -3,8 +3,10 @@
 use console::Msg;
 use console::effect::Run;
 use console::msg::{Acted, GuardMsg};
+use console::texts::{NEEDS_APPROVAL, NO_PASTING};
 use guard::approval::ApprovalState;
 use guard::log::Outcome;
+use guard::plan::EXPIRED;
 use payments::evidence::{Absence, LookupOutcome};
 use payments::ids::{LogId, Version};
 
@@ -16,13 +18,16 @@ use crate::support::second::{
     unanswered,
 };
 
+const ASK_AGAIN: &str = "Resume again to make a new request.";
+
 #[test]
 fn a_plan_is_asked_for_and_what_came_of_it_is_read_back() {
     let mut console = looked_up("dark");
     console.keys("2<Enter>ar");
+    shows(&console, &format!("! {NEEDS_APPROVAL}"));
     shows(
         &console,
-        "! A second person is needed. prod is production and EUR has no approval limit.",
+        "prod is production and EUR has no approval limit.",
     );
     shows(&console, "Asking changes nothing.");
     shows_not(&console, "WRITE");
@@ -33,23 +38,23 @@ fn a_plan_is_asked_for_and_what_came_of_it_is_read_back() {
         .write("INC-2291")
         .keys("<Enter>");
     shows(&console, "NOTHING IS CHANGED.");
-    shows(&console, "never dana or login");
+    shows(&console, "never dana or database user");
     assert_eq!(console.acts, 0);
     console.keys("<Enter>");
     assert_eq!((console.acts, sent(&console)), (1, vec!["ask"]));
-    shows(&console, "ok DONE  Asked a second person: log au_9921.");
-    shows(&console, "ok yes  ap_12: waits since");
+    shows(&console, "ok DONE  Approval requested: log au_9921.");
+    shows(&console, "ok yes  ap_12: waiting since");
     shows(&console, "ok yes  version");
-    shows(&console, "in their console, :approve ");
+    shows(&console, "Ask an approver to type :approve ");
     console.keys("<Enter>");
-    shows(&console, "ap_12: waits since");
+    shows(&console, "ap_12: waiting since");
     console.keys("ar");
-    shows(&console, "i ap_12 waits since");
-    shows(&console, "reads the request; there it can be taken back");
+    shows(&console, "i ap_12 waiting since");
+    shows(&console, "where you can withdraw it");
     console.keys("<Enter>");
     shows(
         &console,
-        "It waits for a second person. Nothing was sent; 8 lists it.",
+        "waiting for approval (see tab 8). Nothing was sent.",
     );
     assert_eq!(console.acts, 1);
 }
@@ -91,7 +96,10 @@ fn a_record_that_changes_while_it_is_read_is_not_asked_about() {
     frozen.db_now = console.now.0;
     console.poll(frozen);
     console.keys("<Enter>");
-    shows(&console, "REFUSED. The record changed while you read");
+    shows(
+        &console,
+        "REFUSED. The record changed after the plan was made",
+    );
     assert_eq!(sent(&console), Vec::<&str>::new());
 }
 
@@ -99,7 +107,7 @@ fn a_record_that_changes_while_it_is_read_is_not_asked_about() {
 fn the_page_that_says_what_is_sent_ends_with_the_plan() {
     let mut console = about_to_ask("dark");
     console.wait(121);
-    shows(&console, "The plan is too old.");
+    shows(&console, EXPIRED);
     console.poll_now();
     console.keys("<Enter>");
     assert_eq!(sent(&console), Vec::<&str>::new());
@@ -132,8 +140,8 @@ fn a_question_whose_outcome_is_not_known_is_read_back_and_never_repeated() {
     });
     console.keys("<Enter>");
     shows(&console, "? UNKNOWN");
-    shows(&console, "The log says: not done.");
-    shows_not(&console, "Tell a second person");
+    shows(&console, "log shows: not done.");
+    shows_not(&console, "Ask an approver");
     assert_eq!(sent(&console), ["ask"]);
 }
 
@@ -141,7 +149,7 @@ fn a_question_whose_outcome_is_not_known_is_read_back_and_never_repeated() {
 fn what_is_approved_is_acted_on_after_a_look_up_of_ones_own() {
     let mut console = approved("dark");
     console.keys("2<Enter>ar");
-    shows(&console, "REFUSED. The latest look-up is lee's.");
+    shows(&console, "REFUSED. The latest look-up was made by lee.");
     shows(&console, "i ap_12: approved by lee at");
     console.keys("<Esc>al<Enter><Enter>");
     shows(&console, "i       ap_12: approved by lee at");
@@ -169,13 +177,13 @@ fn an_approval_that_runs_out_on_screen_is_over() {
     let acts = console.acts;
     // The plan is younger than its two minutes; the approval is not.
     console.wait(101);
-    shows(&console, "ap_12 was good until");
+    shows(&console, "The approval of ap_12 expired at");
     console.poll_now();
     console.keys("<Enter>");
     assert_eq!(console.acts, acts);
     console.keys("al<Enter><Enter>ar");
-    shows(&console, "Asked before: ap_12: approved by lee at");
-    shows(&console, "but not acted on until");
+    shows(&console, "Previous request ap_12: approved by lee at");
+    shows(&console, "but not carried out before");
 }
 
 #[test]
@@ -184,29 +192,25 @@ fn what_came_to_nothing_is_shown_with_who_and_why_and_the_way_out() {
         (
             ApprovalState::Refused,
             "refused by lee at 14:0",
-            "or escalate the record (a h).",
+            "who refused it, or escalate the record.",
         ),
         (
             ApprovalState::Withdrawn,
-            "taken back by lee at 14:0",
-            "Ask again (a r).",
+            "withdrawn by lee at 14:0",
+            ASK_AGAIN,
         ),
-        (
-            ApprovalState::Expired,
-            "nobody answered until 14:33",
-            "Ask again (a r).",
-        ),
+        (ApprovalState::Expired, "expired at 14:33", ASK_AGAIN),
         (
             ApprovalState::Lapsed,
-            "but not acted on until",
-            "Ask again (a r).",
+            "but not carried out before",
+            ASK_AGAIN,
         ),
     ] {
         let console = came_to("dark", state);
         shows(
             &console,
             &format!(
-                "Asked before: ap_12: {}",
+                "Previous request ap_12: {}",
                 if state == ApprovalState::Lapsed {
                     "approved"
                 } else {
@@ -216,7 +220,7 @@ fn what_came_to_nothing_is_shown_with_who_and_why_and_the_way_out() {
         );
         shows(&console, says);
         shows(&console, way);
-        shows(&console, "writes the reason, then asks them.");
+        shows(&console, "asks for your reason, then for approval");
     }
 }
 
@@ -257,9 +261,9 @@ fn a_notice_says_when_ones_own_request_is_answered_and_when_somebody_elses_waits
     lee.poll_now();
     shows(
         &lee,
-        "dana asks for a second person: adopt of shop-eu/ord-88213-7Q4K91 (ap_12). 8 lists it.",
+        "dana asks for approval: adopt of shop-eu/ord-88213-7Q4K91 (ap_12). See tab 8.",
     );
-    shows(&lee, "i 1 plan waits for a second person (oldest ");
+    shows(&lee, "i 1 plan is waiting for approval (oldest ");
 }
 
 #[test]
@@ -267,12 +271,12 @@ fn the_glass_is_broken_only_after_the_wait_with_an_incident_and_the_phrase() {
     let mut console = asked("dark");
     console.keys("2<Enter>arb");
     shows(&console, "From 14:1");
-    shows(&console, "you may go on alone, with an incident id.");
+    shows(&console, "without approval by giving an incident id");
     shows_not(&console, "Nobody approved this");
     let mut console = unanswered("dark");
     console.keys("b");
     shows(&console, "!! BREAK GLASS  Nobody approved this.");
-    shows(&console, "Logged in red, for ever");
+    shows(&console, "Logged permanently, in red");
     console
         .write("soon")
         .keys("<Tab>")
@@ -280,17 +284,17 @@ fn the_glass_is_broken_only_after_the_wait_with_an_incident_and_the_phrase() {
         .keys("<Tab>")
         .write("INC-2291")
         .keys("<Enter>");
-    shows(&console, "The incident is not an incident or ticket id.");
+    shows(&console, "That is not a valid incident or ticket id.");
     console.keys("<C-u>").write("INC-7").keys("<Enter>");
     shows(&console, "!! BREAK GLASS");
     console.send(Msg::Paste(PHRASE.into()));
-    shows(&console, "Pasting is off here");
+    shows(&console, NO_PASTING);
     let acts = console.acts;
     console.keys("<Enter>");
     assert_eq!(console.acts, acts);
     console.write(PHRASE).keys("<Enter>");
     assert_eq!(console.acts, acts + 1);
-    shows(&console, "ok DONE  Resume, without an answer (break-glass)");
+    shows(&console, "ok DONE  Resume without approval (break-glass)");
 }
 
 #[test]
@@ -305,12 +309,12 @@ fn a_hand_back_is_asked_for_and_nobody_goes_on_alone() {
     console.poll(incident());
     console.keys("al<Enter><Enter>");
     // Two look-ups six minutes apart agree; both are stored.
-    shows(&console, "resume (a r) asks");
+    shows(&console, "with the same key. This needs approval.");
     console.keys("ar");
     shows(&console, "may CHARGE with the SAME provider key");
     shows(
         &console,
-        "A charge may be made: a second person approves, always.",
+        "This may charge the customer, so it always needs approval.",
     );
     console
         .keys("<Enter>")
@@ -320,12 +324,9 @@ fn a_hand_back_is_asked_for_and_nobody_goes_on_alone() {
         .keys("<Enter><Enter>");
     assert_eq!(sent(&console), ["ask"]);
     console.keys("<Enter>ar");
-    shows(&console, "Nobody goes on alone here");
+    shows(&console, "Break-glass is not available");
     console.keys("b");
-    shows(
-        &console,
-        "only a charge that was already made may be adopted without an answer",
-    );
+    shows(&console, "Break-glass can only mark a payment as paid");
     assert_eq!(console.acts, 1);
 }
 
@@ -334,5 +335,5 @@ fn the_result_of_asking_offers_what_to_tell_whom() {
     let mut console = result_of_asking("dark");
     console.keys("y");
     let copied = console.copied.last().expect("a copy");
-    assert!(copied.contains("ap_12: waits since"), "{copied}");
+    assert!(copied.contains("ap_12: waiting since"), "{copied}");
 }

@@ -507,7 +507,7 @@ impl Console {
     #[track_caller]
     pub fn shows(&mut self, text: &str) -> &mut Self {
         assert!(
-            self.words().contains(text),
+            super::picture::has_text(&self.words(), text),
             "not on screen: {text}\n{}",
             self.words()
         );
@@ -517,7 +517,7 @@ impl Console {
     #[track_caller]
     pub fn shows_not(&mut self, text: &str) -> &mut Self {
         assert!(
-            !self.words().contains(text),
+            !super::picture::has_text(&self.words(), text),
             "on screen: {text}\n{}",
             self.words()
         );

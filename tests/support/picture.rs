@@ -39,6 +39,15 @@ pub fn words(buffer: &Buffer) -> String {
     out
 }
 
+/// Whether the screen shows the text, either in one row or wrapped over several.
+pub fn has_text(screen: &str, text: &str) -> bool {
+    let rows: Vec<&str> = screen
+        .lines()
+        .map(|row| row.trim_matches(|c: char| c == '│' || c.is_whitespace()))
+        .collect();
+    screen.contains(text) || rows.join(" ").contains(text)
+}
+
 /// The words, then one line per row that has a style: `row: from..=to role`.
 pub fn picture(model: &Model, width: u16, height: u16, now: Now) -> String {
     styled(&draw(model, width, height, now), model)

@@ -3,6 +3,7 @@
 use std::time::Duration;
 use std::{fs, thread};
 
+use console::texts::{MORE_TO_TYPE, NOTHING_SENT, PHRASE_MATCHES};
 use demo::cluster::{Cluster, Login};
 use regex::Regex;
 use tempfile::TempDir;
@@ -131,11 +132,11 @@ pub fn finish_the_oldest(pty: &mut Pty, order: &str) {
 pub fn ask_about_the_oldest(pty: &mut Pty, order: &str) {
     pty.wait_for("2 Stuck 1");
     pty.press(Key::Char('2'));
-    step(pty, "(?i)rows keep their place");
+    step(pty, "(?i)rows stay in place");
     pty.press(Key::Enter);
     pty.wait_for(&format!("order {order}"));
     pty.press(Key::Char('a'));
-    step(pty, "Nothing has been sent");
+    step(pty, NOTHING_SENT);
     pty.press(Key::Char('l'));
     step(pty, "Enter asks the provider now");
     pty.press(Key::Enter);
@@ -147,7 +148,7 @@ pub fn send_the_resume(pty: &mut Pty) {
     pty.press(Key::Enter);
     pty.wait_for("NEXT +resume");
     pty.press(Key::Char('a'));
-    step(pty, "r +Resume +adopt the charge, no new charge");
+    step(pty, r"r +Resume +mark as paid \(adopt\), no new charge");
     pty.press(Key::Char('r'));
     step(pty, "NO new charge");
     pty.press(Key::Enter);
@@ -156,7 +157,7 @@ pub fn send_the_resume(pty: &mut Pty) {
     pty.press(Key::Tab);
     pty.type_text("INC-1");
     pty.press(Key::Enter);
-    step(pty, "not yet the same");
+    step(pty, MORE_TO_TYPE);
     let phrase = Regex::new(r"demo shop-eu \S+ EUR [\d.]+").expect("a pattern");
     let phrase = phrase
         .find(&pty.screen())
@@ -164,6 +165,6 @@ pub fn send_the_resume(pty: &mut Pty) {
         .as_str()
         .to_owned();
     pty.type_text(&phrase);
-    step(pty, "the same: Enter runs it");
+    step(pty, PHRASE_MATCHES);
     pty.press(Key::Enter);
 }
