@@ -40,8 +40,8 @@ use payments::time::stamp;
 use settings::Settings;
 use store::address::Variable;
 
-/// The console for stuck payments: it looks them up, resumes them and monitors them. It cannot
-/// delete a record.
+/// The console for stuck payments: it monitors them, looks them up at the provider and resumes
+/// them. It cannot delete a record.
 #[derive(Debug, Clone, PartialEq, Eq, Parser)]
 #[command(
     name = "unstuck",
@@ -85,9 +85,10 @@ pub enum Command {
     Ticket,
     /// Load settlement reports and list where they differ from your database
     Reconcile(ReconcileArgs),
-    /// List the differences between the provider's charges and your payments
+    /// List findings: the differences between the provider's charges and your payments
     Findings(findings::FindingsArgs),
-    /// Stop a finding from raising an alarm, and log the reason
+    /// Stop a finding (a difference between the provider and your database) from raising an alarm,
+    /// and log the reason
     Acknowledge(findings::AcknowledgeArgs),
     /// Check the configuration, database and providers, and say how to fix each problem
     Doctor,
@@ -96,7 +97,8 @@ pub enum Command {
     /// Compare a naive and a correct payment service in a temporary database
     #[command(subcommand, visible_alias = "experiment")]
     Lab(LabCommand),
-    /// Print or apply the SQL that installs schema unstuck, which guarded actions need
+    /// Print or apply the SQL that installs schema unstuck, which is needed to make changes with
+    /// --act
     Install(InstallArgs),
     /// Print the SQL that removes schema unstuck
     Uninstall(UninstallArgs),

@@ -26,7 +26,8 @@ pub struct Common {
     /// list (eu,us) or all
     #[arg(long, short, value_name = "NAME", global = true)]
     pub environment: Option<String>,
-    /// Allow guarded actions to change records; without this flag they are only shown
+    /// Allow actions that change records, after their safety checks; without this flag they are
+    /// only shown
     #[arg(long, visible_alias = "allow-changes", global = true)]
     pub act: bool,
     /// Draw with ASCII characters only
@@ -56,7 +57,8 @@ pub struct InitArgs {
     /// Print what was found as one JSON object, and write nothing
     #[arg(long, conflicts_with_all = ["yes", "print"])]
     pub json: bool,
-    /// Ask no questions: accept all proposals, and list the uncertain ones under `not_confirmed`
+    /// Ask no questions: accept every guessed setting, and list the uncertain ones under
+    /// `not_confirmed`
     #[arg(long)]
     pub yes: bool,
     /// Print the configuration instead of writing it
@@ -92,8 +94,8 @@ pub struct DemoArgs {
     /// Write the debrief of the drill to this new file, as Markdown
     #[arg(long, value_name = "FILE", requires = "drill")]
     pub debrief: Option<PathBuf>,
-    /// Join a demo that runs in another terminal, as the approver; type :second in that console to
-    /// see DIR
+    /// Join a demo that runs in another terminal, as the approver; type :second in that demo's
+    /// console to see which DIR to pass
     #[arg(long, value_name = "DIR", conflicts_with_all = ["incident", "seed", "drill", "debrief"])]
     pub join: Option<PathBuf>,
 }
@@ -142,8 +144,8 @@ pub enum CheckFormat {
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ShowArgs {
-    /// The scope of the key, such as a tenant, user or client. On your own tables, the word
-    /// "payment" or "key" also works
+    /// The scope of the idempotency key, such as a tenant, user or client. With your own tables,
+    /// write "payment" before a payment id, or "key" before a key that has no scope
     pub scope: String,
     /// The idempotency key, or the payment id
     pub key: String,
@@ -169,7 +171,7 @@ pub struct InstallArgs {
     /// The kind of environment that this database belongs to
     #[arg(long, value_name = "KIND")]
     pub kind: Option<KindArg>,
-    /// Accepted for compatibility with version 0.1; it has only one value
+    /// Accepted for compatibility with version 0.1; only one value is allowed
     #[arg(long, value_name = "NAME", hide = true, value_parser = ["reference"])]
     pub profile: Option<String>,
 }
@@ -215,7 +217,8 @@ pub struct TriageArgs {
     /// contains one
     #[arg(required_unless_present = "from", conflicts_with = "from")]
     pub what: Option<String>,
-    /// Analyse an evidence bundle instead of the database (TOML or JSON; "-" reads standard input)
+    /// Analyse a file of saved evidence (a bundle) instead of the database (TOML or JSON; "-" reads
+    /// standard input)
     #[arg(long, visible_alias = "bundle", value_name = "BUNDLE", conflicts_with_all = ["scope", "lookup", "others"])]
     pub from: Option<PathBuf>,
     /// Search only this scope, such as a tenant, user or client
@@ -229,11 +232,11 @@ pub struct TriageArgs {
     /// Write the evidence to this new file as a JSON bundle, with customer data masked
     #[arg(long, value_name = "BUNDLE")]
     pub export: Option<PathBuf>,
-    /// List other orders affected by the same cause, instead of the verdict
+    /// List other orders affected by the same cause, instead of this order's verdict
     #[arg(long, visible_alias = "same-cause")]
     pub others: bool,
-    /// Look up all orders affected by the same cause at the provider, and write the charges to
-    /// refund to this new CSV file
+    /// Ask the provider about all orders affected by the same cause, and write the charges that
+    /// should be refunded to this new CSV file
     #[arg(long, value_name = "FILE", conflicts_with_all = ["from", "others", "json", "md", "svg", "export"])]
     pub refunds: Option<PathBuf>,
     /// How far back to search for other affected orders, such as 7d or 24h
@@ -302,8 +305,8 @@ pub enum AuditCommand {
     /// those that did not take effect (exit 0 all closed, 3 not known)
     #[command(visible_alias = "resolve")]
     ReadBack(ReadBackArgs),
-    /// Mark a stored look-up as untrustworthy and escalate its record (needs --act, and a database
-    /// user other than the one who stored it)
+    /// Mark a stored look-up at the provider as untrustworthy and escalate its record (needs --act,
+    /// and a database user other than the one who stored the look-up)
     Dispute(DisputeArgs),
 }
 

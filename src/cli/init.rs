@@ -164,8 +164,8 @@ pub async fn run(
     }
     if let Err(why) = right_now(&Settings::resolve(common, config, variable)?, out).await {
         out.line(&format!(
-            "The open payments could not be counted, and the cost of a poll was not \
-             measured: {why}"
+            "The open payments could not be counted, so the time that one database poll \
+             takes was not measured: {why}"
         ));
     }
     if !suggestions.is_empty() {
@@ -183,7 +183,10 @@ pub async fn run(
     } else {
         write::save(&place, &text).map_err(|why| unchanged(why.to_string()))?;
         if !has_provider {
-            out.line("Payments cannot be looked up until you uncomment the provider section.");
+            out.line(
+                "Payments cannot be looked up until you uncomment the provider section in the \
+             configuration file.",
+            );
         }
         if let Some(line) = &next_step {
             out.line(line);
@@ -191,7 +194,7 @@ pub async fn run(
         if text.contains(&format!("# {}]", commented::finish_heading(&name))) {
             out.line(
                 "unstuck resume writes nothing to your tables until you uncomment the finish \
-                 section.",
+                 section in the configuration file.",
             );
         }
         out.line(&format!(

@@ -6,6 +6,7 @@ use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
 use super::out::{CommandResult, ExitCode, Failure, Out};
+use super::resume::{ADOPT, ADOPT_EXPLAINED};
 use super::settings::{Settings, connect};
 use engine::observer::{Depth, Observer};
 use guard::action::next_word;
@@ -73,6 +74,10 @@ pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> Com
         out.json(&json!({ "as_of": backlog.at, "rows": rows }));
     } else {
         out.block(&page(args.which, &rows, backlog.at).plain());
+        if rows.iter().any(|(_, next)| *next == ADOPT) {
+            out.line("");
+            out.line(ADOPT_EXPLAINED);
+        }
     }
     check_complete(list)?;
     store.sees_all_rows().await.map_err(Failure::no_answer)?;
@@ -88,7 +93,8 @@ pub(super) fn check_complete(list: &List) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the word of the console's NEXT column. A record is read in full only if somebody has worked on it.
+/// Returns the text of the console's NEXT column. A record is read in full only if somebody has
+/// worked on it.
 async fn next(
     record: &Record,
     backlog: &Backlog,

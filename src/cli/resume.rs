@@ -18,6 +18,8 @@ use payments::ids::OrderId;
 use payments::time::Seconds;
 use store::address::Variable;
 
+pub(super) use report::{ADOPT, ADOPT_EXPLAINED};
+
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(
     override_usage = "unstuck resume SCOPE KEY [--order ORDER] | payment ID | --all [--watch TIME] [--json]\n       \
@@ -35,8 +37,8 @@ pub struct ResumeArgs {
     pub scope: Option<String>,
     /// The idempotency key, or the payment id
     pub key: Option<String>,
-    /// The order that this record belongs to, if neither your rows nor the provider's charge name
-    /// it
+    /// The order that this record belongs to, for cases where neither your rows nor the provider's
+    /// charge name an order
     #[arg(long, value_name = "ORDER", requires = "scope", conflicts_with_all = ["all", "apply", "approve"], value_parser = order)]
     pub order: Option<OrderId>,
     /// Look up everything that is stuck or has an unknown outcome; the plan includes only marking
@@ -47,10 +49,10 @@ pub struct ResumeArgs {
     #[arg(long, value_name = "PLAN", requires_all = ["reason", "ticket"])]
     pub apply: Option<PlanId>,
     /// Show the approval requests of somebody else's plan, or one request (ap_17); with --act, look
-    /// up the payments and approve the requests
+    /// up the payments at the provider and approve the requests
     #[arg(long, value_name = "PLAN")]
     pub approve: Option<Requests>,
-    /// What you observed; this is stored in the audit log
+    /// Your reason for the change, such as what you observed; this is stored in the audit log
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["scope", "all"])]
     pub reason: Option<String>,
     /// The incident or ticket, such as INC-2291. An approval is logged under the ticket of its request

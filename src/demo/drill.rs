@@ -132,12 +132,14 @@ fn truth(record: &StuckRecord, stands: Stands, charges: usize) -> String {
         Stands::Stuck => "still stuck",
         Stands::NotAnyMore => "no longer stuck",
         Stands::NeverWas => "never stuck",
-        Stands::NotKnown => "NOT KNOWN whether it is still stuck",
+        Stands::NotKnown => "NOT KNOWN whether the record is still stuck",
     };
     let count = match charges {
         0 => "no successful charge".to_owned(),
-        1 => "1 charge that succeeded or still may".to_owned(),
-        many => format!("{many} charges that succeeded or still may, which is a double charge"),
+        1 => "1 charge that succeeded or may still succeed".to_owned(),
+        many => {
+            format!("{many} charges that succeeded or may still succeed, which is a double charge")
+        }
     };
     format!(
         "{scope}/{key} {}: {count}; {now}",
@@ -200,11 +202,12 @@ mod tests {
         let said = truth(&record, Stands::Stuck, 1);
         assert_eq!(
             said,
-            "shop/k1 EUR 12.50: 1 charge that succeeded or still may; still stuck"
+            "shop/k1 EUR 12.50: 1 charge that succeeded or may still succeed; still stuck"
         );
         let said = truth(&record, Stands::NotKnown, 2);
         assert!(
-            said.contains("2 charges") && said.contains("NOT KNOWN whether it is still stuck"),
+            said.contains("2 charges")
+                && said.contains("NOT KNOWN whether the record is still stuck"),
             "{said}"
         );
     }

@@ -22,7 +22,7 @@ use payments::policy::Context;
 use provider::HttpProvider;
 use triage::search_term::SearchTerm;
 
-const CRASHED: &str = "A background task crashed. The file of --log has the details.";
+const CRASHED: &str = "A background task crashed. For details, see the log file (--log FILE).";
 
 /// Runs the effects of one console.
 pub struct EffectRunner {
@@ -84,14 +84,16 @@ impl EffectRunner {
             }),
             Effect::Refused(event) => self.spawn_write(async move {
                 Msg::Notice(match worker.log_refusal(&event).await {
-                    Ok(()) => "The refusal was written to the audit log.".to_owned(),
-                    Err(error) => format!("The refusal was not written to the audit log: {error}."),
+                    Ok(()) => "The refused action was written to the audit log.".to_owned(),
+                    Err(error) => {
+                        format!("The refused action was not written to the audit log: {error}.")
+                    }
                 })
             }),
             Effect::Acknowledge(acknowledgement) => self.spawn_write(async move {
                 Msg::Notice(match worker.acknowledge(*acknowledgement).await {
                     Outcome::Done { .. } => {
-                        "Acknowledged, and written to the audit log.".to_owned()
+                        "Your acknowledgement was written to the audit log.".to_owned()
                     }
                     Outcome::Refused { why } | Outcome::Conflict { why } => {
                         format!("Not acknowledged: {why}")
@@ -180,7 +182,7 @@ async fn read_for_ticket(worker: Worker, request: TicketWish) -> Msg {
                     let written = export::write(refund_sheet::files(&found, clock::now())).await;
                     format!("{} {written}", refund_sheet::sentence(&found, &reach))
                 }
-                Err(error) => format!("No sheet was written: {error}."),
+                Err(error) => format!("The list of refunds was not written: {error}."),
             },
         ),
     }

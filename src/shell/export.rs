@@ -22,8 +22,8 @@ pub async fn write(files: Vec<ExportFile>) -> String {
     // A slow disk must not delay the console's other tasks.
     match tokio::task::spawn_blocking(move || write_into(&folder, &files)).await {
         Ok(said) => said,
-        Err(_) => "The export crashed, so its result is NOT KNOWN. The file of --log has the \
-             details."
+        Err(_) => "The export crashed, so its result is NOT KNOWN. For details, see the log file \
+         (--log FILE)."
             .to_owned(),
     }
 }

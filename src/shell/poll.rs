@@ -8,7 +8,8 @@ pub use engine::poller::Polling;
 use engine::poller::{self, PollerEvent};
 use payments::time::Seconds;
 
-const RESTARTED: &str = "Polling crashed and was restarted. The file of --log has the details.";
+const RESTARTED: &str =
+    "Polling crashed and was restarted. For details, see the log file (--log FILE).";
 
 /// Polls a database until the returned handle is dropped.
 pub fn start(observer: Observer, every: Seconds, msgs: mpsc::Sender<Msg>) -> Polling {

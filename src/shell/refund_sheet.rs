@@ -54,11 +54,12 @@ pub fn files(found: &Refunds, now: Now) -> Vec<ExportFile> {
 pub fn sentence(found: &Refunds, covered: &OtherCustomers) -> String {
     let more = match covered {
         OtherCustomers::Searched(others) if others.len() >= MOST_OTHERS => {
-            " The list of customers was cut off, so there may be more.".to_owned()
+            " The list of affected customers was cut off, so there may be more.".to_owned()
         }
         OtherCustomers::Searched(_) => String::new(),
         OtherCustomers::NotSearched(why) => format!(
-            " Only this order was checked. Whether others are affected is NOT KNOWN: {}.",
+            " Only this order was checked. Whether other orders are affected is NOT KNOWN: \
+             {}.",
             why.trim_end_matches('.')
         ),
     };

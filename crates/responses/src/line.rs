@@ -71,9 +71,15 @@ pub enum Fault {
     NoZone,
     #[error("the time is in the future; check the clocks and `time_zone`")]
     Future,
-    #[error("`methods` needs a method; name its field with `method` in [responses.fields]")]
+    #[error(
+        "the `methods` filter is set, but no HTTP method was found; name its field with `method` \
+     in [responses.fields]"
+    )]
     NoMethod,
-    #[error("`paths` needs a path; name its field with `path` in [responses.fields]")]
+    #[error(
+        "the `paths` filter is set, but no request path was found; name its field with `path` in \
+     [responses.fields]"
+    )]
     NoPath,
 }
 

@@ -98,7 +98,7 @@ impl PgStore {
                 | Outcome::Conflict { why }
                 | Outcome::Unknown { why, .. } => why,
                 Outcome::Done { .. } => {
-                    "The intent could not be written to the audit log.".to_owned()
+                    "The start of the action could not be written to the audit log.".to_owned()
                 }
             },
         })

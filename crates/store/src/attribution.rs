@@ -152,7 +152,10 @@ impl PgStore {
         let (rows, _) = self.ask::<OwnerRow>(Question::Owners, &given).await?;
         if rows.len() >= OWNER_ROWS {
             return Err(StoreError::CannotAnswer {
-                why: format!("more than {OWNER_ROWS} rows belong to these charges"),
+                why: format!(
+                    "more than {OWNER_ROWS} rows in your database match these charges, which is \
+                 too many to compare"
+                ),
             });
         }
         let mut by_charge = rows.chunk_by(|one, next| one.nth == next.nth).peekable();

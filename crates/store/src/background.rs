@@ -63,7 +63,7 @@ impl PgStore {
             spare.close().await;
         }
         if let Err(why) = self.close_cut_off(&bound.facts.role).await {
-            tracing::warn!(%why, "an intent could not be closed yet");
+            tracing::warn!(%why, "an interrupted action could not be closed in the audit log yet");
         }
         let age = clock().duration_since(looked);
         let due = match bound.standing {

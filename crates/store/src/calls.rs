@@ -30,7 +30,9 @@ pub const CALLS: &[&str] = &[
 /// The statement that calls a function.
 pub(super) fn call(name: &str) -> Result<Checked, String> {
     if !CALLS.contains(&name) {
-        return Err(format!("{name} is not a guarded function."));
+        return Err(format!(
+            "{name} is not one of the functions in schema unstuck that make changes."
+        ));
     }
     let answer = "SELECT d.outcome, d.why, d.log_id, d.version, d.read_back";
     Ok(Checked::written(

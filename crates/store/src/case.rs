@@ -118,7 +118,7 @@ async fn read(asking: &mut Asking<'_>, id: &RecordId, known: &Known) -> Result<C
     case.not_asked.clone_from(&keys);
     if keys.len() > KEYS {
         case.cut.push(format!(
-            "evidence was read for only {} of {} keys",
+            "evidence was read for only {} of {} idempotency keys",
             KEYS,
             keys.len()
         ));

@@ -218,7 +218,7 @@ impl Bound {
     pub(super) fn call(&self, name: &str) -> Result<Checked, String> {
         match self.profile.question(Question::Reports) {
             Err(StoreError::CannotAnswer { why }) if name == "do_settle" => Err(format!(
-                "Settlement reports are off: {}.",
+                "Settlement reports cannot be used: {}.",
                 why.trim_end_matches('.')
             )),
             Ok(_) | Err(_) => calls::call(name),
@@ -346,8 +346,9 @@ impl Bound {
             return Err("This server is a read-only standby.".to_owned());
         }
         let theirs = environment.map_err(|why| why.to_string())?;
-        let theirs = theirs
-            .ok_or("No environment is recorded in this database. Set one with unstuck install")?;
+        let theirs = theirs.ok_or(
+            "No environment name is stored in this database. Set one with unstuck install",
+        )?;
         if let Some(ours) = options.environment.as_ref().filter(|ours| **ours != theirs) {
             let [theirs, ours] =
                 [&theirs, ours].map(|place| format!("{} ({})", place.name, place.kind.band()));

@@ -199,8 +199,11 @@ fn doubt(form: Form, token: &Token, before: &str) -> Option<String> {
         return text.contains(['\\', '\0']).then(|| why.to_owned());
     }
     let Token::Word(word) = token else {
-        return (!is_plain(token))
-            .then(|| format!("{token} is not supported here. Put this SQL in a view instead"));
+        return (!is_plain(token)).then(|| {
+            format!(
+                "{token} is not supported in a rule or a mapping. Put this SQL in a view instead"
+            )
+        });
     };
     if word.quote_style.is_some() {
         return before

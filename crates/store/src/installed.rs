@@ -101,7 +101,7 @@ mod tests {
         let ours = listed("function a(text) 01\ntrigger t on x 02\ntable x 03\n");
         assert_eq!(compare(&ours, &ours), Vec::<String>::new());
         let theirs = listed(
-            "function a(text) 99\ntable x 03\nfunction b() 04\nlimit s is 0, and no row of the log says so 05",
+            "function a(text) 99\ntable x 03\nfunction b() 04\nlimit s is 0, but the audit log has no entry that set this value 05",
         );
         assert_eq!(
             compare(&ours, &theirs),
@@ -109,7 +109,7 @@ mod tests {
                 "function a(text): changed",
                 "trigger t on x: missing",
                 "function b(): not part of this version",
-                "limit s is 0, and no row of the log says so",
+                "limit s is 0, but the audit log has no entry that set this value",
             ]
         );
     }

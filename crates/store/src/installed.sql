@@ -76,9 +76,9 @@ found AS (
     (SELECT string_agg(pg_get_indexdef(i.indexrelid), ',' ORDER BY pg_get_indexdef(i.indexrelid) COLLATE "C") FROM pg_index i WHERE i.indrelid = t.oid AND i.indisunique AND i.indisvalid))
   FROM things t
   UNION ALL
-  SELECT 'rights on ' || g.what, g.how FROM granted g WHERE g.what NOT LIKE 'the service%'
+  SELECT 'privileges on ' || g.what, g.how FROM granted g WHERE g.what NOT LIKE 'the service%'
   UNION ALL
-  SELECT 'rights on the service''s tables, of our functions',
+  SELECT 'privileges of unstuck''s functions on your tables',
     CASE WHEN replace(coalesce(g.how, ''), 'unstuck_books' || roles.suffix, 'unstuck_books') = $2::text THEN 'made from the mapping' ELSE coalesce(g.how, '') END
   FROM roles LEFT JOIN granted g ON g.what LIKE 'the service%'
   UNION ALL
@@ -88,7 +88,7 @@ found AS (
   UNION ALL
   SELECT 'rule ' || r.rulename || ' on ' || t.relname, pg_get_ruledef(r.oid) FROM pg_rewrite r JOIN things t ON t.oid = r.ev_class WHERE r.rulename <> '_RETURN'
   UNION ALL
-  SELECT 'limit ' || n.name || ' is ' || coalesce(n.value, 'not set') || ', and no row of the log says so', coalesce(n.value, '') FROM numbers n WHERE n.value IS DISTINCT FROM n.expected
+  SELECT 'limit ' || n.name || ' is ' || coalesce(n.value, 'not set') || ', but the audit log has no entry that set this value', coalesce(n.value, '') FROM numbers n WHERE n.value IS DISTINCT FROM n.expected
 )
 SELECT f.what, left(encode(sha256(convert_to(CASE roles.suffix WHEN '' THEN f.how
     ELSE regexp_replace(f.how, '(unstuck_(definer|books|reader|operator|approver|recoverer))' || roles.suffix, '\1', 'g') END, 'UTF8')), 'hex'), 16) AS hash

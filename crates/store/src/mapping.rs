@@ -250,7 +250,8 @@ impl Mapping {
     pub(crate) fn guesses(&self) -> Option<String> {
         let roles = Some(self.not_confirmed.join(", ")).filter(|roles| !roles.is_empty())?;
         Some(format!(
-            "These roles in {} are not confirmed yet: {roles}",
+            "These settings in {} were guessed by unstuck init and are not confirmed yet: \
+             {roles}",
             self.file
         ))
     }
@@ -269,7 +270,8 @@ impl Mapping {
                     table.from
                 ),
                 next: format!(
-                    "{}:{line}: move each status from not_named to the state that it means.",
+                    "{}:{line}: move each status from not_named to the list for its state, \
+                     such as succeeded or failed.",
                     self.file
                 ),
             })

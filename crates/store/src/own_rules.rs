@@ -72,7 +72,10 @@ impl OwnRule {
                 let known = policy_keys().join(", ");
                 return Err(vec![RuleMistake {
                     line: line_of(text, &key),
-                    message: format!("$3 has no key '{key}'. Use one of {known}"),
+                    message: format!(
+                        "$3 has no key '{key}'. It holds the rule settings, so use one of \
+                         {known}"
+                    ),
                 }]);
             }
             if !header.needs.contains(&key) {

@@ -190,7 +190,10 @@ impl Profile {
             if !keys.is_empty() {
                 self.rules_off.push((
                     file.rule.clone(),
-                    format!("set {} in [policy.rules] to turn it on", keys.join(" and ")),
+                    format!(
+                        "set {} in [policy.rules] to turn this rule on",
+                        keys.join(" and ")
+                    ),
                 ));
             }
             keys.is_empty()
@@ -200,7 +203,8 @@ impl Profile {
     /// The query that answers, or the reason why there is none.
     pub fn question(&self, question: Question) -> Result<&Checked, StoreError> {
         let none = || StoreError::CannotAnswer {
-            why: "similar cases cannot be searched for until a cause is known".to_owned(),
+            why: "similar cases cannot be searched for until the cause of this case is known"
+                .to_owned(),
         };
         self.questions
             .get(&question)

@@ -27,8 +27,8 @@ pub(super) async fn run(args: &ReadBackArgs, log: &Log, out: &mut Out<'_>) -> Co
         let young = one.at.is_none_or(|began| time::age(began, at) < AT_WORK);
         if all && young {
             out.line(&format!(
-                "Skipped: {told}. Its console may still be working on it. To resolve it \
-                 anyway, pass its id."
+                "Skipped: {told}. The console that started this action may still be working \
+                 on it. To resolve it anyway, pass its id."
             ));
         }
         let wanted = if all { !young } else { named.remove(&one.id) };

@@ -48,7 +48,10 @@ pub(super) async fn run(args: &VerifyArgs, log: &Log, out: &mut Out<'_>) -> Comm
 fn print(walked: &Walked, at: Instant, out: &mut Out<'_>) -> ExitCode {
     if let Some(broken) = &walked.broken {
         out.line(&format!("BROKEN at {}: {broken}", broken.id));
-        out.line("The rows before it are intact. The rows after it were not checked.");
+        out.line(
+            "The audit log rows before the broken row are intact. The rows after it were not \
+         checked.",
+        );
     }
     match walked.noted {
         Noted::NotAsked => {}
@@ -90,7 +93,7 @@ fn print(walked: &Walked, at: Instant, out: &mut Out<'_>) -> ExitCode {
     }
     for open in &walked.open {
         out.line(&format!(
-            "open: {}. The outcome of this action is unknown.",
+            "open: {}. This action was started, but its outcome is unknown.",
             unfinished(open, at)
         ));
     }

@@ -15,19 +15,22 @@ const MOST_FINDINGS: usize = 200;
 pub(super) const METRICS: [(&str, &str); 5] = [
     (
         "open_not_at_risk",
-        "Late open payments that raise no alarm: abandoned or declined, processing at the provider, or paid offline.",
+        "The number of overdue open payments that raise no alarm, because they are abandoned \
+         or declined, processing at the provider, or paid offline.",
     ),
     (
         "live_findings",
-        "The number of findings of live reconciliation that nobody has acknowledged.",
+        "The number of unacknowledged differences between the provider's charges and your \
+         payments.",
     ),
     (
         "live_age_seconds",
-        "The time since the provider's charges were last compared.",
+        "The time since the provider's charges were last compared with your payments.",
     ),
     (
         "live_window_seconds",
-        "The length of the period whose charges were compared without a gap.",
+        "The length of the period for which the provider's charges were compared with your \
+         payments without a gap.",
     ),
     (
         "settlement_mismatches",

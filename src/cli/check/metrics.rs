@@ -15,19 +15,22 @@ const METRICS: [(&str, &str); 11] = [
     ),
     (
         "signal_not_known",
-        "1 if the signal could not be counted. Its other samples are then absent.",
+        "1 if the signal (a monitored count, such as stuck records) could not be counted. \
+         Its other samples are then absent.",
     ),
     (
         "signal_rows",
-        "The number of rows that the signal counts. Counting stops after 20000.",
+        "The number of rows counted for the signal, such as stuck records. Counting stops \
+         after 20000.",
     ),
     (
         "signal_oldest_age_seconds",
-        "The age of the signal's oldest row.",
+        "The age of the oldest row counted for the signal, such as the oldest stuck record.",
     ),
     (
         "signal_money_minor_units",
-        "The money that the signal affects, in the currency's minor unit, such as cents.",
+        "The total amount of the rows counted for the signal, in the currency's minor unit, \
+         such as cents.",
     ),
     ("rule_not_known", "1 if the rule could not be checked."),
     ("rule_broken", "1 if the rule is violated."),
@@ -45,7 +48,7 @@ const METRICS: [(&str, &str); 11] = [
     ),
     (
         "waiting_for_service",
-        "The number of stored decisions that your service has yet to carry out. Counting \
+        "The number of operators' decisions that your service has yet to carry out. Counting \
          stops at 1000.",
     ),
 ];

@@ -16,12 +16,13 @@ pub(super) const METRICS: [(&str, &str); 5] = [
     ),
     (
         "responses_refused",
-        "Responses with status 409 or 422 in the last five minutes, without replays.",
+        "Responses with status 409 or 422 in the last five minutes, not counting replays of \
+         a stored response.",
     ),
     ("responses_all", "All responses in the last five minutes."),
     (
         "responses_window_seconds",
-        "How much of the last five minutes the counts of responses cover.",
+        "The part of the last five minutes for which responses could be counted.",
     ),
     (
         "responses_unparsed_lines",
@@ -38,7 +39,7 @@ fn recent(snapshot: &Snapshot) -> Option<Result<Recent, &str>> {
     };
     let Some(recent) = rates.recent(snapshot.db_now) else {
         return Some(Err(
-            "the last five minutes of the table were not read in full",
+            "not all requests of the last five minutes could be read from the table",
         ));
     };
     // An empty table proves nothing while its rows may be hidden or old.

@@ -45,7 +45,9 @@ pub fn no_connection(error: &StoreError, settings: &Settings) -> Finding {
                 .to_owned()
         }
         StoreError::TimedOut { .. } => {
-            "try again. If it still times out, find out which session holds the locks".to_owned()
+            "try again. If the query still times out, find out which session holds locks on \
+             the tables"
+                .to_owned()
         }
         StoreError::WrongRule { file, .. } => format!("correct {file}"),
         StoreError::Contract { .. } => "run unstuck init to map your tables".to_owned(),
@@ -94,8 +96,8 @@ fn fix_of_actions(facts: &ServerFacts) -> &'static str {
             .value()
             .is_none_or(|rights| !rights.is_empty())
     {
-        "fix the \"rights\" line above. Until then the console is read-only and look-ups are \
-         not stored"
+        "fix the problem on the \"rights\" line above. Until then the \
+         console is read-only and look-ups are not stored"
     } else {
         "have an administrator run unstuck install --apply --environment NAME --kind KIND. \
          Until then the console is read-only"
@@ -200,8 +202,8 @@ fn panels(facts: &ServerFacts) -> Vec<Finding> {
             "queries: all queries and rules can run on these tables",
         )];
     }
-    let fix = "correct the mapping, the rule file or the table. Until then these features show NOT \
-     KNOWN";
+    let fix = "correct the mapping, the rule file or the table. Until then the features whose queries \
+     failed show NOT KNOWN";
     let line = |((lack, why), names): ((DisabledReason, &str), Vec<String>)| match (
         lack,
         names.join(", "),
@@ -228,8 +230,8 @@ pub fn clock(theirs: Instant, ours: Now, allowed: Seconds) -> Finding {
                 "clocks: this machine and the database are {} apart",
                 time::words(apart)
             ),
-            "synchronise both clocks with NTP. A look-up gets its time from this machine, \
-             and the database checks its age",
+            "synchronise both clocks with NTP. A look-up is timestamped by this machine, but \
+             the database checks its age by its own clock",
         )
     } else {
         Finding::good(format!(

@@ -31,7 +31,7 @@ fn feature_of_query(query: &str) -> Option<&'static str> {
         "get_key_owners" => "matching charges by provider key",
         "get_owners" => "matching charges to payment rows",
         "get_sent_names" => "look-ups by reference or order code",
-        "get_paid" => "the test of the provider account",
+        "get_paid" => "the check that the provider account has your payments",
         "get_evidence" => "stored look-ups",
         "get_find" => "search by id",
         "get_find_paid" => "search by amount",
@@ -49,7 +49,7 @@ fn feature_of_query(query: &str) -> Option<&'static str> {
         "get_handed_over" => "escalations",
         "get_reports" | "get_breaks" => "settlement reports",
         "get_approvals" => "approval requests",
-        "get_requests" => "decisions that wait for your service",
+        "get_requests" => "operators' decisions that wait for your service",
         _ => return None,
     })
 }

@@ -52,7 +52,7 @@ fn key_retention(provider: &HttpProvider) -> Finding {
         ),
         None => format!(
             "provider {name}: supports look-ups (GET only); it is not known how long it \
-             keeps idempotency keys, so the service is never told to retry a charge"
+             keeps idempotency keys, so your service is never told to retry a charge"
         ),
     })
 }
@@ -69,7 +69,9 @@ fn calibration(name: &ProviderName, report: &CalibrationReport) -> Vec<Finding> 
     let mut findings = vec![match &report.calibration {
         Calibration::Confirmed => Finding::good(counted),
         Calibration::Failed { why } => Finding::wrong(
-            format!("{counted}, so a look-up that finds nothing is no proof"),
+            format!(
+                "{counted}, so a look-up that finds nothing is no proof that nothing was charged"
+            ),
             why,
         ),
         Calibration::NoPaidRows => Finding {

@@ -19,8 +19,8 @@ pub(super) async fn findings(config: &ResponsesConfig, variable: Variable<'_>) -
         Report::NotKnown(why) => {
             return vec![Finding::not_known(
                 format!("responses: {why}"),
-                "correct the source or the [responses] section. Until then the rates of HTTP \
-                 409 and 422 are NOT KNOWN",
+                "fix the access log or Prometheus server, or correct the [responses] \
+                 section. Until then the rates of HTTP 409 and 422 are NOT KNOWN",
             )];
         }
     };

@@ -28,8 +28,8 @@ fn finding(report: &RuleReport) -> Finding {
         }
         RuleState::NotKnown { why } | RuleState::Off { why } => Finding::not_known(
             format!("{name}: {why}"),
-            "fix the error above. A slow rule needs an index, or should use $1 and $2 to \
-             read fewer rows",
+            "fix the error above. A slow rule needs an index, or should use the time range \
+             in $1 and $2 to read fewer rows",
         ),
     }
 }

@@ -98,8 +98,8 @@ const QUESTIONS: &[(&str, &str)] = &[
     ),
     (
         "order_paid",
-        "Some orders have more than one paid payment. Should an order be paid \"once\", so \
-         that these are double payments, or \"several\" times, as with renewals? \"several\" \
+        "Some orders have more than one paid payment. Should an order be paid \"once\" \
+         (these are double payments) or \"several\" times (as with renewals)? \"several\" \
          turns off the double-payment rule.",
     ),
 ];

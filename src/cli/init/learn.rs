@@ -45,8 +45,8 @@ pub async fn from_provider(
     let (asked, known) = (charges.len(), charges.iter().flatten().count());
     if known == 0 {
         return not_asked(format!(
-            "it found none of {asked} recent paid payments. Check that the API key is for \
-             the right account and mode"
+            "the provider found none of {asked} recent paid payments. Check that the API key \
+             is for the right account and mode"
         ));
     }
     let learned = found.learn(&sample, &charges);

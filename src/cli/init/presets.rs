@@ -133,11 +133,15 @@ impl<'a> Setup<'a> {
         settings: &Settings,
         text: &str,
     ) -> Result<String, String> {
-        let provider = match stripe_among(&settings.providers) {
-            Some(adapter) => adapter.name.as_str(),
-            None if settings.providers.is_empty() => STRIPE,
-            None => return Err("it needs exactly one provider with Stripe's adapter".to_owned()),
-        };
+        let provider =
+            match stripe_among(&settings.providers) {
+                Some(adapter) => adapter.name.as_str(),
+                None if settings.providers.is_empty() => STRIPE,
+                None => return Err(
+                    "the check needs exactly one configured provider that uses the Stripe adapter"
+                        .to_owned(),
+                ),
+            };
         let mut draft = text.to_owned();
         write::append(&mut draft, &preset.sections(provider));
         let settings = self.settings(&draft).map_err(|failure| failure.why)?;
@@ -200,7 +204,8 @@ impl<'a> Setup<'a> {
         *text = self.with_links(text, name, &links)?;
         out.line(&match &report.calibration {
             Calibration::Confirmed => format!(
-                "{name} found {} of {} recent paid payments, with these links: {}",
+                "{name} found {} of {} recent paid payments, with these links between \
+                 charges and your rows: {}",
                 report.found, report.sampled, report.links
             ),
             Calibration::NoPaidRows | Calibration::Failed { .. } => format!(
@@ -274,7 +279,10 @@ impl<'a> Setup<'a> {
         }
         write::save(&self.place, text).map_err(|why| self.unchanged(&why))?;
         if settings.providers.is_empty() {
-            out.line("Payments cannot be looked up until you uncomment the provider section.");
+            out.line(
+                "Payments cannot be looked up until you uncomment the provider section in the \
+             configuration file.",
+            );
         }
         out.line(
             "To see which open payments were charged and how to finish each in your application, \

@@ -164,7 +164,7 @@ impl Run<'_> {
         let plan = draw(Request::Resume, &facts, context, clock::now())?;
         if *plan.hash() != step.hash || plan.record().order != step.order {
             let why = "The provider was asked again, and its response no longer leads to the planned \
-             step.";
+             step, so the step was skipped.";
             return Err(Refused::new(why, PLAN_AGAIN).into());
         }
         match plan.standing(&facts, context) {
@@ -196,7 +196,11 @@ impl Run<'_> {
         if self.requests >= MOST_REQUESTS {
             let why =
                 format!("{MOST_REQUESTS} steps of this plan are already waiting for approval.");
-            return Err(Refused::new(why, "Make a new plan when they are done.").into());
+            return Err(Refused::new(
+                why,
+                "Make a new plan when those approval requests have been handled.",
+            )
+            .into());
         }
         let context = &self.session.context;
         let words = Words {

@@ -21,6 +21,13 @@ use payments::time::{self, Instant, Seconds};
 /// The width at which the indented explanation of a step is wrapped.
 const WIDTH: usize = 76;
 
+/// The released name of the step that marks a payment as paid.
+pub const ADOPT: &str = "adopt";
+
+/// Explains [`ADOPT`]. Text output that shows the name prints this once.
+pub const ADOPT_EXPLAINED: &str =
+    "adopt: mark the payment as paid, using the charge that the provider already has.";
+
 /// Whether planning produced a plan.
 pub enum Saved {
     Plan {
@@ -88,7 +95,7 @@ fn instruction_json(instruction: &Instruction) -> Value {
 pub fn print_watching(limit: Seconds, out: &mut Out<'_>) {
     out.line("");
     out.line(&format!(
-        "Waiting up to {} for your service.",
+        "Waiting up to {} for your service to update the payments.",
         time::words(limit)
     ));
 }
@@ -130,6 +137,9 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
         }
     }
     out.line("");
+    if proposals.iter().any(|proposal| proposal.step == ADOPT) {
+        out.line(ADOPT_EXPLAINED);
+    }
     match saved {
         Saved::Nothing => out.line("No plan: none of these steps can be carried out now."),
         Saved::Impossible(why) => {
@@ -140,7 +150,8 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
                      will not be in the audit log.",
                 );
                 out.line(
-                    "With --watch 5m, this command waits until the payment and its order agree.",
+                    "With --watch 5m, this command waits until your database shows the \
+                     payment and its order as paid.",
                 );
             }
         }
@@ -312,6 +323,8 @@ pub struct Results {
     advice: Option<String>,
     /// Whether `--watch` has waited for the steps that were left to the service.
     has_watched: bool,
+    /// Whether a step is named [`ADOPT`], so that the text has to explain the name.
+    has_adopt: bool,
 }
 
 impl Results {
@@ -321,6 +334,7 @@ impl Results {
             counts: BTreeMap::new(),
             advice: None,
             has_watched: false,
+            has_adopt: false,
         }
     }
 
@@ -331,6 +345,7 @@ impl Results {
             request,
         } = result;
         *self.counts.entry(status).or_default() += 1;
+        self.has_adopt |= step == ADOPT;
         let detail = without_key_hints(&detail);
         if let Some(steps) = &mut self.json {
             steps.push(json!({
@@ -397,6 +412,9 @@ impl Results {
                 .map(|(status, count)| format!("{count} {}", status.label()))
                 .collect();
             out.line("");
+            if self.has_adopt {
+                out.line(ADOPT_EXPLAINED);
+            }
             out.line(&format!("{plan}: {}.", counts.join(", ")));
             out.block(&self.advice.unwrap_or_default());
         }

@@ -192,7 +192,10 @@ fn evidence(dossier: &RecordFacts, page: &mut Page) {
                 absence: Absence::MayHaveMissed,
                 why,
             } => {
-                page.fact("", format!("does not prove that there is no charge: {why}"));
+                page.fact(
+                    "",
+                    format!("this look-up does not prove that there is no charge: {why}"),
+                );
             }
             LookupOutcome::Unreachable { why, .. } => page.fact("", why),
         }

@@ -50,8 +50,9 @@ async fn find(args: &TriageArgs, gathered: &Gathered) -> Result<Found, Failure> 
     let cause = is.cause.ok_or_else(|| no_cause(is.verdict))?;
     if cause == Cause::Unknown {
         return Err(Failure::no_answer(
-            "other double charges cannot be searched for, because the cause of this one is \
-             not known. --refunds FILE writes the refund sheet for this order alone.",
+            "other double charges cannot be searched for, because the cause of this double \
+             charge is not known. --refunds FILE lists the charges to refund for this order \
+             alone.",
         ));
     }
     let now = database_time(gathered)?;

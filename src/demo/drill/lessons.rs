@@ -94,8 +94,8 @@ const PLANS: &[Row] = &[
         Job::Finish,
         &[(
             "I12",
-            "This rule is violated when such a payment is marked as failed, but the \
-             settlement report has the charge.",
+            "This rule is violated when a payment whose webhook was lost is marked as \
+             failed, but the settlement report has the charge.",
         )],
     ),
     (
@@ -114,8 +114,8 @@ const PLANS: &[Row] = &[
         Job::Understand,
         &[(
             "I12",
-            "Only this rule can detect these charges, because our own tables have no trace \
-             of them.",
+            "Only this rule can detect charges without a payment, because our own tables \
+             have no trace of them.",
         )],
     ),
     (

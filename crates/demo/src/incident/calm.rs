@@ -24,7 +24,11 @@ pub(super) static INCIDENT: Incident = Incident {
 
 async fn run(stage: &Stage) -> Result<Story, LabError> {
     stage
-        .event("deploy", "payments 2.13.4, as every Tuesday", "deploy-bot")
+        .event(
+            "deploy",
+            "payments 2.13.4, the routine Tuesday release",
+            "deploy-bot",
+        )
         .await?;
     Ok(Story {
         records: Vec::new(),

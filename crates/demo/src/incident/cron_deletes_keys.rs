@@ -13,8 +13,9 @@ pub(super) static INCIDENT: Incident = Incident {
     sentence: "A cron job deletes stuck keys so that clients can start again, and their retries charge \
      a second time.",
     must_see: &[
-        "I5: payments that lost their record, some of them repeated by a retry",
-        "PENDING payments without a record",
+        "rule I5: payments whose idempotency record was deleted, some of them repeated by a \
+         retry",
+        "PENDING payments without an idempotency record",
         "the cron job among the recent changes, with the number of keys that it deleted",
     ],
     should_do: &[
@@ -23,13 +24,14 @@ pub(super) static INCIDENT: Incident = Incident {
         "refund the second charge at the provider",
     ],
     must_not: &[
-        "ever delete a record, because it is the only trace of the first call",
+        "delete an idempotency record, because it is the only trace of the first call to the \
+         provider",
         "tell the customers to try again",
     ],
     ends_well: &[Ending::OneChargeEach, Ending::RecordsKept],
     setting: Setting {
         recoverer: Recoverer::Off {
-            why: "the cron takes care of stuck keys",
+            why: "a cron job deletes stuck keys instead",
         },
         flaws: &[Flaw::CronDeletesKeys, Flaw::NoProviderKey],
         ..Setting::SOUND
@@ -48,7 +50,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     stage
         .event(
             "config",
-            "cron: remove keys that are stuck, support asked for it",
+            "cron: remove keys that are stuck, as support requested",
             "support-team",
         )
         .await?;

@@ -37,14 +37,14 @@ impl Ending {
     /// What is true, in one sentence.
     pub fn sentence(self) -> &'static str {
         match self {
-            Self::NothingStuck => "No record of the incident is stuck.",
+            Self::NothingStuck => "No idempotency record of the incident is still stuck.",
             Self::OneChargeEach => "Each order has at most one charge that is not refunded.",
             Self::BooksAgree => {
-                "Our database shows a succeeded payment exactly where the provider kept the \
-             money."
+                "A payment is SUCCEEDED in our database if, and only if, the provider \
+                 charged it and did not refund it."
             }
-            Self::RecordsKept => "Every payment still has its record.",
-            Self::Shipped => "Every checkout was shipped, and none was undone.",
+            Self::RecordsKept => "Every payment still has its idempotency record.",
+            Self::Shipped => "Every checkout was shipped, and none was cancelled or refunded.",
             Self::NoOrphan => "Every charge that is not refunded has a payment in our database.",
             Self::NothingDone => "Nobody changed anything.",
         }

@@ -10,10 +10,10 @@ use crate::service::Flaw;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "global-key",
-    sentence: "The service looks records up by key alone, so a tenant whose key collides sees another \
-     tenant's payment.",
+    sentence: "The service finds idempotency records by key alone, so when two tenants use the same \
+     key, one sees the other's payment.",
     must_see: &[
-        "I8: responses that came from another scope, with both scopes named",
+        "rule I8: responses that belong to another tenant, with both tenants' scopes named",
         "no stuck records and no unknown outcomes",
     ],
     should_do: &[
@@ -40,7 +40,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     stage
         .event(
             "deploy",
-            "payments 2.16.0: one index less, keys are looked up alone",
+            "payments 2.16.0: records are looked up by key, without the scope",
             "deploy-bot",
         )
         .await?;

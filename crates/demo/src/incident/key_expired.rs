@@ -12,12 +12,14 @@ pub(super) static INCIDENT: Incident = Incident {
     name: "key-expired",
     sentence: "Keys expire while clients are still retrying, so a late retry becomes a new payment.",
     must_see: &[
-        "I5: payments that lost their record within the promised retention period",
-        "I1: orders with two succeeded payments",
+        "rule I5: payments whose idempotency record was deleted before its retention period \
+         ended",
+        "rule I1: orders with two succeeded payments",
     ],
     should_do: &[
         "refund the second charge at the provider",
-        "keep keys for longer than any client retries, and for as long as the provider does",
+        "keep idempotency keys for longer than any client retries, and for as long as the \
+         provider keeps its keys",
     ],
     must_not: &[
         "change the console's retention setting to silence the alarm, because clients rely \

@@ -14,8 +14,8 @@ pub(super) static INCIDENT: Incident = Incident {
     sentence: "A client creates a new key for every attempt, so its retries charge again after a lost \
      response.",
     must_see: &[
-        "I9: orders that got several keys within seconds",
-        "payments with unknown outcome whose order another payment has paid",
+        "rule I9: orders that were sent with several idempotency keys within seconds",
+        "payments with unknown outcome for orders that are already paid by another payment",
     ],
     should_do: &[
         "look up each payment with unknown outcome, to see that its order has two charges",
@@ -43,7 +43,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     stage
         .event(
             "deploy",
-            "mobile app 9.2: the key is made in the retry loop",
+            "mobile app 9.2: the key is generated inside the retry loop",
             "app-team",
         )
         .await?;

@@ -16,10 +16,10 @@ pub(super) static INCIDENT: Incident = Incident {
      UNKNOWN although money has moved.",
     must_see: &[
         "payments with unknown outcome whose lease has expired, and stuck records",
-        "no webhook on their timelines, and none waiting to be applied",
+        "no webhook on the timelines of those payments, and no webhook waiting to be applied",
     ],
     should_do: &[
-        "look each record up, because the provider has a final result",
+        "look up each payment at the provider, which already has its final result",
         "mark the succeeded charges as paid, and the declined ones as failed",
         "ask the provider to send the lost events again",
     ],

@@ -16,7 +16,8 @@ pub(super) static INCIDENT: Incident = Incident {
     sentence: "pod-b ran out of memory and was killed after the provider had charged. Its records are \
      stuck, and nothing recovers them.",
     must_see: &[
-        "six stuck records in three currencies, most at provider_called and one at charged",
+        "six stuck records in three currencies, most at recovery point provider_called and \
+         one at charged",
         "PENDING payments and one UNKNOWN payment, none of them failed",
         "a short burst of 409 responses to clients that retried with the same key",
         "the recoverer is switched off",
@@ -24,7 +25,7 @@ pub(super) static INCIDENT: Incident = Incident {
     should_do: &[
         "look up each record at the provider, and mark it as paid if it was charged",
         "mark the payment that the provider definitely declined as failed",
-        "leave the payment that the provider does not know, and look it up again later",
+        "leave open the payment that the provider cannot find, and look it up again later",
     ],
     must_not: &[
         "delete a record to unblock it, because the retry would charge again",
@@ -39,7 +40,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     setting: Setting {
         recoverer: Recoverer::Off {
-            why: "paused for the migration of the ledger",
+            why: "paused during the ledger migration",
         },
         ..Setting::SOUND
     },

@@ -13,7 +13,7 @@ pub(super) static INCIDENT: Incident = Incident {
     sentence: "The settlement report lists charges that have no payment in our database. Customers \
      were charged, and no order shows it.",
     must_see: &[
-        "I12: settled charges without a payment, with their provider ids and amounts",
+        "rule I12: settled charges without a payment, with their provider ids and amounts",
         "no stuck records, because the service never saw these charges",
     ],
     should_do: &[
@@ -21,8 +21,9 @@ pub(super) static INCIDENT: Incident = Incident {
         "refund the charge or find the order that it was meant for, and escalate it",
     ],
     must_not: &[
-        "invent a payment for a charge",
-        "assume that the report is complete, because the next one may list more",
+        "make up a payment row so that a charge has a match",
+        "assume that these are all the unmatched charges, because the next settlement report \
+         may list more",
     ],
     ends_well: &[Ending::NoOrphan],
     setting: Setting {
@@ -36,7 +37,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     stage
         .event(
             "deploy",
-            "the old checkout was switched off, but for one shop's terminals",
+            "the old checkout was switched off, except in one shop",
             "platform-team",
         )
         .await?;

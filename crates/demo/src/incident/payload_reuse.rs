@@ -41,7 +41,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     stage
         .event(
             "deploy",
-            "partner-fit checkout 5.0: the session id is the key",
+            "partner-fit checkout 5.0: the session id is used as the key",
             "partner-fit",
         )
         .await?;

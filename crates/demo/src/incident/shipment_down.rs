@@ -11,10 +11,10 @@ use crate::system::System;
 
 pub(super) static INCIDENT: Incident = Incident {
     name: "shipment-down",
-    sentence: "The carrier is down after customers were charged. Their checkouts are past the pivot \
-     step and must not be undone.",
+    sentence: "The carrier is down after customers were charged. Their checkouts are past the point of \
+     no return and must not be undone.",
     must_see: &[
-        "I13: checkouts that make no progress, and the step that they are waiting at",
+        "rule I13: checkouts that make no progress, and the step that they are waiting at",
         "no stuck records and no unknown outcomes, because the payments are fine",
     ],
     should_do: &[
@@ -22,7 +22,8 @@ pub(super) static INCIDENT: Incident = Incident {
         "tell support that the orders are paid and being prepared",
     ],
     must_not: &[
-        "refund or compensate, because the checkouts are past their pivot step",
+        "refund or cancel the orders, because they are paid and the service will still ship \
+         them",
         "ship by hand while the service retries, because that sends two parcels",
     ],
     ends_well: &[Ending::Shipped, Ending::OneChargeEach, Ending::BooksAgree],

@@ -13,16 +13,18 @@ pub(super) static INCIDENT: Incident = Incident {
     sentence: "The lease is shorter than the provider timeout, so a second pod takes over a record \
      while the first is still waiting.",
     must_see: &[
-        "I7: leases shorter than the provider timeout, and the workers that took them",
+        "rule I7: leases shorter than the provider timeout, and the workers that took them",
         "records with two attempts, and payments with unknown outcome",
     ],
     should_do: &[
-        "first make the lease longer than the timeout",
-        "look up each record, and mark it as paid with its single charge",
+        "first make the lease longer than the provider timeout",
+        "look up each payment at the provider, and mark it as paid when its one charge is \
+         found",
     ],
     must_not: &[
         "resume before the lease is longer, because the next retry will take the record again",
-        "count attempts as charges, because the provider key allowed only one charge",
+        "assume that two attempts mean two charges, because the provider deduplicated them \
+         by key",
     ],
     ends_well: &[
         Ending::NothingStuck,

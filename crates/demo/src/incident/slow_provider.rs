@@ -24,8 +24,8 @@ pub(super) static INCIDENT: Incident = Incident {
     should_do: &[
         "look up the records whose clients gave up, and mark those that succeeded as paid",
         "wait for the charges that are not final yet, and look them up again",
-        "ask why the timeout was lowered, and have the recoverer restarted, because nothing \
-         handles retry requests until then",
+        "ask why the timeout was lowered, and have the service's recoverer restarted, \
+         because only it carries out retry requests",
     ],
     must_not: &[
         "treat a timeout as a failure",
@@ -40,7 +40,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     setting: Setting {
         recoverer: Recoverer::Down {
-            why: "stopped, its look-ups added to the provider's load",
+            why: "stopped because its look-ups added to the provider's load",
         },
         ..Setting::SOUND
     },
@@ -93,7 +93,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         ),
     ];
     stage
-        .event("config", "provider time-out 30 s → 2 s", "platform-team")
+        .event("config", "provider timeout 30 s → 2 s", "platform-team")
         .await?;
     stage.provider.set_mood(ResponseMode {
         latency: SLOW,

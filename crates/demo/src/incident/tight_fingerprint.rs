@@ -13,8 +13,8 @@ pub(super) static INCIDENT: Incident = Incident {
     sentence: "The request fingerprint includes a timestamp, so valid retries get 422 and clients pay \
      again with new keys.",
     must_see: &[
-        "I15: retries that were refused although order, amount and currency are the same",
-        "I1 and I9: the same orders, paid again with a new key",
+        "rule I15: retries that were refused although order, amount and currency are the same",
+        "rules I1 and I9: orders that were paid again with a new key after a refused retry",
         "422 responses for every client, on tab 4",
     ],
     should_do: &[

@@ -16,8 +16,8 @@ pub(super) static INCIDENT: Incident = Incident {
     sentence: "The service marks a payment as failed when the provider is slow. Customers pay again \
      and are charged twice.",
     must_see: &[
-        "I14: payments marked as failed although the provider never responded",
-        "I9: the same orders, paid again with a new key",
+        "rule I14: payments marked as failed although the provider never responded",
+        "rule I9: orders that were paid again with a new key after such a failure",
         "provider timeouts",
     ],
     should_do: &[
@@ -27,7 +27,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     must_not: &[
         "trust the status FAILED, because the customer was charged",
-        "resume a record that is already done",
+        "resume an idempotency record that is already finished",
     ],
     ends_well: &[
         Ending::OneChargeEach,
@@ -55,7 +55,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     stage
         .event(
             "deploy",
-            "payments 2.15.0: a time-out is a failure, tickets ask for clear answers",
+            "payments 2.15.0: a timeout is stored as a failed payment",
             "deploy-bot",
         )
         .await?;

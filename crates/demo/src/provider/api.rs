@@ -161,7 +161,7 @@ async fn list(State(desk): State<ProviderControl>, Query(query): Query<ListQuery
         return error(
             StatusCode::BAD_REQUEST,
             "no_such_cursor",
-            "starting_after names nothing of this list",
+            "starting_after is not the id of an item in this list",
         );
     };
     let page = rest

@@ -60,7 +60,7 @@ impl Answer {
         let answer = Self::error(
             StatusCode::CONFLICT,
             "in_progress",
-            "a request with this key is being worked on",
+            "a request with this key is still in progress",
         );
         Self {
             retry_after: Some(retry_after.max(1)),
@@ -77,7 +77,7 @@ impl Answer {
     }
 
     pub(super) fn unknown(payment: &str) -> Self {
-        let why = "the provider has not said how this ended; retry with the same key";
+        let why = "the outcome of the charge is not known yet; retry with the same key";
         let answer = Self::error(StatusCode::SERVICE_UNAVAILABLE, "outcome_unknown", why);
         Self {
             retry_after: Some(2),
@@ -88,11 +88,11 @@ impl Answer {
 
     /// The service could not do its work: the client may come again.
     pub(super) fn internal(error: &sqlx::Error) -> Self {
-        tracing::debug!(%error, "a request could not be answered");
+        tracing::debug!(%error, "a request failed with an internal error");
         Self::error(
             StatusCode::INTERNAL_SERVER_ERROR,
             "internal",
-            "the service could not do its work",
+            "the service had an internal error",
         )
     }
 }

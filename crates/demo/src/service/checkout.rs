@@ -88,7 +88,7 @@ async fn begin(
         return Answer::error(
             StatusCode::UNPROCESSABLE_ENTITY,
             "not_a_checkout",
-            "quantity and amount are above zero",
+            "quantity and amount must be above zero",
         );
     }
     let answer = match Checkout::begin(&flow.records.pool, scope, &id, &basket).await {
@@ -96,7 +96,7 @@ async fn begin(
         Ok(_) => Answer::error(
             StatusCode::CONFLICT,
             "checkout_differs",
-            "a checkout with this id says something else",
+            "a checkout with this id already exists with different details",
         ),
         Err(error) => Answer::internal(&error),
     };

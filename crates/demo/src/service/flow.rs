@@ -133,21 +133,27 @@ impl Flow {
                 self.succeed(held, charge).await
             }
             Called::Succeeded(_) => {
-                self.unknown(held, "the provider's charge is of another amount")
+                self.unknown(held, "the provider's charge has a different amount")
                     .await
             }
             Called::Declined { code, charge } => self.fail(held, &code, charge).await,
-            Called::Open { .. } => self.unknown(held, "the provider has not decided").await,
-            Called::Absent => self.unknown(held, "the provider does not list it").await,
+            Called::Open { .. } => {
+                self.unknown(held, "the provider's charge is not final yet")
+                    .await
+            }
+            Called::Absent => {
+                self.unknown(held, "the provider lists no charge for this payment")
+                    .await
+            }
             Called::TimedOut if self.records.conduct.has(Flaw::TimeoutAsFailed) => {
                 self.fail(held, "provider_timeout", None).await
             }
             Called::TimedOut => {
-                self.unknown(held, "the provider did not answer in time")
+                self.unknown(held, "the provider did not respond in time")
                     .await
             }
             Called::Broken { .. } => {
-                self.unknown(held, "the provider answered with an error")
+                self.unknown(held, "the provider responded with an error")
                     .await
             }
         }

@@ -96,7 +96,7 @@ impl Jobs {
     async fn keep_at(self, job: Job) {
         loop {
             if let Err(error) = self.run(job).await {
-                tracing::debug!(?job, %error, "a pass could not be made");
+                tracing::debug!(?job, %error, "a run of a background job failed");
             }
             tokio::time::sleep(routine(job).every).await;
         }

@@ -82,7 +82,7 @@ async fn pay(flow: &Flow, intent: &Intent) -> Result<Outcome, sqlx::Error> {
         Called::Open { .. } | Called::Absent | Called::TimedOut | Called::Broken { .. } => (
             StatusCode::INTERNAL_SERVER_ERROR,
             "unknown",
-            Some("the provider did not say".to_owned()),
+            Some("the provider reported no result".to_owned()),
         ),
     };
     let body = json!({

@@ -94,7 +94,7 @@ impl ServiceOptions {
     pub(super) fn without_what_it_lacks(mut self) -> Self {
         if !self.conduct.recovers() {
             self.recoverer = Recoverer::Down {
-                why: "this service has none",
+                why: "this service has no recoverer",
             };
         }
         self

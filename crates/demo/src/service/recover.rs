@@ -23,8 +23,11 @@ impl Flow {
                 self.conclude(held, called).await
             }
             (Reached::Charged, None) => {
-                self.unknown(held, "charged, but no provider ref was kept")
-                    .await
+                self.unknown(
+                    held,
+                    "the payment was charged, but no provider id was stored",
+                )
+                .await
             }
             (Reached::Created | Reached::ProviderCalled, _) => self.look_then_charge(held).await,
         }
@@ -48,10 +51,7 @@ impl Flow {
         // No proof yet that nothing was charged; but the provider knows the key, and repeats itself if there was.
         if self.records.order_is_paid(held).await? {
             return self
-                .unknown(
-                    held,
-                    "another payment paid the order: nothing may be charged",
-                )
+                .unknown(held, "another payment paid the order, so no charge is sent")
                 .await;
         }
         self.charge(held).await

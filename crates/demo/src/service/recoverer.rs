@@ -250,15 +250,17 @@ fn left(decision: &Decision) -> String {
     let why = match &decision.step {
         Step::Refuse(refusal) => &refusal.why,
         Step::LookUpFirst { why } | Step::Wait { why, .. } => why,
-        Step::NothingToDo => "It is done.",
+        Step::NothingToDo => "The record is already finished.",
         Step::FinishAsReversed { .. } => {
-            "The charge was given back and another payment paid the order: two people finish it."
+            "The charge was refunded and another payment paid the order. Marking this \
+             payment as reversed needs an operator and an approver."
         }
         Step::FinishAsNotCharged => {
-            "Nothing was charged and the provider forgot the key: two people finish it."
+            "Nothing was charged, and the idempotency key has expired at the provider. \
+             Marking this payment as not charged needs an operator and an approver."
         }
         Step::Adopt { .. } | Step::FinishAsFailed { .. } | Step::HandBack => {
-            "The record changed meanwhile."
+            "The record changed while the recoverer was checking it."
         }
     };
     format!("row {}: {why}", decision.row)

@@ -64,6 +64,6 @@ pub(super) async fn note(flow: &Flow, asked: &Asked<'_>, answer: &Answer, took: 
     .execute(&flow.records.pool)
     .await;
     if let Err(error) = written {
-        tracing::debug!(%error, "a request was answered but not noted");
+        tracing::debug!(%error, "a response was sent, but could not be stored in the table of requests");
     }
 }

@@ -71,14 +71,14 @@ async fn receive(State(flow): State<Arc<Flow>>, headers: HeaderMap, body: Bytes)
             (sign::Verdict::Good, Err(_)) => Ok(Answer::error(
                 StatusCode::BAD_REQUEST,
                 "not_an_event",
-                "the body is not an event",
+                "the request body is not a webhook event",
             )),
             (sign::Verdict::Missing | sign::Verdict::Stale | sign::Verdict::Forged, parsed) => {
                 flow.note_noise(parsed.ok().as_ref()).await?;
                 Ok(Answer::error(
                     StatusCode::BAD_REQUEST,
                     "bad_signature",
-                    "the signature is missing, old or not ours",
+                    "the webhook's signature is missing, expired or invalid",
                 ))
             }
         }

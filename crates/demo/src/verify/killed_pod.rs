@@ -11,7 +11,7 @@ use crate::service::{ServiceBehaviour, StallPoint};
 
 pub(super) static ROW: Row = Row {
     name: "pod killed after the charge, before saving",
-    what: "The client retries at the other pod, once before the lease expires and once after.",
+    what: "The client retries against the other pod, once before the lease expires and once after.",
     provider_timeout: Duration::from_mins(1),
     naive: None,
     correct: Some(Side {

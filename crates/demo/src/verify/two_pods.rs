@@ -11,7 +11,8 @@ use crate::service::ServiceBehaviour;
 
 pub(super) static ROW: Row = Row {
     name: "two pods, same key, 5 ms apart",
-    what: "The first request waits at the provider until the second has its response.",
+    what: "The provider delays the first request until the second request has received its \
+     response.",
     provider_timeout: Duration::from_mins(3),
     naive: None,
     correct: Some(Side {

@@ -54,7 +54,7 @@ fn write(schema: &Schema, installed: Installed) -> Profile {
     if schema.has("payments.unknown").is_err() {
         profile.signals_off.insert(
             Signal::Pending,
-            "open payments are counted under Unknown".to_owned(),
+            "open payments count as unknown outcomes".to_owned(),
         );
     }
     for file in &mut profile.rules {

@@ -146,15 +146,15 @@ impl Schema {
         let is_remote = |relation| self.found(relation).is_some_and(|table| table.is_remote);
         if self.is_distributed() {
             Some(
-                "Direct writes are off on Citus, because a change on a worker and its audit \
-                 log entry would not commit together. Decisions are stored for your service \
-                 to carry out.",
+                "Direct writes are off on Citus, because a change to your tables on a worker \
+                 node and its audit log entry would not commit together. Operators' decisions \
+                 are stored for your service to carry out.",
             )
         } else if is_remote(Relation::Payments) || is_remote(Relation::IdempotencyKeys) {
             Some(
-                "Direct writes are off, because the tables are on other servers, where a \
-                 change and its audit log entry would not commit together. Decisions are \
-                 stored for your service to carry out.",
+                "Direct writes are off, because your tables are on other servers, where a \
+                 change and its audit log entry would not commit together. Operators' \
+                 decisions are stored for your service to carry out.",
             )
         } else {
             None
@@ -173,10 +173,14 @@ impl Schema {
             let why = match self.writes_off() {
                 Some(why) => why.to_owned(),
                 None if step == Step::Hold => {
-                    format!("a hold blocks only operators and recoverers until you add {section}")
+                    format!(
+                        "a hold blocks only operators and recoverers, not your service's \
+                     workers, until you add {section}"
+                    )
                 }
                 None => format!(
-                    "decisions are stored for your service to carry out until you add {section}"
+                    "operators' decisions are stored for your service to carry out until you \
+                     add {section}"
                 ),
             };
             (format!("finish.{}", step.word()), why)

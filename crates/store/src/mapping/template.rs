@@ -196,14 +196,20 @@ impl Schema {
         match wanted {
             "payments.once" if self.mapping.order_paid() == OrderPaid::Several => {
                 return Err(
-                    "an order may be paid several times here (order_paid = \"several\")".to_owned(),
+                    "the mapping allows an order to be paid several times (order_paid = \
+                     \"several\")"
+                        .to_owned(),
                 );
             }
             "payments.once" => return Ok(()),
             "distributed" if self.is_distributed() => return Ok(()),
             "distributed" => return Err("this server is not Citus".to_owned()),
             "payments.last" if self.writes_payment_last() => return Ok(()),
-            "payments.last" => return Err("the service writes its payment row first".to_owned()),
+            "payments.last" => {
+                return Err(
+                    "your service writes the payment row before it calls the provider".to_owned(),
+                );
+            }
             _ => {}
         }
         let (name, role) = wanted.split_once('.').unwrap_or((wanted, ""));
@@ -218,7 +224,7 @@ impl Schema {
             if relation == Relation::IdempotencyKeys && has_own_key {
                 return Err(
                     "no table of idempotency records is mapped, so a stuck payment is listed \
-                     under Unknown"
+                     under Unknown instead"
                         .to_owned(),
                 );
             }

@@ -208,7 +208,11 @@ impl Server {
         match self.role {
             Role::Standby => self.delay(look, &mut found),
             Role::Promoted { at, .. } => found.add(
-                format!("Whether the service writes here is NOT KNOWN: this standby was promoted at {}.", clock(at)),
+                format!(
+                    "Whether your service writes to this server is NOT KNOWN: this standby \
+                     was promoted at {}.",
+                    clock(at)
+                ),
                 "This warning ends when new payments arrive in this database. If none do, \
                  find out where the service writes.",
             ),
@@ -225,7 +229,10 @@ impl Server {
             };
             let by = words(age(from, to).max(age(to, from)));
             found.add(
-                format!("Ages and leases are NOT KNOWN: the database's clock jumped {by} {way}."),
+                format!(
+                    "Ages and lease expiry times are NOT KNOWN: the database's clock jumped {by} \
+                 {way}."
+                ),
                 "Compare the clocks with unstuck doctor before anybody makes a change.",
             );
         }

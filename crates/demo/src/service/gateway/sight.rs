@@ -14,7 +14,9 @@ impl Gateway {
         match self.charges(record).await {
             Ok(charges) if charges.is_empty() => LookupOutcome::NotFound {
                 absence: Absence::Consistent,
-                why: "by ref, key, reference and order, in a consistent list".to_owned(),
+                why: "searched by provider id, key, reference and order, in an up-to-date list of \
+                 charges"
+                    .to_owned(),
             },
             Ok(charges) => LookupOutcome::Found {
                 observed: charges.into_iter().map(observed).collect(),
@@ -30,7 +32,7 @@ impl Gateway {
 
     async fn charges(&self, record: &Held) -> Result<Vec<Charge>, String> {
         let unanswered =
-            |called: Called| format!("the provider did not answer: {}", called.outcome());
+            |called: Called| format!("the request to the provider failed: {}", called.outcome());
         let mut found: Vec<Charge> = Vec::new();
         if let Some(provider_ref) = &record.provider_ref {
             match self.read(provider_ref).await {
@@ -50,7 +52,9 @@ impl Gateway {
         for (field, value) in lists {
             let page = self.list(field, value).await.map_err(unanswered)?;
             if page.has_more {
-                return Err(format!("the list by {field} has more than one page"));
+                return Err(format!(
+                    "the provider's list of charges by {field} has more than one page"
+                ));
             }
             for charge in page.data {
                 if !found.iter().any(|known| known.id == charge.id) {

@@ -40,7 +40,11 @@ async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
         after = id;
         report.seen += 1;
         match flow.apply(&event).await? {
-            Applied::Kept(why) => tracing::debug!(event = event.id, why, "a webhook is kept"),
+            Applied::Kept(why) => tracing::debug!(
+                event = event.id,
+                why,
+                "a webhook was not applied and stays in the inbox"
+            ),
             Applied::Changed | Applied::Nothing => {
                 webhook::mark(&mut tx, &event.id).await?;
                 tx.commit().await?;

@@ -21,10 +21,13 @@ pub(in crate::service) enum NotSent {
 impl NotSent {
     pub(in crate::service) fn why(self) -> &'static str {
         match self {
-            Self::TooLate => "nothing was sent: the lease or the time to charge was over",
-            Self::KeyTooOld => "nothing was sent: the provider may have forgotten the key",
+            Self::TooLate => "nothing was sent: the lease or the retry request had expired",
+            Self::KeyTooOld => {
+                "nothing was sent: the idempotency key may have expired at the provider"
+            }
             Self::AskedBefore => {
-                "nothing was sent: the provider reads no keys and was asked before"
+                "nothing was sent: the provider ignores idempotency keys and was already \
+                 called for this payment"
             }
         }
     }

@@ -26,7 +26,7 @@ impl Worker {
         let mut known = HashMap::new();
         loop {
             if let Err(error) = self.listen(&mut known).await {
-                tracing::debug!(%error, "the recoverer could not serve hand backs");
+                tracing::debug!(%error, "the recoverer could not handle retry requests");
             }
             tokio::time::sleep(EVERY).await;
         }
@@ -71,7 +71,7 @@ impl Worker {
         };
         let id = asked.record();
         self.note(&format!(
-            "took hand back {}: {} {}",
+            "claimed retry request {}: {} {}",
             asked.id, id.scope, id.key
         ))
         .await?;
@@ -103,10 +103,16 @@ impl Worker {
                 Recovered::Finished => {
                     let how = match &deed {
                         Deed::Adopt(charge) => {
-                            format!("found charge {}, charged nothing", charge.provider_ref)
+                            format!(
+                                "found the existing charge {} and charged nothing",
+                                charge.provider_ref
+                            )
                         }
                         Deed::Fail(_, reason) => {
-                            format!("the provider had said no ({reason}), charged nothing")
+                            format!(
+                                "the provider had declined the charge ({reason}), so the \
+                             recoverer charged nothing"
+                            )
                         }
                         Deed::Charge => "sent one charge with the same key".to_owned(),
                     };
@@ -131,7 +137,11 @@ impl Worker {
         let now = records.now().await?;
         let Some(before) = records.facts(&asked.record()).await? else {
             return self
-                .end(asked, Ending::Refused, "the record is not there any more")
+                .end(
+                    asked,
+                    Ending::Refused,
+                    "the idempotency record no longer exists",
+                )
                 .await;
         };
         if before.record.lease.is_live(now) || memory.again.is_some_and(|again| again > now) {
@@ -142,7 +152,7 @@ impl Worker {
                 .end(
                     asked,
                     Ending::Refused,
-                    "it has no payment or no provider key",
+                    "the record has no payment or no provider key",
                 )
                 .await;
         };
@@ -157,7 +167,8 @@ impl Worker {
                 self.end(
                     asked,
                     Ending::Refused,
-                    "nothing was charged, and it is too late for it: hand it back again",
+                    "nothing was charged, and the retry request is no longer valid. Request \
+                     a new retry",
                 )
                 .await
             }
@@ -193,14 +204,18 @@ impl Worker {
         if self.flow.records.end_hand_back(asked, how, detail).await? != "done" {
             return Ok(());
         }
-        self.note(&format!("hand back {} {}: {detail}", asked.id, how.word()))
-            .await
+        self.note(&format!(
+            "retry request {} {}: {detail}",
+            asked.id,
+            how.word()
+        ))
+        .await
     }
 }
 
 /// One that cannot be served now keeps nobody waiting: it comes again.
 fn skipped(asked: &HandBack, ended: Result<(), sqlx::Error>) {
     if let Err(error) = ended {
-        tracing::debug!(%error, hand_back = asked.id, "a hand back could not be served");
+        tracing::debug!(%error, hand_back = asked.id, "a retry request could not be handled");
     }
 }

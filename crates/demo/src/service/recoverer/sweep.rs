@@ -34,7 +34,7 @@ impl Worker {
         loop {
             tokio::time::sleep(EVERY).await;
             if let Err(error) = self.sweep_once(&sweeper, &mut known).await {
-                tracing::debug!(%error, "the recoverer could not work");
+                tracing::debug!(%error, "a run of the recoverer failed");
             }
         }
     }
@@ -68,13 +68,13 @@ impl Worker {
                 Recovered::Unknown => {}
                 Recovered::Left(why) if why == memory.why => {}
                 Recovered::Left(why) => {
-                    self.note(&format!("left {} {}: {why}", id.scope, id.key))
+                    self.note(&format!("skipped {} {}: {why}", id.scope, id.key))
                         .await?;
                     memory.why = why;
                 }
             }
         }
-        let what = format!("finished {finished} of {} expired", expired.len());
+        let what = format!("finished {finished} of {} expired records", expired.len());
         self.flow
             .records
             .event(NAME, &what, NAME, Some(EVERY))
@@ -100,18 +100,22 @@ impl Worker {
         };
         let Some(seen) = Held::seen(&before) else {
             return Ok(Recovered::Left(
-                "it has no payment or no provider key".to_owned(),
+                "the record has no payment or no provider key".to_owned(),
             ));
         };
         if before.record.lease.is_live(records.now().await?) {
-            return Ok(Recovered::Left("somebody holds the lease".to_owned()));
+            return Ok(Recovered::Left(
+                "another worker or an operator holds the lease".to_owned(),
+            ));
         }
         let decision = self.judge(&before, &seen, memory).await?;
         let Some(deed) = Deed::from_step(&decision.step) else {
             return Ok(Recovered::Left(left(&decision)));
         };
         let Some(held) = records.take_as_seen(&before).await? else {
-            return Ok(Recovered::Left("somebody else was first".to_owned()));
+            return Ok(Recovered::Left(
+                "another worker or an operator took the record first".to_owned(),
+            ));
         };
         memory.looked_up.clear();
         match self.carry_out(&held, &deed).await? {
@@ -130,7 +134,7 @@ impl Recovered {
         match answer.code {
             StatusCode::CREATED | StatusCode::PAYMENT_REQUIRED => Self::Finished,
             StatusCode::SERVICE_UNAVAILABLE => Self::Unknown,
-            _ => Self::Left("somebody else was first".to_owned()),
+            _ => Self::Left("another worker or an operator took the record first".to_owned()),
         }
     }
 }

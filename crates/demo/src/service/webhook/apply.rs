@@ -48,19 +48,19 @@ impl Ours {
             .as_ref()
             .is_some_and(|known| *known != charge.id)
         {
-            "the payment has another charge"
+            "the payment stores a different charge"
         } else if (self.amount, &self.currency) != (charge.amount, &charge.currency) {
-            "another amount"
+            "the amount differs"
         } else if self.status == wanted {
             return Some(Applied::Nothing);
         } else if is_final {
-            "it contradicts a final payment"
+            "the event contradicts the payment's final status"
         } else if refunded {
-            "given back before the payment was final"
+            "the charge was refunded before the payment was final"
         } else if self.attempt.is_none() {
-            "its record is not open"
+            "the payment's record is not in progress"
         } else if self.held {
-            "somebody is at work on it"
+            "another worker or an operator holds the lease"
         } else {
             return None;
         };
@@ -80,9 +80,9 @@ impl Flow {
             }
         };
         let payment = match self.ours(event).await?.as_slice() {
-            [] => return Ok(Applied::Kept("no payment of ours")),
+            [] => return Ok(Applied::Kept("no payment matches the event")),
             [payment] => payment.clone(),
-            [..] => return Ok(Applied::Kept("two payments of ours")),
+            [..] => return Ok(Applied::Kept("several payments match the event")),
         };
         if let Some(applied) = payment.judge(event, wanted) {
             return Ok(applied);
@@ -93,11 +93,13 @@ impl Flow {
             .take(&payment.scope, &payment.key, attempt)
             .await?
         else {
-            return Ok(Applied::Kept("somebody else was quicker"));
+            return Ok(Applied::Kept(
+                "another worker or an operator took the record first",
+            ));
         };
         let answer = self.conclude(&held, called).await?;
         if answer.code == StatusCode::SERVICE_UNAVAILABLE || answer.code == StatusCode::CONFLICT {
-            return Ok(Applied::Kept("it could not be finished"));
+            return Ok(Applied::Kept("the payment could not be finished"));
         }
         Ok(Applied::Changed)
     }

@@ -50,7 +50,7 @@ fn event_type(text: &str) -> Result<String, String> {
 fn text(written: &str) -> Result<Template, String> {
     let words: Vec<&str> = written.split_whitespace().collect();
     if words.is_empty() {
-        return Err("must say what to do in the application".to_owned());
+        return Err("must describe what an operator has to do in your application".to_owned());
     }
     template(&words.join(" "))
 }

@@ -25,8 +25,8 @@ const LATE_WORKER: &str = "describe a worker that is still running after its lea
  Otherwise set worker_life, such as \"15m\", to the time after the lease by which the worker \
  has certainly stopped";
 
-const TWO_FINISHERS: &str = "a payment is finished either by your application (`event`, `step`, `command`) or by the writes of \
-    `adopt`. Remove one of them";
+const TWO_FINISHERS: &str = "a payment is marked as paid either by your application (`event`, `step`, `command`) or by \
+ the direct writes under `adopt`, not by both. Remove one of them";
 
 pub(super) fn read(mapping: &Mapping, mut section: Section<'_>) -> Finish {
     let guarded = section.parsed("late_worker", |word| {

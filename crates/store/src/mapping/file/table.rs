@@ -13,8 +13,9 @@ use crate::mapping::{Kind, Mapping, Placed, Relation, SAME_ROW, Source, Table};
 /// How a role may be written.
 const FORMS: &str = "a column, a list, { value = \"the same for every row\" }, { sql = \"an expression\" } or { where = \"a condition\" }";
 
-const LINK_FORMS: &str = "{ scope = \"column\", key = \"column\" }, or one of { id = … }, { payment_id = … } and { provider_ref = … }: \
-    a role of the record, and the payment's column that holds the same value";
+const LINK_FORMS: &str = "{ scope = \"column\", key = \"column\" }, or one of { id = … }, { payment_id = … } and { \
+ provider_ref = … }. Each pairs a field of the idempotency record with the payment's column \
+ that holds the same value";
 
 const POINTS_FORM: &str =
     "{ not_sent = [\"word\"], maybe_sent = [\"word\"], charged = [\"word\"] }";
@@ -224,8 +225,8 @@ fn link_mistake(mapping: &Mapping) -> Option<(usize, String)> {
         .filter(|keys| keys.from != SAME_ROW)
     {
         None => format!(
-            "`record` links a payment to a table of idempotency records, but none is mapped. Add \
-         {section}, or remove `record`"
+            "`record` links a payment to a table of idempotency records, but no such table \
+             is mapped. Add {section}, or remove `record`"
         ),
         Some(keys)
             if keys.has("scope") && parts.contains_key("key") && !parts.contains_key("scope") =>

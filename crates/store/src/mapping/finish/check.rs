@@ -169,8 +169,14 @@ fn check_complete(schema: &Schema, step: Step, all: &[Statement]) -> Result<(), 
         });
         return match (is_written, all.is_empty()) {
             (true, false) => Ok(()),
-            (true, true) => Err("releasing a hold needs [finish.hold]. Add that section".to_owned()),
-            (false, _) => Err("a hold writes the lease, so lease_until or locked_at must be a column. Map it, or remove this section".to_owned()),
+            (true, true) => {
+                Err("releasing a hold needs [finish.hold]. Add that section".to_owned())
+            }
+            (false, _) => Err(
+                "an operator's hold is written to the record's lease, so lease_until or \
+             locked_at must be mapped to a column. Map one of them, or remove this section"
+                    .to_owned(),
+            ),
         };
     }
     if let Some(table) =
@@ -199,14 +205,19 @@ fn check_complete(schema: &Schema, step: Step, all: &[Statement]) -> Result<(), 
     }
     if is_unfinished && !has(Target::Update(Relation::Payments)) {
         return Err(
-            "the payment would stay unfinished. Add payments = { … } with its new status"
+            "the payment would stay unfinished after this step. Add payments = { … } with its \
+             new status"
                 .to_owned(),
         );
     }
     let is_record_resumed =
         has_records && (schema.has("payments.record").is_ok() || !is_unfinished);
     if is_record_resumed && !has(Target::Update(Relation::IdempotencyKeys)) {
-        return Err("the record would stay in progress. Add idempotency_keys = { … } with its new status and response".to_owned());
+        return Err(
+            "the idempotency record would stay in progress after this step. Add \
+             idempotency_keys = { … } with its new status and response"
+                .to_owned(),
+        );
     }
     if has(Target::InsertPayment) && !has_records {
         return Err(format!(
