@@ -1,0 +1,230 @@
+#!/usr/bin/env python3
+"""Finishes stuck payments with unstuck and with a plain script. Prints the tables of docs/compared.md.
+
+Needs psql and Linux. The provider is a mock on the loopback interface, which this script starts.
+"""
+
+import argparse
+import json
+import re
+import sys
+import threading
+import time
+from datetime import datetime, timedelta, timezone
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from urllib.parse import parse_qsl, urlencode, urlsplit
+from urllib.request import ProxyHandler, build_opener
+
+sys.dont_write_bytecode = True
+
+from service import AMOUNT, Service, add_arguments, insert_payments, print_table, psql
+
+PROVIDER = """
+[providers.acquirer]
+adapter = "generic"
+base_url = "{url}"
+lookup_by_key = "strong"
+key_retention = "24h"
+"""
+
+# Payments that were paid normally. unstuck calibrates its look-ups with them.
+PAID = 5
+FIRST_STUCK = 101
+AGE_MINUTES = 30
+
+
+class Provider(ThreadingHTTPServer):
+    """A provider in the shape of the `generic` adapter, which counts its requests."""
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), ProviderHandler)
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.charges = {}
+        self.requests = []
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def add_charge(self, number):
+        created_at = datetime.now(timezone.utc) - timedelta(minutes=AGE_MINUTES)
+        self.charges[f"ch_{number}"] = {
+            "id": f"ch_{number}",
+            "status": "succeeded",
+            "amount": AMOUNT,
+            "currency": "EUR",
+            "idempotency_key": f"pay:shop:k-{number}",
+            "reference": str(number),
+            "order_id": f"order-{number}",
+            "created_at": created_at.isoformat(),
+        }
+
+
+class ProviderHandler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.requests.append(self.path)
+        url = urlsplit(self.path)
+        if url.path == "/payments":
+            filters = {name: value for name, value in parse_qsl(url.query) if name != "limit"}
+            charges = [c for c in self.server.charges.values() if filters.items() <= c.items()]
+            self.respond(200, {"data": charges, "next_cursor": None})
+        elif charge := self.server.charges.get(url.path.removeprefix("/payments/")):
+            self.respond(200, charge)
+        else:
+            self.respond(404, {"error": {"code": "not_found"}})
+
+    def respond(self, status, document):
+        body = json.dumps(document).encode()
+        self.send_response(status)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+class PlainScript:
+    """Looks each stuck record up by its key, and marks it as paid if the charge succeeded."""
+
+    def __init__(self, service, provider):
+        self.service = service
+        self.provider = provider
+        self.updates = []
+
+    def plan(self):
+        stuck = "SELECT key FROM idempotency_keys WHERE status = 'processing' AND locked_until < now()"
+        client = build_opener(ProxyHandler({}))
+        for key in self.service.sql(stuck).split():
+            query = urlencode({"idempotency_key": f"pay:shop:{key}"})
+            with client.open(f"{self.provider.url}/payments?{query}") as response:
+                charges = json.load(response)["data"]
+            if charges and charges[0]["status"] == "succeeded":
+                self.updates.append(f"""
+                    UPDATE payments SET status = 'succeeded', provider_ref = '{charges[0]["id"]}'
+                    WHERE idempotency_key = '{key}' AND status = 'pending';
+                    UPDATE idempotency_keys SET status = 'done', response_code = 201,
+                      response_body = '{json.dumps({"id": charges[0]["id"]})}'
+                    WHERE key = '{key}' AND status = 'processing';
+                """)
+
+    def apply(self):
+        self.service.sql(f"BEGIN; {''.join(self.updates)} COMMIT;")
+
+
+class Unstuck:
+    """Runs `unstuck resume --all`, and then applies its plan."""
+
+    def __init__(self, service, _provider):
+        self.service = service
+        self.plan_id = None
+
+    def plan(self):
+        result, _ = self.service.run("resume", "--all", "--json")
+        if result.returncode not in (0, 1):
+            sys.exit(f"unstuck could not plan: {result.stdout}{result.stderr}")
+        self.plan_id = json.loads(result.stdout)["plan"]
+
+    def apply(self):
+        if self.plan_id is None:
+            return
+        reason = ["--reason", "The provider confirms the charges", "--ticket", "BENCH-1"]
+        result, _ = self.service.run("resume", "--apply", self.plan_id, "--act", *reason)
+        if result.returncode not in (0, 1):
+            sys.exit(f"unstuck could not apply: {result.stdout}{result.stderr}")
+
+
+def install(service):
+    result, _ = service.run("install", "--apply", "--kind", "staging", "--environment", "staging")
+    grant = re.search(r"GRANT (unstuck_operator\w*)", result.stdout)
+    if grant is None:
+        sys.exit(f"unstuck install failed: {result.stdout}{result.stderr}")
+    psql(service.server, f"GRANT {grant[1]} TO {service.name}")
+
+
+def no_change(_service, _provider):
+    pass
+
+
+def change_charge(**fields):
+    return lambda _service, provider: provider.charges[f"ch_{FIRST_STUCK}"].update(fields)
+
+
+def share_order_with_paid_payment(service, provider):
+    service.sql(f"UPDATE payments SET order_id = 'order-1' WHERE id = {FIRST_STUCK}")
+    change_charge(order_id="order-1")(service, provider)
+
+
+def take_lease(service, _provider):
+    service.sql(
+        "UPDATE idempotency_keys SET locked_until = now() + interval '5 minutes' "
+        f"WHERE key = 'k-{FIRST_STUCK}'"
+    )
+
+
+refund = change_charge(status="refunded", refunded_amount=AMOUNT)
+
+# The description, what is changed before the look-up, and what is changed between look-up and write.
+SITUATIONS = [
+    ("The charge succeeded, and nothing else happened.", no_change, no_change),
+    ("The charge is still pending.", change_charge(status="pending"), no_change),
+    ("The charge has another amount than the payment.", change_charge(amount=99), no_change),
+    ("The charge names another order.", change_charge(order_id="order-2"), no_change),
+    ("Another payment has already paid the order.", share_order_with_paid_payment, no_change),
+    ("The charge is refunded after the look-up.", no_change, refund),
+    ("A worker takes the record after the look-up.", no_change, take_lease),
+]
+
+
+def finish(arguments, tool, count, before=no_change, between=no_change):
+    """Lets a tool finish `count` stuck payments in a new database.
+
+    Returns how many it marked as paid, its seconds and its requests to the provider.
+    """
+    with Provider() as provider:
+        configuration = PROVIDER.format(url=provider.url)
+        with Service(arguments.binary, arguments.server, configuration) as service:
+            created_at = f"now() - interval '{AGE_MINUTES} minutes'"
+            stuck = range(FIRST_STUCK, FIRST_STUCK + count)
+            service.sql(insert_payments(1, PAID, created_at))
+            service.sql(insert_payments(stuck[0], stuck[-1], created_at, stuck="true"))
+            for number in [*range(1, PAID + 1), *stuck]:
+                provider.add_charge(number)
+            if tool is Unstuck:
+                install(service)
+            before(service, provider)
+            run = tool(service, provider)
+            started = time.monotonic()
+            run.plan()
+            between(service, provider)
+            run.apply()
+            seconds = time.monotonic() - started
+            paid = f"SELECT count(*) FROM payments WHERE status = 'succeeded' AND id >= {FIRST_STUCK}"
+            marked = int(service.sql(paid))
+        provider.shutdown()
+        return marked, seconds, len(provider.requests)
+
+
+def situation_rows(arguments):
+    for description, before, between in SITUATIONS:
+        marked = [finish(arguments, tool, 1, before, between)[0] for tool in (Unstuck, PlainScript)]
+        yield [description, *("marks it as paid" if n else "leaves it" for n in marked)]
+
+
+def speed_rows(arguments):
+    for name, tool in (("`unstuck resume`", Unstuck), ("the script", PlainScript)):
+        marked, seconds, requests = finish(arguments, tool, arguments.payments)
+        yield [name, f"{marked} of {arguments.payments}", f"{seconds:.1f} s", str(requests)]
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    add_arguments(parser)
+    parser.add_argument("--payments", type=int, default=50, help="how many are finished in the timed run")
+    arguments = parser.parse_args()
+    with Service(arguments.binary, arguments.server) as service:
+        print(service.describe_machine())
+    print_table(["situation", "`unstuck resume`", "the script"], situation_rows(arguments))
+    print_table(["tool", "marked as paid", "time", "requests to the provider"], speed_rows(arguments))
+
+
+if __name__ == "__main__":
+    main()
