@@ -55,8 +55,8 @@ pub fn made_lines(
     } else if seen.request.state.is_open() {
         lines.push(Line::new(
             Role::Dim,
-            "   You can close this page. A notice appears when it ends, and the record shows \
-             it too.",
+            "   You can close this page. A notice appears when the request ends, and the \
+             record shows the result too.",
         ));
     }
     lines
@@ -137,7 +137,7 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
                 "  {number}: {worker} claimed it {} ago and may be CHARGING now.",
                 words(age(request.state_at, at))
             )),
-            Line::plain("   It cannot be withdrawn any more. Do not charge by hand."),
+            Line::plain("   The retry cannot be withdrawn any more. Do not charge by hand."),
         ],
         ResumeState::Finished if request.worker.is_none() => {
             vec![Line::new(Role::Good, "ok FINISHED").then(format!(

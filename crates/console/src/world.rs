@@ -232,7 +232,7 @@ impl World {
             || (seat == team::Seat::Support && self.setup.acting == Acting::Off)
         {
             return Some(
-                "Only payments on-call can do that. Press Y on the answer page to copy the \
+                "Only payments on-call can do that. Press Y on the verdict page to copy the \
                  facts for them."
                     .into(),
             );

@@ -1,5 +1,5 @@
-//! Runs a complete look-up: calibrates the provider, queries it, and checks each candidate charge
-//! against the database.
+//! Runs a complete look-up of a payment: tests the provider's API key, queries the provider, and
+//! checks each charge that was found against the database.
 
 use super::calibration::calibrate;
 use super::clock;
@@ -10,8 +10,8 @@ use payments::query::Query;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
-/// Looks up several payments, and returns their evidence in the same order. A list of charges that
-/// covers several payments is fetched only once.
+/// Looks up several payments at the provider, and returns one result for each, in the same order. A
+/// list of charges that covers several payments is fetched only once.
 pub async fn ask_provider(
     store: &PgStore,
     provider: &HttpProvider,
@@ -36,15 +36,15 @@ pub async fn ask_provider(
     all
 }
 
-/// Looks up one payment.
+/// Looks up one payment at the provider.
 pub async fn ask_about(store: &PgStore, provider: &HttpProvider, query: &Query) -> Evidence {
     let mut all = ask_provider(store, provider, std::slice::from_ref(query)).await;
     all.pop()
         .unwrap_or_else(|| unreachable_evidence(provider, query, "no look-up was made".to_owned()))
 }
 
-/// Translates the ids on the charges into our own, and asks the database which payment owns each
-/// charge.
+/// Maps the order codes and references on the provider's charges to our own ids, and asks the
+/// database which payment owns each charge.
 async fn attribute(
     store: &PgStore,
     links: &Links,
@@ -78,7 +78,7 @@ async fn attribute(
     }
     let named = named.unwrap_or_else(|error| {
         unanswered.get_or_insert(format!(
-            "the payments that own these charges could not be read: {error}"
+            "the database could not be asked which payments these charges belong to: {error}"
         ));
         Vec::new()
     });

@@ -1,4 +1,4 @@
-//! Checks that a provider's key and account can find payments that the database records as paid.
+//! Checks that a provider's API key can find payments that the database records as paid.
 //!
 //! Only after this check, called calibration, can an empty response count as "not charged".
 
@@ -9,8 +9,8 @@ use payments::evidence::Mode;
 use provider::{ExpectedMode, HttpProvider};
 use store::postgres::PgStore;
 
-/// Returns the provider's calibration for this database, and calibrates first if there is no
-/// current one.
+/// Returns the result of testing the provider's API key against this database's paid payments. The
+/// test runs first if there is no recent result.
 pub async fn calibrate(store: &PgStore, provider: &HttpProvider) -> CalibrationReport {
     let environment = store.configured_environment();
     let database = environment.map_or("", |environment| environment.name.as_str());
@@ -29,7 +29,8 @@ pub async fn calibrate(store: &PgStore, provider: &HttpProvider) -> CalibrationR
             at: clock::now().0,
             calibration: Calibration::Failed {
                 why: format!(
-                    "The newest paid payments could not be read ({error}). Run unstuck doctor, which names missing indexes."
+                    "The newest paid payments could not be read ({error}). Run unstuck \
+                     doctor to check for missing indexes."
                 ),
             },
             mode: None,

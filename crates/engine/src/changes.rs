@@ -1,4 +1,5 @@
-//! Runs the command in `[changes]`, which prints recent deploys and configuration changes.
+//! Runs the shell command from the `[changes]` configuration section, which prints recent deploys
+//! and configuration changes.
 
 use std::io;
 use std::process::{ExitStatus, Stdio};
@@ -19,26 +20,28 @@ const MOST_BYTES: u32 = 1 << 20;
 const MOST_CHANGES: usize = 200;
 const LONGEST_DESCRIPTION: usize = 200;
 
-/// The reason why the command gave no changes. Each message follows the command's name.
+/// A failure of the `[changes]` command. Each message is printed after the command's name.
 #[derive(Debug, thiserror::Error)]
 enum ChangesError {
     #[error("failed: {0}")]
     Io(#[from] io::Error),
     #[error("failed: {0}")]
     Exited(ExitStatus),
-    #[error("printed more than 1 MiB. Make it print only the last day")]
+    #[error("printed more than 1 MiB. Make the command print only the last day's changes")]
     TooLong,
     #[error("took more than {} s", TIMEOUT.as_secs())]
     TimedOut,
     #[error(
-        "printed line {0} in a form other than \"2026-03-02T09:00:00Z deploy payments 2.14.0\""
+        "printed an invalid line (line {0}). Each line must look like \"2026-03-02T09:00:00Z \
+         deploy payments 2.14.0\""
     )]
     BadLine(usize),
 }
 
 type LastRun = Option<Result<Vec<ChangeEvent>, ChangesError>>;
 
-/// A shell command that runs repeatedly, from the first use of this value until it is dropped.
+/// Runs the `[changes]` command every 30 seconds and keeps its latest output. It starts on first
+/// use and stops when dropped.
 pub struct ChangeFeed {
     command: String,
     last_run: OnceLock<watch::Receiver<LastRun>>,
@@ -52,20 +55,21 @@ impl ChangeFeed {
         }
     }
 
-    /// Waits until the command has ended or timed out once.
+    /// Waits until the first run of the command has ended or timed out.
     pub async fn wait_for_first(&self) {
         // This fails only if the task has panicked. No changes are added then.
         let _ = self.last_run().clone().wait_for(Option::is_some).await;
     }
 
-    /// Adds the changes of the last run to a snapshot, or a remark if that run failed.
+    /// Adds the change events from the command's latest run to a snapshot, or a remark if that run
+    /// failed.
     pub fn add_to(&self, snapshot: &mut Snapshot) {
         match (&*self.last_run().borrow(), &mut snapshot.changes) {
             (None, _) | (_, Answer::NotKnown { .. }) => {}
             (Some(Ok(more)), Answer::Known { value, .. }) => value.extend_from_slice(more),
             (Some(Ok(all)), off) => *off = Answer::known(all.clone(), snapshot.db_now),
             (Some(Err(error)), _) => snapshot.remarks.push(format!(
-                "Changes may be missing: the command of [changes] {error}"
+                "Recent changes may be missing, because the command in [changes] {error}"
             )),
         }
     }
@@ -113,7 +117,7 @@ async fn run_command(command: &str) -> Result<String, ChangesError> {
     Ok(String::from_utf8_lossy(&output).into_owned())
 }
 
-/// Parses one change per line, and keeps the newest ones.
+/// Parses the command's output as one change event per line, and keeps the newest events.
 fn parse_changes(text: &str) -> Result<Vec<ChangeEvent>, ChangesError> {
     let mut changes = text
         .lines()

@@ -1,4 +1,4 @@
-//! The system clock and timers. The pure crates receive the time as an argument.
+//! The system clock and timers. Crates without IO receive the time as an argument instead.
 
 use std::time::Duration;
 

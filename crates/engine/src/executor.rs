@@ -1,5 +1,5 @@
-//! Carries out actions that have passed the guard, including the final check with the provider
-//! before a resume.
+//! Carries out actions that have passed the safety checks of the `guard` crate. Before a payment is
+//! resumed, the provider is checked one last time.
 //!
 //! The console and `unstuck resume` both change records only through [`Executor::execute`].
 
@@ -16,19 +16,20 @@ use payments::policy::Context;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
-/// Selects where the evidence of a look-up is kept.
+/// Selects where the result of a provider look-up is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EvidenceStorage {
-    /// In the database, with the intent and the outcome in the audit log.
+    /// Stores the result in the database, and writes the look-up's start and outcome to the audit
+    /// log.
     Database,
-    /// In memory, until the program ends.
+    /// Keeps the result in memory until the program ends.
     Memory,
 }
 
-/// The outcome of an action, with the look-up that it made.
+/// The outcome of an action, and the result of its provider look-up if it made one.
 pub type Executed = (Outcome, Option<Evidence>);
 
-/// The database, the providers and the operator that actions run with.
+/// Runs actions against one database and its providers, on behalf of one operator.
 #[derive(Clone, Copy)]
 pub struct Executor<'a> {
     pub store: &'a PgStore,
@@ -37,7 +38,8 @@ pub struct Executor<'a> {
 }
 
 impl<'a> Executor<'a> {
-    /// Carries out a change that has passed the guard. `storage` applies only to a look-up.
+    /// Carries out a change that has passed all safety checks. `storage` is used only if the action
+    /// is a provider look-up.
     pub async fn execute(self, armed: Armed, storage: EvidenceStorage) -> Executed {
         let sent = if armed.change() == &Change::LookUp {
             Box::pin(self.look_up(armed, storage)).await
@@ -49,8 +51,8 @@ impl<'a> Executor<'a> {
         sent.unwrap_or_else(|why| (not_sent(&why.to_string()), None))
     }
 
-    /// Checks with the provider once more, and then acts. A refund or a late charge can arrive
-    /// between the operator's look-up and the confirmation.
+    /// Asks the provider once more, and applies the change only if the response still supports it.
+    /// A refund or a late charge can arrive between the operator's look-up and the confirmation.
     async fn confirm_and_act(self, armed: Armed) -> Result<Executed, NotAsked> {
         let final_check = self.source(&armed).await?.answer().await;
         if armed.is_confirmed_by(&final_check) {
@@ -73,8 +75,8 @@ impl<'a> Executor<'a> {
         Ok((not_sent(&why), Some(final_check)))
     }
 
-    /// Runs the team's finish command, and logs its start and its end. The caller reads the result
-    /// from the audit log.
+    /// Runs the command configured in `[finish]`, and writes its start and its result to the audit
+    /// log. The caller reads the result from there.
     async fn run_command(self, command: PendingCommand) {
         if let Err(why) = self.store.start_command(&command).await {
             return tracing::warn!("the command in [finish] was not started: {why}");
@@ -82,7 +84,8 @@ impl<'a> Executor<'a> {
         let end = run_process(&command).await;
         if let Err(why) = self.store.end_command(command, &end).await {
             tracing::warn!(
-                "the end of the command was not written to the audit log ({why}): {}",
+                "the result of the command in [finish] could not be written to the audit log \
+                 ({why}): {}",
                 end.as_str()
             );
         }
@@ -116,14 +119,14 @@ impl<'a> Executor<'a> {
     }
 }
 
-/// Returns the refusal for an action that never reached the database.
+/// Builds the "Nothing was sent" outcome for an action that never reached the database.
 pub fn not_sent(why: &str) -> Outcome {
     Outcome::Refused {
         why: format!("Nothing was sent: {why}"),
     }
 }
 
-/// Returns the stored row of a look-up that was just made, or `None` if it was not stored.
+/// Finds the database's copy of a look-up that was just made. Returns `None` if it was not stored.
 pub fn stored_copy(after: &RecordFacts, made: &Evidence) -> Option<Evidence> {
     let same = |stored: &&Evidence| {
         // The database rounds to microseconds.

@@ -15,18 +15,21 @@ use tokio::sync::Mutex;
 use futures_util::future::BoxFuture;
 use payments::fault::{Moment, watch};
 
-/// The environment variable that holds the test's address.
+/// The environment variable that holds the TCP address on which the test listens.
 const TEST_ADDRESS: &str = "UNSTUCK_FAULT_LINE";
 
-/// True while an action still pauses at each step. All tasks of one action share it.
+/// A flag that is true while an action should pause for the test at each step. All tasks of one
+/// action share it.
 type IsPausing = Arc<AtomicBool>;
 
 tokio::task_local! {
-    /// Set only in the tasks of an action, so that polls and other reads never pause.
+    /// The pause flag of the running action. Other tasks do not have it, so polls and other reads
+    /// never pause.
     static IN_ACTION: IsPausing;
 }
 
-/// Marks a future as part of the current task's action, or as a new action if there is none.
+/// Wraps a future so that a test can pause it. The future shares the pause flag of the running
+/// action, or gets a new flag if no action is running.
 pub fn action<F: Future>(work: F) -> impl Future<Output = F::Output> {
     let is_pausing = IN_ACTION
         .try_with(Arc::clone)
@@ -34,7 +37,7 @@ pub fn action<F: Future>(work: F) -> impl Future<Output = F::Output> {
     IN_ACTION.scope(is_pausing, work)
 }
 
-/// Installs the hook that pauses actions, if a test has set the variable.
+/// Installs the hook that pauses actions, if a test has set `UNSTUCK_FAULT_LINE`.
 pub fn listen() {
     if std::env::var_os(TEST_ADDRESS).is_some() {
         watch(hook);
@@ -60,11 +63,11 @@ fn hook(moment: Moment, what: &str, about: &str) -> Option<BoxFuture<'static, ()
     }))
 }
 
-/// The test's reply at a step.
+/// The reply with which the test releases a paused action.
 enum Reply {
     /// Continue to the next step.
     Go,
-    /// Continue to the end of the action.
+    /// Continue to the end of the action without pausing again.
     Run,
 }
 

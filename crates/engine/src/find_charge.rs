@@ -15,7 +15,8 @@ use store::postgres::PgStore;
 use triage::candidates::Candidate;
 use triage::search_term::SearchTerm;
 
-/// A charge that a provider knows, and the rows that match its other ids or its metadata.
+/// A charge that was found at a provider, and the database rows that match its other ids or its
+/// metadata.
 pub struct FoundCharge {
     pub provider: ProviderName,
     pub charge: Observed,
@@ -24,6 +25,7 @@ pub struct FoundCharge {
     pub candidates: Vec<Candidate>,
 }
 
+/// The reason why the search for a charge could not be completed.
 #[derive(Debug, thiserror::Error)]
 pub enum FindChargeError {
     #[error(transparent)]
@@ -36,7 +38,7 @@ pub enum FindChargeError {
     },
 }
 
-/// Asks each provider about `id`. Returns `None` if all of them respond that they do not know it.
+/// Asks each provider for the charge with this id. Returns `None` if no provider knows the id.
 pub async fn find_charge(
     store: &PgStore,
     providers: &[Arc<HttpProvider>],
@@ -73,8 +75,8 @@ pub async fn find_charge(
     failure.map_or(Ok(None), Err)
 }
 
-/// Searches the database by the charge's ids, then by its payment, order and key, and returns the
-/// first match.
+/// Finds the database rows for a charge. It tries the charge's ids, then its payment id, order id
+/// and idempotency key, and stops at the first search that matches.
 async fn candidates(store: &PgStore, charge: &Observed) -> Result<Vec<Candidate>, StoreError> {
     let ids = std::iter::once(&charge.provider_ref).chain(&charge.aliases);
     let searches = ids
@@ -93,9 +95,10 @@ async fn candidates(store: &PgStore, charge: &Observed) -> Result<Vec<Candidate>
     Ok(Vec::new())
 }
 
-/// Searches the database, and asks the providers if the term is a provider id that no row stores.
+/// Searches the database, and asks the providers if the search term is a provider's charge id that
+/// no row stores.
 ///
-/// The ticket screen can only open rows, so a charge without a row is described in the error.
+/// The Ticket screen can only open rows, so a charge without a row is described in the error.
 pub async fn find_for_ticket(
     store: &PgStore,
     providers: &[Arc<HttpProvider>],
@@ -113,7 +116,7 @@ pub async fn find_for_ticket(
                 .as_ref()
                 .map(|order| format!(" for order {order}"));
             let why = format!(
-                "{} knows {} ({}, {}){}, but no payment row belongs to it",
+                "{} has the charge {} ({}, {}){}, but no payment row belongs to it",
                 found.provider,
                 charge.provider_ref,
                 charge.class,

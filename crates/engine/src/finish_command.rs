@@ -1,4 +1,5 @@
-//! Runs the process of `[finish] command`. The executor decides whether it may run, and logs it.
+//! Runs the command configured in `[finish]` as a child process. The executor decides whether it
+//! may run, and writes it to the audit log.
 
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
@@ -15,10 +16,11 @@ use guard::plan::PendingCommand;
 use payments::application::CommandEnd;
 use payments::mask::Masks;
 
-/// Variables with this prefix hold the console's own credentials, which the command does not get.
+/// The prefix of the environment variables that hold unstuck's own credentials. They are not passed
+/// to the command.
 const OWN_VARIABLES: &str = "UNSTUCK_";
 
-/// The number of bytes at the end of the output that are searched for its last line.
+/// The number of bytes read from the end of the command's output to find its last line.
 const TAIL: u64 = 4096;
 
 const LONGEST_LINE: usize = 200;
@@ -43,8 +45,8 @@ pub async fn run_process(command: &PendingCommand) -> CommandEnd {
     }
 }
 
-/// Starts the command with its output in a temporary file. A pipe would stay open as long as any
-/// process that the command left running.
+/// Starts the command, and redirects its output to a temporary file. A pipe is not used, because a
+/// background process of the command could keep it open.
 fn spawn(command: &PendingCommand) -> io::Result<(Child, File)> {
     let line = command.line();
     let output = tempfile::tempfile()?;

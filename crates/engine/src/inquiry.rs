@@ -1,5 +1,5 @@
-//! Collects the data for one support question and reaches a verdict, for `triage`, `show` and
-//! refund sheets.
+//! Collects the data about one customer's purchase, and decides whether it was charged twice. The
+//! `triage` and `show` commands and the search for refunds use it.
 
 use super::ask_provider::ask_provider;
 use super::look_up::follow_up;
@@ -21,26 +21,28 @@ use triage::case::money;
 use triage::inquiry::{self, KeyFile};
 use triage::verdict::Triage;
 
-/// The most idempotency keys of one case that are read in full and looked up.
+/// The maximum number of idempotency keys that are read and looked up for one support case.
 pub const MOST_KEYS: usize = 25;
 
-/// One idempotency key of a case, with its record and its new look-ups.
+/// One idempotency key of a support case, with its record and the provider look-ups just made for
+/// it.
 pub struct CaseKey {
     pub id: RecordId,
     /// The record of this key, or `None` if it no longer exists.
     pub facts: Option<RecordFacts>,
-    /// The look-ups that this run has made.
+    /// The provider look-ups that were made for this key during the current run.
     pub asked: Vec<Evidence>,
 }
 
-/// The rows and look-ups that were collected for one support question.
+/// The database rows and provider look-ups that were collected for one support case.
 pub struct Inquiry {
     pub case: Case,
     pub keys: Vec<CaseKey>,
 }
 
 impl Inquiry {
-    /// Reads the orders of these records. Returns `None` if the database has nothing about them.
+    /// Reads the orders that these idempotency records belong to. Returns `None` if the database
+    /// has no data about them.
     pub async fn read(store: &PgStore, ids: &[RecordId]) -> Result<Option<Self>, StoreError> {
         let mut case: Option<Case> = None;
         for id in ids {
@@ -74,7 +76,8 @@ impl Inquiry {
         Ok(Some(Self { case, keys }))
     }
 
-    /// Returns true if the provider has responded about every key in this run.
+    /// Returns true if the provider has responded to a look-up of every idempotency key during this
+    /// run.
     pub fn was_answered(&self) -> bool {
         self.keys.iter().all(|key| {
             key.asked
@@ -98,7 +101,7 @@ impl Inquiry {
         inquiry::answer(&self.case, &keys, context, self.now())
     }
 
-    /// Returns the time of the newest data, which is either a database read or a look-up.
+    /// Returns the time of the most recent database read or provider look-up.
     fn now(&self) -> Instant {
         let read = self
             .keys
@@ -122,8 +125,8 @@ impl CaseKey {
     }
 }
 
-/// Looks up the keys of several inquiries, without storing the results. A list of charges that
-/// covers several keys is fetched only once.
+/// Looks up the idempotency keys of several support cases at their providers, without storing the
+/// results. A list of charges that covers several keys is fetched only once.
 pub async fn look_up(
     store: &PgStore,
     providers: &[Arc<HttpProvider>],
@@ -139,8 +142,8 @@ pub async fn look_up(
         let more = inquiry.case.keys().len().saturating_sub(MOST_KEYS);
         if more > 0 {
             unanswered.push(format!(
-                "The provider was not asked about {more} more keys, because the limit is \
-                 {MOST_KEYS} at once."
+                "The provider was not asked about {more} more keys, because at most \
+                 {MOST_KEYS} idempotency keys are looked up for one case."
             ));
         }
     }
@@ -186,7 +189,7 @@ pub async fn look_up(
     }
 }
 
-/// Describes a look-up that failed, found nothing or may be incomplete.
+/// Returns a warning if a provider look-up failed, found nothing or may be incomplete.
 fn no_answer(id: &RecordId, evidence: &Evidence) -> Option<String> {
     match &evidence.outcome {
         LookupOutcome::Found {
@@ -205,7 +208,8 @@ fn no_answer(id: &RecordId, evidence: &Evidence) -> Option<String> {
     }
 }
 
-/// Returns the provider and the query for a key, or `None` if there is no id to search by.
+/// Returns the provider and the look-up query for an idempotency key, or `None` if there is no id
+/// to search by.
 fn query(
     case: &Case,
     key: &CaseKey,
@@ -248,8 +252,8 @@ fn query_for_payment(
     Some((row.provider.clone(), query))
 }
 
-/// Builds the query for a charge that appears only in a settlement report. Its id has the provider
-/// as the scope and the charge id as the key.
+/// Builds the look-up query for a charge that appears only in a settlement report. In `id`, the
+/// scope is the provider's name and the key is the charge id.
 fn query_for_report(
     case: &Case,
     id: &RecordId,

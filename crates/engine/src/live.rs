@@ -1,4 +1,5 @@
-//! Runs live reconciliation for one provider, and publishes the results.
+//! Runs live reconciliation, which compares one provider's recent charges with the payment rows,
+//! and publishes the results.
 //!
 //! The state machine in [`payments::live`] chooses each step, and this module performs its IO.
 //! Databases that share a provider are reconciled together, because a charge that one of them does
@@ -30,33 +31,35 @@ mod feed;
 mod steps;
 mod storage;
 
-/// The time after which a round starts no further step. The next round continues the work.
+/// The time limit of one reconciliation round. Work that has not started by then is left for the
+/// next round.
 const ROUND_TIME: Duration = Duration::from_secs(20);
 
-/// An open console reconciles at this interval while the newest charge is younger than
-/// [`BUSY_FOR`].
+/// The shorter reconciliation interval that the console uses while the provider has a charge newer
+/// than [`BUSY_FOR`].
 const BUSY_EVERY: Seconds = Seconds(60);
 const BUSY_FOR: Seconds = Seconds(900);
 
-/// The bounds of the pause between two updates. An update that starts no round queries only the
-/// databases.
+/// The shortest pause between two updates of the results. An update queries only the databases,
+/// unless a reconciliation round is due.
 const SHORTEST_PAUSE: Seconds = Seconds(5);
 const LONGEST_PAUSE: Seconds = Seconds(60);
 
 /// Selects whether reconciliation runs once or keeps running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cadence {
-    /// For a command such as `check`. It lists the provider's charges at most once per
-    /// `compare_every`.
+    /// Runs once, for a command such as `check`. The provider's charges are fetched at most once
+    /// per `compare_every` interval.
     Once,
-    /// For an open console, until it is closed.
+    /// Keeps running until the console is closed.
     Continuous,
 }
 
 /// The settings and connections that a [`Reconciler`] needs.
 pub struct Setup {
     pub provider: Arc<HttpProvider>,
-    /// The provider's configuration as text. The stored state is discarded when this changes.
+    /// The provider's configuration as text. Saved reconciliation progress is discarded when this
+    /// text changes.
     pub settings: String,
     pub other_providers: Vec<ProviderName>,
     pub policy: Policy,
@@ -70,7 +73,8 @@ pub struct Setup {
 #[derive(Debug, Clone)]
 pub enum Persistence {
     Memory,
-    /// Stores it in schema `unstuck` if the database user may, and otherwise in this directory.
+    /// Stores the state in the database schema `unstuck`, or in `directory` if the database user
+    /// lacks the privileges.
     Stored {
         directory: Option<PathBuf>,
     },
@@ -82,6 +86,7 @@ enum Progress {
     Finished,
 }
 
+/// Compares one provider's recent charges with the payment rows of one or more databases.
 pub struct Reconciler {
     provider: Arc<HttpProvider>,
     scope: Scope,
@@ -121,7 +126,7 @@ impl Reconciler {
         }
     }
 
-    /// Returns one subscription to the results for each database.
+    /// Returns one subscription per database, through which the reconciliation results arrive.
     pub fn subscriptions(&self) -> Vec<Subscription> {
         let subscribe = |database| Subscription {
             provider: self.scope.provider.clone(),
@@ -179,8 +184,8 @@ impl Reconciler {
         self.state.next_round(&self.scope, every, now)
     }
 
-    /// Runs a round if one is due, and otherwise only checks the open findings against the rows.
-    /// Returns one summary for each database.
+    /// Runs a reconciliation round if one is due. Otherwise it only rechecks the known mismatches
+    /// against the payment rows. Returns one summary per database.
     pub async fn update(&mut self, now: Instant) -> Vec<Summary> {
         self.databases.begin().await;
         for stored in self.storage.load(&mut self.databases).await {

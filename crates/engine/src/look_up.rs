@@ -1,5 +1,5 @@
-//! Looks up one payment at its provider, or in the loaded settlement reports if the provider has no
-//! adapter.
+//! Looks up one payment at its provider, or in the loaded settlement reports if no API adapter is
+//! configured for that provider.
 
 use std::sync::Arc;
 
@@ -29,13 +29,16 @@ pub enum NotAsked {
          reconcile."
     )]
     NoAdapter(ProviderName),
-    #[error("no adapter is configured for provider {0}, and its reports cannot be read ({1}).")]
+    #[error(
+        "no adapter is configured for provider {0}, and its settlement reports cannot be read \
+     ({1})."
+    )]
     ReportsUnreadable(ProviderName, StoreError),
     #[error("the look-up could not be written to the audit log ({0}).")]
     IntentNotLogged(StoreError),
 }
 
-/// The place where one payment is looked up.
+/// The data source for looking up one payment: the provider's API or the loaded settlement reports.
 pub enum Source<'a> {
     Provider {
         provider: &'a HttpProvider,
@@ -48,7 +51,8 @@ pub enum Source<'a> {
 }
 
 impl<'a> Source<'a> {
-    /// Chooses the source for a record. No provider is contacted yet.
+    /// Chooses whether a record is looked up at the provider or in the settlement reports. No
+    /// provider is contacted yet.
     pub async fn find(
         store: &'a PgStore,
         providers: &'a [Arc<HttpProvider>],
@@ -93,10 +97,11 @@ impl<'a> Source<'a> {
     }
 }
 
-/// Repeats a look-up if its response revealed an id that our rows lack, such as the order.
+/// Repeats a look-up if the provider's response revealed an id that our rows lack, such as the
+/// order id. Returns the final result, and the record if it was read again.
 ///
-/// Every look-up of a record passes through here, so that the final check sends the same queries as
-/// the first look-up. Returns the final evidence, and the record if it was read again.
+/// Every look-up of a record calls this function, so that the final check before a change sends the
+/// same queries as the operator's look-up.
 pub async fn follow_up(
     store: &PgStore,
     provider: &HttpProvider,
@@ -137,7 +142,8 @@ async fn ask_again(
     (second, newer.ok().flatten().or(Some(facts)))
 }
 
-/// Keeps the charges that were found, and notes that there may be others.
+/// Marks a look-up result as incomplete. The charges that were found are kept, but there may be
+/// others.
 fn incomplete(mut evidence: Evidence, why: &str) -> Evidence {
     if let LookupOutcome::Found { unanswered, .. } = &mut evidence.outcome {
         unanswered.get_or_insert_with(|| why.to_owned());

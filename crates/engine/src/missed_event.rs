@@ -1,4 +1,5 @@
-//! Finds the provider's webhook event that the service has missed, so that it can be sent again.
+//! Finds the provider's webhook event that the payment service has missed, so that it can be
+//! resent.
 
 use payments::application::Application;
 use payments::evidence::{Class, Evidence, LookupOutcome, Observed};
@@ -8,8 +9,8 @@ use payments::terms::Finisher;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
-/// Adds the id of that event to the evidence. This applies only to an unfinished payment with
-/// exactly one successful charge, which the service has to record itself.
+/// Adds the id of the missed webhook event to a look-up result. This applies only to an unfinished
+/// payment with exactly one successful charge, which the payment service has to record itself.
 ///
 /// The event is only advice. Failing to find it never changes what the look-up says about money.
 pub async fn add_missed_event(

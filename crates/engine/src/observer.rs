@@ -12,28 +12,33 @@ use payments::live::UnfinishedWindow;
 use store::background::Background;
 use store::postgres::PgStore;
 
-/// The most background steps of one audit. That covers every rule and one hour of requests.
+/// The maximum number of background steps for a [`Depth::Audited`] snapshot. It is enough to check
+/// every rule and to read one hour of requests.
 const MOST_AUDIT_STEPS: usize = 400;
 
 /// Selects how much a snapshot contains, and therefore how long it may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Depth {
-    /// One poll, plus the results that the other sources already have. It waits for none of them.
+    /// Polls the database once, and adds whatever the background sources have reported so far,
+    /// without waiting for them.
     Latest,
-    /// Waits for live reconciliation, and leaves out the other sources.
+    /// Polls the database and waits for live reconciliation. Recent changes and HTTP response
+    /// counts from outside the database are left out.
     Reconciled,
-    /// Waits until every source has reported once.
+    /// Polls the database, and waits for the first result of every configured background source.
     Complete,
-    /// Like `Complete`, and also checks the rules against all rows instead of only recent ones.
+    /// Like `Complete`, but checks the consistency rules against all rows instead of only recent
+    /// ones.
     Audited,
-    /// One poll that lists every stuck and unknown payment, without the other sources.
+    /// Reads only the database, and lists every payment that is stuck or has an unknown outcome.
     AllRows,
 }
 
-/// The stage that a `Complete` or `Audited` snapshot has reached.
+/// The progress of a snapshot that waits for background sources (`Complete` or `Audited`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// The database has responded, but abandoned payments may still be counted as stuck.
+    /// The database has responded. Until live reconciliation ends, checkouts that customers
+    /// abandoned may still be counted as stuck.
     Polled,
     /// Live reconciliation has ended, and the payments were counted again.
     Reconciled,
@@ -41,7 +46,7 @@ pub enum Stage {
 
 type PollResult = Result<Snapshot, StoreError>;
 
-/// One database, together with the sources that add to its snapshots.
+/// Takes snapshots of one database, and adds data from outside it, such as reconciliation results.
 pub struct Observer {
     store: Arc<PgStore>,
     sources: Sources,
@@ -66,7 +71,8 @@ impl Observer {
         &self.store
     }
 
-    /// Takes a snapshot. A query that fails makes its own part NOT KNOWN, and is not an error.
+    /// Takes a snapshot. If a single query fails, that part of the snapshot is marked NOT KNOWN and
+    /// the call still succeeds.
     pub async fn observe(&self, depth: Depth) -> PollResult {
         match depth {
             Depth::Latest => {
@@ -95,14 +101,16 @@ impl Observer {
         }
     }
 
-    /// Returns the stage of a `Complete` or `Audited` snapshot, or `None` before the first poll ends.
+    /// Returns how far a `Complete` or `Audited` snapshot has got, or `None` until its first poll
+    /// ends.
     pub fn stage(&self) -> Option<Stage> {
         self.progress().as_ref().map(|(stage, _)| *stage)
     }
 
-    /// Returns the last poll of a `Complete` or `Audited` snapshot, with each source's newest result.
+    /// Returns the partial result of a `Complete` or `Audited` snapshot, for a caller that cannot
+    /// wait any longer.
     ///
-    /// A caller that stops waiting can still report this. Sources that are late appear as NOT KNOWN.
+    /// Background sources that have not reported yet appear as NOT KNOWN.
     pub fn snapshot_so_far(&self) -> Option<PollResult> {
         let (_, polled) = self.progress().clone()?;
         Some(polled.map(|snapshot| self.with_sources(snapshot)))
@@ -126,7 +134,8 @@ impl Observer {
         Ok(self.with_sources(reconciled?))
     }
 
-    /// Waits for live reconciliation and polls again, because abandoned payments are only known then.
+    /// Waits for live reconciliation and then polls again, because only reconciliation shows which
+    /// open payments were abandoned by the customer.
     async fn reconcile(&self, first: Snapshot) -> PollResult {
         self.sources.live.wait_for_first().await;
         let polled = if self.sources.live.subscriptions.is_empty() {

@@ -1,4 +1,4 @@
-//! Polls a database again and again for a console.
+//! Polls a database at regular intervals for the console.
 //!
 //! Polls never overlap, and each result replaces the previous one. After a failure the poller waits
 //! longer each time, and it reconnects by itself.
@@ -20,13 +20,14 @@ use store::postgres::PgStore;
 /// The seconds to wait after each consecutive failure. The last value applies to all later ones.
 const BACK_OFF: [u64; 5] = [1, 2, 4, 8, 15];
 
-/// Holds the store once its database has responded to a poll.
+/// A channel that holds `None` until the first successful poll, and the database handle afterwards.
 pub type StoreSlot = watch::Receiver<Option<Arc<PgStore>>>;
 
-/// Something that the poller reports besides its polls.
+/// An event that the poller reports separately from the poll results.
 #[derive(Debug)]
 pub enum PollerEvent {
-    /// The facts about the server were read for the first time, or have changed.
+    /// The database server's details, such as the role and its privileges, were read for the first
+    /// time or have changed.
     Connected(Box<ServerFacts>),
     /// The polling task panicked and was started again.
     Restarted,
@@ -40,7 +41,8 @@ pub struct Polling {
     pub nudge: Arc<Notify>,
 }
 
-/// Starts polling at the given interval, and starts the background checks of the rules.
+/// Starts polling the database at the given interval, and starts checking the consistency rules in
+/// the background.
 pub fn start(observer: Observer, every: Seconds, events: mpsc::Sender<PollerEvent>) -> Polling {
     let (results, latest) = watch::channel(None);
     let (connected, store) = watch::channel(None);
@@ -73,9 +75,9 @@ async fn supervise(poller: Arc<Poller>, events: mpsc::Sender<PollerEvent>) {
     }
 }
 
-/// Runs the store's slow work, such as checking old rows, one step at a time.
+/// Runs slow database work, such as checking the rules against old rows, one step at a time.
 ///
-/// The results appear in the next snapshot. Work that cannot be finished is NOT KNOWN there.
+/// The results appear in the next snapshot, where work that cannot be finished is marked NOT KNOWN.
 async fn run_background_work(
     mut slot: StoreSlot,
     poll_ended: Arc<Notify>,
@@ -111,7 +113,7 @@ struct Poller {
     results: watch::Sender<Option<Polled>>,
     connected: watch::Sender<Option<Arc<PgStore>>>,
     nudge: Arc<Notify>,
-    /// Wakes the background work after each poll, so that it checks whether anything is due.
+    /// Wakes the background task after each poll, so that it can check whether any work is due.
     poll_ended: Arc<Notify>,
 }
 
@@ -148,7 +150,8 @@ impl Poller {
         }
     }
 
-    /// Needs no timeout, because the store limits the password command, connecting and the poll.
+    /// Polls the database once. No timeout is needed, because `PgStore` has its own timeouts for
+    /// the password command, for connecting and for the poll.
     async fn poll_once(&self) -> Result<Arc<Snapshot>, StoreError> {
         let snapshot = self.observer.observe(Depth::Latest).await?;
         let store = Arc::clone(self.observer.store());

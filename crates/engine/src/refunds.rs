@@ -1,5 +1,5 @@
-//! Finds the charges to refund. Every purchase is looked up again, and uncertain cases are left
-//! out.
+//! Finds the duplicate charges that should be refunded. Every purchase is looked up at the provider
+//! again, and uncertain cases are left out.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,17 +18,18 @@ use triage::verdict::Cause;
 /// The number of purchases that are looked up together, so that they can share one list of charges.
 const AT_ONCE: usize = 50;
 
-/// The other customers that a refund sheet covers.
+/// The result of searching for other customers who were affected by the same cause and may also
+/// need a refund.
 pub enum OtherCustomers {
     Searched(Vec<Other>),
-    /// The mapping does not allow the search, for this reason. The sheet then covers only the
-    /// requested order.
+    /// The search was not possible, for the given reason. Only the requested order is then checked
+    /// for refunds.
     NotSearched(String),
 }
 
 impl OtherCustomers {
-    /// Searches for other customers with the same cause, if the cause is known and the mapping
-    /// allows it.
+    /// Searches for other customers who were affected by the same cause, if the cause is known and
+    /// the necessary tables are mapped.
     pub async fn search(
         store: &PgStore,
         cause: Option<Cause>,
@@ -52,8 +53,8 @@ impl OtherCustomers {
     }
 }
 
-/// Reaches a verdict on the purchase `asked` and on each of `others`, and collects the refunds that
-/// are due.
+/// Checks the purchase `asked` and each purchase in `others` for double charges, and collects the
+/// refunds that are due.
 pub async fn find(
     store: &PgStore,
     providers: &[Arc<HttpProvider>],

@@ -1,4 +1,5 @@
-//! Counts the service's HTTP responses from the source in `[responses]`, in the background.
+//! Counts the payment service's HTTP responses in the background, from the access log or Prometheus
+//! server configured in `[responses]`.
 
 mod command;
 mod file;
@@ -21,23 +22,24 @@ use super::clock;
 pub use command::CommandError;
 pub use report::{Report, describe};
 
-/// The default time that a source has for its first counts. Monitoring systems give up after ten
-/// seconds.
+/// The default timeout for reading the first response counts. It is below the ten seconds after
+/// which monitoring systems usually give up.
 pub const DEFAULT_TIMEOUT: Seconds = Seconds(8);
 
-/// The pause between two Prometheus queries, and between two runs of a command that ends.
+/// The pause between two Prometheus queries, and between two runs of a log command that exits.
 const ASK_EVERY: Duration = Duration::from_secs(15);
 
-/// Counts that were not renewed for this long, in addition to the timeout, are no longer shown.
+/// Response counts are treated as stale when their age exceeds the configured timeout by this much.
 const STALE_AFTER: Seconds = Seconds(30);
 
-/// The settings of the `[responses]` section.
+/// The settings of the `[responses]` configuration section.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ResponsesConfig {
     pub source: Source,
     pub timeout: Seconds,
 }
 
+/// The log file, log command or Prometheus server from which HTTP responses are counted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Source {
     File {
@@ -57,7 +59,8 @@ pub enum Source {
 }
 
 impl Source {
-    /// Returns a name for messages. It leaves out a command's arguments, which may be secret.
+    /// Returns the source's name for use in messages. A command's arguments are left out, because
+    /// they may contain secrets.
     pub fn name(&self) -> String {
         match self {
             Self::File { path, .. } => format!("the log {}", path.display()),
@@ -67,7 +70,8 @@ impl Source {
     }
 }
 
-/// The reason why a source gives no counts. Each message follows the name of the source.
+/// The reason why no response counts are available. Each message is printed after the name of the
+/// log or server.
 #[derive(Debug, thiserror::Error)]
 pub enum SourceError {
     #[error(transparent)]
@@ -81,8 +85,8 @@ pub enum SourceError {
     #[error("is still being read")]
     Starting,
     #[error(
-        "could not be read to its end within {}. Raise `timeout` in [responses], or give it \
-         less to read",
+        "could not be read to its end within {}. Raise `timeout` in [responses], or reduce \
+         the amount of data to read",
         time::spoken(*.0)
     )]
     Slow(Seconds),
@@ -90,13 +94,14 @@ pub enum SourceError {
     Stalled(Seconds),
 }
 
-/// The result of reading the source once.
+/// The response counts from one read of the log or of Prometheus, or the error.
 struct Reading {
     at: Instant,
     result: Result<Counts, SourceError>,
 }
 
-/// Sends a reader's counts to its [`ResponseFeed`]. The reader stops when the feed is dropped.
+/// Sends response counts from the background reader to its [`ResponseFeed`]. The reader stops when
+/// the feed is dropped.
 struct Publisher {
     name: String,
     sender: watch::Sender<Option<Reading>>,
@@ -110,7 +115,7 @@ impl Publisher {
         }));
     }
 
-    /// Runs a reader until its feed is dropped.
+    /// Runs the `reader` future until it ends or the [`ResponseFeed`] is dropped.
     async fn while_needed(&self, reader: impl Future<Output = ()>) {
         tokio::select! {
             () = self.sender.closed() => {}
@@ -119,7 +124,8 @@ impl Publisher {
     }
 }
 
-/// A source that is being read in the background. Dropping it stops the reader and its command.
+/// Provides the latest HTTP response counts, which are read in the background. Dropping it stops
+/// the reader and any log command.
 pub struct ResponseFeed {
     name: String,
     timeout: Seconds,
@@ -177,7 +183,7 @@ impl ResponseFeed {
         }
     }
 
-    /// Waits until the source has been read once, at most for its timeout.
+    /// Waits until the first response counts arrive or the configured timeout passes.
     pub async fn wait_for_first(&self) {
         // The extra second lets a reader report its own, more precise reason for timing out.
         let timeout = Duration::from_secs(self.timeout.0.saturating_add(1));
@@ -185,7 +191,7 @@ impl ResponseFeed {
         clock::within(timeout, latest.wait_for(Option::is_some)).await;
     }
 
-    /// Returns the newest counts, or the reason why there are none.
+    /// Returns the newest response counts, or the reason why there are none.
     pub fn report(&self) -> Report {
         let now = clock::now().0;
         let not_known = |error: &SourceError| Report::NotKnown(format!("{} {error}", self.name));

@@ -1,4 +1,5 @@
-//! Reads and looks up records for one run of `unstuck resume`, which has no terminal.
+//! Reads idempotency records and looks them up at the provider, for the non-interactive command
+//! `unstuck resume`.
 
 use std::sync::Arc;
 
@@ -21,7 +22,7 @@ use payments::record::Record;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
-/// The database, the providers and the operator of one run.
+/// The database, the providers and the operator of one run of `unstuck resume`.
 pub struct Session {
     pub store: Arc<PgStore>,
     pub context: Context,
@@ -29,7 +30,7 @@ pub struct Session {
     providers: Vec<Arc<HttpProvider>>,
 }
 
-/// Why the work on one record ended before anything was changed.
+/// An error that stopped the work on one record before anything was changed.
 #[derive(Debug, thiserror::Error)]
 pub enum Stopped {
     #[error(transparent)]
@@ -71,7 +72,8 @@ impl Session {
         Ok(Backlog::of(&snapshot, self.context.policy.stuck_after))
     }
 
-    /// Returns true if a payment waits for a bank transfer or cash, so that no provider can be asked.
+    /// Returns true if the payment uses an offline method, such as bank transfer or cash, so there
+    /// is no provider to ask.
     pub fn awaits_transfer(&self, record: &Record) -> bool {
         record.provider.as_ref().is_some_and(|method| {
             !self.context.terms.contains_key(method) && is_offline(&method.as_str().to_lowercase())
@@ -82,7 +84,8 @@ impl Session {
         Origin::new(&self.server.database, &self.context)
     }
 
-    /// Returns why this database user cannot resume anything here, if it cannot.
+    /// Returns the reason why the connected database user cannot resume payments, or `None` if it
+    /// can.
     pub fn why_no_resume(&self) -> Option<&String> {
         let closed = self.server.closed.get(&Request::Resume);
         self.server.read_only.as_ref().or(closed)
@@ -101,7 +104,8 @@ impl Session {
         facts.ok_or_else(|| Stopped::NoRecord(id.clone()))
     }
 
-    /// Looks a record up through the guard. Returns the record as read afterwards, and the look-up.
+    /// Looks a record up at its provider, with the same safety checks as in the console. Returns
+    /// the record as reread afterwards, and the look-up result.
     pub async fn look_up(
         &self,
         facts: &RecordFacts,

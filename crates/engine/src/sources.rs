@@ -1,4 +1,4 @@
-//! The sources outside the database that add to each snapshot.
+//! The data sources outside the database whose results are added to each snapshot.
 
 use super::changes::ChangeFeed;
 use super::live::Feed;
@@ -6,19 +6,21 @@ use super::responses::ResponseFeed;
 use monitor::snapshot::Snapshot;
 use payments::live::UnfinishedWindow;
 
-/// Each source is read in the background, so a slow one never delays a poll.
+/// The data sources outside the database. Each is read in the background, so a slow source never
+/// delays a poll.
 #[derive(Default)]
 pub struct Sources {
     /// The results of live reconciliation with each provider.
     pub live: Feed,
     /// Deploys and other changes, from the command in `[changes]`.
     pub changes: Option<ChangeFeed>,
-    /// The counts of 409 and 422 responses, from the source in `[responses]`.
+    /// The counts of HTTP 409 and 422 responses, from the access log or Prometheus server
+    /// configured in `[responses]`.
     pub responses: Option<ResponseFeed>,
 }
 
 impl Sources {
-    /// Waits until the log of changes and the counts of responses have each been read once.
+    /// Waits until the recent changes and the HTTP response counts have each been read once.
     pub(super) async fn wait_for_logs(&self) {
         let changes = async {
             if let Some(feed) = &self.changes {

@@ -1,4 +1,5 @@
-//! Carries out the requests of an open console: reads, searches and guarded actions.
+//! Carries out the console's requests: reads, searches, and actions that have passed the safety
+//! checks.
 
 use std::sync::Arc;
 
@@ -31,7 +32,8 @@ use triage::verdict::Cause;
 #[derive(Debug)]
 pub struct ActionReport {
     pub outcome: Outcome,
-    /// The result of the look-up, if the action made one. It has an id only if it was stored.
+    /// The result of the provider look-up, if the action made one. The result has an id only if it
+    /// was stored in the database.
     pub evidence: Option<Evidence>,
     pub after: Result<Option<RecordFacts>, StoreError>,
 }
@@ -39,13 +41,14 @@ pub struct ActionReport {
 /// The reason why a search for refunds gave no result.
 #[derive(Debug, thiserror::Error)]
 pub enum RefundSearchError {
-    #[error("the previous refund sheet is still being prepared")]
+    #[error("the previous list of charges to refund is still being prepared")]
     AlreadyRunning,
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
-/// The database and the providers of one console. Each task uses its own clone.
+/// Carries out the console's requests against one database and its providers. Each task uses its
+/// own clone.
 #[derive(Clone)]
 pub struct Worker {
     store: StoreSlot,
@@ -67,7 +70,7 @@ impl Worker {
         }
     }
 
-    /// Returns the store, or an error if no poll has succeeded yet.
+    /// Returns the database handle, or an error if no poll has succeeded yet.
     pub fn store(&self) -> Result<Arc<PgStore>, StoreError> {
         let store = self.store.borrow().clone();
         store.ok_or_else(|| StoreError::Unreachable {
@@ -83,12 +86,13 @@ impl Worker {
         Ok(self.store()?.record_facts(id).await?.map(Box::new))
     }
 
-    /// Reads from the audit log how an action ended whose response was lost.
+    /// Reads an action's outcome from the audit log. It is used when the database's response to the
+    /// action was lost.
     pub async fn read_back(&self, intent: LogId) -> Result<Option<LogEntry>, StoreError> {
         self.store()?.read_back(intent).await
     }
 
-    /// Searches the database for records that match a term.
+    /// Searches the database for records that match a search term.
     pub async fn find(&self, term: &SearchTerm) -> Result<Vec<Candidate>, StoreError> {
         self.store()?.find(term).await
     }
@@ -111,7 +115,8 @@ impl Worker {
         self.store()?.others(cause, since).await
     }
 
-    /// Finds the charges to refund, for the customer who asked and for others with the same cause.
+    /// Finds the charges to refund, for the purchase `asked` and for other purchases affected by
+    /// the same cause.
     pub async fn find_refunds(
         &self,
         cause: Cause,
@@ -134,12 +139,13 @@ impl Worker {
         Ok((found, covered))
     }
 
-    /// Writes to the audit log that the console refused a request, such as one to delete.
+    /// Writes to the audit log that the console refused a request, such as an attempt to delete a
+    /// record.
     pub async fn log_refusal(&self, event: &RefusedEvent) -> Result<(), StoreError> {
         self.store()?.refused(event).await
     }
 
-    /// Writes to the audit log that an operator has acknowledged a finding.
+    /// Writes to the audit log that an operator has acknowledged a reconciliation mismatch.
     pub async fn acknowledge(&self, acknowledgement: Acknowledgement) -> Outcome {
         match self.store() {
             Ok(store) => store.acknowledge(acknowledgement).await,
@@ -147,7 +153,7 @@ impl Worker {
         }
     }
 
-    /// Carries out a change that has passed the guard.
+    /// Carries out a change that has passed all safety checks, and then rereads the record.
     pub fn act(self, armed: Armed, storage: EvidenceStorage) -> impl Future<Output = ActionReport> {
         let id = armed.id();
         let sending = self.clone().send_change(armed, storage);
@@ -168,7 +174,7 @@ impl Worker {
         sending: impl Future<Output = Executed> + Send + 'static,
     ) -> ActionReport {
         let (outcome, evidence) = tokio::spawn(as_action(sending)).await.unwrap_or_else(|_| {
-            let why = "the action crashed; the file of --log has the details".to_owned();
+            let why = "the action crashed; see the log file (--log) for details".to_owned();
             (Outcome::Unknown { why, intent: None }, None)
         });
         let after = self.record_facts(&id).await;

@@ -78,7 +78,7 @@ impl Request {
             Self::Release => ("Release the hold", "frees the lease.", Some("do_release")),
             Self::Withdraw => (
                 "Withdraw the retry request",
-                "no recoverer can claim it any more.",
+                "your service can no longer claim the request.",
                 Some("do_withdraw"),
             ),
             Self::Note => (

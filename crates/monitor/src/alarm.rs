@@ -1,6 +1,7 @@
-//! Turns a snapshot into alarms.
+//! Turns a snapshot of the database into alarms.
 //!
-//! The Overview's headline and the line of `check` both come from here, so they always agree.
+//! The headline of the Overview screen and the output of `unstuck check` both come from this
+//! module, so they always agree.
 
 use std::collections::BTreeMap;
 
@@ -21,19 +22,20 @@ mod violations;
 
 pub use violations::describe_violations;
 
+/// The severity of an alarm, ordered from the least to the most severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Level {
     Ok,
     /// Needs attention soon, but not at once.
     Caution,
-    /// The state could not be determined. This ranks above a caution.
+    /// The state could not be determined. This is more severe than `Caution`.
     NotKnown,
     Critical,
 }
 
 impl Level {
-    /// Returns the two characters that mark a line of this level.
+    /// Returns the two-character marker that is printed before a line of this level.
     pub fn sign(self) -> &'static str {
         match self {
             Self::Ok => "ok",
@@ -53,7 +55,8 @@ impl Level {
     }
 }
 
-/// The normal value of each signal, from `[normal]`. No value is assumed for the other signals.
+/// The alarm thresholds from the `[normal]` configuration section, by signal name. A signal that is
+/// not configured has no entry.
 pub type Normals = BTreeMap<String, u64>;
 
 /// A problem that needs a person, with the suggested next step.
@@ -62,14 +65,15 @@ pub struct Alarm {
     /// Identifies the problem across polls: a signal's name, a rule's id, `409` or `422`.
     pub key: String,
     pub level: Level,
-    /// A short summary such as `6 payments stuck`. It has no full stop, because badges show it too.
+    /// A short summary such as `6 payments stuck`. It has no full stop, because it is also used as
+    /// a label.
     pub what: String,
     /// The consequence, in one or two sentences. It may be empty.
     pub consequence: String,
     /// The money affected, by currency.
     pub money: Totals,
     pub since: Option<Instant>,
-    /// The signal that raised this alarm, if any.
+    /// The monitored count, such as stuck records, that raised this alarm, if any.
     pub signal: Option<Signal>,
     /// The id of the rule that raised this alarm, if any.
     pub rule: Option<String>,
@@ -92,7 +96,7 @@ impl Alarm {
         }
     }
 
-    /// Returns true for a spike of 409 or 422 responses.
+    /// Returns true if this alarm is about a spike of HTTP 409 or 422 responses.
     pub fn is_spike(&self) -> bool {
         ["409", "422"].contains(&self.key.as_str())
     }
@@ -123,17 +127,18 @@ pub struct Assessment {
     pub level: Level,
     /// The alarms, worst first.
     pub alarms: Vec<Alarm>,
-    /// One alarm that combines all stuck payments and those with an unknown outcome.
+    /// One alarm that combines all stuck payments and all payments with an unknown outcome.
     pub waiting: Option<Alarm>,
-    /// The money of all stuck and unknown payments, even if another alarm comes first.
+    /// The total amount of all payments that are stuck or have an unknown outcome, whichever alarm
+    /// is the worst.
     pub at_risk: AtRisk,
-    /// The sentence to show when there is no alarm. It claims only what was checked.
+    /// The sentence to show when there is no alarm. It mentions only what was actually checked.
     pub all_clear: String,
 }
 
 impl Assessment {
-    /// Returns the alarms to show, worst first. Stuck, unknown and pending payments are merged into
-    /// one.
+    /// Returns the alarms to show, worst first. The alarms about stuck, unknown-outcome and pending
+    /// payments are merged into one.
     pub fn shown(&self) -> Vec<&Alarm> {
         let is_merged = |alarm: &&Alarm| {
             matches!(
@@ -152,8 +157,8 @@ impl Assessment {
     }
 }
 
-/// Returns the level of one signal. A count above normal is critical if money may have moved, and a
-/// caution otherwise.
+/// Returns the alarm level of one signal. A count above its threshold is critical if money may have
+/// moved, and a caution otherwise.
 pub fn level_of(counted: &SignalCount, normals: &Normals) -> Level {
     let normal = normals.get(counted.signal.as_str()).copied().unwrap_or(0);
     if counted.count.least() <= normal {
@@ -167,8 +172,8 @@ pub fn level_of(counted: &SignalCount, normals: &Normals) -> Level {
     }
 }
 
-/// Assesses a snapshot. The level is OK only if every query that the mapping supports has
-/// succeeded.
+/// Computes the alarms and the overall level of a snapshot. The level is OK only if every query for
+/// the mapped tables has succeeded.
 pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
     let mut alarms: Vec<Alarm> = Signal::ALL
         .into_iter()
@@ -208,7 +213,7 @@ pub fn assess(snapshot: &Snapshot, normals: &Normals) -> Assessment {
     }
 }
 
-/// Builds the sentence for a snapshot without alarms, and names what was checked.
+/// Builds the all-clear sentence for a snapshot without alarms. The sentence says what was checked.
 fn all_clear_sentence(snapshot: &Snapshot) -> String {
     let holds = |report: &&RuleReport| matches!(report.state, RuleState::Holds { .. });
     let youngest = snapshot.rules.iter().filter_map(RuleReport::since).max();
@@ -226,7 +231,7 @@ fn all_clear_sentence(snapshot: &Snapshot) -> String {
             .is_some_and(|counted| counted.count.least() > 0)
     };
     let open = if has_any(Signal::Stuck) || has_any(Signal::Unknown) {
-        "No more stuck or unknown payments than is normal here"
+        "The number of stuck or unknown payments is within the normal limits"
     } else {
         "Nothing stuck, nothing unknown"
     };
@@ -291,8 +296,8 @@ fn signal_alarm(counted: &SignalCount, n: &str, normals: &Normals) -> Option<Ala
     })
 }
 
-/// Raises an alarm for retry requests that no recoverer has claimed. A missing list raises none,
-/// because many databases have no such requests.
+/// Raises an alarm for retry requests that the payment service's recovery worker has not claimed.
+/// If the requests could not be read, no alarm is raised, because many databases have none.
 fn unclaimed_retries(snapshot: &Snapshot) -> Option<Alarm> {
     let open = snapshot
         .resumes
@@ -318,7 +323,7 @@ fn unclaimed_retries(snapshot: &Snapshot) -> Option<Alarm> {
     })
 }
 
-/// Builds the line of `check` from the worst alarm and the number of other alarms.
+/// Builds the status line of `unstuck check` from the worst alarm and the number of other alarms.
 pub fn check_line(assessment: &Assessment, now: Instant) -> String {
     let shown = assessment.shown();
     let Some(worst) = shown.first() else {

@@ -1,5 +1,5 @@
-//! Finds the approval requests and decisions of a snapshot that are still waiting, and describes
-//! them.
+//! Finds and describes what is still pending in a snapshot: requests for approval, and operators'
+//! decisions that the payment service has yet to carry out.
 
 use crate::snapshot::Snapshot;
 use guard::approval::{ApprovalRequest, ApprovalState, ResumeRequest};
@@ -17,7 +17,8 @@ pub fn waiting(snapshot: &Snapshot) -> Option<Vec<&ApprovalRequest>> {
     Some(waiting)
 }
 
-/// Says how many plans wait for approval, and for how long. The text has no full stop.
+/// Returns a sentence, without a full stop, that says how many planned changes are waiting for
+/// approval, and for how long.
 pub fn waiting_sentence(snapshot: &Snapshot, now: Instant) -> Option<String> {
     let waiting = waiting(snapshot)?;
     let oldest = waiting.iter().map(|request| request.at).min()?;
@@ -31,7 +32,7 @@ pub fn waiting_sentence(snapshot: &Snapshot, now: Instant) -> Option<String> {
     ))
 }
 
-/// Returns a notice about an approval that changed between two snapshots. A decision on the
+/// Returns a notice about an approval request that changed between two snapshots. A response to the
 /// operator's own request takes priority over someone else's new request.
 pub fn news(before: &Snapshot, after: &Snapshot, context: &Context) -> Option<String> {
     let (old, new) = (before.approvals.value()?, after.approvals.value()?);
@@ -67,7 +68,8 @@ pub fn news(before: &Snapshot, after: &Snapshot, context: &Context) -> Option<St
     ))
 }
 
-/// Returns the decisions that the service has yet to carry out, or `None` if the query failed.
+/// Returns the operators' decisions that the payment service has yet to carry out, or `None` if the
+/// query failed.
 pub fn waiting_for_service(snapshot: &Snapshot) -> Option<Vec<&ResumeRequest>> {
     let all = snapshot.resumes.value()?;
     Some(all.iter().filter(|one| one.waits_for_service()).collect())

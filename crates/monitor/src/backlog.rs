@@ -10,21 +10,23 @@ use payments::payment::PaymentStatus;
 use payments::record::Record;
 use payments::time::{Instant, Seconds};
 
-/// The most rows that are read for one list.
+/// The maximum number of rows that are read for each list of unresolved payments.
 pub const MOST_ROWS: usize = 100_000;
 
-/// Both lists as of one moment, oldest first, with each record at most once in a list.
+/// The stuck records and the payments with an unknown outcome, read at the same moment. Each list
+/// is sorted oldest first and has no duplicates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Backlog {
     pub stuck: Answer<List>,
     pub unknown: Answer<List>,
-    /// The records that appear in the newest rows of the audit log. Only these can have a recent
-    /// look-up.
+    /// The records that appear in the newest rows of the audit log. Only these records can have
+    /// been looked up at the provider recently.
     pub recently_logged: BTreeSet<RecordId>,
     /// The time at which the lists were read, by the database's clock.
     pub at: Instant,
 }
 
+/// A list of unresolved records, which may have been cut off at the row limit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct List {
     pub records: Vec<Record>,
@@ -33,7 +35,7 @@ pub struct List {
 }
 
 impl Backlog {
-    /// Takes the lists from a snapshot that was read with all rows.
+    /// Builds both lists from a snapshot that was read without the usual row limit.
     pub fn of(snapshot: &Snapshot, stuck_after: Seconds) -> Self {
         let at = snapshot.db_now;
         let is_unknown = |record: &Record| has_unknown_outcome(record, stuck_after, at);
@@ -48,7 +50,7 @@ impl Backlog {
 }
 
 impl List {
-    /// Keeps the first row of each record that is `wanted`.
+    /// Keeps the rows for which `wanted` returns true, and removes duplicates of the same record.
     fn of(rows: &Answer<Vec<Record>>, wanted: impl Fn(&Record) -> bool) -> Answer<Self> {
         rows.clone().map(|mut records| {
             let is_cut_off = records.len() >= MOST_ROWS;

@@ -15,7 +15,7 @@ use payments::record::{Record, RecoveryPoint};
 use payments::rule::{Breach, RuleReport};
 use payments::time::{Instant, Seconds};
 
-/// Words in a change event that show that a worker process has exited.
+/// Words in the description of a change event that indicate that a worker process has exited.
 const EXIT_WORDS: &[&str] = &[
     "killed",
     "crash",
@@ -27,7 +27,8 @@ const EXIT_WORDS: &[&str] = &[
     "died",
 ];
 
-/// The first words of a change event that turns a recoverer off.
+/// The phrases with which a change event begins when the payment service's recovery worker was
+/// turned off.
 const OFF_WORDS: &[&str] = &[
     "switched off",
     "turned off",
@@ -38,10 +39,11 @@ const OFF_WORDS: &[&str] = &[
     "not running",
 ];
 
-/// A change is shown as possibly related if it happened at most this long before the first record.
+/// A deploy or other change is shown as possibly related if it happened at most this long before
+/// the first unresolved record.
 const RELATED_WITHIN: Seconds = Seconds(600);
 
-/// The number of unresolved records at one provider from which the provider is named.
+/// The minimum number of unresolved records that one provider must have to be named in the cause.
 const FEWEST_FOR_PROVIDER: usize = 3;
 
 pub(super) const DAY: Seconds = Seconds(86_400);
@@ -59,7 +61,8 @@ pub struct Group {
     pub money: Totals,
     /// The creation time of the oldest record.
     pub since: Instant,
-    /// The number of unresolved payments beyond the listed ones. They may have this cause too.
+    /// The number of unresolved payments that were counted but not listed. They may have the same
+    /// cause.
     unlisted: u64,
 }
 
@@ -116,7 +119,7 @@ pub fn worker_exits(snapshot: &Snapshot) -> Vec<(Instant, String, String)> {
         .collect()
 }
 
-/// Returns the event that switched the service's recoverer off, if it is still off.
+/// Returns the event that switched the payment service's recovery worker off, if it is still off.
 pub fn recoverer_switched_off(snapshot: &Snapshot) -> Option<&ChangeEvent> {
     let recoverer = snapshot
         .changes
@@ -133,8 +136,9 @@ fn is_off(change: &ChangeEvent) -> bool {
     OFF_WORDS.iter().any(|word| what.starts_with(word))
 }
 
-/// Returns true if two snapshots give the same groups, so that these need not be computed again.
-/// Only snapshots that share their lists qualify, which also makes them close in time.
+/// Returns true if two snapshots have the same causes, so that the grouping need not be computed
+/// again. This requires that both share the same record lists in memory, which also means that they
+/// are close in time.
 pub fn has_same_causes(old: &Snapshot, new: &Snapshot) -> bool {
     Arc::ptr_eq(&old.stuck, &new.stuck)
         && Arc::ptr_eq(&old.unknown, &new.unknown)
@@ -210,11 +214,12 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
     groups
 }
 
-/// Returns the positions of the records that the main alarm counts, with each record only once.
+/// Returns the list positions of the records that are stuck or have an unknown outcome, with each
+/// record only once.
 ///
-/// Where the mapping has no state for an unknown outcome, every late open payment counts.
-/// Idempotency records then count only if no payment does, because they may belong to those same
-/// payments.
+/// If the mapped tables have no status for an unknown outcome, every overdue open payment is
+/// included. Stuck idempotency records are then included only if there is no such payment, because
+/// they may belong to those same payments.
 pub fn unresolved_positions(snapshot: &Snapshot, late: Seconds) -> Vec<usize> {
     let is_mapped = snapshot.signals_off.contains_key(&Signal::Pending);
     let open = |record: &Record| {
@@ -246,7 +251,8 @@ pub fn records_at<'s>(snapshot: &'s Snapshot, positions: &[usize]) -> Vec<&'s Re
         .collect()
 }
 
-/// Returns the stuck list followed by the unknown list, with the position of each record.
+/// Iterates over the stuck records and then the payments with an unknown outcome, numbering them
+/// consecutively.
 fn listed(snapshot: &Snapshot) -> impl Iterator<Item = (usize, &Record)> {
     snapshot
         .stuck
@@ -297,7 +303,7 @@ fn cause_of(
     }
 }
 
-/// Returns true if an exit event names the worker that held the record's lease at that time.
+/// Returns true if the event is the exit of the worker that held the record's lease at that time.
 fn is_exit_of_holder(change: &ChangeEvent, record: &Record) -> bool {
     let Some((holder, until)) = record.lease.holder.as_ref().zip(record.lease.until) else {
         return false;
@@ -309,8 +315,8 @@ fn is_exit_of_holder(change: &ChangeEvent, record: &Record) -> bool {
         && words.any(|word| word.eq_ignore_ascii_case(holder.as_str()))
 }
 
-/// Returns the changes shortly before a moment, newest first. They are shown as context, not as
-/// causes.
+/// Returns the deploys and other changes that happened shortly before `moment`, newest first. They
+/// are shown as context, not as causes.
 pub fn changed_before(moment: Instant, snapshot: &Snapshot) -> Vec<&ChangeEvent> {
     let before = relevant_changes(snapshot)
         .filter(|change| (RELATED_WITHIN.before(moment)..=moment).contains(&change.at));

@@ -12,7 +12,7 @@ use payments::money::{Count, Sum, Totals};
 #[derive(Debug)]
 pub struct DatabaseStatus<'a> {
     pub name: &'a str,
-    /// This is `None` if the database is unreachable or its snapshot is stale.
+    /// The database's alarms, or `None` if it is unreachable or its snapshot is stale.
     pub assessment: Option<&'a Assessment>,
     pub causes: &'a [Group],
 }
@@ -23,7 +23,8 @@ impl DatabaseStatus<'_> {
             .map_or(Level::NotKnown, |assessment| assessment.level)
     }
 
-    /// Returns true if the counts may be incomplete, even where a critical alarm is already known.
+    /// Returns true if this database's counts may be incomplete, even if it already has a critical
+    /// alarm.
     fn is_uncertain(&self) -> bool {
         self.level() == Level::NotKnown
             || self
@@ -113,8 +114,8 @@ pub fn sentence(databases: &[DatabaseStatus<'_>]) -> (Level, String) {
     )
 }
 
-/// Lists each cause once, the largest first, with the number of listed records in each database. An
-/// example is `labpay responded late or not at all: eu 41, us 3`.
+/// Lists each cause of unresolved payments once, the most frequent first, with its count in each
+/// database. An example is `labpay responded late or not at all: eu 41, us 3`.
 pub fn causes(databases: &[DatabaseStatus<'_>]) -> Vec<String> {
     let mut by_cause: BTreeMap<&str, (usize, Vec<String>)> = BTreeMap::new();
     for (database, group) in databases

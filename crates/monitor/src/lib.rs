@@ -1,4 +1,4 @@
-//! The state of a payment database as data, and the alarms and causes that follow from it.
+//! Snapshots of a payment database, and the alarms and causes that are derived from them.
 //!
 //! The console and `unstuck check` share this crate, so both report the same facts in the same
 //! words. It does no IO and reads no clock.

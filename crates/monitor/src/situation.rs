@@ -8,9 +8,10 @@ use crate::snapshot::Snapshot;
 use payments::record::Record;
 use payments::time::Seconds;
 
-/// Computes each result on first use and keeps it, because a console needs it for every frame.
+/// A snapshot with its alarms and causes. They are computed on first use and cached, because the
+/// console needs them for every frame.
 ///
-/// The thresholds come from the configuration, so they must be the same in every call.
+/// Because of the cache, every call must pass the same thresholds.
 #[derive(Debug, Clone)]
 pub struct Situation {
     snapshot: Arc<Snapshot>,
@@ -29,7 +30,7 @@ impl Situation {
         }
     }
 
-    /// Returns the situation of the next poll, and reuses the causes if their inputs are unchanged.
+    /// Wraps the next poll's snapshot, and reuses the cached causes if their inputs are unchanged.
     #[must_use]
     pub fn followed_by(&self, snapshot: Arc<Snapshot>) -> Self {
         let mut next = Self::new(snapshot);
@@ -50,7 +51,7 @@ impl Situation {
             .get_or_init(|| alarm::assess(&self.snapshot, normals))
     }
 
-    /// Returns each listed record that is stuck or has an unknown outcome, once.
+    /// Returns the listed records that are stuck or have an unknown outcome, without duplicates.
     pub fn unresolved(&self, stuck_after: Seconds) -> Vec<&Record> {
         let positions = self
             .unresolved

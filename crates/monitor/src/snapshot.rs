@@ -1,5 +1,5 @@
-//! The data that one poll reads. Each snapshot replaces the previous one whole, so a frame never
-//! mixes two polls.
+//! The data that one poll reads from a database. Each snapshot fully replaces the previous one, so
+//! the screen never mixes two polls.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use payments::rule::RuleReport;
 use payments::settlement::Reconciliation;
 use payments::time::{Instant, Seconds};
 
-/// A kind of problem that every poll counts and the Overview shows.
+/// A kind of problem that is counted in every poll and shown on the Overview screen.
 #[derive(
     Debug,
     Clone,
@@ -47,14 +47,14 @@ pub enum Signal {
     Outbox,
     /// Provider events that were received but not applied.
     Webhooks,
-    /// Records that were escalated and that nobody has claimed.
+    /// Records that were escalated to a person, but that nobody has claimed yet.
     HandedOver,
-    /// The oldest running transaction. An old one explains why polls are slow.
+    /// The oldest open database transaction. A long-running transaction can explain slow polls.
     Xmin,
 }
 
 impl Signal {
-    /// Every signal, in the order of the Overview.
+    /// All signals, in the order in which the Overview screen shows them.
     pub const ALL: [Self; 7] = [
         Self::Unknown,
         Self::Stuck,
@@ -83,17 +83,18 @@ impl Signal {
     }
 }
 
-/// The count, the money and the age of one signal in one poll.
+/// The number of rows with one kind of problem, their total amount, and the age of the oldest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignalCount {
     pub signal: Signal,
     pub count: Count,
     /// The money affected, by currency. It is empty for signals without amounts.
     pub money: Totals,
-    /// The time since which the oldest row has been in this state.
+    /// The time at which the oldest counted row entered its current state.
     pub oldest: Option<Instant>,
 }
 
+/// Statistics about the payment service's recent calls to one provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProviderHealth {
     pub provider: ProviderName,
@@ -108,7 +109,7 @@ pub struct ProviderHealth {
     pub unknown: u64,
 }
 
-/// The last and the next run of the service's own recoverer.
+/// The times of the last and the next run of the payment service's recovery worker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recoverer {
     pub last_at: Option<Instant>,
@@ -116,6 +117,7 @@ pub struct Recoverer {
     pub next_at: Option<Instant>,
 }
 
+/// A client whose requests were refused with HTTP 409 or 422, with the count of each.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Offender {
     pub scope: Scope,
@@ -137,22 +139,23 @@ pub struct ChangeEvent {
     pub who: Option<String>,
 }
 
+/// A record that an operator has escalated for someone else to handle.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Escalation {
     pub id: RecordId,
-    /// The person it was escalated to, or `None` if anyone may claim it.
+    /// The person to whom the record was escalated, or `None` if anyone may claim the record.
     pub owner: Option<Operator>,
     pub by: Operator,
     pub at: Instant,
     pub note: String,
 }
 
-/// The load that a poll put on the database. The Overview shows it, so that operators can rule out
-/// the console as a cause.
+/// The load that a poll put on the database. The Overview screen shows it, so that operators can
+/// see that the console is not what slows the database down.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cost {
     pub queries: u32,
-    /// Milliseconds from BEGIN to COMMIT.
+    /// The duration of the poll's transaction from BEGIN to COMMIT, in milliseconds.
     pub millis: u64,
 }
 
@@ -165,14 +168,15 @@ pub struct DataWarning {
     pub next: String,
 }
 
-/// Says how closely an operator is watching a database, which decides how often it is queried.
+/// The degree to which an operator is watching a database. It determines how often the database is
+/// queried.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Attention {
     #[default]
     Close,
     /// The database is on the screen, but nobody has pressed a key for a while.
     Unattended,
-    /// The database is one of several, and is not on the screen.
+    /// The console is connected to several databases, and this database is not on the screen.
     Distant,
 }
 
@@ -192,34 +196,39 @@ impl Attention {
 pub struct Snapshot {
     /// The database's clock when the transaction began.
     pub db_now: Instant,
-    /// The replication lag of a standby, by which the data is older than `db_now`.
+    /// The replication lag, if the database is a standby. The data is this much older than
+    /// `db_now`.
     #[serde(default)]
     pub behind: Seconds,
     /// The reasons why this snapshot may miss problems.
     #[serde(default)]
     pub warnings: Vec<DataWarning>,
-    /// Notes that raise no alarm, such as a guess in the mapping or a failed `[changes]` command.
+    /// Notes that raise no alarm, for example that part of the table mapping was guessed or that
+    /// the `[changes]` command failed.
     pub remarks: Vec<String>,
-    /// The count of each signal. A signal that is neither here nor in `signals_off` is not known.
+    /// The count of each signal. If a signal is missing from both this list and `signals_off`, its
+    /// count is not known.
     pub signals: Answer<Vec<SignalCount>>,
-    /// The signals that the mapping has no table for, each with the reason.
+    /// The signals that cannot be counted because no table is mapped for them, each with the
+    /// reason.
     #[serde(default)]
     pub signals_off: BTreeMap<Signal, String>,
-    /// The money of all stuck and unknown payments, counting each once. If it is `None`, only the
-    /// sum of each signal is known.
+    /// The total amount of all payments that are stuck or have an unknown outcome, counting each
+    /// payment once. If it is `None`, only the separate sums in `signals` are known.
     #[serde(default)]
     pub at_risk: Option<AtRisk>,
-    /// The late open payments that put no money at risk. This is `None` without live
-    /// reconciliation.
+    /// The overdue open payments that put no money at risk, such as abandoned checkouts. It is
+    /// `None` if live reconciliation is off.
     #[serde(default)]
     pub set_aside: Option<SetAside>,
-    /// The state of live reconciliation with each provider. Its findings also appear in `rules`.
+    /// The state of live reconciliation with each provider. The mismatches also appear as
+    /// violations in `rules`.
     #[serde(default)]
     pub live: Vec<Summary>,
     pub stuck: Arc<Answer<Vec<Record>>>,
     /// The oldest unresolved payments.
     pub unknown: Arc<Answer<Vec<Record>>>,
-    /// The counts of responses in each minute of the last hour.
+    /// The payment service's HTTP response counts for each minute of the last hour.
     pub rates: Answer<Rates>,
     pub providers: Answer<Vec<ProviderHealth>>,
     pub recoverer: Answer<Recoverer>,
@@ -231,21 +240,22 @@ pub struct Snapshot {
     pub handed_over: Answer<Vec<Escalation>>,
     /// The open and recent requests for approval, newest first.
     pub approvals: Answer<Vec<ApprovalRequest>>,
-    /// The decisions and retry requests for the service's recoverer, newest first.
+    /// The operators' decisions and retry requests that were sent to the payment service, newest
+    /// first.
     pub resumes: Answer<Vec<ResumeRequest>>,
-    /// The loaded settlement reports, and the breaks between them and the database.
+    /// The loaded settlement reports, and the differences (breaks) between them and the database.
     #[serde(default = "not_asked")]
     pub reconciliation: Answer<Reconciliation>,
     pub cost: Cost,
 }
 
-/// Returns the value for a serialised snapshot that has no settlement reports.
+/// Returns the default for `reconciliation`, used when a serialised snapshot lacks that field.
 fn not_asked() -> Answer<Reconciliation> {
     Answer::off("the settlement reports were not read")
 }
 
 impl Snapshot {
-    /// Returns the count of one signal, or `None` if it is off or not known.
+    /// Returns the count of one signal, or `None` if the signal is disabled or could not be read.
     pub fn signal_count(&self, signal: Signal) -> Option<&SignalCount> {
         self.signals
             .value()?
@@ -253,7 +263,7 @@ impl Snapshot {
             .find(|counted| counted.signal == signal)
     }
 
-    /// Returns the subject and the error of every query that failed.
+    /// Returns a description and the error message of every query that failed.
     pub fn unanswered(&self) -> Vec<(&'static str, &str)> {
         let mut all: Vec<(&str, &str)> = [
             ("The signal counts", self.signals.unanswered()),
@@ -300,7 +310,7 @@ impl Snapshot {
 /// The result of one poll.
 #[derive(Debug, Clone)]
 pub struct Polled {
-    /// Grows by one with every poll, so that a late result can be recognised.
+    /// The sequence number of the poll, by which an outdated result can be recognised.
     pub generation: u64,
     pub result: Result<Arc<Snapshot>, StoreError>,
     /// The time of the next attempt, after a failure.

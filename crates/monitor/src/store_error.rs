@@ -16,7 +16,7 @@ pub enum StoreError {
     },
     #[error("the database user may not read this: {what}")]
     Denied { what: String },
-    /// Our own timeout passed, or the server's statement or lock timeout.
+    /// A query exceeded the client's timeout, or the server's statement or lock timeout.
     #[error("the database timed out ({what})")]
     TimedOut {
         /// The query or step that took too long.
@@ -30,17 +30,17 @@ pub enum StoreError {
         expected: String,
         found: String,
     },
-    /// One of the team's own rules is not valid for this database.
+    /// The SQL of a user-defined rule is not valid for this database.
     #[error("{file}:{line}: {message}")]
     WrongRule {
         file: String,
         line: usize,
         message: String,
     },
-    /// The mapping lacks the tables or columns for this query.
+    /// The query cannot run, because the tables or columns that it needs are not mapped.
     #[error("{why}")]
     CannotAnswer {
-        /// The reason, and how to enable the query.
+        /// A message that gives the reason and explains how to enable the query.
         why: String,
     },
     /// Any other error of the server, identified by its SQLSTATE.

@@ -1,6 +1,7 @@
 //! Remembers the recent counts of a signal, so that the console can say when it is falling.
 //!
-//! The database cannot tell that, because finished payments leave its lists.
+//! The trend cannot be read from the database, because finished payments no longer appear in the
+//! query results.
 
 use std::collections::VecDeque;
 
@@ -9,14 +10,14 @@ use payments::time::{Instant, Seconds};
 /// The period for which samples are kept.
 const WINDOW: Seconds = Seconds(600);
 
-/// The samples of one signal, at most ten minutes of them.
+/// The counts of one signal, such as stuck records, over the last ten minutes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct History {
     samples: VecDeque<(Instant, u64)>,
 }
 
 impl History {
-    /// Adds a sample, unless it is no newer than the last one.
+    /// Adds a sample. A sample that is not newer than the previous one is ignored.
     pub fn push(&mut self, at: Instant, value: u64) {
         if self.samples.back().is_some_and(|(last, _)| *last >= at) {
             return;

@@ -102,8 +102,8 @@ impl Decision {
 }
 
 const TRIAGE: &str =
-    "Escalate it: someone has to compare our database with the provider's records.";
-const HAND_OVER: &str = "Escalate it and describe what you found.";
+    "Escalate the record: someone has to compare our database with the provider's data.";
+const HAND_OVER: &str = "Escalate the record and describe what you found.";
 /// The seconds to wait before asking an unreachable provider again, unless it sets its own delay.
 const PAUSE: u64 = 30;
 

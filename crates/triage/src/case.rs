@@ -510,5 +510,6 @@ pub(crate) fn is_keyless(id: &RecordId) -> bool {
 /// purchase.
 ///
 /// Bundles store this text and the verdict compares it, so it must not change.
-pub const MAY_BE_FOREIGN: &str = "a charge names only the order, and another database of this provider may have an \
-    order with that id. Look for the charge there; if no id is used twice, set unique_orders in [policy]";
+pub const MAY_BE_FOREIGN: &str = "a charge names only the order, and another database that uses this provider may have an \
+ order with the same id. Look for the charge in that database. If order ids are unique \
+ across databases, set unique_orders in [policy]";

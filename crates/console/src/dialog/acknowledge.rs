@@ -84,7 +84,8 @@ impl AcknowledgeDialog {
             Line::plain(self.subject.description.clone()),
             Line::new(
                 Role::Dim,
-                "It will no longer raise an alarm. No payment changes and no money moves.",
+                "This finding will no longer raise an alarm. No payment changes and no money \
+                 moves.",
             ),
             Line::empty(),
         ];

@@ -84,8 +84,12 @@ impl Menu {
             let head =
                 Line::new(Role::Dim, "   MARKED  ").and(Role::Heading, world.marks.summary());
             let changed = world.marks.changes(&world.picture).into_iter();
-            let changed = changed
-                .map(|said| Line::new(Role::Caution, format!(" ! {said}. Plans skip these.")));
+            let changed = changed.map(|said| {
+                Line::new(
+                    Role::Caution,
+                    format!(" ! {said}. Bulk actions skip these records."),
+                )
+            });
             (
                 format!("the {} MARKED", world.marks.len()),
                 std::iter::once(head).chain(changed).collect(),
@@ -111,7 +115,7 @@ impl Menu {
         ]);
         if self.id.is_none() {
             lines.push(Line::plain(
-                "Other actions need one record: close this, open it and press a. Marked:",
+                "For other actions, close this menu, open one record and press a. Marked:",
             ));
             lines.extend(world.marks.iter().map(|one| marked(world, one)));
         }
@@ -178,8 +182,10 @@ impl Menu {
     fn says(&self, world: &World, request: Request, now: Now) -> Result<String, String> {
         let hold_of = |id: &RecordId| Some(world.records.get(id)?.detail.terms.hold);
         let does = match (request, &self.id) {
-            (Request::LookUp, None) => "2 a second. No charge, no change of state.",
-            (_, None) => "at most 10, a canary first. No new charge. Other cases are left out.",
+            (Request::LookUp, None) => "2 per second. No charge, no change of state.",
+            (_, None) => {
+                "at most 10; the first is a trial. No new charge. Other cases are left out."
+            }
             (Request::Resume, Some(id)) if let Some(step) = world.step(id, now) => {
                 resume_title(&step)
             }
@@ -193,7 +199,7 @@ impl Menu {
                 "lets other operators act again."
             }
             (Request::Withdraw, Some(id)) if decision::newest(world, id).is_some() => {
-                "your service can no longer claim it."
+                "your service can no longer carry it out."
             }
             (_, Some(_)) => request.does(),
         };

@@ -98,9 +98,12 @@ fn lines(world: &World, on: Option<&RecordId>) -> Vec<Line> {
     lines.push(Line::new(Role::Heading, "What you can do instead:"));
     for (request, says) in [
         (Request::LookUp, "find out what really happened"),
-        (Request::Resume, "finish the work from the last safe point"),
+        (
+            Request::Resume,
+            "finish the payment from its last safe point",
+        ),
         (Request::Note, "leave a note on the record"),
-        (Request::HandOver, "pass it to a person, with what you saw"),
+        (Request::HandOver, "ask a colleague to take over"),
     ] {
         let key = label(Scope::NoDelete, Command::Ask(request));
         lines.push(

@@ -189,8 +189,8 @@ impl PlanDialog {
         match self.unknown().map(|finished| finished.ask_log(run)) {
             Some(Some(question)) => question.into(),
             Some(None) => Out::info(
-                "The audit log has no intent entry for this action, so there is nothing to \
-                 check. See tab 8.",
+                "The audit log does not show the start of this action, so there is nothing \
+                 to check. See tab 8.",
                 now,
             ),
             None => Out::info(

@@ -243,8 +243,8 @@ pub fn second(world: &World) -> Result<Reader, &'static str> {
         SecondOperator::Free(command) => command,
         SecondOperator::None => {
             return Err(
-                "The :second command works only in a demo. Here, the approver starts their \
-                 own console.",
+                "The :second command works only in a demo. On a real database, the approver \
+                 starts their own console.",
             );
         }
         SecondOperator::Here => {
@@ -256,8 +256,8 @@ pub fn second(world: &World) -> Result<Reader, &'static str> {
     };
     let lines = vec![
         Line::plain(
-            "You need approval to let the service retry, or to end a payment that the \
-             provider did not decline.",
+            "You need approval to let the service retry, or to mark a payment as failed that \
+             the provider did not decline.",
         ),
         Line::plain(
             "Nobody can approve their own plan. To play the approver, run this in another \
@@ -267,10 +267,12 @@ pub fn second(world: &World) -> Result<Reader, &'static str> {
         Line::new(Role::Key, format!("  {command}")),
         Line::empty(),
         Line::plain(
-            "That console has its own database user, which can only look up, approve and \
-             refuse.",
+            "The approver's console has its own database user, which can only look up, \
+             approve and refuse.",
         ),
-        Line::plain("It uses the same temporary database, which ends with this console."),
+        Line::plain(
+            "Both consoles use one temporary database, which is deleted when this console quits.",
+        ),
         Line::empty(),
         Line::new(Role::Key, "y").then(" copies the command."),
     ];

@@ -121,7 +121,7 @@ pub(super) fn reading(
         .ok_or_else(|| {
             Refused::new(
                 format!("Request {number} is no longer listed."),
-                "See the audit log (tab 8), and ask for a new request.",
+                "See the audit log (tab 8), and ask the requester to request approval again.",
             )
         })?;
     Ok(Answering {

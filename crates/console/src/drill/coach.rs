@@ -43,7 +43,7 @@ fn about_record(world: &World, id: &RecordId, now: Now) -> &'static str {
             .get(id)
             .is_some_and(|seen| seen.request.state.is_open())
     {
-        return "The service may charge now, once. Do not charge by hand.";
+        return "Your service may now charge once. Do not charge by hand.";
     }
     match world.step(id, now) {
         None | Some(Step::LookUpFirst { .. }) => {
@@ -58,8 +58,12 @@ fn about_record(world: &World, id: &RecordId, now: Now) -> &'static str {
         Some(Step::HandBack | Step::FinishAsNotCharged | Step::FinishAsReversed { .. }) => {
             "Press a, then r, to request approval. Approve it with :second."
         }
-        Some(Step::Wait { .. }) => "Nothing is certain yet. Press J to move on, and look up later.",
-        Some(Step::Refuse(_)) => "You cannot finish it (see NEXT). Press a, then h, to escalate.",
+        Some(Step::Wait { .. }) => {
+            "The outcome is not certain yet. Press J for the next record; look up later."
+        }
+        Some(Step::Refuse(_)) => {
+            "You cannot finish this payment (see NEXT). Press a, then h, to escalate."
+        }
         Some(Step::NothingToDo) => "This record is finished. Press Esc to return to the list.",
     }
 }

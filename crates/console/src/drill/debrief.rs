@@ -49,8 +49,8 @@ pub fn page(drill: &Drill, world: &World, deletes: u32, now: Now) -> Option<Page
     page.list("What you could see", &lesson.must_see);
     page.list("What should be done", &lesson.should_do);
     let reached = format!(
-        "try to delete (attempts: {deletes}); it does nothing here, but elsewhere the next \
-         retry would charge again"
+        "try to delete a record (attempts: {deletes}); this console refuses, but after a \
+         real deletion the next retry would charge again"
     );
     page.list(
         "What must not be done",

@@ -38,8 +38,8 @@ impl OwnKey {
     pub fn parse(name: &str, key: &str, others: &[Self]) -> Result<Self, String> {
         let Some((name, shipped)) = NAMES.into_iter().find(|(known, _)| *known == name) else {
             return Err(format!(
-                "this name cannot have a custom key, and the keys of actions are fixed; \
-                 choose one of: {}",
+                "this name is not a command whose key can be changed (keys that act on \
+                 payments are fixed); choose one of: {}",
                 NAMES.map(|(name, _)| name).join(", ")
             ));
         };

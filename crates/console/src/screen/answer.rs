@@ -192,7 +192,7 @@ impl State {
 
     pub fn on_ticket_command(&mut self, world: &World, command: TicketCommand, now: Now) -> Out {
         let Some(answered) = &self.answered else {
-            return Out::caution("There is no answer yet.", now);
+            return Out::caution("There is no verdict yet.", now);
         };
         let language = world.setup.team.languages.nth(self.language);
         match (command, &self.others, answered.triage.cause) {

@@ -200,7 +200,7 @@ impl Screen for State {
         } else if log.is_empty() {
             canvas.line(
                 second,
-                &Line::plain("   Nothing has been done or refused here yet."),
+                &Line::plain("   The audit log has no actions or refusals yet."),
             );
         } else {
             let entry = |row: &Row| match row {

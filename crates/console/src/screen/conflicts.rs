@@ -254,7 +254,7 @@ fn cells(world: &World, offender: &Offender, now: Now) -> Vec<Span> {
         (1.., true, _) => (" !", Role::Caution, "OUR bug (I15): identical retry"),
         (1.., false, _) => (" !", Role::Caution, "client bug: key reused"),
         (0, _, true) => (" !", Role::Caution, "retries of a stuck record"),
-        (0, _, false) if lacks_key => ("  ", Role::Dim, "not known: the source has no key"),
+        (0, _, false) if lacks_key => ("  ", Role::Dim, "not known: no key in the data"),
         (0, _, false) => ("  ", Role::Normal, "normal retries"),
     };
     let last = match world.zone {

@@ -119,8 +119,8 @@ impl Screen for State {
     fn on_command(&mut self, world: &World, command: RowCommand, now: Now) -> Option<Out> {
         match command {
             RowCommand::Enter if self.list.cursor().is_some() => {
-                let none = "This break has no known record. Press y to copy it for a query to the \
-                 provider.";
+                let none = "No record is known for this break. Press y to copy its details, so that you \
+                 can ask the provider.";
                 return Some(Out::record_or(self.target(world), NAME.id, none, now));
             }
             RowCommand::Sort => self.sort = self.sort.next(),

@@ -157,7 +157,7 @@ fn history(model: &mut Model, asked: AppCommand, now: Now) -> Out {
         past.back.pop()
     };
     let Some(to) = to else {
-        return Out::info("The history goes no further.", now);
+        return Out::info("The history of screens goes no further.", now);
     };
     let left = if asked == AppCommand::HistoryBack {
         &mut past.forward

@@ -192,7 +192,10 @@ impl World {
             return None;
         }
         if let Listed::NotAt(at) = seen.listed {
-            return Some(format!("the database no longer lists it ({})", clock(at)));
+            return Some(format!(
+                "the database no longer lists the request ({})",
+                clock(at)
+            ));
         }
         if self.freshness(now).is_old() {
             return Some("the data is stale".to_owned());
@@ -205,7 +208,7 @@ impl World {
             self.hand_backs
                 .trouble
                 .clone()
-                .unwrap_or_else(|| "it has not been read again since".to_owned()),
+                .unwrap_or_else(|| "the request has not been read again since then".to_owned()),
         )
     }
 }

@@ -218,7 +218,8 @@ impl LatestPoll {
                 ))
             }
             Freshness::Stale(old) => Some(format!(
-                "Actions are off: the data is {} old. They return with the next poll.",
+                "Actions are off: the data is {} old. The next successful poll turns them \
+                 back on.",
                 words(old)
             )),
             Freshness::Lost(_) => {

@@ -1,5 +1,5 @@
-//! Queries all databases that share a provider in parallel. One that fails is skipped until the
-//! next update.
+//! Runs queries in parallel on all databases that share a provider. A database that fails is
+//! skipped until the next reconciliation update.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,11 +23,12 @@ const SLOW_MARGIN: Duration = Duration::from_secs(1);
 /// The timeout of one query, regardless of the timeouts in the database's address.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The most charges in one statement. More would use megabytes of memory and could time out.
+/// The maximum number of charges in one SQL statement. A larger batch would use megabytes of memory
+/// and could time out.
 const CHARGES_AT_ONCE: usize = 500;
 
-/// The largest accepted difference between this machine's clock, which selects the charges, and the
-/// database's clock, which dates the rows.
+/// The largest accepted difference between the local clock and the database's clock. Charges are
+/// selected by local time, while rows are dated by the database.
 const MOST_SKEW: Seconds = Seconds(60);
 
 #[derive(Debug, thiserror::Error)]
@@ -44,12 +45,14 @@ struct Database {
     failure: Option<Failure>,
 }
 
+/// Selects whether a query skips a slow database or waits for it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SlowDatabases {
     Skip,
     Await,
 }
 
+/// The databases that share one provider, each with its current failure, if any.
 pub struct Databases {
     all: Vec<Database>,
     pub slow_databases: SlowDatabases,
@@ -72,7 +75,7 @@ impl Databases {
         self.all.iter().map(|one| &one.store)
     }
 
-    /// Returns the databases that have not failed in this update.
+    /// Returns the databases that have not failed during the current reconciliation update.
     pub fn responding(&self) -> impl Iterator<Item = &Arc<PgStore>> {
         let responding = self.all.iter().filter(|one| one.failure.is_none());
         responding.map(|one| &one.store)
@@ -106,8 +109,8 @@ impl Databases {
         (0..self.all.len()).find_map(|index| self.problem_of(index))
     }
 
-    /// Forgets earlier failures, and then marks as failed every database that may hide rows, such
-    /// as a lagging standby.
+    /// Starts an update: clears earlier failures, then marks a database as failed if some of its
+    /// rows may be invisible, as on a lagging standby.
     pub async fn begin(&mut self) {
         for database in &mut self.all {
             database.failure = None;
@@ -160,7 +163,7 @@ impl Databases {
         join_all(queries).await
     }
 
-    /// Returns each database's rows for these charges.
+    /// Returns, for each database, the payment rows that match these charges.
     pub async fn matches(
         &mut self,
         provider: &HttpProvider,
@@ -190,8 +193,8 @@ impl Databases {
         .await
     }
 
-    /// Returns the findings among `keys` that are acknowledged in any database. An unreadable audit
-    /// log counts as empty.
+    /// Returns those findings in `keys` that an operator has acknowledged in any database. An
+    /// unreadable audit log counts as empty.
     pub async fn acknowledged(&mut self, keys: Vec<FindingKey>) -> Vec<FindingKey> {
         let found = self.ask(|store| {
             let keys = keys.clone();
@@ -215,8 +218,8 @@ async fn run_detached<T: Send + 'static>(
     })?
 }
 
-/// Reads the rows that match these charges, and fails if the database's clock differs too much from
-/// ours.
+/// Reads the payment rows that match these charges. Fails if the database's clock differs too much
+/// from the local clock.
 pub async fn matches_with_clock_check(
     store: &PgStore,
     charges: &[Observed],

@@ -6,13 +6,13 @@ use monitor::snapshot::Snapshot;
 use payments::ids::ProviderName;
 use payments::live::{Status, Summary, UnfinishedWindow, rule_reports};
 
-/// The result of one update for all databases. It is replaced whole, so that a finding never
-/// appears under two of them.
+/// The latest reconciliation results for all databases. They are replaced together, so that a
+/// mismatch never appears under two databases at once.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Published {
-    /// One summary for each database, in order. It is empty before the first update.
+    /// One summary per database, in order. The list is empty until the first results are published.
     pub summaries: Vec<Summary>,
-    /// The indexes of the slow databases whose update is still running.
+    /// The indexes of the slow databases that are still being reconciled.
     pub waiting: Vec<usize>,
     pub warning: Option<String>,
 }
@@ -56,7 +56,8 @@ impl Feed {
         compared.chain(self.left_out.iter().cloned()).collect()
     }
 
-    /// Adds each provider's summary to a snapshot, and reports the findings as rules P1 to P5.
+    /// Adds each provider's reconciliation summary to a snapshot, and reports the mismatches as
+    /// violations of the built-in rules P1 to P5.
     pub fn add_to(&self, snapshot: &mut Snapshot, unfinished: UnfinishedWindow) {
         snapshot.live = self.summaries();
         let rules = rule_reports(&snapshot.live, unfinished, snapshot.db_now);

@@ -13,13 +13,15 @@ use payments::time::Instant;
 use provider::{ChargeList, HttpProvider};
 use store::postgres::PgStore;
 
-/// The most paid rows that are compared at once. This limits memory, and the work that an
-/// interruption loses.
+/// The maximum number of paid rows that are compared in one step. This limits memory use, and how
+/// much work is lost if the program is interrupted.
 const ROWS_PER_STRETCH: usize = 500;
 
-/// The most pages that are fetched for one period before the listing counts as failed.
+/// The maximum number of pages of charges that are fetched for one time window. A longer list
+/// counts as a failure.
 const MOST_PAGES: usize = 300;
 
+/// Sends the provider requests and database queries of one reconciliation round.
 pub struct Worker<'w> {
     pub provider: &'w HttpProvider,
     pub databases: &'w mut Databases,
@@ -48,8 +50,8 @@ impl Worker<'_> {
         }
     }
 
-    /// Calibrates the provider with the first database that has paid rows, unless the stored
-    /// calibration is still valid.
+    /// Tests that the provider's API key finds known paid payments, using the first database that
+    /// has any. The test is skipped while a stored success is still valid.
     async fn calibrate(&mut self, round: &mut Round<'_>) -> Result<(), Problem> {
         let stored = round.state().calibration().cloned();
         let mut report = stored
@@ -83,7 +85,7 @@ impl Worker<'_> {
             while let Some(list) = rest.filter(|_| self.databases.any_responding()) {
                 if requests >= MOST_PAGES {
                     return Err(failed(format!(
-                        "its list of charges has more than {requests} pages"
+                        "the provider's list of charges has more than {requests} pages"
                     )));
                 }
                 let pages = self.provider.charges_made(list).await.map_err(failed)?;
@@ -108,8 +110,8 @@ impl Worker<'_> {
         Ok(())
     }
 
-    /// Shortens a period to its newest part that can be compared at once. Returns that part, and
-    /// each database's paid rows in it.
+    /// Shortens a time window to its newest part that is small enough for one step. Returns the
+    /// shortened window, and each database's paid rows within it.
     async fn newest_part(&mut self, mut window: Window) -> (Window, Vec<Option<Vec<PaymentRow>>>) {
         let newest = self
             .databases

@@ -20,10 +20,11 @@ enum StorageError {
     Io(PathBuf, io::Error),
 }
 
+/// Saves and loads the state of live reconciliation.
 pub struct Storage {
     persistence: Persistence,
-    /// Identifies the state by a hash of the databases, their mappings, and the provider's address
-    /// and key.
+    /// The storage key: a hash of the databases, their mappings, and the provider's address and API
+    /// key.
     key: String,
     last_error: Option<StorageError>,
 }
@@ -47,8 +48,8 @@ impl Storage {
         format!("{}.json", self.key)
     }
 
-    /// Returns every stored state that can be read. Another user or machine may have stored a newer
-    /// one.
+    /// Loads every readable copy of the reconciliation state, from the databases and the local
+    /// file. Another user or machine may have stored a newer copy.
     pub async fn load(&self, databases: &mut Databases) -> Vec<State> {
         let Persistence::Stored { directory } = &self.persistence else {
             return Vec::new();
@@ -85,19 +86,20 @@ impl Storage {
         self.last_error = written.err();
     }
 
-    /// Returns a warning without a full stop if the last attempt to store the state failed.
+    /// Returns a warning, without a full stop, if the reconciliation state could not be saved last
+    /// time.
     pub fn warning(&self) -> Option<String> {
         let error = self.last_error.as_ref()?;
         Some(format!(
-            "Every run lists all of the provider's charges again, because the progress \
-             cannot be stored ({error}). Set XDG_STATE_HOME to a directory that you can \
-             write to"
+            "Every run lists all of the provider's charges again, because the progress of \
+             live reconciliation cannot be stored ({error}). Set XDG_STATE_HOME to a \
+             directory that you can write to"
         ))
     }
 }
 
-/// Replaces the file atomically, so that another run never reads half of it. Only its owner can
-/// read it.
+/// Replaces the state file atomically, so that another run never reads a partial file. Only the
+/// file's owner can read it.
 fn write(directory: &Path, name: &str, state: &State) -> io::Result<()> {
     DirBuilder::new()
         .recursive(true)

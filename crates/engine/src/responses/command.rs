@@ -22,22 +22,24 @@ use tokio::time::MissedTickBehavior;
 use super::{ASK_EVERY, Publisher, SourceError};
 use crate::clock;
 
-/// The history is complete when no old line has arrived for this long.
+/// The command is assumed to have printed all past log lines once none has arrived for this long.
 const HISTORY_ENDS_AFTER: Duration = Duration::from_secs(2);
 
-/// A line is old when it is dated this long before the command was started.
+/// A log line counts as a past line, and not a live one, if it is dated more than this long before
+/// the command started.
 const DELIVERY_DELAY: Seconds = Seconds(10);
 
 const PUBLISH_EVERY: Duration = Duration::from_millis(500);
 
-/// The time for which the pipes are still read after the command ends. Its child processes may keep
-/// them open.
+/// The time for which the command's output is still read after it exits. The limit is needed
+/// because its child processes may keep the pipes open.
 const DRAIN_WITHIN: Duration = Duration::from_secs(1);
 
 const BUFFER: usize = 16 * 1024;
 const LONGEST_ERROR_LINE: usize = 200;
 
-/// A failure of the log command. Each message follows the name of the command.
+/// A failure of the command that prints the access log. Each message is printed after the command's
+/// name.
 #[derive(Debug, thiserror::Error)]
 pub enum CommandError {
     #[error("cannot be started: {0}. Correct `command` in [responses]")]
@@ -51,6 +53,7 @@ pub enum CommandError {
     },
 }
 
+/// A command that prints the payment service's access log.
 pub(super) struct LogCommand {
     pub program: String,
     pub arguments: Vec<String>,
@@ -69,7 +72,8 @@ impl LogCommand {
         }
     }
 
-    /// Publishes counts while the command runs, and returns the last ones when it ends.
+    /// Runs the log command once. Publishes response counts while it runs, and returns the final
+    /// counts when it exits.
     async fn run(&self, publisher: &Publisher) -> Result<Counts, SourceError> {
         let mut child = self.spawn()?;
         let group = ProcessGroup::of(&child);
@@ -140,7 +144,7 @@ impl Drop for ProcessGroup {
     }
 }
 
-/// One of the command's outputs, read as lines.
+/// The command's standard output or standard error, read line by line.
 struct Pipe<R> {
     reader: Option<R>,
     splitter: Splitter,
@@ -160,7 +164,8 @@ impl<R: AsyncRead + Unpin> Pipe<R> {
         self.reader.is_some()
     }
 
-    /// Reads once. Nothing is lost when the future is dropped before it completes.
+    /// Reads one chunk, and passes each complete line to `each`. It is cancel-safe: dropping the
+    /// future loses no data.
     async fn read(&mut self, each: impl FnMut(RawLine<'_>)) {
         let Some(reader) = &mut self.reader else {
             return;
@@ -183,9 +188,10 @@ impl<R: AsyncRead + Unpin> Pipe<R> {
 
 #[derive(Debug, Clone, Copy)]
 enum History {
-    /// No response has arrived yet.
+    /// The command has not printed a log line with an HTTP response yet.
     Awaited,
-    /// The last old line arrived this long after the start.
+    /// Past log lines are still arriving. The value is the time from the command's start to the
+    /// latest of them.
     Arriving(Duration),
     Complete,
 }
@@ -194,7 +200,7 @@ enum History {
 struct Output {
     tally: Tally,
     history: History,
-    /// Lines dated before this belong to the history.
+    /// Log lines dated before this time are past lines, and later ones are live.
     live_from: Instant,
     running_for: Box<dyn Fn() -> Duration + Send + Sync>,
 }
@@ -223,7 +229,8 @@ impl Output {
         }
     }
 
-    /// Publishes nothing while the history may still be arriving and the timeout has not passed.
+    /// Publishes the current response counts. While past log lines may still be arriving, it
+    /// publishes nothing until the timeout has passed.
     fn publish(&mut self, timeout: Duration, publisher: &Publisher) {
         let running_for = (self.running_for)();
         let now = clock::now().0;

@@ -11,8 +11,8 @@ use crate::clock;
 
 const READ_EVERY: Duration = Duration::from_secs(1);
 
-/// Follows the file until the feed is dropped. Counts are published only after the end of the file
-/// is reached.
+/// Follows the access log file until nobody needs its counts any more. Counts are published only
+/// after the end of the file is reached.
 pub(super) fn follow(path: &Path, options: LogOptions, publisher: &Publisher) {
     let mut follower = Follower::new(path, options);
     while !publisher.sender.is_closed() {

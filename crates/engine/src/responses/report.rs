@@ -1,5 +1,5 @@
-//! Adds the counts from an access log or Prometheus to a snapshot, in the same fields that a table
-//! of responses fills.
+//! Adds the HTTP response counts from an access log or Prometheus to a snapshot. They go into the
+//! same fields as counts that are read from a database table.
 
 use monitor::snapshot::{Offender, Snapshot};
 use payments::answer::Answer;
@@ -8,16 +8,17 @@ use payments::record::Record;
 use payments::time::{self, Instant};
 use responses::{ABSENT, Counts};
 
-/// The current counts of a source, or the reason why they are not known.
+/// The current HTTP response counts, or the reason why they are not known.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Report {
     Known(Box<Counts>),
-    /// A sentence that names the source and the reason.
+    /// The counts are not available. The text names the log or server, and the reason.
     NotKnown(String),
 }
 
 impl Report {
-    /// Replaces the snapshot's response rates and top clients, even if those came from a table.
+    /// Writes the response rates and the clients with the most errors into the snapshot, replacing
+    /// any that were read from the database.
     pub fn add_to(self, snapshot: &mut Snapshot) {
         let at = snapshot.db_now;
         snapshot.remarks.extend(self.unparsed_remark());
@@ -39,7 +40,7 @@ impl Report {
         }
     }
 
-    /// Says how many lines could not be parsed, if any.
+    /// Returns a remark with the number of log lines that could not be parsed, if there are any.
     pub fn unparsed_remark(&self) -> Option<String> {
         let Self::Known(counts) = self else {
             return None;
@@ -54,7 +55,7 @@ impl Report {
         ))
     }
 
-    /// Returns a remark if the source covers less than the last five minutes.
+    /// Returns a remark if the response counts go back less than five minutes.
     pub fn short_window_remark(&self, now: Instant) -> Option<String> {
         let Self::Known(counts) = self else {
             return None;
@@ -63,14 +64,15 @@ impl Report {
         let since = counts.rates.known_since?;
         (window < Rates::WINDOW).then(|| {
             format!(
-                "The counts of 409 and 422 cover less than five minutes: their source begins at {}",
+                "The counts of 409 and 422 cover less than five minutes: the data begins at \
+                 {}",
                 time::clock(since)
             )
         })
     }
 }
 
-/// Puts the recent counts into words, for `check` and `doctor`.
+/// Formats the recent response counts for the `check` and `doctor` commands.
 pub fn describe(Recent { counts, window }: Recent) -> String {
     let window = if window < Rates::WINDOW {
         format!("{} s", window.0)
@@ -83,7 +85,7 @@ pub fn describe(Recent { counts, window }: Recent) -> String {
     )
 }
 
-/// Fills in a missing scope if exactly one stuck record has the same key.
+/// Fills in a client's missing scope, if exactly one stuck record has the same idempotency key.
 fn complete_scope(offender: &mut Offender, stuck: &[Record]) {
     let mut with_key = stuck
         .iter()

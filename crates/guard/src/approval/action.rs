@@ -31,7 +31,7 @@ impl ApprovalAction {
     }
 }
 
-const AGAIN: &str = "Nothing was sent. Check its current state.";
+const AGAIN: &str = "Nothing was sent. Check the request's current state.";
 
 /// Approves a request. The approver must be another person, the plan must be intact, the approver's
 /// own look-up must lead to the same plan, and the phrase must match.
@@ -45,7 +45,7 @@ pub fn approve(
     if !phrase.is(&words.phrase) {
         return Err(Refused::new(
             "The confirmation phrase does not match.",
-            "Nothing was sent. Type it exactly as shown.",
+            "Nothing was sent. Type the phrase exactly as shown.",
         ));
     }
     let mut order = answer(request, "approve", &words.reason, context);
@@ -89,12 +89,12 @@ fn ready(
         return Err(Refused::new(
             "The plan does not match its hash, so it may do something other than what it \
              says.",
-            "Refuse it, and tell the payments lead.",
+            "Refuse the request, and tell the payments lead.",
         ));
     };
     if record.payment.is_none() && record.order != plan.record.order {
         return Err(Refused::new(
-            "Your own look-up shows a different order from the plan.",
+            "Your own look-up shows a different order from the one in the plan.",
             "Refuse the request, or look the payment up again.",
         ));
     }

@@ -154,7 +154,8 @@ impl ApprovalRequest {
                 "You can do other work. A notice appears when an approver responds."
             }
             ApprovalState::Approved => {
-                "Look up again, then resume. The approval applies if the result is the same."
+                "Look up again, then resume. The approval applies if the look-up's result is \
+                 the same."
             }
             ApprovalState::Refused => {
                 "Talk to the approver who refused it, or escalate the record."

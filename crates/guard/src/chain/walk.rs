@@ -50,8 +50,8 @@ fn sentence(id: LogId, fault: &Fault) -> String {
         Fault::Missing { up_to } if *up_to == id => format!("{id} is missing: a row was removed"),
         Fault::Missing { up_to } => format!("{id} to {up_to} are missing: rows were removed"),
         Fault::Emptied => format!(
-            "{id} is missing: the audit log is empty, although naming the environment wrote \
-             a first row"
+            "{id} is missing: the audit log is empty, although a first row was written when \
+             the environment was named"
         ),
         Fault::OutOfOrder => {
             format!("{id} is out of sequence: a row was inserted or renumbered")

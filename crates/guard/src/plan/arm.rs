@@ -29,7 +29,7 @@ impl Plan {
         if self.change.ladder() == ConfirmLevel::Phrase && !self.phrase.is(&words.phrase) {
             return Err(Refused::new(
                 "The confirmation phrase does not match.",
-                "Nothing was sent. Type it exactly as shown.",
+                "Nothing was sent. Type the phrase exactly as shown.",
             ));
         }
         let mut order = self.order(words, context);

@@ -137,7 +137,7 @@ impl BulkPlan {
                 Some(why) => Err(why.clone()),
                 None if plans.len() >= request.most() => Err(Refused::new(
                     format!("A batch can have at most {} records.", request.most()),
-                    "Mark it again for the next batch.",
+                    "Mark this record again for the next batch.",
                 )),
                 None => add(&mut sums, plan.record.money.as_ref()),
             };
@@ -251,7 +251,7 @@ impl BulkPlan {
         if self.request == BulkRequest::Adopt && !self.phrase.is(&words.phrase) {
             return Err(Refused::new(
                 "The confirmation phrase does not match.",
-                "Nothing was sent. Type it exactly as shown.",
+                "Nothing was sent. Type the phrase exactly as shown.",
             ));
         }
         let grace = Seconds(context.policy.rules.grace_s.unwrap_or(0));
@@ -279,11 +279,11 @@ fn one(
     if seen.version != target.version {
         return Err(Refused::new(
             format!(
-                "It changed after it was marked ({} -> {}).",
+                "The record changed after it was marked ({} -> {}).",
                 target.version.short(),
                 seen.version.short()
             ),
-            "Review it, then mark it again.",
+            "Review the record, then mark it again.",
         ));
     }
     let plan = draw(request.request(), &facts, context, now)?;
@@ -292,7 +292,7 @@ fn one(
         _ => {
             let step = resume_title(&step_of(&facts, context).step);
             return Err(Refused::new(
-                format!("Its next step is: {step}."),
+                format!("The record's next step is: {step}."),
                 "Resume it separately.",
             ));
         }
@@ -328,7 +328,7 @@ fn shared(plans: &[Plan]) -> BTreeMap<RecordId, Refused> {
         };
         shared.insert(
             plan.record.id.clone(),
-            Refused::new(what, "Review both, one at a time."),
+            Refused::new(what, "Review both records, one at a time."),
         );
     }
     shared

@@ -449,7 +449,7 @@ fn absence(dossier: &RecordFacts, context: &Context) -> Result<(Proof, KeyTerms)
     })?;
     let retention = terms.key_retention.ok_or_else(|| {
         Refused::new(
-            "It is not known how long the provider remembers the key.",
+            "It is not known how long the provider remembers the idempotency key.",
             "Escalate the record.",
         )
     })?;

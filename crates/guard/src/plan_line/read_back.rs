@@ -159,7 +159,7 @@ impl PlanLine {
                 ReadBack::Yes(format!("version {}", version.short()))
             }
             Self::Untouched { .. } => ReadBack::No(format!(
-                "version {}: someone else changed it",
+                "version {}: someone else changed the record",
                 record.version.short()
             )),
             Self::Answered { request, state } => approval::answered(*request, *state, after),

@@ -56,7 +56,7 @@ impl Completion {
     fn of_failed_command(end: &str, after: &RecordFacts) -> Self {
         let rows = Agreement::of(&after.detail).sentence();
         let next = after.waiting_decision().map_or_else(
-            || "Running it again needs a new plan.".to_owned(),
+            || "Running the command again needs a new plan.".to_owned(),
             |decision| {
                 let until = time::clock(decision.not_after);
                 format!(

@@ -191,7 +191,7 @@ impl Proposal {
     }
 
     fn refuse(&mut self, why: &str) {
-        let why = format!("{why} Someone has to decide which one is right. Run unstuck triage.");
+        let why = format!("{why} Someone has to decide which record is right. Run unstuck triage.");
         *self = Self::unplanned(self.record.clone(), "refuse", why);
     }
 }

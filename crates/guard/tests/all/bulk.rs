@@ -206,7 +206,7 @@ fn what_is_no_plain_adopt_is_left_out_by_name() {
         ("key-004", "is: mark as failed"),
         ("key-005", "is: let the service retry"),
         ("key-006", "The latest look-up was made by lee"),
-        ("key-007", "It changed after it was marked"),
+        ("key-007", "The record changed after it was marked"),
         ("key-008", "no such record"),
     ] {
         assert!(

@@ -1,7 +1,9 @@
-//! Payments that an operator has decided and that wait for the team's service.
+//! Handles payments whose outcome an operator has decided, but which the payment service has not
+//! yet updated.
 //!
-//! Their rows still look stuck, but their outcome is known. While every stuck or unknown payment is one of them, a warning replaces
-//! the critical alarm. That alarm returns when a decision expires or another payment gets stuck.
+//! Their rows still look stuck, but their outcome is known. While this is true of every stuck or
+//! unknown payment, a warning replaces the critical alarm. That alarm returns when a decision
+//! expires or another payment gets stuck.
 
 use std::collections::HashSet;
 
@@ -17,13 +19,15 @@ use payments::time;
 
 const KEY: &str = "waiting_for_service";
 
-/// Returns the ids of the operations whose decision the service has yet to carry out.
+/// Returns the ids of the records for which the payment service has yet to carry out an operator's
+/// decision.
 pub fn operations(snapshot: &Snapshot) -> HashSet<&RecordId> {
     let waiting = waiting_for_service(snapshot).unwrap_or_default();
     waiting.into_iter().map(|decision| &decision.id).collect()
 }
 
-/// Replaces the alarms about stuck and unknown payments with one warning, if all of those payments are decided.
+/// Replaces the alarms about stuck and unknown payments with one warning, if an operator has
+/// already decided the outcome of all those payments.
 pub(super) fn replace_alarms(snapshot: &Snapshot, alarms: &mut Vec<Alarm>) {
     let decided = operations(snapshot);
     let is_covered = |signal| is_all_decided(snapshot, signal, &decided);
@@ -39,7 +43,8 @@ pub(super) fn replace_alarms(snapshot: &Snapshot, alarms: &mut Vec<Alarm>) {
     alarms.extend(warning(snapshot));
 }
 
-/// Whether every row that a signal counts is listed and decided. If the count or the list is missing, the answer is no.
+/// Returns true if an operator has decided every payment that the signal counts. Returns false if
+/// the count or the list of payments is not available.
 fn is_all_decided(snapshot: &Snapshot, signal: Signal, decided: &HashSet<&RecordId>) -> bool {
     let list = match signal {
         Signal::Stuck => &snapshot.stuck,
@@ -100,8 +105,8 @@ fn counted(waiting: &[&ResumeRequest]) -> String {
     }
 }
 
-/// Says how many decisions are waiting, unless the first alarm already does. The text has no full
-/// stop.
+/// Returns a remark, without a full stop, on how many decided payments are waiting for the payment
+/// service. Returns `None` if the first alarm already says so.
 pub fn remark(snapshot: &Snapshot, assessment: &Assessment) -> Option<String> {
     if assessment
         .shown()
@@ -117,7 +122,8 @@ pub fn remark(snapshot: &Snapshot, assessment: &Assessment) -> Option<String> {
 }
 
 impl Alarm {
-    /// Returns true for the warning about decisions that the service has yet to carry out.
+    /// Returns true if this alarm is about operators' decisions that the payment service has yet to
+    /// carry out.
     pub fn is_waiting_for_service(&self) -> bool {
         self.key == KEY
     }

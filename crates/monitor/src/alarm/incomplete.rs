@@ -9,8 +9,8 @@ use payments::money::{AtRisk, Count};
 use payments::payment::PaymentStatus;
 use payments::record::Record;
 
-/// Returns one alarm for each data warning, and one for all failed queries, which often fail
-/// together.
+/// Returns one alarm for each warning about incomplete data, and a single alarm for all failed
+/// queries, because queries often fail together.
 pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     let mut alarms: Vec<Alarm> = snapshot
         .warnings
@@ -41,8 +41,8 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     alarms
 }
 
-/// Counts a signal from its list, for use when the count query has failed. An empty list gives
-/// `None`.
+/// Counts the listed stuck or unknown payments, as a fallback when the count query has failed.
+/// Returns `None` if the list is empty.
 pub(super) fn listed(snapshot: &Snapshot, signal: Signal) -> Option<SignalCount> {
     let found: Vec<&Record> = match signal {
         Signal::Stuck => snapshot.stuck.value()?.iter().collect(),
@@ -65,8 +65,9 @@ pub(super) fn listed(snapshot: &Snapshot, signal: Signal) -> Option<SignalCount>
     })
 }
 
-/// Returns the money of all stuck and unknown payments. A payment is often both, so if the database
-/// gave no total, the larger of the two sums is a lower bound.
+/// Returns the total amount of all payments that are stuck or have an unknown outcome. A payment is
+/// often both, so if the database gave no total, the larger of the two sums is used as a lower
+/// bound.
 pub(super) fn at_risk(snapshot: &Snapshot) -> AtRisk {
     if let Some(at_risk) = &snapshot.at_risk {
         return at_risk.clone();

@@ -1,8 +1,9 @@
-//! Alarms for spikes of 409 and 422 responses.
+//! Alarms for spikes of HTTP 409 and 422 responses.
 //!
-//! A threshold in `[normal]` decides where there is one. Otherwise a spike is a rise compared with
-//! the previous hour, if enough of that hour was read. A 422 always indicates a bug, so one key or
-//! one client that stands out also counts. Without anything to compare with, no alarm is raised.
+//! If `[normal]` sets a threshold, a spike is a share above it. Otherwise a spike is a rise
+//! compared with the previous hour, if enough of that hour was read. A 422 always indicates a bug,
+//! so many of them for one key or one client also count. Without anything to compare with, no alarm
+//! is raised.
 
 use std::collections::BTreeMap;
 
@@ -12,27 +13,31 @@ use payments::ids::Scope;
 use payments::rates::{Minute, Rates};
 use payments::time::{Instant, Seconds};
 
-/// The period in which spikes are detected. The Overview and tab 4 show the same five minutes.
+/// The time window in which spikes are detected. The Overview and Conflicts screens show the same
+/// five minutes.
 const WINDOW: Seconds = Seconds(300);
-/// The fewest responses that count as a spike, whatever their share.
+/// The minimum number of 409 or 422 responses for a spike, however large their share is.
 const FEWEST_RESPONSES: u64 = 10;
 /// The smallest share of all responses that counts as a spike, in tenths of a percent.
 const SMALLEST_SHARE: u64 = 50;
-/// A rise counts when the share is this many times that of the previous hour.
+/// The factor by which the share of errors must have grown since the previous hour to count as a
+/// spike.
 const RISE_FACTOR: u64 = 3;
-/// The fewest responses in the previous hour that allow a comparison.
+/// The minimum number of responses that the previous hour needs to serve as a baseline.
 const FEWEST_TO_COMPARE: u64 = 100;
-/// The number of 422 responses for a single key that raises an alarm.
+/// The number of 422 responses for a single idempotency key that raises an alarm.
 const REFUSALS_OF_ONE_KEY: u64 = 5;
 
 /// The reason why a count of responses is a spike.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum SpikeReason {
-    /// The share exceeds this threshold from `[normal]`, in tenths of a percent.
+    /// The share of errors exceeds the threshold from `[normal]`. The value is that threshold, in
+    /// tenths of a percent.
     AboveNormal(u64),
-    /// The share is several times this share of the previous hour, in tenths of a percent.
+    /// The share of errors is several times that of the previous hour. The value is the earlier
+    /// share, in tenths of a percent.
     Rose(u64),
-    /// One key of this client was refused repeatedly.
+    /// Requests with one idempotency key of this client were refused repeatedly.
     OneKey(Scope),
     /// Most of the refused requests came from this client.
     OneClient(Scope),
@@ -60,7 +65,8 @@ pub(super) fn mismatches(snapshot: &Snapshot, normals: &Normals) -> Option<Alarm
     ))
 }
 
-/// Detects a spike of 409 responses, which mean that a key is still in use.
+/// Detects a spike of 409 responses, which mean that an earlier request with the same idempotency
+/// key is still in progress.
 pub(super) fn conflicts(snapshot: &Snapshot, normals: &Normals) -> impl Iterator<Item = Alarm> {
     let now = snapshot.db_now;
     let found = snapshot.rates.value().and_then(|rates| {
@@ -125,7 +131,8 @@ fn one_client(rates: &Rates, now: Instant, offenders: &[Offender]) -> Option<Spi
         .then(|| SpikeReason::OneClient(client.clone()))
 }
 
-/// Returns true if both the count and the share are high enough for an alarm.
+/// Returns true if both the number of errors and their share of all responses are high enough for
+/// an alarm.
 fn is_significant(sum: Minute, pick: fn(Minute) -> u64) -> bool {
     pick(sum) >= FEWEST_RESPONSES
         && sum
@@ -189,8 +196,8 @@ mod tests {
         DateTime::from_timestamp(1_800_000_000, 0).unwrap()
     }
 
-    /// Builds rates from the counts of requests and errors in the last minute and in one minute
-    /// half an hour ago.
+    /// Builds response rates from two `(requests, errors)` pairs: one for the last minute, and one
+    /// for a minute half an hour ago.
     fn rates(last: (u64, u64), earlier: (u64, u64)) -> Rates {
         let mut rates = Rates::default();
         for ((requests, mismatch), ago) in [(last, 60), (earlier, 1800)] {

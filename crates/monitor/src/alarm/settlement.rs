@@ -1,4 +1,5 @@
-//! The alarm for open breaks between the loaded settlement reports and the database.
+//! The alarm for unresolved differences (breaks) between the loaded settlement reports and the
+//! database.
 
 use super::{Alarm, Level};
 use crate::snapshot::Snapshot;
@@ -6,7 +7,8 @@ use payments::settlement::{Break, BreakKind};
 
 const KEY: &str = "settlement";
 
-/// A charge that no payment records is critical. The other kinds can be a matter of timing or fees.
+/// Returns the alarm for open settlement breaks, if there are any. It is critical if a charge has
+/// no payment row, and otherwise a caution, because timing or fees can explain other breaks.
 pub(super) fn alarm(snapshot: &Snapshot) -> Option<Alarm> {
     let open = &snapshot.reconciliation.value()?.breaks;
     let since = open
@@ -33,7 +35,8 @@ pub(super) fn alarm(snapshot: &Snapshot) -> Option<Alarm> {
 }
 
 impl Alarm {
-    /// Returns true for the alarm about settlement breaks.
+    /// Returns true if this alarm is about differences between the settlement reports and the
+    /// database.
     pub fn is_settlement(&self) -> bool {
         self.key == KEY
     }

@@ -1,4 +1,5 @@
-//! Combines stuck payments and those with an unknown outcome into one alarm that counts each once.
+//! Combines stuck payments and payments with an unknown outcome into one alarm, which counts each
+//! payment once.
 
 use super::{Alarm, Level, incomplete};
 use crate::cause::DAY;
@@ -6,10 +7,11 @@ use crate::snapshot::{Signal, Snapshot};
 use payments::money::{AtRisk, Count};
 use payments::time::{Instant, Seconds};
 
-/// The period in which 409 responses are looked for. It is the same as for spikes.
+/// The time window that is searched for 409 responses. Spike detection uses the same window.
 const WINDOW: Seconds = Seconds(300);
 
-/// Returns the combined alarm, or `None` if neither signal has raised one.
+/// Merges the alarms about stuck payments and about unknown outcomes into one. Returns `None` if
+/// neither was raised.
 pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> Option<Alarm> {
     let of = |signal| alarms.iter().find(|alarm| alarm.signal == Some(signal));
     let (stuck, unknown) = (of(Signal::Stuck), of(Signal::Unknown));
@@ -78,8 +80,8 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
     })
 }
 
-/// Returns the creation time of the oldest record of the last day. Older ones say nothing about
-/// when an incident began.
+/// Estimates when the incident began, as the creation time of the oldest unresolved record of the
+/// last 24 hours. Older records are ignored.
 fn incident_start(snapshot: &Snapshot) -> Option<Instant> {
     let day = DAY.before(snapshot.db_now);
     let listed = snapshot
@@ -94,7 +96,7 @@ fn incident_start(snapshot: &Snapshot) -> Option<Instant> {
         .min()
 }
 
-/// Tells an exact count from a lower bound that was taken from a list.
+/// The origin of a number: an exact count, or the length of a list, which is only a lower bound.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Source {
     Count,

@@ -6,8 +6,8 @@ use crate::snapshot::Snapshot;
 use payments::live::is_live_rule;
 use payments::rule::{RuleReport, RuleState, Severity};
 
-/// The wording for each built-in rule: its id, the singular, the plural, and the words that follow
-/// the amount. Other rules are described by their own sentence.
+/// The alarm texts of the built-in rules. Each row has the rule's id, the singular text, the plural
+/// text, and the words that follow the amount. Custom rules use their own description.
 #[rustfmt::skip]
 const WORDING: &[(&str, &str, &str, &str)] = &[
     ("I1", "order was paid more than once", "orders were paid more than once", "too much"),

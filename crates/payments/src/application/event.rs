@@ -50,7 +50,7 @@ impl ChargeEvent {
             EventId::Found(id) => format!("event {id} ({kind}) again."),
             EventId::NotListed => unnamed(" Its id was not found; the event may be too old."),
             EventId::Forbidden => {
-                unnamed(" To see its id here, give the API key permission to read events.")
+                unnamed(" To see the event's id, give the API key permission to read events.")
             }
             EventId::NotKnown => unnamed(""),
         };

@@ -320,8 +320,8 @@ fn wrong_link(subject: &Subject, pairs: &[Pair<'_>]) -> Option<String> {
     };
     Some(format!(
         "Recent paid charges do not have our {column} in the field {field}; {} has \
-         {present}. Correct `links` in [providers.{}], or remove it so that unstuck detects \
-         the links itself.",
+         {present}. Correct `links` in [providers.{}], or remove `links` so that unstuck \
+         detects the fields itself.",
         example.charge.provider_ref, subject.provider
     ))
 }

@@ -83,8 +83,9 @@ pub enum Problem {
     )]
     TooManyCharges,
     #[error(
-        "the filter leaves out every recent charge that a payment stores, such as {example}, so it would hide unrecorded ones too. \
-         Correct `compare_only` or `compare_except` in [policy]"
+        "the filter leaves out every recent charge that a payment stores, such as {example}, \
+         so it would also hide charges that no payment records. Correct `compare_only` or \
+         `compare_except` in [policy]"
     )]
     FilterHidesOurs { example: ProviderRef },
 }

@@ -149,7 +149,8 @@ const RULES: [(&str, Severity, &str, &str); 5] = [
         "P4",
         Severity::Caution,
         "Our database shows the provider's refunds and disputes.",
-        "Record it in your application, or acknowledge the finding with :acknowledge.",
+        "Record the refund or dispute in your application, or acknowledge the finding with \
+         :acknowledge.",
     ),
     (
         "P5",
@@ -182,7 +183,7 @@ pub fn rule_reports(
             severity,
             cadence: Seconds(60),
             next: next.to_owned(),
-            file: format!("the provider (requests last time: {requests})"),
+            file: format!("the provider (API requests in the previous round: {requests})"),
         },
         state: rule_state(id, summaries, unfinished, now),
     };

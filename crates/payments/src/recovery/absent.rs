@@ -22,7 +22,8 @@ impl Case<'_> {
         if self.detail.record.recovery_point == Some(RecoveryPoint::Charged) {
             return Decision::refuse(
                 14,
-                "The record says that it was charged, but the provider shows no charge.",
+                "The record says that the payment was charged, but the provider shows no \
+                 charge.",
                 HAND_OVER,
             );
         }
@@ -42,9 +43,9 @@ impl Case<'_> {
         let Some(last_attempt) = self.detail.last_possible_attempt(self.policy) else {
             return Decision::refuse(
                 16,
-                "NOT FOUND, but our database does not show how late the payment may have \
-                 been sent.",
-                "Escalate it, or set last_send_after in [policy] and look up again.",
+                "NOT FOUND, but our database does not show the latest time at which the \
+                 payment may have been sent.",
+                "Escalate the record, or set last_send_after in [policy] and look up again.",
             );
         };
         if let NotFound::NotYet { why, look_again } = not_found(
@@ -60,7 +61,7 @@ impl Case<'_> {
             (self.terms.key_retention, self.detail.record.first_key_use)
         else {
             let why = "There is no charge, but it is not known how long the provider remembers the \
-                 key.";
+             idempotency key.";
             return Decision::refuse(17, why, HAND_OVER);
         };
         let window_end = retention.after(first_use);
@@ -121,6 +122,6 @@ impl Case<'_> {
             ));
         }
         (siblings.len() >= MOST_SIBLINGS)
-            .then(|| "this order has more payments than unstuck reads".to_owned())
+            .then(|| "this order has too many payments for unstuck to read them all".to_owned())
     }
 }

@@ -143,7 +143,7 @@ impl Found<'_> {
             Decision::refuse(
                 11,
                 why,
-                "Escalate it, so that it is captured or cancelled before then.",
+                "Escalate the record, so that the hold is captured or cancelled before then.",
             )
         } else {
             Decision::wait(12, why, self.soon())
@@ -388,7 +388,7 @@ impl Found<'_> {
                 9,
                 why,
                 "If your service writes a payment row, map `record` on the payments. \
-                 Otherwise escalate it.",
+                 Otherwise escalate the record.",
             ));
         }
         (needs_order && detail.record.order.is_none()).then(|| {
@@ -423,8 +423,8 @@ impl Found<'_> {
         let name = &declined.provider_ref;
         let Some(settled) = self.settles_at() else {
             let why = format!(
-                "{name} was declined, but our database does not show how late the payment \
-                 may have been sent again."
+                "{name} was declined, but our database does not show the latest time at \
+                 which the payment may have been sent again."
             );
             return Decision::refuse(13, why, HAND_OVER);
         };

@@ -73,8 +73,8 @@ pub fn not_found<'e>(
     }
     if !could_not_miss(latest) {
         return not_yet(
-            "NOT FOUND, but this look-up can miss a charge, so it does not prove that there \
-             is none."
+            "NOT FOUND, but this kind of look-up can miss a charge, so it does not prove \
+             that there is none."
                 .to_owned(),
             next,
         );

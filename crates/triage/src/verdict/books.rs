@@ -152,7 +152,7 @@ pub(super) fn sort(case: &Case) -> Books<'_> {
         // A charge with none of our ids is assigned to the case's purchase, if there is only one.
         if at.is_none() && one.source == Source::Told && case.charges.is_some() {
             one.doubt = one.doubt.or(Some(
-                "a charge in a settlement report or an event has none of our ids",
+                "a charge in a settlement report or a provider event has none of our ids",
             ));
         }
         let at = at

@@ -19,7 +19,7 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
             );
         }
         Some(Calibration::Failed { why }) => one.cannot_rule_out_a_charge(format!(
-            "An empty response from the provider proves nothing here. {}.",
+            "An empty response from the provider proves nothing in this case. {}.",
             why.trim_end_matches('.')
         )),
     }

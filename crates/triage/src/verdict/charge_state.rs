@@ -469,8 +469,8 @@ fn add_events<'a>(
                     name = only;
                     if let Some(seen) = all.get_mut(name) {
                         seen.doubt = Some(
-                            "an event names a charge by another id, which is most likely the \
-                             same charge",
+                            "a provider event names a charge by another id, which is most \
+                             likely the same charge",
                         );
                     }
                 }

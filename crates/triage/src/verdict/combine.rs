@@ -223,7 +223,7 @@ fn may_be_one(paid: &[&Purchase<'_>]) -> Option<String> {
         let failed = first.requests.iter().copied().any(was_an_error)
             && !first.requests.iter().copied().any(was_good);
         let why = match (same, soon, failed) {
-            (true, _, true) => "the customer was shown an error for the first one",
+            (true, _, true) => "the customer was shown an error for the first purchase",
             (true, true, false) => "they have the same amount and were paid within seconds",
             (true, false, false) | (false, ..) => return None,
         };

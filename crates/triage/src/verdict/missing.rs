@@ -21,8 +21,8 @@ pub(super) fn sources(case: &Case) -> Vec<String> {
         ),
         (
             case.requests.is_none(),
-            "the client's requests. They would show whether it used a new key, and which \
-             responses it got",
+            "the client's requests. They would show whether the client used a new key, and \
+             which responses it got",
         ),
         (
             case.transitions.is_none(),
@@ -31,7 +31,7 @@ pub(super) fn sources(case: &Case) -> Vec<String> {
         ),
         (
             case.webhooks.is_none(),
-            "the provider's events. They would show what it reported by webhook",
+            "the provider's events. They would show what the provider reported by webhook",
         ),
         (
             case.settlements.is_none(),

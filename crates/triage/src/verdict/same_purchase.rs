@@ -85,8 +85,8 @@ pub(super) fn relation(
     }
     if all_different(standing, asked_for) {
         return Relation::NotKnown(
-            "the order's total. The amounts differ, and our database shows each as paid \
-             under its own key",
+            "the order's total. The amounts differ, and our database shows each charge as \
+             paid under its own key",
         );
     }
     match books.case.order_paid {
@@ -98,7 +98,7 @@ pub(super) fn relation(
     }
     if keys_name_parts(purchase, standing) {
         return Relation::NotKnown(
-            "the order's total. The keys name parts or periods of the order",
+            "the order's total. The idempotency keys suggest instalments or billing periods",
         );
     }
     if apart >= A_PERIOD {

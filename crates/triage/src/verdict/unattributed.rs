@@ -42,9 +42,9 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
     let named = charges.iter().take(NAMED);
     one.because.extend(named.map(|(why, charge)| {
         let conclusion = match why {
-            None => "It may belong to this customer or to anyone else.",
-            Some(RuledOut::OtherPayer) => "Another customer or card made it.",
-            Some(RuledOut::OtherAmount) => "Its amount differs from this order's.",
+            None => "The charge may belong to this customer or to anyone else.",
+            Some(RuledOut::OtherPayer) => "Another customer or card made this charge.",
+            Some(RuledOut::OtherAmount) => "The charge's amount differs from this order's.",
             Some(RuledOut::NoMoney) => "No money was charged.",
         };
         format!("{} {conclusion}", describe(charge))

@@ -31,7 +31,7 @@ pub fn running(world: &World, bulk: &Many, steps: &Steps, now: Now) -> Vec<Line>
         .is_some_and(|armed| armed.progress() == Progress::Canary);
     let mut lines = vec![match steps.phase {
         Phase::Acting => Line::new(Role::Write, " SENT ").then(format!(
-            "  {} of {all}: waiting for the response and the verification.",
+            "  {} of {all}: waiting for the database to respond, then verifying.",
             ended.saturating_add(1)
         )),
         Phase::Checking => Line::plain(format!(
@@ -42,7 +42,8 @@ pub fn running(world: &World, bulk: &Many, steps: &Steps, now: Now) -> Vec<Line>
             let rules = world.snapshot().map_or(&[][..], |s| &s.rules);
             let unread = bulk.armed.as_ref().map_or(0, |armed| armed.unread(rules));
             Line::new(Role::Info, format!(" i {CANARY_DONE} ")).then(format!(
-                "The rules are checked again before the rest start; {unread} still to check."
+                "The rules are checked again before the other records start; {unread} still \
+                 to check."
             ))
         }
         _ => {
@@ -139,7 +140,7 @@ pub fn result(world: &World, bulk: &Many) -> Vec<Line> {
     // Groups that need attention come first.
     let groups: [(&str, Belongs); 3] = [
         (broken, |entry| !is_done(entry) && entry.end.is_some()),
-        ("NOT STARTED: nothing was sent for these", |entry| {
+        ("NOT STARTED: nothing was sent for these records", |entry| {
             entry.end.is_none()
         }),
         ("DONE", is_done),
@@ -197,8 +198,8 @@ fn left_to_service(world: &World, done: &[&Entry]) -> Vec<Line> {
         .and_then(guard::record_facts::RecordFacts::awaited_instruction)
         .map(|_| {
             Line::plain(
-                "   Each record shows your application's step. To print them all, run: unstuck \
-         resume --all",
+                "   Each record shows what your application must do. To print all steps, \
+                 run: unstuck resume --all",
             )
         });
     std::iter::once(count)
@@ -239,7 +240,7 @@ fn answers(done: &[&Entry]) -> impl Iterator<Item = Line> {
 fn what_now(world: &World, bulk: &Many) -> String {
     match bulk.request {
         BulkRequest::LookUp => {
-            "Press Enter to close. NEXT on tabs 2, 3 and 7 shows each record's next step."
+            "Press Enter to close. Tabs 2, 3 and 7 show each record's next step under NEXT."
                 .to_owned()
         }
         BulkRequest::Adopt => {

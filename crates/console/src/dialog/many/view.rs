@@ -106,7 +106,7 @@ fn plan_lines(world: &World, bulk: &Many, plan: &BulkPlan, width: usize, now: No
                     .div_ceil(1_000),
             );
             lines.push(Line::new(Role::Key, "Enter").then(format!(
-                " looks up all of them, in about {}. This is read-only.",
+                " looks up all these records, in about {}. This is read-only.",
                 words(takes)
             )));
         }
@@ -179,7 +179,7 @@ fn terms(world: &World, request: BulkRequest, plan: &BulkPlan) -> Vec<Line> {
     let wording = plan.plans().first().map(Plan::wording);
     let (each, stops) = match request {
         BulkRequest::LookUp => (
-            "GET requests only; stores the result; 2 a second at most".to_owned(),
+            "GET requests only, at most 2 per second; stores the result".to_owned(),
             "3 look-ups without a response, a database refusal or outage, or Esc".to_owned(),
         ),
         BulkRequest::Adopt => {
@@ -188,7 +188,7 @@ fn terms(world: &World, request: BulkRequest, plan: &BulkPlan) -> Vec<Line> {
                 .map_or(0, |s| Baseline::from_rules(&s.rules).len());
             let all = world.snapshot().map_or(0, |s| s.rules.len());
             (
-                format!("{}; 1 a second at most", effects(plan)),
+                format!("{}; at most 1 record per second", effects(plan)),
                 format!(
                     "a change that cannot be verified, a new rule violation ({known} of \
                      {all} rules can be checked), or Esc"

@@ -118,12 +118,12 @@ pub fn glass_lines(one: &One) -> Vec<Line> {
     };
     vec![
         Line::new(Role::Critical, "!! BREAK GLASS  Nobody approved this.")
-            .then(" You mark the payment as paid on your own look-up alone."),
+            .then(" You are about to mark the payment as paid, based only on your own look-up."),
         Line::new(
             Role::Critical,
             format!(
-                "   Logged permanently, in red: you, the incident, and that {} was not \
-                 decided.",
+                "   The audit log permanently shows, in red, your name, the incident, and \
+                 that {} was not decided.",
                 request.number
             ),
         ),
@@ -154,11 +154,11 @@ pub fn send_lines(words: &Words, plan: &Plan, context: &Context, now: Now) -> Ve
         ),
         row(
             "TIME LIMIT",
-            "they have 30 minutes to decide, unless your database sets another limit",
+            "the approver has 30 minutes to decide, unless your database sets another limit",
         ),
         row(
             "AFTER APPROVAL",
-            "you look up again and have 2 minutes to act, unless another limit is set",
+            "look the payment up again and act within 2 minutes (the default limit)",
         ),
         Line::empty(),
         Line::new(Role::Key, "Enter")
@@ -329,14 +329,14 @@ pub fn next_lines(way: PlanGoal, asked: Option<&ApprovalRequest>) -> Vec<Line> {
                  reports the decision."
                     .to_owned(),
                 "Then look up again (press a, then l) and resume (a, then r). The approval \
-                 applies if the result is the same."
+                 applies if the look-up's result is the same."
                     .to_owned(),
             ]
         }
         PlanGoal::Approve => {
             vec![
-                "Your approval changed nothing yet. The requester looks up again and runs \
-                 the plan."
+                "Your approval changed nothing yet. The requester must look the payment up \
+                 again and run the plan."
                     .to_owned(),
             ]
         }

@@ -58,7 +58,7 @@ pub fn lines(
         (_, Request::LookUp) => "Nothing was charged and no state was changed.".to_owned(),
         (PlanGoal::Act | PlanGoal::BreakGlass, _) => {
             format!(
-                "{}: writing is off again. It was on for this plan only.",
+                "{}: writing is off again. It was enabled only for this action.",
                 environment.kind.band()
             )
         }

@@ -66,8 +66,8 @@ pub fn note(note: Note) -> &'static str {
     match note {
         Note::Replayed => "A retry received the stored response and charged nothing.",
         Note::HoldOnly => {
-            "The other statement line is an authorisation hold that was never captured, so \
-             it was not charged."
+            "The other statement line is an authorisation hold that was never \
+             captured, so it was not charged."
         }
         Note::DeclinedBefore => "An earlier attempt was declined.",
         Note::Refunded => "Another charge was made and then refunded.",
@@ -88,7 +88,7 @@ pub fn confidence(confidence: Confidence) -> (Role, &'static str, &'static str) 
         Confidence::Medium => (
             Role::Caution,
             "MEDIUM",
-            "nothing contradicts this, but a source that would prove it is missing.",
+            "nothing contradicts this verdict, but the evidence to confirm it is missing.",
         ),
         Confidence::Low => (
             Role::Unknown,

@@ -74,7 +74,7 @@ impl Others {
     pub fn refunds(&self, asked: &RecordId, now: Now) -> Out {
         let said = format!(
             "Looking up every case of the last {}. Keep the console open until a notice \
-             names the file.",
+             shows where the list of refunds was saved.",
             self.windows[0].1
         );
         Out::info(said, now).and([Effect::Ticket(TicketWish::Refunds(

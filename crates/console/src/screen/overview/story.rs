@@ -423,7 +423,7 @@ impl Story {
             .map_or(0, Count::least);
         let whom_about = match waiting.len() {
             listed if usize::try_from(counted).is_ok_and(|all| all > listed) => {
-                format!("ask {whom} about the {listed} oldest")
+                format!("ask {whom} about the {listed} oldest payments")
             }
             1 => format!("ask {whom} about this payment"),
             all => format!("ask {whom} about all {all}"),

@@ -29,11 +29,11 @@ fn advice(one: &Break) -> (&'static str, &'static str) {
     match (one.kind, one.record.is_some()) {
         (BreakKind::Orphan, true) => (
             "The provider has a charge that our database does not have.",
-            "Press Enter to open the record, then l to look it up. If the charge is ours, a \
-             resume marks the payment as paid.",
+            "Press Enter to open the record, then l to look it up. If the charge is ours, \
+             resuming the record marks the payment as paid.",
         ),
         (BreakKind::Orphan, false) => (
-            "The provider has a charge for which we know no record.",
+            "The provider has a charge that matches none of our records.",
             "Search tab 7 for the provider id or the order, then ask who owns the provider \
              account. Press y to copy this break, or e to export all.",
         ),
@@ -43,8 +43,8 @@ fn advice(one: &Break) -> (&'static str, &'static str) {
              up.",
         ),
         (BreakKind::Missing, false) => (
-            "Our database has a payment that is not in the report, and we know no record for \
-             it.",
+            "Our database has a payment that is not in the report and has no known \
+             idempotency record.",
             "It may be in the next report. Press y to copy the break, or search for the \
              payment with :find.",
         ),

@@ -107,7 +107,9 @@ fn stamp(world: &World, at: Instant, start: Option<Instant>) -> String {
 fn charge_line(hit: &Observed, detail: &RecordDetail) -> Line {
     let owner = match hit.owner(detail) {
         ChargeOwner::ThisPayment => "ours: has our key, payment id or provider id".to_owned(),
-        ChargeOwner::ThisOrder => "same order, another key: never used to mark as paid".to_owned(),
+        ChargeOwner::ThisOrder => {
+            "same order, other key: cannot mark this payment as paid".to_owned()
+        }
         ChargeOwner::Another { theirs } => format!("not ours: belongs to {theirs}"),
         ChargeOwner::Contested { ours, theirs } => {
             format!("has our {ours}, but belongs to {theirs}")

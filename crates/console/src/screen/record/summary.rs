@@ -50,7 +50,7 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
     if let Some(decision) = decision::waiting(world, &record.id).filter(|_| !is_held) {
         return (
             format!(
-                "{here} here, and waiting for your service to {}.",
+                "{here} in your database, and waiting for your service to {}.",
                 decision.task()
             ),
             vec![format!("The decision charges nothing. {NOT_BY_HAND}")],
@@ -100,8 +100,8 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
                 let money = one.money();
                 return (
                     format!(
-                        "{here} here, CAPTURED at {provider}. {money} was charged once, but \
-                         our database does not show it yet."
+                        "{here} in our database, CAPTURED at {provider}. {money} was charged \
+                         once, but that is not recorded yet."
                     ),
                     vec![format!(
                         "{NOT_BY_HAND} Do not refund before the record is finished, or the \
@@ -112,7 +112,9 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
             Class::Failed => {
                 let money = record.money.clone().unwrap_or_else(|| one.money());
                 return (
-                    format!("{here} here, DECLINED at {provider}. {money} was not charged."),
+                    format!(
+                        "{here} in our database, DECLINED at {provider}. {money} was not charged."
+                    ),
                     vec![
                         "Resume marks the payment as failed, and the client gets the decline \
                          as its final response."
@@ -132,8 +134,8 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
         ([one], _) => {
             return (
                 format!(
-                    "{here} here, for {money}. {provider} has {} {} for {}, which does not \
-                     decide this payment.",
+                    "{here} in our database, for {money}. {provider} has {} {} for {}, which \
+                     does not settle the outcome.",
                     one.provider_ref,
                     one.class.word(),
                     one.money()
@@ -148,7 +150,8 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
         (several, _) => {
             return (
                 format!(
-                    "{here} here, for {money}. {provider} has {} charges that moved money.",
+                    "{here} in our database, for {money}. {provider} has {} charges that \
+                     moved money.",
                     several.len()
                 ),
                 vec![format!(
@@ -348,9 +351,9 @@ fn while_handed_back(world: &World, id: &RecordId, now: Now) -> Option<&'static 
         ResumeState::Waiting => {
             Some("wait for the recoverer, or withdraw the request (press a, then w).")
         }
-        ResumeState::Unanswered => {
-            Some("make that call, then wait. Or press a, then w to withdraw or h to escalate.")
-        }
+        ResumeState::Unanswered => Some(
+            "call the recoverer's owner, then wait. Or press a, then w to withdraw or h to escalate.",
+        ),
         ResumeState::Taken if leased => Some("wait for the recoverer."),
         // The recoverer's lease expired without a result, so the provider's data decides.
         ResumeState::Taken

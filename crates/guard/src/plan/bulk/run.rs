@@ -140,13 +140,13 @@ impl BulkArmed {
         if facts.detail.record.id != *id {
             return Err(Refused::new(
                 "The record that was read is not the next one in the batch.",
-                "Nothing was sent for it. Make a new plan.",
+                "Nothing was sent for that record. Make a new plan.",
             ));
         }
         if now.0 < self.started_at || now.0 > RUN_LIFE.after(self.started_at) {
             let late = Refused::new(
                 "The batch was confirmed too long ago.",
-                "Make a new plan for the rest.",
+                "Make a new plan for the remaining records.",
             );
             return Err(self.stopped.insert(late).clone());
         }
