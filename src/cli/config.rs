@@ -298,7 +298,7 @@ fn whole(
 fn normals(mut section: Section<'_>) -> Normals {
     const ALIASES: [Alias; 2] = [aliases::HANDED_OVER, aliases::ANSWERS];
     let mut normals = Normals::new();
-    let mut words = Signal::ALL.map(Signal::word).to_vec();
+    let mut words = Signal::ALL.map(Signal::as_str).to_vec();
     words.extend(["409", "422", "503", "answers"]);
     for alias in ALIASES {
         section.name_in_use(alias);

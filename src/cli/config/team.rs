@@ -62,7 +62,7 @@ fn table<T>(
 
 fn runbook(name: &str, text: &str) -> Result<String, String> {
     let alarms = [
-        &Signal::ALL.map(Signal::word)[..],
+        &Signal::ALL.map(Signal::as_str)[..],
         &["409", "422", "recoverer", aliases::HANDED_OVER.alias],
     ]
     .concat();
