@@ -205,7 +205,10 @@ fn a_record_that_changed_in_between_stops_the_run_and_nothing_else_is_sent() {
     );
     shows(&console, "STOPPED AT, 1");
     shows(&console, "NOT SENT");
-    shows(&console, "NOT STARTED: nothing was sent for these, 1");
+    shows(
+        &console,
+        "NOT STARTED: nothing was sent for these records, 1",
+    );
     assert_eq!(
         console.model.world.marks.len(),
         2,
@@ -214,7 +217,7 @@ fn a_record_that_changed_in_between_stops_the_run_and_nothing_else_is_sent() {
     console.keys("nr");
     console.run_for(9);
     assert_eq!(console.acts, 1, "n only plans");
-    shows(&console, "It changed after it was marked");
+    shows(&console, "changed after it was marked");
 }
 
 #[test]

@@ -104,7 +104,7 @@ fn what_is_normal_is_not_called_nothing() {
     };
     let calm = alarm::assess(&snapshot, &normals).all_clear;
     assert!(
-        calm.starts_with("No more stuck or unknown payments than is normal"),
+        calm.starts_with("The number of stuck or unknown payments is within the normal limits"),
         "{calm}"
     );
 }

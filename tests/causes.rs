@@ -136,7 +136,7 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
     };
     snapshot.signals_off.insert(
         Signal::Pending,
-        "open payments are counted under Unknown".to_owned(),
+        "open payments count as unknown outcomes".to_owned(),
     );
     let expected = [
         (

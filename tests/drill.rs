@@ -184,7 +184,7 @@ fn after_a_hand_back_the_coach_says_that_the_service_may_charge() {
         .expect(stuck_records().remove(0).id, None);
     says(
         &console,
-        "The service may charge now, once. Do not charge by hand.",
+        "Your service may now charge once. Do not charge by hand.",
     );
 }
 
@@ -238,7 +238,10 @@ fn what_cannot_be_finished_yet_is_left_with_its_next_step() {
         absence: Absence::Consistent,
         why: "no charge with this key".into(),
     };
-    says(console.keys("2<Enter>l<Enter>"), "Nothing is certain yet.");
+    says(
+        console.keys("2<Enter>l<Enter>"),
+        "The outcome is not certain yet.",
+    );
     tells(&console, "7Q4K91 EUR 128.40; next: wait");
 }
 
@@ -270,7 +273,7 @@ fn an_intent_without_an_outcome_is_not_known_in_the_debrief() {
 fn typed_deletes_and_pressed_ones_are_counted_and_nothing_else_is() {
     tells(
         finishing().keys("2<Del><Esc>x:delete<Enter><Esc>dd<BS>"),
-        "- try to delete (attempts: 3)",
+        "- try to delete a record (attempts: 3)",
     );
 }
 

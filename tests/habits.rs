@@ -185,7 +185,11 @@ fn mistakes_in_a_teams_sections_are_named_with_their_line() {
         &[],
         "n cannot be used for \"up\" because it is already bound to \"down\"",
     );
-    is_refused("[keys]\nresume = \"n\"", &[], "keys of actions are fixed");
+    is_refused(
+        "[keys]\nresume = \"n\"",
+        &[],
+        "keys that act on payments are fixed",
+    );
     is_refused(
         "[links]\nlogs = \"https://l/{ordr}\"",
         &[],
@@ -355,7 +359,7 @@ fn more_than_25_are_looked_up_after_one_question_and_one_that_changes_stops_no_o
     console
         .keys("2L")
         .shows("30 records")
-        .shows("Enter looks up all of them, in about 15s");
+        .shows("Enter looks up all these records, in about 15s");
     assert_eq!(console.lookups, 0);
     console
         .records
@@ -467,7 +471,7 @@ async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_said() {
     Console::showing(told).shows("21 s earlier   deploy checkout 7.1");
     for (command, why) in [
         ("exit 4", "exit status: 4"),
-        ("echo yesterday a b", "line 1 in a form other than"),
+        ("echo yesterday a b", "an invalid line (line 1)"),
         ("yes", "more than 1 MiB"),
     ] {
         assert!(

@@ -191,7 +191,7 @@ fn the_list_says_since_when_and_the_record_says_the_same() {
     console.keys("<Enter>");
     shows(
         &console,
-        "i Released for retry 41s  hb_7 by dana: waiting for the recoverer, until 14:17:47Z (14m",
+        "i Released for retry 41s ago  hb_7 by dana: waiting for the recoverer, until 14:17:47Z (14m",
     );
     shows(
         &console,
@@ -201,7 +201,7 @@ fn the_list_says_since_when_and_the_record_says_the_same() {
     shows(&console, "! NOT CLAIMED  hb_7 was released for retry 41s");
     shows(
         &console,
-        "last active 11m01s ago: attempt 3 timed out, 6 records. Call whoever runs it.",
+        "last reported 11m01s ago: attempt 3 timed out, 6 records. Call whoever runs it.",
     );
     console.keys("<Esc>");
     shows(&console, "UNCLAIMED 41s");
@@ -323,9 +323,9 @@ fn a_database_that_is_away_leaves_it_not_known_and_never_finished() {
         &console,
         "? Released to the service, state NOT KNOWN  hb_7: the data is stale.",
     );
-    shows(&console, "Last seen taken at 14:03:2");
+    shows(&console, "Last seen claimed at 14:03:2");
     console.wait(3_600);
-    shows(&console, "Last seen taken at");
+    shows(&console, "Last seen claimed at");
     shows_not(&console, "FINISHED");
     console.keys("<Esc>");
     shows(&console, "released ?");
@@ -410,7 +410,7 @@ fn one_that_vanishes_is_not_known_and_told_once() {
     );
     shows(&console, "released ?");
     console.keys("<Enter>");
-    shows(&console, "the database no longer lists it");
+    shows(&console, "the database no longer lists the request");
     shows_not(&console, "FINISHED");
     console.wait(9);
     console.poll(with(&[], console.now.0));
@@ -731,7 +731,7 @@ fn a_demo_shows_the_way_to_its_second_seat_and_nobody_else_has_one() {
     console.keys(":second<Enter>");
     assert_eq!(
         notice(&console),
-        "The :second command works only in a demo. Here, the approver starts their own console."
+        "The :second command works only in a demo. On a real database, the approver starts their own console."
     );
     console.model.world.setup.second = SecondOperator::Here;
     console.keys(":second<Enter>");

@@ -191,7 +191,7 @@ fn o_sorts_and_a_poll_does_not_move_rows() {
 fn enter_opens_the_record_when_there_is_one_and_the_menu_acts_on_it() {
     let mut console = at_six(incident());
     console.keys("<Enter>");
-    shows(&console, "This break has no known record.");
+    shows(&console, "No record is known for this break.");
     console.keys("a");
     shows(&console, "Select a record first.");
     assert!(console.model.dialog.is_none());

@@ -143,7 +143,7 @@ fn with_marks_the_menu_is_theirs_and_a_record_page_still_acts_on_one() {
     let mut console = three_marked("dark");
     console.keys("a");
     shows(&console, "Actions for the 3 MARKED (PROD)");
-    shows(&console, "Other actions need one record");
+    shows(&console, "For other actions, close this menu");
     console.keys("<Enter>o");
     assert_eq!(
         (flow(&console).progress(), console.lookups),

@@ -47,13 +47,13 @@ fn the_oom_kill_drill_is_played_to_its_debrief() {
     for said in [
         "# Debrief: oom-kill",
         "since the first alarm",
-        "delete (attempts: 1)",
+        "delete a record (attempts: 1)",
         "lookup of shop-eu/",
         "next: mark as paid",
         "next: look up first",
         "- I5: No idempotency record is deleted",
         "## What really happened at the provider",
-        "1 charge that succeeded or still may; still stuck",
+        "1 charge that succeeded or may still succeed; still stuck",
         "no successful charge; still stuck",
     ] {
         assert!(text.contains(said), "not in the debrief: {said:?}\n{text}");

@@ -42,7 +42,7 @@ const TOLD: [Told; 13] = [
     Told { incident: "cron-deletes-keys", counts: ALL, what: "payments have lost their records", why: "cron: remove keys", advice: SEE_RULE },
     Told { incident: "key-per-attempt", counts: ALL, what: "payments", why: "orders were sent with several keys", advice: LOOK_UP },
     Told { incident: "payload-reuse", counts: |_| false, what: "requests refused", why: "one key of partner-fit", advice: SEE_CONFLICTS },
-    Told { incident: "timeout-as-failed", counts: ALL, what: "payments were marked failed", why: "a time-out is a failure", advice: SEE_RULE },
+    Told { incident: "timeout-as-failed", counts: ALL, what: "payments were marked failed", why: "a timeout is stored", advice: SEE_RULE },
     Told { incident: "lost-webhook", counts: ALL, what: "payments", why: "refuses /webhooks", advice: LOOK_UP },
     Told { incident: "short-lease", counts: ALL, what: "payments stuck", why: "the lease is shorter", advice: LOOK_UP },
     Told { incident: "orphan-charges", counts: ALL, what: "charges", why: "no payment in our database", advice: SEE_RULE },

@@ -45,7 +45,7 @@ async fn nobody_answers_and_a_colleague_withdraws_it() {
         step(&mut pty, "(?i)rows stay in place");
         pty.wait_for(r"UNCLAIMED \d+s|next UNCLAIMED");
         pty.press(Key::Enter);
-        pty.wait_for(r"! NOT CLAIMED +hb_1 was released for retry \d+m?\d*s( ago)? by kim\. No recoverer has claimed");
+        pty.wait_for(r"! NOT CLAIMED +hb_1 was released for retry \d+m?\d*s ago by kim\. No recoverer has claimed");
         pty.wait_for(r"not running: the node is drained\.\s+Call\s+platform-team");
         pty.press(Key::Char('a'));
         step(&mut pty, NOTHING_SENT);

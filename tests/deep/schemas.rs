@@ -114,7 +114,8 @@ async fn what_nobody_confirmed_is_said_by_init_check_doctor_and_the_first_screen
         5,
     )
     .await;
-    let guess = "unstuck.toml are not confirmed yet: payments.amount_unit";
+    let guess =
+        "unstuck.toml were guessed by unstuck init and are not confirmed yet: payments.amount_unit";
     for said in [
         &shop.said,
         &shop.place.run(&["check"]).said,

@@ -51,7 +51,7 @@ async fn whatever_is_changed_behind_our_back_is_named() {
     let deeds = [
         (
             "UPDATE unstuck.limits SET act_window_s = 3600",
-            "limit act_window_s is 3600, and no row of the log says so",
+            "limit act_window_s is 3600, but the audit log has no entry that set this value",
         ),
         (
             "UPDATE unstuck.approval_limit SET amount = 900000",
@@ -75,7 +75,7 @@ async fn whatever_is_changed_behind_our_back_is_named() {
         ),
         (
             "GRANT DELETE ON unstuck.evidence TO unstuck_operator",
-            "rights on table evidence: changed",
+            "privileges on table evidence: changed",
         ),
         (
             "GRANT EXECUTE ON FUNCTION unstuck.act(jsonb, text) TO PUBLIC",
@@ -83,7 +83,7 @@ async fn whatever_is_changed_behind_our_back_is_named() {
         ),
         (
             "GRANT UPDATE ON payments TO unstuck_definer",
-            "rights on the service's tables, of our functions: changed",
+            "privileges of unstuck's functions on your tables: changed",
         ),
         (
             "CREATE OR REPLACE FUNCTION unstuck.agrees(a unstuck.evidence, b unstuck.evidence) RETURNS boolean LANGUAGE sql STABLE SECURITY DEFINER \

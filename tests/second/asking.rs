@@ -27,7 +27,7 @@ fn a_plan_is_asked_for_and_what_came_of_it_is_read_back() {
     shows(&console, &format!("! {NEEDS_APPROVAL}"));
     shows(
         &console,
-        "prod is production and EUR has no approval limit.",
+        "prod is production, and EUR has no approval limit.",
     );
     shows(&console, "Asking changes nothing.");
     shows_not(&console, "WRITE");
@@ -276,7 +276,7 @@ fn the_glass_is_broken_only_after_the_wait_with_an_incident_and_the_phrase() {
     let mut console = unanswered("dark");
     console.keys("b");
     shows(&console, "!! BREAK GLASS  Nobody approved this.");
-    shows(&console, "Logged permanently, in red");
+    shows(&console, "The audit log permanently shows, in red");
     console
         .write("soon")
         .keys("<Tab>")

@@ -260,7 +260,7 @@ fn rule(number: u8, sentence: &str, severity: Severity, state: RuleState) -> Rul
             sentence: sentence.into(),
             severity,
             cadence: Seconds(10),
-            next: "open the row, then a l = look up.".into(),
+            next: "Open the row and look it up.".into(),
             file: format!("rules/{number:02}.sql"),
         },
         state,
@@ -326,7 +326,7 @@ fn rules() -> Vec<RuleReport> {
         ),
         rule(
             7,
-            "no lease is shorter than the provider time-out",
+            "no lease is shorter than the provider timeout",
             Severity::Caution,
             RuleState::NotKnown {
                 why: "[policy] provider_timeout_s is not set".into(),
@@ -511,7 +511,7 @@ fn build_incident() -> Snapshot {
                 ChangeEvent {
                     at: ago(1330),
                     kind: "provider".into(),
-                    what: "acme-psp time-outs begin".into(),
+                    what: "acme-psp timeouts begin".into(),
                     who: None,
                 },
             ],
@@ -711,7 +711,7 @@ pub fn record_facts(record: &Record, at: Instant) -> RecordFacts {
                     1331,
                     "provider",
                     "charge sent",
-                    Some("acme-psp, key pay:shop-eu:ord-88213-7Q4K91, time-out 30000 ms, pod-a"),
+                    Some("acme-psp, key pay:shop-eu:ord-88213-7Q4K91, timeout 30000 ms, pod-a"),
                     None,
                 ),
                 line(1301, "provider", "charge timeout", Some("acme-psp"), None),

@@ -66,7 +66,11 @@ fn lines_of(world: &World, seen: &Seen, now: Now) -> Vec<Line> {
     let Some(why) = world.hand_back_doubt(seen, now) else {
         return known_lines(world, &seen.request, now);
     };
-    let last = format!("{} at {}", seen.request.state.word(), clock(seen.read_at));
+    let last = format!(
+        "{} at {}",
+        state_label(seen.request.state),
+        clock(seen.read_at)
+    );
     let risk = if seen.request.is_retry() {
         " It may be charging."
     } else {
@@ -101,7 +105,7 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
     };
     match request.state {
         ResumeState::Waiting => vec![
-            Line::new(Role::Info, format!(" i Released for retry {ago}")).then(format!(
+            Line::new(Role::Info, format!(" i Released for retry {ago} ago")).then(format!(
                 "  {number} by {}: waiting for the recoverer, {}.",
                 request.operator,
                 end()
@@ -109,7 +113,7 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
         ],
         ResumeState::Unanswered => vec![
             Line::new(Role::Caution, " ! NOT CLAIMED").then(format!(
-                "  {number} was released for retry {ago} by {}. No recoverer has claimed it; \
+                "  {number} was released for retry {ago} ago by {}. No recoverer has claimed it; \
                  it is open {}.",
                 request.operator,
                 end()
@@ -122,7 +126,7 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
                 .is_some_and(|record| !record.lease.is_live(at)) =>
         {
             vec![
-                Line::new(Role::Unknown, format!(" ? Released for retry {ago}")).then(format!(
+                Line::new(Role::Unknown, format!(" ? Released for retry {ago} ago")).then(format!(
                     "  {number}: {worker} claimed it {} ago. Its lease expired, and it has \
                  reported no result.",
                     words(age(request.state_at, at))
@@ -133,7 +137,7 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
             ]
         }
         ResumeState::Taken => vec![
-            Line::new(Role::Info, format!(" i Released for retry {ago}")).then(format!(
+            Line::new(Role::Info, format!(" i Released for retry {ago} ago")).then(format!(
                 "  {number}: {worker} claimed it {} ago and may be CHARGING now.",
                 words(age(request.state_at, at))
             )),
@@ -207,7 +211,7 @@ fn whom_to_call(world: &World, now: Now) -> String {
         || "No activity of the recoverer was seen.".to_owned(),
         |(when, what)| {
             format!(
-                "The recoverer was last active {} ago: {what}.",
+                "The recoverer last reported {} ago: {what}.",
                 words(age(when, at))
             )
         },
@@ -292,6 +296,19 @@ pub fn next_word(world: &World, id: &RecordId, now: Now) -> Option<Span> {
     }
 }
 
+/// Returns the name of a state on screen. Two differ from the names that SQL functions return.
+fn state_label(state: ResumeState) -> &'static str {
+    match state {
+        ResumeState::Taken => "claimed",
+        ResumeState::Unanswered => "unclaimed",
+        ResumeState::Waiting
+        | ResumeState::Finished
+        | ResumeState::Refused
+        | ResumeState::Withdrawn
+        | ResumeState::Expired => state.word(),
+    }
+}
+
 /// Formats a duration with a single unit, because the column is narrow.
 fn short(length: Seconds) -> String {
     match length.0 {
@@ -355,11 +372,11 @@ pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
                 ResumeState::Withdrawn => ("  ", Role::Normal),
             };
             let state = if doubt {
-                format!("{}?", request.state.word())
+                format!("{}?", state_label(request.state))
             } else if request.waits_for_service() && request.worker.is_none() {
                 WAITING_FOR_SERVICE.to_owned()
             } else {
-                request.state.word().to_owned()
+                state_label(request.state).to_owned()
             };
             let by = request
                 .worker

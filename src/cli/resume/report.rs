@@ -65,7 +65,7 @@ pub fn plan_json(proposals: &[Proposal], saved: &Saved, watched: &Watched) -> Va
             "provider_ref": proposal.charge,
             "amount_minor": money.map(|money| money.minor),
             "currency": money.map(|money| money.currency.code()),
-            "detail": without_key_hints(&proposal.why),
+            "detail": proposal.why,
             "application_step": proposal.instruction.as_ref().map(instruction_json),
             "recorded": watched.get(&record.id).map(|agreement| agreement.holds()),
         })
@@ -125,7 +125,7 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
         let order = proposal.order_code.clone().or(order);
         head.extend(order.map(|order| format!("order {order}")));
         out.line(&head.join("  "));
-        print_indented(&without_key_hints(&proposal.why), out);
+        print_indented(&proposal.why, out);
         if let Some(step) = &proposal.instruction
             && !step.sentences.is_empty()
         {
@@ -346,7 +346,6 @@ impl Results {
         } = result;
         *self.counts.entry(status).or_default() += 1;
         self.has_adopt |= step == ADOPT;
-        let detail = without_key_hints(&detail);
         if let Some(steps) = &mut self.json {
             steps.push(json!({
                 "scope": id.scope,
@@ -435,13 +434,4 @@ fn print_indented(text: &str, out: &mut Out<'_>) {
     for line in wrap(&safe_value(text), WIDTH, Charset::Unicode) {
         out.line(&format!("    {line}"));
     }
-}
-
-/// Removes the console's key hints, such as " (a h)", from a message of the guard.
-fn without_key_hints(text: &str) -> String {
-    ['h', 'l', 'n', 'r', 'u', 'w']
-        .into_iter()
-        .fold(text.to_owned(), |text, key| {
-            text.replace(&format!(" (a {key})"), "")
-        })
 }

@@ -62,7 +62,7 @@ async fn a_key_the_provider_may_have_forgotten_is_not_charged_with() {
     let why = "SELECT outcome FROM payment_attempts ORDER BY id DESC LIMIT 1";
     assert_eq!(
         scene.text(why).await,
-        "nothing was sent: the provider may have forgotten the key"
+        "nothing was sent: the idempotency key may have expired at the provider"
     );
     scene.close().await;
 }
@@ -86,10 +86,10 @@ async fn the_sweep_charges_only_what_is_proven_absent() {
     let looked = "SELECT count(*) FROM provider_calls c, payment_attempts a \
         WHERE c.purpose = 'lookup' AND a.worker = 'recoverer' AND c.at < a.started_at";
     assert!(scene.number(looked).await >= 2);
-    let left = "SELECT what FROM service_events WHERE what LIKE 'left %' ORDER BY id LIMIT 1";
+    let left = "SELECT what FROM service_events WHERE what LIKE 'skipped %' ORDER BY id LIMIT 1";
     let left = scene.text(left).await;
     assert!(
-        left.starts_with("left shop-eu ONE-ABCD: row 15: NOT FOUND once."),
+        left.starts_with("skipped shop-eu ONE-ABCD: row 15: NOT FOUND once."),
         "{left}"
     );
     scene.close().await;

@@ -1,4 +1,4 @@
-//! The seeds' measured table holds here, cell by cell, and a cell of another service does not.
+//! Every cell of the table in docs/measured.md is reproduced, and a wrong expectation is detected.
 
 use std::net::TcpListener;
 

@@ -78,7 +78,7 @@ async fn a_record_that_was_handed_back_is_charged_once_by_the_recoverer() {
     let noted = "SELECT string_agg(left(what, 12), ', ' ORDER BY id) FROM service_events WHERE kind = 'recoverer'";
     assert_eq!(
         scene.text(noted).await,
-        "switched off, took hand ba, hand back 1 "
+        "switched off, claimed retr, retry reques"
     );
     every_intent_ended(&scene).await;
     scene.close().await;
@@ -106,7 +106,7 @@ async fn a_charge_that_shows_up_after_all_is_adopted_and_a_no_is_kept() {
     );
     assert!(yes.contains("charged nothing: payment SUCCEEDED"), "{yes}");
     assert!(
-        no.contains("had said no (insufficient_funds), charged nothing: payment FAILED"),
+        no.contains("had declined the charge (insufficient_funds), so the recoverer charged nothing: payment FAILED"),
         "{no}"
     );
     paid_once(&scene, &records[0]).await;

@@ -156,10 +156,7 @@ impl Screen for State {
         if let Some(why) = snapshot.approvals.unanswered() {
             lines.push(not_known("pending approval requests", why));
         }
-        lines.extend(rows::arrived(
-            state.arrived(),
-            "new entries. Press R to show them.",
-        ));
+        lines.extend(rows::arrived(state.arrived(), "entry", "entries"));
         let rest = sentence(canvas, area, &lines);
         let requests: Vec<Row> = state
             .order()

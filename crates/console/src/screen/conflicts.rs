@@ -155,10 +155,7 @@ impl Screen for State {
             .then(" 409 = a retry while the key is in use."),
         });
         let state = &self.list;
-        lines.extend(rows::arrived(
-            state.arrived(),
-            "new rows. Press R to show them.",
-        ));
+        lines.extend(rows::arrived(state.arrived(), "row", "rows"));
         let rest = sentence(canvas, area, &lines);
         let Some(offenders) = snapshot.offenders.value() else {
             rows::instead(

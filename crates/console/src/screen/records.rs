@@ -24,7 +24,7 @@ use crate::sheet::Sheet;
 use crate::tab::{Name, Screen};
 use crate::ui::layout::{LayoutSize, bottom, left, top};
 use crate::ui::widgets::panel::wrapped;
-use crate::ui::widgets::rows::{not_known, sentence};
+use crate::ui::widgets::rows::{self, not_known, sentence};
 use crate::ui::widgets::table::{self, Table};
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
@@ -260,15 +260,7 @@ impl Screen for State {
             lines.push(self.order_line(world, snapshot));
         }
         lines.extend(marking::line(world, self));
-        if self.list.arrived() > 0 {
-            lines.push(Line::new(
-                Role::Info,
-                format!(
-                    " i {} new records. Press R to show them.",
-                    self.list.arrived()
-                ),
-            ));
-        }
+        lines.extend(rows::arrived(self.list.arrived(), "record", "records"));
         let rest = sentence(canvas, area, &lines);
         if let Some(why) = answer.why_not() {
             let lines = wrapped(

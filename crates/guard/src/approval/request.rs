@@ -67,18 +67,18 @@ pub fn approval_needed(
         SecondPerson::ByRisk => {
             let Some(money) = &facts.detail.record.money else {
                 return Need::Yes(format!(
-                    "This needs approval, because {environment} is production and the amount \
+                    "The environment {environment} is production, and the amount \
                      is not known."
                 ));
             };
             match policy.approval_limits.get(&money.currency) {
                 Some(limit) if money.minor < limit.minor => Need::No,
                 Some(limit) => Need::Yes(format!(
-                    "This needs approval, because {environment} is production and {money} is \
+                    "The environment {environment} is production, and {money} is \
                      {limit} or more."
                 )),
                 None => Need::Yes(format!(
-                    "This needs approval, because {environment} is production and {} has no \
+                    "The environment {environment} is production, and {} has no \
                      approval limit.",
                     money.currency
                 )),

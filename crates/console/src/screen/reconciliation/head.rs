@@ -47,10 +47,7 @@ pub fn lines(
     if !all.breaks.is_empty() {
         lines.push(order_line(world, all, state));
     }
-    lines.extend(rows::arrived(
-        state.list.arrived(),
-        "new breaks. Press R to show them.",
-    ));
+    lines.extend(rows::arrived(state.list.arrived(), "break", "breaks"));
     lines
 }
 

@@ -36,8 +36,13 @@ pub fn instead(canvas: &mut Canvas<'_>, area: Rect, what: &str, why: Option<&str
 }
 
 /// Returns a line that announces new rows that are not shown yet.
-pub fn arrived(count: usize, said: &str) -> Option<Line> {
-    (count > 0).then(|| Line::new(Role::Info, format!(" i {count} {said}")))
+pub fn arrived(count: usize, singular: &str, plural: &str) -> Option<Line> {
+    let text = match count {
+        0 => return None,
+        1 => format!(" i 1 new {singular}. Press R to show it."),
+        _ => format!(" i {count} new {plural}. Press R to show them."),
+    };
+    Some(Line::new(Role::Info, text))
 }
 
 /// Chooses cards if the area is too narrow for rows.
