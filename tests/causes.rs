@@ -196,7 +196,9 @@ fn open_payments_of_a_team_have_their_bars_and_an_unfinished_comparison_names_it
         words(&draw(&console.model, width, height, console.now))
     });
     insta::assert_snapshot!("payments_only", pictures.join("\n"));
-    Console::showing(snapshot).keys("5").shows("time: 75");
+    Console::showing(snapshot)
+        .keys("5")
+        .shows("previous round: 75");
 }
 
 #[test]

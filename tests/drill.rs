@@ -240,7 +240,7 @@ fn what_cannot_be_finished_yet_is_left_with_its_next_step() {
     };
     says(
         console.keys("2<Enter>l<Enter>"),
-        "The outcome is not certain yet.",
+        "Not final yet, so look it up later.",
     );
     tells(&console, "7Q4K91 EUR 128.40; next: wait");
 }

@@ -694,10 +694,7 @@ fn the_overview_counts_open_ones_and_is_calm_without() {
         ..crate::support::scenario::calm()
     };
     console.poll(calm);
-    shows(
-        &console,
-        "1 RECORD RELEASED FOR RETRY, BUT THE SERVICE HAS NOT RESPONDED",
-    );
+    shows(&console, "1 RETRY REQUEST NOT CLAIMED");
     shows(&console, "EUR 128.40");
 }
 

@@ -311,13 +311,13 @@ fn unclaimed_retries(snapshot: &Snapshot) -> Option<Alarm> {
     let next = "See tab 8. Call the team that runs the recoverer, or press a, then w to withdraw the \
      request.";
     Some(Alarm {
-        consequence: "No recoverer has claimed the request.".to_owned(),
+        consequence: "Your service's recoverer may not be running.".to_owned(),
         money: open.iter().filter_map(|one| one.money.clone()).collect(),
         since: Some(since),
         ..Alarm::new(
             "recoverer",
             Level::Caution,
-            format!("{n} record{s} released for retry, but the service has not responded"),
+            format!("{n} retry request{s} not claimed"),
             next,
         )
     })

@@ -59,7 +59,7 @@ fn about_record(world: &World, id: &RecordId, now: Now) -> &'static str {
             "Press a, then r, to request approval. Approve it with :second."
         }
         Some(Step::Wait { .. }) => {
-            "The outcome is not certain yet. Press J for the next record; look up later."
+            "Not final yet, so look it up later. Press J for the next record."
         }
         Some(Step::Refuse(_)) => {
             "You cannot finish this payment (see NEXT). Press a, then h, to escalate."
