@@ -35,6 +35,7 @@ use args::{
     ShowArgs, TriageArgs, UninstallArgs,
 };
 use config::ConfigInputs;
+use config::schema::Document;
 use out::{CommandResult, ExitCode, Failure, Out};
 use payments::time::stamp;
 use settings::Settings;
@@ -102,6 +103,12 @@ pub enum Command {
     Install(InstallArgs),
     /// Print the SQL that removes schema unstuck
     Uninstall(UninstallArgs),
+    /// Print the JSON Schema of unstuck.toml, with which editors complete and check the file
+    ConfigSchema {
+        /// Print the schema of an adapter file instead
+        #[arg(long)]
+        adapter: bool,
+    },
     /// Print a shell completion script
     Completions {
         /// The shell to write the script for
@@ -196,6 +203,15 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
             out.block(include_str!("cli/uninstall.sql"));
             return Ok(ExitCode::Ok);
         }
+        Some(Command::ConfigSchema { adapter }) => {
+            let document = if *adapter {
+                Document::Adapter
+            } else {
+                Document::Configuration
+            };
+            out.block(&document.json_schema());
+            return Ok(ExitCode::Ok);
+        }
         Some(Command::Completions { shell }) => {
             let mut script = Vec::new();
             clap_complete::generate(*shell, &mut Cli::command(), "unstuck", &mut script);
@@ -250,6 +266,7 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
                 | Command::Lab(_)
                 | Command::Install(_)
                 | Command::Uninstall(_)
+                | Command::ConfigSchema { .. }
                 | Command::Completions { .. }
                 | Command::Replay { .. },
             ),

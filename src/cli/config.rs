@@ -8,6 +8,7 @@ mod policy;
 mod providers;
 mod responses;
 mod rules;
+pub mod schema;
 mod secrets;
 mod source;
 mod team;

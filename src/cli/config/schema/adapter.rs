@@ -1,0 +1,521 @@
+//! The keys of an adapter file, which `crates/provider/src/file.rs` reads.
+
+use super::Shape::{
+    self, Boolean, Duration, Integer, Pointer, Pointers, Scalars, Table, Tables, Text, Texts,
+};
+use super::{Key, key};
+
+pub(super) fn keys() -> Vec<Key> {
+    let mut keys = vec![
+        key(
+            "name",
+            Text,
+            "The adapter's name. The name of the `[providers.NAME]` section replaces it.",
+        )
+        .required(),
+        key(
+            "base_url",
+            Text,
+            "The address of the provider's API. It must be HTTPS, except on loopback.",
+        )
+        .default_is("`base_url` of `[providers.NAME]`"),
+        key(
+            "amounts",
+            Shape::choice(&["minor", "decimal"]),
+            "How the provider writes EUR 19.34: `minor` is 1934, and `decimal` is \
+             \"19.34\".",
+        )
+        .required(),
+        key(
+            "exponents",
+            Shape::map("CURRENCY", Integer),
+            "The number of decimals, from 0 to 6, for currencies where the provider differs \
+             from ISO 4217.",
+        )
+        .default_is("ISO 4217"),
+        key(
+            "key_encoding",
+            Shape::choice(&["raw", "quoted"]),
+            "Whether your service sends the idempotency key as it is or in quotation marks.",
+        )
+        .default("raw"),
+        key(
+            "key_retention",
+            Duration,
+            "How long the provider remembers an idempotency key. Set it only if the \
+             provider publishes this figure.",
+        ),
+        key(
+            "settle",
+            Duration,
+            "How long after a call a charge may take to appear in look-ups.",
+        )
+        .default("0s"),
+        key(
+            "uncaptured",
+            Shape::choice(&["falls_off", "counts_as_refunded"]),
+            "How the provider reports the part of an authorisation that was never captured.",
+        )
+        .default("falls_off"),
+        key(
+            "error",
+            Pointer,
+            "The provider's own message in an error response, which is shown to the \
+             operator.",
+        ),
+        key(
+            "account_header",
+            Text,
+            "The header that selects an account. It is sent with `provider_account` of the \
+             mapping.",
+        ),
+        key(
+            "link_fields",
+            Pointers,
+            "The fields in which a merchant may put its own ids. For an object, each of its \
+             entries is such a field.",
+        ),
+        key(
+            "wrapper_fields",
+            Pointers,
+            "Fields like those of `link_fields` that only a wrapper object has.",
+        ),
+        key("auth", Table(auth()), "How requests are authenticated.")
+            .default_is("no authentication"),
+        key(
+            "headers",
+            Shape::map("HEADER", Text),
+            "HTTP headers for every request, such as the API version. They cannot carry the \
+             secret or change the method.",
+        ),
+    ];
+    keys.extend(object());
+    keys.extend([
+        key(
+            "not_found",
+            Table(not_found()),
+            "The response that means that an object does not exist. Any other 404 may be a \
+             missing route, and proves nothing.",
+        ),
+        key(
+            "lookup",
+            Tables(look_up()),
+            "The requests by which a payment's charges are looked up. At least one is \
+             needed.",
+        )
+        .required(),
+        key(
+            "sweep",
+            Table(look_up()),
+            "The list by time that live reconciliation reads.",
+        )
+        .default_is("a look-up with `match = \"any\"`"),
+        key(
+            "changes",
+            Tables(look_up()),
+            "Lists of refunds and disputes by their own time, for live reconciliation.",
+        ),
+        key(
+            "objects",
+            Shape::map("NAME", Table(named_object())),
+            "Other kinds of object that the provider returns for a payment, such as a \
+             checkout session.",
+        ),
+        key(
+            "events",
+            Table(events()),
+            "The provider's list of events, in which the event to send again is looked for.",
+        ),
+    ]);
+    keys
+}
+
+fn auth() -> Vec<Key> {
+    vec![
+        key(
+            "env",
+            Text,
+            "The environment variable that holds the secret.",
+        )
+        .required(),
+        key("header", Text, "The header that carries the secret.").default("Authorization"),
+        key(
+            "prefix",
+            Text,
+            "The text before the secret in that header, such as `\"Bearer \"`.",
+        ),
+        key(
+            "refuse",
+            Texts,
+            "The prefixes of keys that are refused because they can do more than read.",
+        ),
+        key("live", Texts, "The prefixes of keys for live mode."),
+        key("test", Texts, "The prefixes of keys for test mode."),
+    ]
+}
+
+/// The keys that the main object, at the top of the file, shares with `[objects.NAME]`.
+fn object() -> Vec<Key> {
+    vec![
+        key(
+            "fields",
+            Table(fields()),
+            "The position of each value in the object.",
+        )
+        .required(),
+        key(
+            "status",
+            Table(status()),
+            "The provider's status values for each state. A value that is not listed is \
+             never treated as final.",
+        )
+        .required(),
+        key(
+            "state",
+            Tables(state()),
+            "States that depend on several fields. The first that matches takes precedence \
+             over `[status]`.",
+        ),
+        key(
+            "disputes",
+            Table(related_list()),
+            "The request that lists the disputes of this object.",
+        ),
+    ]
+}
+
+fn named_object() -> Vec<Key> {
+    let mut keys = vec![
+        key(
+            "prefixes",
+            Texts,
+            "The prefixes of this object's ids. The main object takes every other id.",
+        )
+        .required(),
+        key(
+            "role",
+            Shape::choice(&["charge", "wrapper"]),
+            "A `charge` says what happened to the money. A `wrapper` refers to a charge, \
+             and its own status counts only while it refers to none.",
+        )
+        .default("charge"),
+        key(
+            "of_charge",
+            Table(related_list()),
+            "The request that lists the objects of this kind that refer to a given charge.",
+        ),
+    ];
+    keys.extend(object());
+    keys
+}
+
+fn fields() -> Vec<Key> {
+    vec![
+        key("ref", Pointer, "The object's own id.").required(),
+        key(
+            "refers_to",
+            Pointers,
+            "The id of the charge that this object refers to. The first pointer that has a \
+             value is used.",
+        ),
+        key(
+            "aliases",
+            Pointers,
+            "Other ids of the same charge, which reports or your database may use.",
+        ),
+        key("status", Pointer, "The status.").required(),
+        key("amount", Pointer, "The amount.").required(),
+        key("currency", Pointer, "The currency code.").required(),
+        key(
+            "reference",
+            Pointer,
+            "Your payment's id, as your service sent it.",
+        ),
+        key(
+            "order",
+            Pointer,
+            "Your order's id, as your service sent it.",
+        ),
+        key(
+            "key",
+            Pointer,
+            "The idempotency key that your service sent.",
+        ),
+        key("captured", Pointer, "The captured amount."),
+        key("refunded", Pointer, "The refunded amount."),
+        key(
+            "created",
+            Pointer,
+            "The time of creation, in Unix seconds or RFC 3339. A list by time needs it.",
+        ),
+        key(
+            "live",
+            Pointer,
+            "The mode, as a boolean or as the word `live` or `test`.",
+        ),
+        key("reason", Pointer, "The provider's code for a decline."),
+        key("customer", Pointer, "The provider's id of the customer."),
+        key("card", Pointer, "The fingerprint of the card."),
+        key("paid_at", Pointer, "The time at which the customer paid."),
+        key(
+            "hold_expires",
+            Pointer,
+            "The time at which an authorisation hold expires.",
+        ),
+        key("refunds", Pointer, "The list of the charge's refunds."),
+    ]
+}
+
+fn status() -> Vec<Key> {
+    vec![
+        key("succeeded", Texts, "The money was captured."),
+        key("authorised", Texts, "The money is held but not captured."),
+        key(
+            "pending",
+            Texts,
+            "The provider is still processing the charge.",
+        ),
+        key("open", Texts, "The customer still has to act."),
+        key(
+            "failed",
+            Texts,
+            "The charge was declined or cancelled for good.",
+        ),
+        key("reversed", Texts, "The charge was reversed or refunded."),
+        key("refunding", Texts, "A refund is in progress."),
+        key("disputed", Texts, "The customer disputes the charge."),
+        key(
+            "charged_back",
+            Texts,
+            "The bank returned the money to the customer.",
+        ),
+    ]
+}
+
+fn state() -> Vec<Key> {
+    let classes = status().iter().map(|class| class.name).collect();
+    vec![
+        key(
+            "class",
+            Shape::Choice(classes),
+            "The state of an object that matches.",
+        )
+        .required(),
+        key(
+            "when",
+            Shape::map("POINTER", Scalars),
+            "The value that each field must have. A list gives alternatives. `*` stands for \
+             every item in a pointer, and for anything but null as a value.",
+        )
+        .required(),
+    ]
+}
+
+fn related_list() -> Vec<Key> {
+    vec![
+        key(
+            "path",
+            Text,
+            "The path and query, with `{provider_ref}` for the charge. Only the first page \
+             is read.",
+        )
+        .required(),
+        key("items", Pointer, "The list in the response.").required(),
+    ]
+}
+
+fn not_found() -> Vec<Key> {
+    vec![
+        key(
+            "status",
+            Integer,
+            "The HTTP status, which is 200 or from 400 to 499.",
+        )
+        .required(),
+        key(
+            "pointer",
+            Pointer,
+            "The field of the response that has the error code.",
+        )
+        .required(),
+        key(
+            "value",
+            Text,
+            "The error code that means that the object does not exist.",
+        )
+        .required(),
+    ]
+}
+
+fn look_up() -> Vec<Key> {
+    vec![
+        key(
+            "name",
+            Text,
+            "The name of the look-up in messages, such as `by key`.",
+        )
+        .required(),
+        key(
+            "path",
+            Text,
+            "The path and query. It may use `{provider_ref}`, `{provider_key}`, `{payment}` \
+             and `{order}`, and the times `{from}` and `{to}` or `{from_rfc3339}` and \
+             `{to_rfc3339}`.",
+        )
+        .required(),
+        key(
+            "match",
+            Shape::choice(&["ref", "key", "reference", "order", "any"]),
+            "The id that each result is checked against. `any` is for a list by time.",
+        )
+        .required(),
+        key(
+            "answer",
+            Shape::choice(&["one", "list"]),
+            "Whether the response is one object or a list.",
+        )
+        .required(),
+        key(
+            "items",
+            Pointer,
+            "The list in the response. It is required with `answer = \"list\"`.",
+        ),
+        key(
+            "consistency",
+            Shape::choice(&["strong", "search"]),
+            "A `strong` look-up never misses a charge that exists. A `search` may lag, so \
+             its empty result proves nothing.",
+        )
+        .required(),
+        key(
+            "object",
+            Text,
+            "The `[objects.NAME]` that the look-up returns.",
+        )
+        .default_is("the main object"),
+        key(
+            "use",
+            Shape::choice(&["always", "if_used", "reconciliation_too"]),
+            "`if_used` sends it only if your database stores or links through its object. \
+             `reconciliation_too` always sends it, and makes it the list for live \
+             reconciliation.",
+        )
+        .default("always"),
+        key(
+            "values",
+            Shape::choice(&["any", "plain"]),
+            "With `plain`, ids with special characters are not sent. Use it where an id \
+             becomes part of a search expression.",
+        )
+        .default("any"),
+        key(
+            "optional",
+            Boolean,
+            "Marks a `search` list by key or order whose filter the provider may not have. \
+             A response that rejects or ignores the filter is discarded.",
+        )
+        .default(false),
+        key(
+            "not_found",
+            Table(not_found()),
+            "The response of this look-up that means that the object does not exist.",
+        )
+        .default_is("the top-level `[not_found]`, for one object"),
+        key(
+            "paging",
+            Table(paging()),
+            "How the next page of a list is requested. Without it, a list is not known to \
+             be complete.",
+        ),
+    ]
+}
+
+fn paging() -> Vec<Key> {
+    vec![
+        key(
+            "cursor",
+            Text,
+            "A JSON pointer to the next page's cursor, or `last_ref` for the id of the \
+             page's last item.",
+        )
+        .required(),
+        key(
+            "parameter",
+            Text,
+            "The query parameter that takes the cursor.",
+        )
+        .required(),
+        key(
+            "more",
+            Pointer,
+            "The boolean that says whether more pages follow. `last_ref` requires it.",
+        )
+        .default_is("a cursor means that there is more"),
+    ]
+}
+
+fn events() -> Vec<Key> {
+    vec![
+        key(
+            "path",
+            Text,
+            "The path and query of the list, with `{from}` and `{to}`.",
+        )
+        .required(),
+        key(
+            "type_parameter",
+            Text,
+            "The query parameter that selects event types.",
+        )
+        .required(),
+        key(
+            "page_parameter",
+            Text,
+            "The query parameter that takes the id of the previous page's last event.",
+        )
+        .required(),
+        key("items", Pointer, "The list in the response.").required(),
+        key(
+            "more",
+            Pointer,
+            "The boolean that says whether more pages follow.",
+        )
+        .required(),
+        key("id", Pointer, "The id of an event.").required(),
+        key("type", Pointer, "The type of an event.").required(),
+        key(
+            "charge",
+            Pointers,
+            "The ids of the charge that an event is about.",
+        )
+        .required(),
+        key(
+            "undelivered",
+            Pointer,
+            "The number of an event's deliveries that have not succeeded.",
+        ),
+        key(
+            "resend",
+            Text,
+            "A sentence that tells the operator how to send an event again.",
+        ),
+        key(
+            "paid",
+            Tables(paid()),
+            "The event types that announce a paid charge.",
+        )
+        .required(),
+    ]
+}
+
+fn paid() -> Vec<Key> {
+    vec![
+        key("type", Text, "The type of the event.").required(),
+        key(
+            "id_prefix",
+            Text,
+            "The prefix of the ids of the object that the event is about.",
+        )
+        .required(),
+    ]
+}
