@@ -304,7 +304,7 @@ async fn a_preset_that_does_not_fit_or_is_ignored_leaves_the_general_path() {
         let shop = Shop::open(&pretix(), change).await;
         let Ran { said, .. } = shop.place.run(&["init", "--yes"]);
         assert!(
-            said.contains("This looks like pretix") && said.contains(why),
+            said.contains("This looks like a pretix database") && said.contains(why),
             "{said}"
         );
         assert!(shop.config().contains("tables.payments"), "{said}");

@@ -935,7 +935,7 @@ async fn a_plan_is_asked_for_approved_and_handed_back_from_two_consoles() {
         Some(kim.plan(Request::Resume, &facts).stored())
     );
     let refused = approval::approvable(&request, &lee.read().await, &lee.context).unwrap_err();
-    assert!(refused.why.contains("kim's"), "{refused}");
+    assert!(refused.why.contains("made by kim"), "{refused}");
     let own = lee.look_up().await;
     let phrase = approval::approvable(&request, &own, &lee.context)
         .unwrap_or_else(|refused| panic!("{refused}"));
