@@ -10,7 +10,6 @@ use guard::chain::Head;
 use payments::environment::EnvironmentKind;
 use payments::ids::{EvidenceId, LogId};
 use payments::time::Seconds;
-use provider::declared;
 use provider::settlement::format::FORMATS;
 use values::{Since, intent, look_up, no_queries, since};
 

@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 
 use console::ui::theme::Theme;
 use console::world::team::Team;
+use declared::{Alias, Mistake, Reading, Section};
 use monitor::alarm::Normals;
 use monitor::snapshot::Signal;
 use payments::environment::Environment;
@@ -24,7 +25,6 @@ use payments::evidence::Mode;
 use payments::policy::Policy;
 use payments::time::Seconds;
 use provider::Adapter;
-use provider::declared::{Alias, Mistake, Reading, Section};
 use store::address::PasswordCommand;
 use store::mapping::Mapping;
 use store::own_rules::RuleSettings;
@@ -229,7 +229,7 @@ fn whole(
     });
     let responses = responses::read(file, &mut top);
     let poll = top.parsed("poll", |text| {
-        let length = provider::declared::length(text)?;
+        let length = declared::length(text)?;
         if (1..=3_600).contains(&length.0) {
             Ok(length)
         } else {

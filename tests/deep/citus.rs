@@ -328,7 +328,7 @@ async fn a_decision_is_stored_taken_and_closed() {
         .await;
     let stale = take(&mut service, "b").await;
     assert!(
-        stale.starts_with("refused") && stale.contains("its row changed"),
+        stale.starts_with("refused") && stale.contains("row changed after the decision"),
         "{stale}"
     );
 

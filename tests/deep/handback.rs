@@ -240,7 +240,7 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     first.wait_for("ok yes +done, stored response 201");
     first.press(Key::Enter);
     look_up(&mut first);
-    first.wait_for(r"ok yes +one charge: ch_\w+, KWD 33\.000");
+    first.wait_for(r"ok yes +one charge: ch_\w+, KWD( 33\.000| *\n.* 33\.000)");
     assert_eq!(
         provider.charges_that_may_move_money(&order),
         1,

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use provider::declared::{Mistake, VALID_KEYS};
+use declared::{Mistake, VALID_KEYS};
 use regex::Regex;
 use store::mapping::Kind;
 use unstuck::cli::config::schema::{Document, Fallback, Key, Shape};

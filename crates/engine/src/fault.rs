@@ -28,8 +28,8 @@ tokio::task_local! {
     static IN_ACTION: IsPausing;
 }
 
-/// Wraps a future so that a test can pause it. The future shares the pause flag of the running
-/// action, or gets a new flag if no action is running.
+/// Wraps a future so that a test can pause it. A nested call shares the pause flag of the outer call,
+/// and an outermost call gets a new flag.
 pub fn action<F: Future>(work: F) -> impl Future<Output = F::Output> {
     let is_pausing = IN_ACTION
         .try_with(Arc::clone)

@@ -22,7 +22,7 @@ use super::clock;
 pub use command::CommandError;
 pub use report::{Report, describe};
 
-/// The default timeout for reading the first response counts. It is below the ten seconds after
+/// The default time to wait for the first counts of HTTP responses. It is below the ten seconds after
 /// which monitoring systems usually give up.
 pub const DEFAULT_TIMEOUT: Seconds = Seconds(8);
 

@@ -296,8 +296,8 @@ fn signal_alarm(counted: &SignalCount, n: &str, normals: &Normals) -> Option<Ala
     })
 }
 
-/// Raises an alarm for retry requests that the payment service's recovery worker has not claimed.
-/// If the requests could not be read, no alarm is raised, because many databases have none.
+/// Raises an alarm for retry requests that the payment service's recoverer has not claimed. An
+/// unavailable list raises none, because many databases have no table for retry requests.
 fn unclaimed_retries(snapshot: &Snapshot) -> Option<Alarm> {
     let open = snapshot
         .resumes

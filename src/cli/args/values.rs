@@ -6,7 +6,6 @@ use chrono::DateTime;
 
 use payments::ids::{EvidenceId, LogId};
 use payments::time::{Instant, Seconds};
-use provider::declared;
 
 /// The start of a time range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

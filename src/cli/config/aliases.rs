@@ -1,6 +1,6 @@
 //! Clearer names for keys whose original names are obscure. The original names keep working.
 
-use provider::declared::Alias;
+use declared::Alias;
 
 pub const PLAN_LIFE: Alias = Alias {
     key: "plan_life",

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use super::{EnvironmentConfig, Pooling, policy, responses, secrets};
+use declared::Section;
 use payments::environment::{Environment, EnvironmentKind};
-use provider::declared::Section;
 use store::address::PasswordCommand;
 use store::mapping::built_in;
 

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use declared::Section;
 use payments::evidence::Mode;
 use payments::live::ChargeFilter;
 use payments::money::Money;
 use payments::policy::{ApprovalLimits, Policy, RulePolicy, TicketPattern};
 use payments::time::Seconds;
-use provider::declared::Section;
 use toml::de::DeValue;
 
 use super::aliases;

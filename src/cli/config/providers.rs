@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use super::{ConfigError, Located, aliases, secrets};
+use declared::{Placed, Section};
 use payments::ids::ProviderName;
-use provider::declared::{Placed, Section};
 use provider::{Adapter, Filter, Guarantee};
 
 /// A provider's section. It has no adapter if it has mistakes.

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use declared::{self, Placed, Section};
 use payments::time::Seconds;
-use provider::declared::{self, Placed, Section};
 use responses::filter::Filter;
 use responses::line::{Field, FieldNames, Format, Parser};
 use responses::prometheus::{self, Address, PlainHttp, Query, Values};

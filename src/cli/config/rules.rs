@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use provider::declared::{Mistake, Section};
+use declared::{Mistake, Section};
 use store::own_rules::{OwnRule, RuleMistake, RuleSettings, SwitchedOff, built_in_ids};
 use toml::Spanned;
 

@@ -11,8 +11,8 @@ mod policy;
 mod responses;
 mod roles;
 
+use declared::Alias;
 use payments::time::Seconds;
-use provider::declared::Alias;
 use serde_json::Value;
 use store::mapping::Kind;
 

@@ -1,6 +1,6 @@
 //! Finds secrets that were written into the configuration. Messages never repeat them.
 
-use provider::declared::Reading;
+use declared::Reading;
 
 /// Parses the name of an environment variable. An address or a key in its place is refused without
 /// being repeated.

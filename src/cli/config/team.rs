@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use console::keys::own::OwnKey;
 use console::world::team::{Link, Team};
+use declared::{Alias, Section};
 use monitor::snapshot::Signal;
-use provider::declared::{Alias, Section};
 
 use super::aliases;
 

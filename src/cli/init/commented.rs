@@ -23,8 +23,8 @@ const FINISH: &str = "\
 ";
 
 const LATE_WORKER: &str = "\
-## Turn on one of the next two lines: the first if a worker's last write checks the status, hits a unique index or is
-## SERIALIZABLE; otherwise the second, with the time after its lease by which a worker is certainly gone.
+## Turn on one of the next two lines: the first if a worker's last write checks the status and rolls back, hits a unique
+## index or is SERIALIZABLE; otherwise the second, with the time after its lease by which a worker is certainly gone.
 ## late_worker = \"guarded\"
 ## worker_life = \"15m\"
 ";

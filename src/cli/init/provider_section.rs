@@ -13,6 +13,7 @@ pub const STRIPE_SECTION: &str = "\
 ## environment variable below, remove one # from the next two lines, and run `unstuck init` again.
 # [providers.stripe]
 # secret_env = \"UNSTUCK_STRIPE_KEY\"
+## Stripe is a guess from your data. For another provider, see docs/your-provider.md.
 ";
 
 const OTHER_SECTION: &str = "\
@@ -50,7 +51,7 @@ pub fn choose<'a>(providers: &'a [Adapter], found: &Discovery) -> Option<&'a Ada
 
 /// Offers to add Stripe, and returns its section. An empty answer declines, because accepting sends requests.
 pub fn offer(answers: &mut Answers<'_>, out: &mut Out<'_>) -> Option<String> {
-    let question = "These payments go to Stripe. Add it as a provider and look up five paid payments now? \
+    let question = "These payments seem to go to Stripe. Add it as a provider and look up five paid payments now? \
      This needs a restricted, read-only API key in UNSTUCK_STRIPE_KEY.";
     let answer = answers.choose(question, "no", &["yes", "y", "no", "n"], out)?;
     if !answer.starts_with('y') {

@@ -89,8 +89,8 @@ fn lines(world: &World, on: Option<&RecordId>) -> Vec<Line> {
             ),
             None => Line::new(
                 Role::Unknown,
-                " ? Whether its database role could delete is NOT KNOWN, but the console has \
-                 no such command.",
+                " ? It is NOT KNOWN whether this database user may delete records. The console has \
+                 no delete command.",
             ),
         });
     }

@@ -6,14 +6,14 @@ use crate::snapshot::Snapshot;
 use payments::live::is_live_rule;
 use payments::rule::{RuleReport, RuleState, Severity};
 
-/// The alarm texts of the built-in rules. Each row has the rule's id, the singular text, the plural
-/// text, and the words that follow the amount. Custom rules use their own description.
+/// The alarm texts of the built-in rules. Each row has the rule's id, the text for one violation, the
+/// text for several, and the words after the sum of money. Custom rules use their own description.
 #[rustfmt::skip]
 const WORDING: &[(&str, &str, &str, &str)] = &[
     ("I1", "order was paid more than once", "orders were paid more than once", "too much"),
     ("I2", "finished request has no stored response", "finished requests have no stored response", ""),
     ("I3", "payment and its record disagree", "payments and their records disagree", ""),
-    ("I4", "charge is stored on two payments", "charges are stored on two payments", ""),
+    ("I4", "charge is shared by two payments", "charges are each shared by two payments", ""),
     ("I5", "payment has lost its record: a retry may charge again", "payments have lost their records: retries may charge again", ""),
     ("I6", "payment made a state change that is not allowed", "state changes of payments were not allowed", ""),
     ("I7", "lease was shorter than the provider's timeout: two workers may have charged", "leases were shorter than the provider's timeout: two workers may have charged", ""),

@@ -430,7 +430,8 @@ impl Found<'_> {
         };
         if self.latest.started_at <= settled {
             let why = format!(
-                "{name} was declined, but a later charge may not be visible before {}.",
+                "{name} was declined. If a later attempt succeeded, the provider may not show \
+                 that charge until {}.",
                 time::clock(settled)
             );
             return Decision::wait(13, why, settled.max(self.soon()));

@@ -24,8 +24,9 @@ pub(super) fn answer(books: &Books<'_>) -> Triage {
     let purchases = match about(books) {
         About::Purchases(purchases) => purchases,
         About::Absent(order) => {
-            let why =
-                format!("Order {order} is not in the evidence, which covers only other orders.");
+            let why = format!(
+                "Order {order} was not checked: the data of this case covers only other orders."
+            );
             return triage(One::not_known(why), Vec::new(), Totals::default());
         }
     };

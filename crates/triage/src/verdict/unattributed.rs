@@ -64,7 +64,8 @@ pub(super) fn describe(charge: &Charge) -> String {
         |order| format!("order {order}, which no payment has"),
     );
     format!(
-        "Charge {} of {amount} at {} ({}) is unattributed: no payment stores it, and it names {order}.",
+        "Charge {} of {amount} at {} ({}) is unattributed: no payment stores its id, and the \
+         charge names {order}.",
         charge
             .provider_ref
             .as_ref()

@@ -107,7 +107,7 @@ fn lease(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
         .ask(&question, NONE, out)
         .filter(|said| said != NONE)
     {
-        if provider::declared::length(&answer).is_ok_and(|duration| duration.0 > 0) {
+        if declared::length(&answer).is_ok_and(|duration| duration.0 > 0) {
             return records.set("lease", Source::One(answer), Certainty::Sure);
         }
         out.line(

@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use declared::{Mistake, Reading, Section};
 use payments::links::{LinkColumn, Links};
-use provider::declared::{Mistake, Reading, Section};
 
 const FILES: &[&str] = &[
     include_str!("pretix.toml"),

@@ -123,7 +123,7 @@ impl One {
                 ("run", "runs")
             };
             let asks = format!(
-                "To {verb} the plan, type the environment, scope, end of the key and amount:"
+                "To {verb} the plan, type the environment, scope, key's end and any amount:"
             );
             lines.extend(steps.phrase_lines(
                 &asks,

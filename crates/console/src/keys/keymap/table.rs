@@ -174,7 +174,7 @@ pub const KEYMAP: &[Binding] = &[
 
     row(S::Replay, &[c('p')], Do::App(App::Pause), "Pause or continue; at the end, play again from the start", Some((1, "pause"))),
     row(S::Replay, &[c('n')], Do::Replay(Play::Step), "Show the next frame and pause", Some((2, "step"))),
-    row(S::Replay, &[c('c')], Do::Replay(Play::NextChange), "Skip to the next frame in which more than numbers changed", Some((3, "next change"))),
+    row(S::Replay, &[c('c')], Do::Replay(Play::NextChange), "Skip to the next change, ignoring frames where only numbers changed", Some((3, "next change"))),
     row(S::Replay, &[c('>')], Do::Replay(Play::Faster), "Faster: 1, 2, 5, 10, 30 times", Some((4, "faster"))),
     row(S::Replay, &[c('<')], Do::Replay(Play::Slower), "Slower", Some((5, "slower"))),
     row(S::Replay, &[c('0')], Do::Replay(Play::Restart), "Restart from the beginning", Some((6, "restart"))),

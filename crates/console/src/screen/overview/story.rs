@@ -566,7 +566,13 @@ fn trend(world: &World, first: &Alarm, at: Instant) -> Option<String> {
         .signal
         .filter(|signal| matches!(signal, Signal::Stuck | Signal::Unknown))?;
     if let Some((peak_at, peak)) = world.histories.get(&signal).and_then(History::fell_from) {
-        return Some(format!("down from {peak} at {}", clock(peak_at)));
+        // The headline may count both signals together, so the peak says which one it is of.
+        let counted = if signal == Signal::Stuck {
+            "stuck"
+        } else {
+            "unknown"
+        };
+        return Some(format!("down from {peak} {counted} at {}", clock(peak_at)));
     }
     let snapshot = world.snapshot()?;
     let waiting = world.waiting();

@@ -175,6 +175,15 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
                  stores its last step. {NOT_BY_HAND}"
             )],
         ),
+        // Without a recovery point or an UNKNOWN payment, nothing shows that the provider was called.
+        (None, status) if *status != Some(PaymentStatus::Unknown) => (
+            format!(
+                "The service may have asked {provider} to charge {money}. No outcome is stored."
+            ),
+            vec![format!(
+                "The customer may or may not have been charged. {NOT_BY_HAND}"
+            )],
+        ),
         (
             Some(
                 RecoveryPoint::Created
@@ -322,9 +331,10 @@ pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
         word_of(record)
     };
     // Some sentences already begin with the state.
-    let rest = sentence
-        .strip_prefix(&word)
-        .map_or_else(|| format!(" {sentence}"), ToOwned::to_owned);
+    let rest = sentence.strip_prefix(&word).map_or_else(
+        || format!(" {sentence}"),
+        |rest| rest.trim_start_matches('.').to_owned(),
+    );
     let mut lines =
         vec![Line::new(role.badge(), format!(" {sign} {word} ")).and(Role::Heading, rest)];
     lines.extend(
