@@ -70,10 +70,14 @@ impl EffectRunner {
                 Msg::Guard(run, GuardMsg::Checked(worker.record_facts(&id).await))
             }),
             Effect::Act(run, armed) => {
-                self.spawn_write(async move { acted(run, worker.act(*armed, keeping).await) });
+                self.spawn_write(
+                    async move { acted(run, Box::pin(worker.act(*armed, keeping)).await) },
+                );
             }
             Effect::ApprovalAction(run, action) => {
-                self.spawn_write(async move { acted(run, worker.act_on_approval(*action).await) });
+                self.spawn_write(async move {
+                    acted(run, Box::pin(worker.act_on_approval(*action)).await)
+                });
             }
             Effect::ReadBack(run, intent) => self.spawn_read(async move {
                 let entry = worker.read_back(intent).await;
@@ -125,7 +129,7 @@ impl EffectRunner {
             None => {}
             Some(fault @ Fault::Ui) => drop(fault.strike()),
             Some(fault @ Fault::Task) => {
-                self.spawn_read(async move { Msg::Notice(fault.strike()) })
+                self.spawn_read(async move { Msg::Notice(fault.strike()) });
             }
         }
     }

@@ -125,7 +125,9 @@ async fn what_nobody_confirmed_is_said_by_init_check_doctor_and_the_first_screen
     }
     let launch =
         crate::support::launch::Launch::unstuck(&[]).env("UNSTUCK_DATABASE_URL", &shop.url);
-    launch.folder(shop.place.path()).start().wait_for(guess);
+    // The screen may wrap the sentence at any space.
+    let wrapped = guess.replace(' ', r"\s+");
+    launch.folder(shop.place.path()).start().wait_for(&wrapped);
 }
 
 #[tokio::test]

@@ -188,6 +188,9 @@ async fn every_question_and_rule_gives_the_rows_that_it_gives_on_one_server() {
 
 /// First screen, lists, rules, search, record, look-up, note and escalation. Returns the record of P-102.
 async fn work_on(options: &StoreOptions) -> RecordId {
+    let mut options = options.clone();
+    // The unpublished event must not become overdue just because the machine is slow.
+    options.policy.rules.outbox_limit_s = Some(3_600);
     let store = PgStore::new(options.clone());
     store.poll().await.unwrap();
     while store.run_background().await.unwrap() != Background::Idle {}

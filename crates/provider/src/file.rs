@@ -187,7 +187,7 @@ fn counting(top: &mut Section<'_>) -> Counting {
                     exponents.insert(code.into_inner().to_uppercase(), exponent);
                 }
                 Ok(_) | Err(_) => {
-                    section.wrong(&code.span(), "an exponent must be between 0 and 6")
+                    section.wrong(&code.span(), "an exponent must be between 0 and 6");
                 }
             }
         }

@@ -267,7 +267,7 @@ async fn a_call_without_an_answer_leaves_it_open_until_the_truth_is_known() {
     let id = two.hand_back(&records[0]).await;
     let told = until_ended(&scene, id).await;
     assert!(
-        told.starts_with("taken recoverer, finished recoverer: found charge"),
+        told.starts_with("taken recoverer, finished recoverer: found the existing charge"),
         "{told}"
     );
     paid_once(&scene, &records[0]).await;

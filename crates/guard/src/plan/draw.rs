@@ -544,7 +544,7 @@ fn release(dossier: &RecordFacts) -> Drawn {
             .is_some_and(payments::ids::Holder::is_person);
     if !held {
         return Err(Refused::new(
-            "No operator has a hold on this record.",
+            "Nobody holds this record.",
             "There is nothing to release.",
         ));
     }
