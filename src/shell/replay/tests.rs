@@ -84,5 +84,5 @@ fn a_hostile_film_draws_letters_and_nothing_else() {
         assert!(!shown.contains(['\u{1b}', '\u{202e}', '\u{7}']), "{shown}");
     }
     press(&mut player, 'n');
-    assert!(shown(&player, 80, 24).contains("filmed at 500x1: make the window larger"));
+    assert!(shown(&player, 80, 24).contains("recorded at 500x1: make the window larger"));
 }
