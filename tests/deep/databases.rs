@@ -168,6 +168,8 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
         "VIOLATED: Every charge at the provider",
         Duration::from_mins(4),
     );
+    // Rows keep the order in which they were first seen. Sorting again puts the rules that are off last.
+    console.press(Key::Char('R'));
     console.press(Key::Char('G'));
     console.wait_for("charges that may belong to eu");
 
