@@ -129,7 +129,7 @@ async fn late_success_while_a_fail_is_planned(schema: Schema) {
     operator
         .propose()
         .await
-        .assert_not_planned("wait", "a later charge may not be visible");
+        .assert_not_planned("wait", "may not show that charge until");
     shop.pass_minutes(30).await;
     let plan = operator.plan("fail").await;
 
