@@ -46,7 +46,7 @@ CREATE TABLE IF NOT EXISTS unstuck.settlement_report (
   at       timestamptz NOT NULL DEFAULT pg_catalog.clock_timestamp(),
   provider text        NOT NULL,
   name     text        NOT NULL,
-  hash     text        NOT NULL UNIQUE,
+  hash     text        NOT NULL,
   lines    bigint      NOT NULL,
   matched  bigint      NOT NULL,
   from_at  timestamptz,
@@ -55,7 +55,12 @@ CREATE TABLE IF NOT EXISTS unstuck.settlement_report (
   theirs   jsonb       NOT NULL,
   stated   jsonb
 );
-COMMENT ON TABLE unstuck.settlement_report IS 'Settlement reports that were loaded completely, one row per file. Append-only.';
+COMMENT ON TABLE unstuck.settlement_report IS 'Settlement reports that were loaded completely, one row per load. Rows are never removed.';
+-- The row of the audit log that withdrew the report. A withdrawn report is kept but counts nowhere,
+-- and its file can be loaded again.
+ALTER TABLE unstuck.settlement_report ADD COLUMN IF NOT EXISTS withdrawal bigint;
+ALTER TABLE unstuck.settlement_report DROP CONSTRAINT IF EXISTS settlement_report_hash_key;
+CREATE UNIQUE INDEX IF NOT EXISTS uq_settlement_report_file ON unstuck.settlement_report (hash, pg_catalog.lower(provider)) WHERE withdrawal IS NULL;
 
 CREATE TABLE IF NOT EXISTS unstuck.settlement_break (
   id              bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -79,11 +84,9 @@ REVOKE ALL ON unstuck.settlement_load, unstuck.settlement_row, unstuck.settlemen
 GRANT SELECT ON unstuck.settlement_load, unstuck.settlement_row, unstuck.settlement_alias, unstuck.settlement_report, unstuck.settlement_break TO unstuck_reader;
 GRANT SELECT, INSERT ON unstuck.settlement_load, unstuck.settlement_row, unstuck.settlement_alias, unstuck.settlement_report, unstuck.settlement_break TO unstuck_definer;
 GRANT SELECT ON unstuck.settlement_row, unstuck.settlement_alias, unstuck.settlement_report TO unstuck_books;
-GRANT UPDATE (matched, ours, theirs) ON unstuck.settlement_report TO unstuck_definer;
+GRANT UPDATE (matched, ours, theirs, withdrawal) ON unstuck.settlement_report TO unstuck_definer;
 
--- Loads a settlement report in three steps: begin, rows (once per batch) and finish. Staged rows
--- are invisible until the last step, which compares them with the service's rows and publishes them
--- in one transaction. The service's rows are never changed.
+-- The result of a load, with the number of lines of each kind that are not compared.
 CREATE OR REPLACE FUNCTION unstuck.settled(p_load bigint) RETURNS jsonb
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -91,10 +94,58 @@ AS $body$
     'report', pg_catalog.jsonb_build_object('hash', r.hash, 'name', r.name, 'provider', r.provider, 'lines', r.lines, 'matched', r.matched,
       'loaded_at', r.at, 'from', r.from_at, 'to', r.to_at, 'ours', r.ours, 'theirs', r.theirs, 'stated', r.stated),
     'breaks', (SELECT coalesce(pg_catalog.jsonb_object_agg(k.kind, k.n), '{}'::jsonb)
-      FROM (SELECT b.kind, pg_catalog.count(*) AS n FROM unstuck.settlement_break b WHERE b.load_id = p_load GROUP BY b.kind) k))
+      FROM (SELECT b.kind, pg_catalog.count(*) AS n FROM unstuck.settlement_break b WHERE b.load_id = p_load GROUP BY b.kind) k),
+    'skipped', (SELECT coalesce(pg_catalog.jsonb_object_agg(k.kind, k.n), '{}'::jsonb)
+      FROM (SELECT x.kind, pg_catalog.count(*) AS n FROM unstuck.settlement_row x
+        WHERE x.load_id = p_load AND x.kind <> 'charge' AND x.part IS DISTINCT FROM 'undone' GROUP BY x.kind) k),
+    'without_time', (SELECT pg_catalog.count(*) FROM unstuck.settlement_row x WHERE x.load_id = p_load AND x.kind = 'charge' AND x.at IS NULL),
+    'other_names', (SELECT coalesce(pg_catalog.jsonb_agg(o.provider ORDER BY o.load_id), '[]'::jsonb)
+      FROM unstuck.settlement_report o WHERE o.hash = r.hash AND o.load_id <> r.load_id AND o.withdrawal IS NULL))
   FROM unstuck.settlement_report r WHERE r.load_id = p_load
 $body$;
 
+-- Withdraws the one report that `report` names, by its file name or by at least eight digits of its
+-- hash. `provider` may narrow the choice.
+CREATE OR REPLACE FUNCTION unstuck.withdraw_settlement(o jsonb, OUT outcome text, OUT why text, OUT log_id bigint)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+DECLARE
+  loads  bigint[];
+  listed text;
+  chosen unstuck.settlement_report;
+BEGIN
+  outcome := 'refused';
+  IF coalesce(pg_catalog.btrim(o ->> 'reason'), '') = '' THEN
+    why := 'A withdrawal needs a reason.';
+    RETURN;
+  END IF;
+  PERFORM unstuck.lock_log();
+  SELECT pg_catalog.array_agg(r.load_id),
+    pg_catalog.string_agg(pg_catalog.format('%s (%s, loaded under the name %s)', pg_catalog.left(r.hash, 12), r.name, r.provider), ', ' ORDER BY r.load_id)
+  INTO loads, listed
+  FROM unstuck.settlement_report r
+  WHERE r.withdrawal IS NULL AND pg_catalog.lower(r.provider) = pg_catalog.lower(coalesce(o ->> 'provider', r.provider))
+    AND (r.name = o ->> 'report' OR (pg_catalog.length(o ->> 'report') >= 8 AND pg_catalog.starts_with(r.hash, pg_catalog.lower(o ->> 'report'))));
+  IF loads IS NULL THEN
+    why := 'No such report is loaded, or it is already withdrawn. Name its file or its hash, as screen 6 of the console shows them.';
+  ELSIF pg_catalog.cardinality(loads) > 1 THEN
+    why := pg_catalog.format('Several reports match: %s. Choose one by its hash and --name.', listed);
+  ELSE
+    SELECT r.* INTO chosen FROM unstuck.settlement_report r WHERE r.load_id = loads[1];
+    outcome := 'done';
+    why := pg_catalog.format('Report %s is withdrawn.', listed);
+    log_id := unstuck.append('event',
+      pg_catalog.jsonb_build_object('action', 'withdraw report', 'operator', o ->> 'operator', 'reason', o ->> 'reason', 'ticket', o ->> 'ticket'),
+      outcome, why, NULL,
+      pg_catalog.jsonb_build_object('load', chosen.load_id, 'hash', chosen.hash, 'name', chosen.name, 'provider', chosen.provider, 'lines', chosen.lines));
+    UPDATE unstuck.settlement_report r SET withdrawal = log_id WHERE r.load_id = chosen.load_id;
+  END IF;
+END
+$body$;
+
+-- Loads a settlement report in three steps: begin, rows (once per batch) and finish. Staged rows
+-- are invisible until the last step, which compares them with the service's rows and publishes them
+-- in one transaction. The service's rows are never changed. The step `withdraw` takes a load back.
 CREATE OR REPLACE FUNCTION unstuck.do_settle(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -109,12 +160,19 @@ BEGIN
     RETURN NEXT;
     RETURN;
   END IF;
+  IF o ->> 'step' = 'withdraw' THEN
+    SELECT w.outcome, w.why, w.log_id INTO outcome, why, log_id FROM unstuck.withdraw_settlement(o) w;
+    read_back := pg_catalog.jsonb_build_object('log', log_id, 'what', why);
+    RETURN NEXT;
+    RETURN;
+  END IF;
   outcome := 'refused';
   IF o ->> 'step' = 'begin' THEN
     IF coalesce(o ->> 'provider', '') = '' OR coalesce(o ->> 'hash', '') !~ '^[0-9a-f]{64}$' THEN
       why := 'A report needs a provider and the SHA-256 hash of its file.';
     ELSE
-      SELECT r.load_id INTO before FROM unstuck.settlement_report r WHERE r.hash = o ->> 'hash';
+      SELECT r.load_id INTO before FROM unstuck.settlement_report r
+      WHERE r.hash = o ->> 'hash' AND pg_catalog.lower(r.provider) = pg_catalog.lower(o ->> 'provider') AND r.withdrawal IS NULL;
       outcome := 'done';
       IF before IS NOT NULL THEN
         why := 'This file was loaded before.';
@@ -145,7 +203,8 @@ BEGIN
     CROSS JOIN LATERAL pg_catalog.jsonb_array_elements_text(x.aliases) AS a (ref);
     outcome := 'done';
   ELSIF o ->> 'step' = 'finish' THEN
-    SELECT r.load_id INTO before FROM unstuck.settlement_report r WHERE r.hash = l.hash;
+    SELECT r.load_id INTO before FROM unstuck.settlement_report r
+    WHERE r.hash = l.hash AND pg_catalog.lower(r.provider) = pg_catalog.lower(l.provider) AND r.withdrawal IS NULL;
     SELECT pg_catalog.count(*) INTO staged FROM unstuck.settlement_row x WHERE x.load_id = l.id;
     IF before IS NULL AND staged IS DISTINCT FROM unstuck.number(o ->> 'lines') THEN
       why := pg_catalog.format('%s lines were received, but the report has %s. Load it again.', staged, coalesce(o ->> 'lines', '(none)'));
@@ -155,15 +214,19 @@ BEGIN
       -- and then finds its report.
       INSERT INTO unstuck.settlement_report (load_id, provider, name, hash, lines, matched, from_at, to_at, ours, theirs, stated)
       SELECT l.id, l.provider, l.name, l.hash, staged, 0,
-        pg_catalog.min(x.at), pg_catalog.max(x.at), '{}'::jsonb, '{}'::jsonb, nullif(o -> 'stated', 'null'::jsonb)
+        pg_catalog.min(x.at),
+        -- A report that gives only days covers the whole of its last day.
+        pg_catalog.max(x.at) + CASE WHEN pg_catalog.bool_and((x.at AT TIME ZONE 'UTC')::time = '00:00') THEN interval '23:59:59.999999' ELSE interval '0' END,
+        '{}'::jsonb, '{}'::jsonb, nullif(o -> 'stated', 'null'::jsonb)
       FROM unstuck.settlement_row x WHERE x.load_id = l.id AND x.kind = 'charge'
-      ON CONFLICT (hash) DO NOTHING;
+      ON CONFLICT (hash, pg_catalog.lower(provider)) WHERE withdrawal IS NULL DO NOTHING;
       IF FOUND THEN
         PERFORM unstuck.compare_settlement(l.id);
         read_back := unstuck.settled(l.id);
       ELSE
         why := 'This file was loaded before.';
-        SELECT unstuck.settled(r.load_id) INTO read_back FROM unstuck.settlement_report r WHERE r.hash = l.hash;
+        SELECT unstuck.settled(r.load_id) INTO read_back FROM unstuck.settlement_report r
+        WHERE r.hash = l.hash AND pg_catalog.lower(r.provider) = pg_catalog.lower(l.provider) AND r.withdrawal IS NULL;
       END IF;
     END IF;
   ELSE
@@ -184,11 +247,47 @@ AS $body$
   SELECT x.line, coalesce(x.ref, k.ref, 'line ' || x.line::text), coalesce(x.ref, k.ref), x.order_id, x.movement, x.amount, x.currency, x.at
   FROM unstuck.settlement_row x
   LEFT JOIN LATERAL (
-    SELECT e.ref FROM unstuck.settlement_row e JOIN unstuck.settlement_report f ON f.load_id = e.load_id
-    WHERE x.ref IS NULL AND e.movement = x.movement AND e.ref IS NOT NULL AND f.provider = p_provider
-    ORDER BY e.load_id LIMIT 1
+    SELECT (pg_catalog.array_agg(e.ref ORDER BY e.load_id) FILTER (WHERE e.ref IS NOT NULL AND (
+      SELECT f.provider = p_provider AND f.withdrawal IS NULL FROM unstuck.settlement_report f WHERE f.load_id = e.load_id)))[1] AS ref
+    FROM unstuck.settlement_row e
+    WHERE x.ref IS NULL AND e.movement = x.movement
   ) k ON true
   WHERE x.load_id = p_load AND (x.kind = 'charge' OR x.part = 'undone')
+$body$;
+
+-- The lines of reports that count and that name one of these charges, directly or by an alias.
+-- Statistics are stale during a load, so the settings leave the planner only one index probe per id.
+CREATE OR REPLACE FUNCTION unstuck.service_settlement_of_charges(p_refs text[])
+RETURNS TABLE (asked text, provider text, load_id bigint, line bigint, kind text, part text, ref text, movement text, amount bigint, currency text, at timestamptz)
+LANGUAGE sql STABLE SECURITY DEFINER ROWS 10000 SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off
+AS $body$
+  SELECT n.ref, f.provider, x.load_id, x.line, x.kind, x.part, x.ref, x.movement, x.amount, x.currency, x.at
+  FROM (SELECT DISTINCT pg_catalog.unnest(p_refs) AS ref) n
+  CROSS JOIN LATERAL (
+    SELECT r.* FROM unstuck.settlement_row r WHERE r.ref = n.ref AND r.kind IN ('charge', 'refund', 'chargeback')
+    UNION ALL
+    SELECT r.* FROM unstuck.settlement_alias a
+    CROSS JOIN LATERAL (SELECT e.* FROM unstuck.settlement_row e WHERE e.load_id = a.load_id AND e.line = a.line OFFSET 0) r
+    WHERE a.ref = n.ref AND r.ref IS DISTINCT FROM n.ref
+    OFFSET 0
+  ) x
+  CROSS JOIN LATERAL (SELECT v.provider FROM unstuck.settlement_report v WHERE v.load_id = x.load_id AND v.withdrawal IS NULL OFFSET 0) f
+$body$;
+
+-- The same for the charges of these orders, in one provider's reports. Case and a leading # are ignored.
+CREATE OR REPLACE FUNCTION unstuck.service_settlement_of_orders(p_orders text[], p_provider text)
+RETURNS TABLE (asked text, load_id bigint, ref text, movement text, amount bigint)
+LANGUAGE sql STABLE SECURITY DEFINER ROWS 10000 SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off
+AS $body$
+  SELECT n.name, x.load_id, x.ref, x.movement, x.amount
+  FROM (SELECT DISTINCT pg_catalog.unnest(p_orders) AS name) n
+  CROSS JOIN LATERAL (
+    SELECT r.* FROM unstuck.settlement_row r
+    WHERE pg_catalog.lower(pg_catalog.btrim(r.order_id, '# ')) = pg_catalog.lower(pg_catalog.btrim(n.name, '# ')) AND r.kind IN ('charge', 'refund', 'chargeback')
+    OFFSET 0
+  ) x
+  CROSS JOIN LATERAL (SELECT v.provider FROM unstuck.settlement_report v WHERE v.load_id = x.load_id AND v.withdrawal IS NULL OFFSET 0) f
+  WHERE x.kind = 'charge' AND f.provider = p_provider
 $body$;
 
 -- Compares a report with the service's rows, and stores its breaks, how many lines agreed and the sums by currency.

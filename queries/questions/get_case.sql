@@ -122,6 +122,7 @@ order_names AS (
   SELECT lower(btrim(p.id, '# ')) FROM pays p WHERE p.order_id IS NULL OR btrim(p.id, '0123456789') <> ''
   UNION
   SELECT lower(btrim(r.order_id, '# ')) FROM refs JOIN unstuck.settlement_row r ON r.ref = refs.ref AND r.kind IN ('charge', 'refund', 'chargeback')
+  JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f counts}
   WHERE NOT EXISTS (SELECT 1 FROM me WHERE me.order_id IS NOT NULL)
 ),
 -- if distributed
@@ -144,7 +145,7 @@ charges AS (
   SELECT f.provider, r.ref
   FROM order_names
   JOIN unstuck.settlement_row r ON lower(btrim(r.order_id, '# ')) = order_names.name AND r.kind IN ('charge', 'refund', 'chargeback')
-  JOIN unstuck.settlement_report f ON f.load_id = r.load_id
+  JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f counts}
   WHERE r.ref IS NOT NULL AND NOT EXISTS (SELECT 1 FROM near_payments_by_ref q WHERE q.provider_ref_raw = {r.ref as payments.provider_ref})
     AND NOT EXISTS (SELECT 1 FROM near_idempotency_keys_by_ref k WHERE k.provider_ref_raw = {r.ref as idempotency_keys.provider_ref})
     AND NOT EXISTS (
@@ -154,10 +155,10 @@ told AS (
   SELECT x.load_id, x.line, max(x.ref) AS ref
   FROM (
     SELECT r.load_id, r.line, c.ref FROM charges c JOIN unstuck.settlement_row r ON r.ref = c.ref AND r.kind IN ('charge', 'refund', 'chargeback')
-    JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f.provider may be c.provider}
+    JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f counts} AND {f.provider may be c.provider}
     UNION ALL
     SELECT a.load_id, a.line, c.ref FROM charges c JOIN unstuck.settlement_alias a ON a.ref = c.ref
-    JOIN unstuck.settlement_report f ON f.load_id = a.load_id AND {f.provider may be c.provider}
+    JOIN unstuck.settlement_report f ON f.load_id = a.load_id AND {f counts} AND {f.provider may be c.provider}
     UNION ALL
     -- A line that does not name its charge does not count as a second charge.
     SELECT r.load_id, r.line, r.movement FROM order_names JOIN unstuck.settlement_row r ON lower(btrim(r.order_id, '# ')) = order_names.name
@@ -180,7 +181,7 @@ moved AS (
           row_number() OVER (PARTITION BY r.load_id, r.ref, r.kind, abs(r.amount), r.currency ORDER BY r.at, r.line))) AS same
       FROM told t
       JOIN unstuck.settlement_row r ON r.load_id = t.load_id AND r.line = t.line
-      JOIN unstuck.settlement_report f ON f.load_id = r.load_id
+      JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f counts}
       WHERE r.kind IN ('charge', 'refund', 'chargeback')
     ) x
     ORDER BY x.provider, x.ref, x.kind, x.same, x.at, x.load_id, x.line

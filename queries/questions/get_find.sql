@@ -103,7 +103,7 @@ told AS (
     WHERE lower(btrim(r.order_id, '# ')) = lower(btrim($1::text, '# ')) AND r.kind IN ('charge', 'refund', 'chargeback')
   ) l
   JOIN unstuck.settlement_row x ON x.load_id = l.load_id AND x.line = l.line AND x.kind IN ('charge', 'refund', 'chargeback')
-  JOIN unstuck.settlement_report f ON f.load_id = x.load_id
+  JOIN unstuck.settlement_report f ON f.load_id = x.load_id AND {f counts}
   GROUP BY f.provider, coalesce(x.ref, x.movement)
   UNION ALL
 -- else

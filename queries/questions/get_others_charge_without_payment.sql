@@ -23,7 +23,7 @@ WITH orphans AS (
   SELECT DISTINCT ON (r.provider, b.ref) NULL, NULL, b.order_id, b.ref, coalesce(b.at, r.at), b.theirs_amount, b.theirs_currency,
     'charge of ' || r.provider || ' in report ' || r.name || ', with no payment in our database'
   FROM unstuck.settlement_break b
-  JOIN unstuck.settlement_report r ON r.load_id = b.load_id
+  JOIN unstuck.settlement_report r ON r.load_id = b.load_id AND {r counts}
   WHERE b.kind = 'orphan' AND r.at >= $1::timestamptz
     AND NOT EXISTS (SELECT 1 FROM payments p WHERE p.provider_ref_raw = {b.ref as payments.provider_ref} AND {p.provider may be r.provider})
     AND NOT EXISTS (
@@ -32,7 +32,7 @@ WITH orphans AS (
     )
     AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE k.provider_ref_raw = {b.ref as idempotency_keys.provider_ref} AND {k.provider may be r.provider})
     AND NOT EXISTS (
-      SELECT 1 FROM unstuck.settlement_row z JOIN unstuck.settlement_report y ON y.load_id = z.load_id
+      SELECT 1 FROM unstuck.settlement_row z JOIN unstuck.settlement_report y ON y.load_id = z.load_id AND {y counts}
       WHERE z.ref = b.ref AND y.provider = r.provider AND z.kind IN ('refund', 'chargeback') AND abs(z.amount) >= abs(b.theirs_amount)
     )
     AND NOT EXISTS (

@@ -29,12 +29,12 @@ refs AS (
 -- reports counts once.
 loaded AS (
   SELECT r.at, r.kind, f.provider, f.name, refs.ref, r.amount, r.currency, r.movement, r.line
-  FROM refs JOIN unstuck.settlement_row r ON r.ref = refs.ref JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f.provider may be refs.provider}
+  FROM refs JOIN unstuck.settlement_row r ON r.ref = refs.ref JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f counts} AND {f.provider may be refs.provider}
   WHERE r.kind IN ('charge', 'refund', 'chargeback') AND r.at IS NOT NULL
   UNION
   SELECT r.at, r.kind, f.provider, f.name, refs.ref, r.amount, r.currency, r.movement, r.line
   FROM refs JOIN unstuck.settlement_alias a ON a.ref = refs.ref JOIN unstuck.settlement_row r ON r.load_id = a.load_id AND r.line = a.line
-  JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f.provider may be refs.provider}
+  JOIN unstuck.settlement_report f ON f.load_id = r.load_id AND {f counts} AND {f.provider may be refs.provider}
   WHERE r.kind IN ('charge', 'refund', 'chargeback') AND r.at IS NOT NULL
 -- end
 ),

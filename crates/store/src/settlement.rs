@@ -16,7 +16,7 @@ use super::options::StoreOptions;
 use super::postgres::PgStore;
 use super::reading;
 use monitor::store_error::StoreError;
-use payments::ids::{Operator, ProviderName};
+use payments::ids::{LogId, Operator, ProviderName};
 use payments::money::Totals;
 use payments::settlement::{BreakKind, Report};
 
@@ -48,6 +48,29 @@ pub enum Begun {
 pub struct Settled {
     pub report: Report,
     pub breaks: BTreeMap<String, u64>,
+    /// The number of lines of each kind that is never compared, such as `fee`.
+    pub skipped: BTreeMap<String, u64>,
+    /// The number of charges that have no time.
+    pub without_time: u64,
+    /// The other providers' names under which the same file is loaded.
+    pub other_names: Vec<ProviderName>,
+}
+
+/// A request to take back a loaded report.
+#[derive(Debug, Clone, Copy, serde::Serialize)]
+pub struct Withdrawal<'a> {
+    /// The report's file name, or at least eight digits of its hash.
+    pub report: &'a str,
+    pub provider: Option<&'a str>,
+    pub reason: &'a str,
+    pub ticket: Option<&'a str>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, serde::Deserialize)]
+pub struct Withdrawn {
+    pub log: LogId,
+    /// A sentence that names the report.
+    pub what: String,
 }
 
 impl Settled {
@@ -63,6 +86,12 @@ impl Settled {
             .lines
             .saturating_sub(self.report.matched)
             .saturating_sub(broken)
+    }
+
+    /// Returns the number of lines that were compared with our payments.
+    pub fn compared(&self) -> u64 {
+        let left_out = self.skipped.values().sum::<u64>() + self.not_compared();
+        self.report.lines.saturating_sub(left_out)
     }
 }
 
@@ -103,7 +132,7 @@ impl<'s> Settling<'s> {
         })
     }
 
-    /// Begins a load. The same file, by its hash, is loaded once.
+    /// Begins a load. The same file, by its hash, is loaded once for each provider.
     pub async fn begin(
         &mut self,
         provider: &ProviderName,
@@ -114,7 +143,7 @@ impl<'s> Settling<'s> {
         let said = self.send(order).await?;
         match said.get("number").and_then(Value::as_i64) {
             Some(load) => Ok(Begun::Loading(Load(load))),
-            None => Ok(Begun::LoadedBefore(Box::new(settled(said)?))),
+            None => Ok(Begun::LoadedBefore(Box::new(parse(said)?))),
         }
     }
 
@@ -134,7 +163,16 @@ impl<'s> Settling<'s> {
         let said = self
             .send(json!({"step": "finish", "number": load.0, "lines": lines, "stated": stated}))
             .await?;
-        settled(said)
+        parse(said)
+    }
+
+    /// Makes a report count nowhere, and writes that to the audit log. Its rows are kept.
+    pub async fn withdraw(&mut self, withdrawal: Withdrawal<'_>) -> Result<Withdrawn, NotSettled> {
+        let mut order = json!(withdrawal);
+        if let Value::Object(order) = &mut order {
+            order.insert("step".to_owned(), json!("withdraw"));
+        }
+        parse(self.send(order).await?)
     }
 
     pub async fn close(self) {
@@ -164,7 +202,7 @@ impl<'s> Settling<'s> {
     }
 }
 
-fn settled(said: Value) -> Result<Settled, NotSettled> {
+fn parse<T: serde::de::DeserializeOwned>(said: Value) -> Result<T, NotSettled> {
     serde_json::from_value(said).map_err(|why| {
         NotSettled::Refused(format!("the database's response cannot be read: {why}"))
     })

@@ -133,8 +133,9 @@ async fn a_report_is_loaded_once_and_names_what_no_payment_of_ours_has() {
         rows
     );
 
-    // A charge that a second report has again.
+    // A charge that a second report has again, on another day.
     let twice = text.lines().take(2).collect::<Vec<_>>().join("\n") + "\n";
+    let twice = twice.replace("2026-01-01", "2026-01-02");
     fs::write(office.folder.path().join("twice.csv"), twice).unwrap();
     let (code, said, why) = office.load("twice.csv").await;
     assert_eq!(

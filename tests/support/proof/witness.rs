@@ -220,6 +220,7 @@ fn allowed(logged: &Logged) -> Vec<BTreeSet<(String, String)>> {
             "INSERT unstuck.evidence_dispute",
             "INSERT unstuck.note",
         ])],
+        ("event", "withdraw report") if done => vec![set(&["UPDATE unstuck.settlement_report"])],
         ("intent" | "outcome" | "event", _) => vec![append],
         _ => Vec::new(),
     }

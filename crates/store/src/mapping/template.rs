@@ -149,6 +149,14 @@ impl<'s> Templates<'s> {
         if let Some(condition) = place.strip_prefix("has ") {
             return Some(self.has(condition).is_ok().to_string());
         }
+        if let Some(report) = place.strip_suffix(" counts") {
+            // Older schemas cannot withdraw a report.
+            return Some(if self.has("current").is_ok() {
+                format!("{report}.withdrawal IS NULL")
+            } else {
+                "true".to_owned()
+            });
+        }
         if let Some((one, other)) = place.split_once(" may be ") {
             // As a CASE, the planner expects half of the rows to pass. It would expect almost none to pass a comparison.
             return Some(format!(
