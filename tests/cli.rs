@@ -7,6 +7,7 @@ mod configuration;
 mod database;
 mod metrics;
 mod out;
+mod reconcile;
 mod replay;
 mod responses;
 mod settings;

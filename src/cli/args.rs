@@ -10,10 +10,12 @@ use guard::chain::Head;
 use payments::environment::EnvironmentKind;
 use payments::ids::{EvidenceId, LogId};
 use payments::time::Seconds;
-use provider::settlement::format::FORMATS;
 use values::{Since, intent, look_up, no_queries, since};
 
+mod reconcile;
 pub(super) mod values;
+
+pub use reconcile::ReconcileArgs;
 
 /// The options that every command accepts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
@@ -238,7 +240,7 @@ pub struct TriageArgs {
     /// should be refunded to this new CSV file
     #[arg(long, value_name = "FILE", conflicts_with_all = ["from", "others", "json", "md", "svg", "export"])]
     pub refunds: Option<PathBuf>,
-    /// How far back to search for other affected orders, such as 7d or 24h
+    /// How far back to search for other affected orders: a duration (7d), a date or a time
     #[arg(long, value_name = "TIME", default_value = "7d", value_parser = declared::length)]
     pub since: Seconds,
     /// The language of the reply to the customer
@@ -259,31 +261,6 @@ pub struct Form {
     /// Print a diagram of what happened, as SVG
     #[arg(long)]
     pub svg: bool,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Args)]
-#[command(
-    after_help = "Exit codes:\n  0  every line agrees with your database\n  1  there are breaks, some \
-     charges could not be compared, or a report was rejected\n  3  the result is not known"
-)]
-pub struct ReconcileArgs {
-    /// The name of one of [`FORMATS`].
-    #[arg(long, visible_alias = "report-format", value_name = "FORMAT", help = forms())]
-    pub provider: String,
-    /// The provider's name in your database [default: the one that belongs to the report format]
-    #[arg(long, visible_alias = "provider-name", value_name = "NAME")]
-    pub name: Option<String>,
-    /// The CSV reports, exactly as the provider produced them
-    #[arg(required = true)]
-    pub files: Vec<PathBuf>,
-    /// Print one JSON object per report
-    #[arg(long)]
-    pub json: bool,
-}
-
-fn forms() -> String {
-    let names: Vec<&str> = FORMATS.iter().map(|format| format.name).collect();
-    format!("The format of the reports: {}", names.join(", "))
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -347,7 +324,7 @@ pub struct ExportArgs {
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "ndjson")]
     pub format: Format,
-    /// Only rows written since this time (2026-07-01T12:00:00Z) or within this duration (2h)
+    /// Only rows written since this date or time (2026-07-01 12:00Z) or within this duration (2h)
     #[arg(long, value_name = "WHEN", value_parser = since)]
     pub since: Option<Since>,
     /// Only rows of this incident or ticket

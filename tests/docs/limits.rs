@@ -322,9 +322,45 @@ const GROUPS: &[(&str, &[Limit])] = &[
                 "LARGEST_BODY",
             ),
             (
+                "A settlement report, before and after unpacking.",
+                Size,
+                "crates/provider/src/settlement/source.rs",
+                "LARGEST_FILE",
+            ),
+            (
+                "A workbook after unpacking.",
+                Size,
+                "crates/provider/src/settlement/source/workbook.rs",
+                "LARGEST_WORKBOOK",
+            ),
+            (
+                "Columns that are read from a workbook.",
+                Count,
+                "crates/provider/src/settlement/source/workbook.rs",
+                "MOST_COLUMNS",
+            ),
+            (
+                "Lines of a settlement report.",
+                Count,
+                "crates/provider/src/settlement/source.rs",
+                "MOST_LINES",
+            ),
+            (
+                "Rows above its header row.",
+                Count,
+                "crates/provider/src/settlement/table.rs",
+                "MOST_ABOVE",
+            ),
+            (
+                "Characters of an id or an order in it.",
+                Count,
+                "crates/provider/src/settlement/ids.rs",
+                "LONGEST_ID",
+            ),
+            (
                 "One line of a settlement report.",
                 Size,
-                "crates/provider/src/settlement/report.rs",
+                "crates/provider/src/settlement/source.rs",
                 "LONGEST",
             ),
             (

@@ -27,7 +27,7 @@ async fn a_report_shows_a_different_amount_and_a_charge_without_a_payment() {
     ];
     let ran = service.place.run(&load);
     assert_eq!(ran.code, 1, "{ran:?}");
-    for expected in ["3 lines, 1 matched, 2 breaks", "1  amount", "1  orphan"] {
+    for expected in ["3 lines, 3 compared, 2 breaks", "1  amount", "1  orphan"] {
         assert!(ran.said.contains(expected), "{ran:?}");
     }
     let orphan = service.json(&["triage", "ch_9"]);

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use super::error::BadReport;
 use super::line::{Share, Side};
-use super::report::BadReport;
 use payments::money::{Currency, Money};
 
 /// The running sum of each batch of a report.

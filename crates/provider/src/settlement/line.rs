@@ -1,8 +1,6 @@
 //! A line of a settlement report, in the same form for every provider.
 
-use chrono::{DateTime, NaiveDate, NaiveDateTime, TimeDelta, Utc};
-
-use payments::money::{Currency, Money};
+use payments::money::Money;
 use payments::time::Instant;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, strum::IntoStaticStr)]
@@ -77,7 +75,7 @@ pub struct Line {
     pub part: Option<Part>,
     /// The amount. It is negative if the money leaves the merchant.
     pub money: Money,
-    /// The time, if the report gives it in a known zone.
+    /// The time, if the report gives one.
     pub at: Option<Instant>,
     /// The line's contribution to its payout, if the report names one.
     pub share: Option<Share>,
@@ -112,165 +110,10 @@ pub enum Item {
     Line(Line),
     /// A total that the report states for its lines.
     Total(Money),
-    /// The number of lines that the report states.
+    /// The number of lines that the report's footer states.
     Count(u64),
+    /// The footer of a file.
+    End,
     /// A header, a footer or another record without a movement.
     Nothing,
-}
-
-/// Reads an amount in major units, as `1,934.20`, `1.934,20`, `1 934,20`, `(5.00)` or `-5.00`, without ever touching a
-/// float. What could mean two things is refused.
-pub fn decimal(text: &str, currency: &str) -> Result<Money, String> {
-    let code = Currency::new(currency);
-    let exponent = code
-        .exponent()
-        .ok_or_else(|| format!("{currency:?} is not an ISO 4217 currency code"))?;
-    let places = usize::try_from(exponent).unwrap_or(0);
-    let wrong = || format!("{text:?} is not an amount of {code}");
-    let plain: String = text
-        .chars()
-        .filter(|c| !c.is_whitespace() && *c != '\u{a0}' && *c != '\'')
-        .collect();
-    let (plain, below) = match plain
-        .strip_prefix('(')
-        .and_then(|inner| inner.strip_suffix(')'))
-    {
-        Some(inner) => (inner.to_owned(), true),
-        None => match plain.strip_prefix('-') {
-            Some(rest) => (rest.to_owned(), true),
-            None => (plain.strip_prefix('+').unwrap_or(&plain).to_owned(), false),
-        },
-    };
-    let (whole, fraction) = match decimal_mark(&plain, places) {
-        Point::Mark(mark) => plain.rsplit_once(mark).ok_or_else(wrong)?,
-        Point::None => (plain.as_str(), ""),
-        Point::Unclear => {
-            return Err(format!(
-                "{text:?} is ambiguous as an amount of {code}: the mark may separate decimals or \
-         thousands"
-            ));
-        }
-    };
-    let whole: String = whole.chars().filter(|c| !",.".contains(*c)).collect();
-    if whole.is_empty() || !(whole.bytes().chain(fraction.bytes())).all(|b| b.is_ascii_digit()) {
-        return Err(wrong());
-    }
-    let money = Money::from_whole_text(&[&whole, ".", fraction].concat(), currency);
-    let money = money
-        .ok_or_else(|| format!("{text:?} has more decimals than {code} allows, or is too large"))?;
-    Ok(Money {
-        minor: if below {
-            money.minor.saturating_neg()
-        } else {
-            money.minor
-        },
-        ..money
-    })
-}
-
-/// What stands before the decimals of an amount.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Point {
-    Mark(char),
-    /// There are no decimals.
-    None,
-    Unclear,
-}
-
-fn decimal_mark(text: &str, places: usize) -> Point {
-    match (text.rfind(','), text.rfind('.')) {
-        (None, None) => Point::None,
-        (Some(comma), Some(point)) => Point::Mark(if comma > point { ',' } else { '.' }),
-        (None, Some(at)) => single(text, '.', at, places),
-        (Some(at), None) => single(text, ',', at, places),
-    }
-}
-
-fn single(text: &str, mark: char, at: usize, places: usize) -> Point {
-    let after = text.len().saturating_sub(at).saturating_sub(1);
-    match (text.matches(mark).count(), after) {
-        // `1,934,200`: only thousands are set apart more than once.
-        (2.., _) => Point::None,
-        // `1,934` of a currency with three decimals may be either, and so may `1.934` of any other.
-        (_, 3) if (places == 3) == (mark == ',') => Point::Unclear,
-        (_, 3) if mark == ',' => Point::None,
-        _ => Point::Mark(mark),
-    }
-}
-
-/// Reads an amount in minor units.
-pub fn minor(text: &str, currency: &str) -> Result<Money, String> {
-    let minor: i64 = text
-        .trim()
-        .parse()
-        .map_err(|_| format!("{text:?} is not a whole number of minor units"))?;
-    if Currency::new(currency).exponent().is_none() {
-        return Err(format!("{currency:?} is not an ISO 4217 currency code"));
-    }
-    Ok(Money::new(minor, currency))
-}
-
-/// Reads a time. Without a zone it is UTC.
-pub fn instant(text: &str) -> Result<Option<Instant>, String> {
-    let text = text.trim();
-    if text.is_empty() {
-        return Ok(None);
-    }
-    if let Ok(at) = DateTime::parse_from_rfc3339(text) {
-        return Ok(Some(at.to_utc()));
-    }
-    for form in ["%Y/%m/%d %H:%M:%S %z", "%Y-%m-%d %H:%M:%S %z"] {
-        if let Ok(at) = DateTime::parse_from_str(text, form) {
-            return Ok(Some(at.to_utc()));
-        }
-    }
-    for form in [
-        "%Y-%m-%d %H:%M:%S%.f",
-        "%Y-%m-%dT%H:%M:%S%.f",
-        "%Y-%m-%d %H:%M",
-    ] {
-        if let Ok(at) = NaiveDateTime::parse_from_str(text, form) {
-            return Ok(Some(at.and_utc()));
-        }
-    }
-    let day = NaiveDate::parse_from_str(text, "%Y-%m-%d")
-        .ok()
-        .and_then(|day| day.and_hms_opt(0, 0, 0));
-    day.map(|at| Some(at.and_utc()))
-        .ok_or_else(|| format!("{text:?} is not a time"))
-}
-
-/// A time in a zone that is named beside it; a zone nobody taught us leaves it unknown.
-pub fn zoned(text: &str, zone: &str) -> Result<Option<Instant>, String> {
-    const ZONES: &[(&str, i64)] = &[
-        ("UTC", 0),
-        ("GMT", 0),
-        ("BST", 1),
-        ("CET", 1),
-        ("CEST", 2),
-        ("EST", -5),
-        ("EDT", -4),
-        ("PST", -8),
-        ("PDT", -7),
-        ("SGT", 8),
-        ("ICT", 7),
-        ("HKT", 8),
-        ("JST", 9),
-        ("KST", 9),
-        ("AEST", 10),
-        ("AEDT", 11),
-        ("BRT", -3),
-        ("EET", 2),
-        ("EEST", 3),
-    ];
-    let Some(at) = instant(text)? else {
-        return Ok(None);
-    };
-    let hours = ZONES
-        .iter()
-        .find(|(name, _)| name.eq_ignore_ascii_case(zone.trim()))
-        .map(|(_, hours)| *hours);
-    Ok(hours
-        .and_then(|hours| at.checked_sub_signed(TimeDelta::hours(hours)))
-        .map(|at: DateTime<Utc>| at))
 }

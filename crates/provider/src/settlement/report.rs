@@ -1,78 +1,23 @@
 //! Reads a settlement report line by line, in constant memory.
 
-use std::fs::File;
-use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
-use std::path::Path;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
 
-use csv::{ReaderBuilder, StringRecord};
 use sha2::{Digest, Sha256};
 
+use super::amount::Decimals;
 use super::batch::Batches;
-use super::format::{Format, Head, Row, stranger};
+use super::error::BadReport;
+use super::format::{Columns, Footer, Format, Notation, Row};
+use super::ids::{self, Rounding};
 use super::line::{Item, Line};
+use super::options::{LongIds, Options};
+use super::source::{self, Decoding, End, Record};
+use super::sums::{Sums, is_row_of_sums};
+use super::table::{self, Alignment};
+use super::time::Dates;
 use payments::money::{Money, Totals};
 use payments::text::hex;
-
-/// The longest record that is read, in bytes. Real records are a hundred times shorter.
-const LONGEST: usize = 64 * 1024;
-
-/// The most records that may come before the header row.
-const ABOVE: usize = 50;
-
-#[derive(Debug, thiserror::Error)]
-pub enum BadReport {
-    /// The file cannot be opened or read.
-    #[error("the file cannot be read: {0}")]
-    Unreadable(#[from] std::io::Error),
-    /// A folder, a pipe, a device.
-    #[error("this is not a regular file")]
-    NoFile,
-    #[error("this is not a {format} report: the column {missing:?} is missing")]
-    OtherReport {
-        format: &'static str,
-        missing: &'static str,
-    },
-    /// The file is another kind of report, which is known by name.
-    #[error("{0}")]
-    Stranger(String),
-    #[error("the file has no header row with column names")]
-    NoHead,
-    #[error("line {line}: {why}")]
-    Line {
-        /// The line of the file, counted from 1.
-        line: u64,
-        why: String,
-    },
-    #[error(
-        "line {line}: the file ends in the middle of this line. Download the whole file and load \
-     it again"
-    )]
-    CutOff { line: u64 },
-    #[error(
-        "the {currency} lines add up to {ours}, but the report states a total of {stated}: \
-         the difference is {difference}"
-    )]
-    Totals {
-        currency: String,
-        /// The sum of the lines.
-        ours: Money,
-        stated: Money,
-        difference: Money,
-    },
-    /// The lines of a batch do not add up to its payout.
-    #[error(
-        "{name} adds up to {sum} with its payout, but should add up to 0. A line is missing \
-         or repeated, so download the whole report again"
-    )]
-    Batch {
-        name: String,
-        /// The sum of the batch's lines and its payout.
-        sum: Money,
-    },
-    /// The report states another number of lines.
-    #[error("the report has {found} lines, but its footer states {stated}")]
-    Count { found: u64, stated: u64 },
-}
 
 /// The totals of a whole report.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -84,165 +29,231 @@ pub struct Summary {
     pub stated: Option<Totals>,
 }
 
-/// The SHA-256 of a file, in hex, and its length: the same file is the same report.
-pub fn fingerprint(file: &Path) -> Result<(String, u64), BadReport> {
-    if !std::fs::metadata(file)?.is_file() {
-        return Err(BadReport::NoFile);
-    }
-    let mut from = File::open(file)?;
+/// Returns the SHA-256 of a file, in hex. The same file is the same report.
+pub fn fingerprint(file: &Path) -> Result<String, BadReport> {
+    let mut from = source::open(file)?;
     let mut hash = Sha256::new();
     let mut part = vec![0; 64 * 1024];
-    let mut length = 0_u64;
     loop {
         let read = from.read(&mut part)?;
         if read == 0 {
-            break;
+            return Ok(hex(&hash.finalize()));
         }
         hash.update(part.get(..read).unwrap_or_default());
-        length = length.saturating_add(u64::try_from(read).unwrap_or(0));
     }
-    Ok((hex(&hash.finalize()), length))
 }
 
-/// Reads a whole report; `each` is given every line with its number in the file, and may end it.
-pub fn read(
-    file: &Path,
-    format: &Format,
-    each: &mut dyn FnMut(u64, Line) -> Result<(), BadReport>,
-) -> Result<Summary, BadReport> {
-    let mut from = BufReader::new(File::open(file)?);
-    let ends_well = ends_with_a_line_end(file)?;
-    skip_mark(&mut from)?;
-    let delimiter = delimiter(&mut from)?;
-    let mut reader = ReaderBuilder::new()
-        .has_headers(false)
-        .flexible(true)
-        .delimiter(delimiter)
-        .from_reader(from);
-    let mut names: Vec<String> = Vec::new();
-    let mut above = 0;
-    let mut record = StringRecord::new();
-    let mut summary = Summary::default();
-    let mut counts: Option<u64> = None;
-    let mut last: Option<(u64, usize)> = None;
-    let mut batches = Batches::default();
-    loop {
-        let line = reader.position().line();
-        match reader.read_record(&mut record) {
-            Ok(false) => break,
-            Ok(true) => {}
-            Err(error) => {
-                let why = if matches!(error.kind(), csv::ErrorKind::Utf8 { .. }) {
-                    "the text is not UTF-8".to_owned()
-                } else {
-                    error.to_string()
-                };
-                return Err(BadReport::Line { line, why });
+/// A report whose columns and notation are known.
+pub struct Report {
+    file: PathBuf,
+    format: &'static Format,
+    options: Options,
+    notation: Notation,
+}
+
+impl Report {
+    /// Reads the file once to learn its decimal mark and the order of its dates, because the value
+    /// that decides them may be on the last line.
+    pub fn open(
+        file: &Path,
+        format: &'static Format,
+        options: &Options,
+    ) -> Result<Self, BadReport> {
+        let mut notation = Notation {
+            decimals: options
+                .decimal_mark
+                .map_or(Decimals::Unknown, Decimals::Given),
+            dates: Dates::new(options.date_order, options.zone),
+            other_types: options.other_types.clone(),
+        };
+        let mut rounding = Rounding::default();
+        table::read(file, format, options, &mut |columns, record| {
+            if notation.decimals == Decimals::Unknown && record.delimiter == Some(',') {
+                notation.decimals = Decimals::CommaSeparated;
+            }
+            for amount in format.amounts {
+                notation
+                    .decimals
+                    .learn(columns.any(&record.fields, amount.names));
+            }
+            notation
+                .dates
+                .learn(columns.any(&record.fields, format.times));
+            for name in format.ids {
+                rounding.note(name, record.line, columns.any(&record.fields, &[name]));
+            }
+            Ok(())
+        })?;
+        if options.long_ids == LongIds::Checked {
+            rounding.check()?;
+        }
+        Ok(Self {
+            file: file.to_owned(),
+            format,
+            options: options.clone(),
+            notation,
+        })
+    }
+
+    /// Passes every line to `each`, with its number in the file. The lines count only if the result
+    /// is `Ok`, because totals are checked at the end.
+    pub fn read(
+        &self,
+        each: &mut dyn FnMut(u64, Line) -> Result<(), BadReport>,
+    ) -> Result<Summary, BadReport> {
+        let mut reading = Reading {
+            report: self,
+            summary: Summary::default(),
+            stated_lines: None,
+            alignment: Alignment::default(),
+            batches: Batches::default(),
+            sums: Sums::new(self.format),
+            position: Position::InBody,
+            last_line: 1,
+        };
+        table::read(
+            &self.file,
+            self.format,
+            &self.options,
+            &mut |columns, record| {
+                let line = reading.take(columns, record)?;
+                line.map_or(Ok(()), |line| each(record.line, line))
+            },
+        )?;
+        reading.finish()
+    }
+}
+
+/// The state of the second pass.
+struct Reading<'r> {
+    report: &'r Report,
+    summary: Summary,
+    stated_lines: Option<u64>,
+    alignment: Alignment,
+    batches: Batches,
+    sums: Sums,
+    position: Position,
+    last_line: u64,
+}
+
+enum Position {
+    InBody,
+    AfterFooter,
+    /// After a remark such as "Exported on 17 November". It is an error only if lines follow.
+    AfterRemark(BadReport),
+}
+
+impl Reading<'_> {
+    /// Reads one record, and returns its line if it has one.
+    fn take(&mut self, columns: &Columns, record: &Record) -> Result<Option<Line>, BadReport> {
+        let format = self.report.format;
+        let row = Row {
+            columns,
+            fields: &record.fields,
+            notation: &self.report.notation,
+        };
+        let at_line = |why: String| BadReport::at_line(record.line, why);
+        self.last_line = record.line;
+        match (format.read)(&row) {
+            Ok(Item::Line(line)) => return self.accept(line, &row, record).map(Some),
+            Ok(Item::Total(total)) => self.summary.stated.get_or_insert_default().add(&total),
+            Ok(Item::Count(count)) => {
+                self.stated_lines = Some(self.stated_lines.unwrap_or(0).saturating_add(count));
+                self.position = Position::AfterFooter;
+            }
+            Ok(Item::End) => self.position = Position::AfterFooter,
+            Ok(Item::Nothing) => {}
+            Err(_) if is_row_of_sums(format, &row) => {
+                self.sums.check(format, &row).map_err(at_line)?;
+            }
+            Err(why) if is_remark(record) => {
+                if matches!(self.position, Position::InBody) {
+                    self.position = Position::AfterRemark(at_line(why));
+                }
+            }
+            Err(why) => {
+                // Shifted columns explain a wrong value better than the value does.
+                self.alignment.check(format, &row, record)?;
+                return Err(at_line(why));
             }
         }
-        if record.as_slice().len() > LONGEST {
-            return Err(BadReport::Line {
-                line,
-                why: format!(
-                    "the line is longer than {LONGEST} bytes. A quote is probably not closed"
-                ),
+        Ok(None)
+    }
+
+    fn accept(
+        &mut self,
+        mut line: Line,
+        row: &Row<'_>,
+        record: &Record,
+    ) -> Result<Line, BadReport> {
+        if let Position::AfterRemark(error) =
+            std::mem::replace(&mut self.position, Position::InBody)
+        {
+            return Err(error);
+        }
+        let format = self.report.format;
+        let at_line = |why: String| BadReport::at_line(record.line, why);
+        self.alignment.check(format, row, record)?;
+        check_ids(format, row, &line, record.decoding).map_err(at_line)?;
+        if let Some(share) = line.share.take() {
+            self.batches.add(share).map_err(at_line)?;
+        }
+        self.sums.add(format, row);
+        self.summary.lines = self.summary.lines.saturating_add(1);
+        self.summary.all.add(&line.money);
+        Ok(line)
+    }
+
+    fn finish(self) -> Result<Summary, BadReport> {
+        let has_footer = matches!(self.position, Position::AfterFooter);
+        if self.report.format.footer == Footer::Required && !has_footer {
+            return Err(BadReport::NoFooter {
+                line: self.last_line,
             });
         }
-        if names.is_empty() {
-            let here: Vec<String> = record
-                .iter()
-                .map(|name| name.trim().trim_start_matches('\u{feff}').to_owned())
-                .collect();
-            if let Some(what) = stranger::named(&here, format) {
-                return Err(BadReport::Stranger(what));
-            }
-            if (format.is_head)(&record) == Head::Yes {
-                names = here;
-                if let Some(missing) = format.lacks(&names) {
-                    return Err(BadReport::OtherReport {
-                        format: format.name,
-                        missing,
-                    });
-                }
-            } else {
-                above += 1;
-                if above > ABOVE {
-                    return Err(BadReport::NoHead);
-                }
-            }
-            continue;
-        }
-        if record.iter().all(|field| field.trim().is_empty()) {
-            continue;
-        }
-        last = Some((line, record.len()));
-        match (format.read)(&Row {
-            names: &names,
-            record: &record,
-        }) {
-            Ok(Item::Line(mut one)) => {
-                if record.len() < names.len() {
-                    return Err(short(
-                        &mut reader,
-                        line,
-                        record.len(),
-                        names.len(),
-                        ends_well,
-                    ));
-                }
-                if let Some(share) = one.share.take() {
-                    batches
-                        .add(share)
-                        .map_err(|why| BadReport::Line { line, why })?;
-                }
-                summary.lines = summary.lines.saturating_add(1);
-                summary.all.add(&one.money);
-                each(line, one)?;
-            }
-            Ok(Item::Total(total)) => summary.stated.get_or_insert_default().add(&total),
-            Ok(Item::Count(count)) => counts = Some(count),
-            Ok(Item::Nothing) => {}
-            Err(_) if record.len() < names.len() && !ends_well => {
-                return Err(short(
-                    &mut reader,
-                    line,
-                    record.len(),
-                    names.len(),
-                    ends_well,
-                ));
-            }
-            Err(why) => return Err(BadReport::Line { line, why }),
-        }
+        agrees(&self.summary, self.stated_lines)?;
+        self.batches.agree()?;
+        Ok(self.summary)
     }
-    if names.is_empty() {
-        return Err(BadReport::NoHead);
-    }
-    if let (Some((line, fields)), false) = (last, ends_well)
-        && fields < names.len()
-    {
-        return Err(BadReport::CutOff { line });
-    }
-    agrees(&summary, counts)?;
-    batches.agree()?;
-    Ok(summary)
 }
 
-/// A line with too few fields: at the end of a file without a line end it is cut off, elsewhere it is damaged.
-fn short(
-    reader: &mut csv::Reader<BufReader<File>>,
-    line: u64,
-    found: usize,
-    wanted: usize,
-    ends_well: bool,
-) -> BadReport {
-    let mut next = StringRecord::new();
-    if !ends_well && matches!(reader.read_record(&mut next), Ok(false)) {
-        return BadReport::CutOff { line };
+/// Whether a record is free text in a single cell. A line with another delimiter also has a single
+/// cell, and so may one that is cut off.
+fn is_remark(record: &Record) -> bool {
+    let mut filled = record.fields.iter().filter(|field| !field.is_empty());
+    let (Some(text), None) = (filled.next(), filled.next()) else {
+        return false;
+    };
+    let is_prose =
+        text.contains(' ') || (record.end == End::OfLine && !text.contains(char::is_alphanumeric));
+    is_prose && text.matches([',', ';', '\t', '|']).count() < 3
+}
+
+fn check_ids(
+    format: &Format,
+    row: &Row<'_>,
+    line: &Line,
+    decoding: Decoding,
+) -> Result<(), String> {
+    for name in format.ids {
+        ids::check(row.get(name))?;
+        ids::check_not_formatted(row.get(name))?;
     }
-    BadReport::Line {
-        line,
-        why: format!("the line has {found} fields, but the report has {wanted} columns"),
+    for id in line
+        .reference
+        .iter()
+        .chain(&line.aliases)
+        .chain(&line.order)
+    {
+        ids::check(id)?;
+        if decoding == Decoding::Guessed && !id.is_ascii() {
+            return Err(format!(
+                "the id {id:?} is not UTF-8 text, so its letters are not certain. Name the \
+                 file's encoding, such as --encoding windows-1252"
+            ));
+        }
     }
+    Ok(())
 }
 
 /// Checks the line count and the totals that the report states.
@@ -276,42 +287,4 @@ fn agrees(summary: &Summary, counts: Option<u64>) -> Result<(), BadReport> {
         }
     }
     Ok(())
-}
-
-fn ends_with_a_line_end(file: &Path) -> Result<bool, BadReport> {
-    let mut file = File::open(file)?;
-    if file.seek(SeekFrom::End(0))? == 0 {
-        return Ok(true);
-    }
-    file.seek(SeekFrom::End(-1))?;
-    let mut last = [0];
-    file.read_exact(&mut last)?;
-    Ok(last == *b"\n" || last == *b"\r")
-}
-
-/// Leaves out a byte order mark.
-fn skip_mark(from: &mut BufReader<File>) -> Result<(), BadReport> {
-    if from.fill_buf()?.starts_with(b"\xef\xbb\xbf") {
-        from.consume(3);
-    }
-    Ok(())
-}
-
-/// Detects the delimiter: the most frequent of comma, semicolon and tab in the first line that has
-/// letters.
-fn delimiter(from: &mut BufReader<File>) -> Result<u8, BadReport> {
-    let start = from.fill_buf()?;
-    let line = start
-        .split(|byte| *byte == b'\n')
-        .find(|line| line.iter().any(u8::is_ascii_alphabetic));
-    let line = line.unwrap_or_default();
-    let count = |mark: u8| line.split(|byte| *byte == mark).count();
-    // A comma wins a tie.
-    let mut best = b',';
-    for mark in [b';', b'\t'] {
-        if count(mark) > count(best) {
-            best = mark;
-        }
-    }
-    Ok(best)
 }

@@ -9,6 +9,8 @@ mod declared;
 #[cfg(test)]
 mod file;
 #[cfg(test)]
-mod settlement_line;
+mod settlement_files;
 #[cfg(test)]
 mod settlement_report;
+#[cfg(test)]
+mod settlement_values;

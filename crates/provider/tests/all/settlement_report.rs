@@ -1,8 +1,10 @@
 //! Every provider's columns, and what happens to files on their way.
 
+use provider::settlement::error::BadReport;
 use provider::settlement::format::{FORMATS, Format};
 use provider::settlement::line::{Line, Part};
-use provider::settlement::report::*;
+use provider::settlement::options::Options;
+use provider::settlement::report::{Report, Summary};
 
 fn form(name: &str) -> &'static Format {
     FORMATS
@@ -12,11 +14,19 @@ fn form(name: &str) -> &'static Format {
 }
 
 fn loaded(name: &str, text: impl AsRef<[u8]>) -> Result<(Vec<Line>, Summary), BadReport> {
+    loaded_with(name, text, &Options::default())
+}
+
+pub fn loaded_with(
+    name: &str,
+    text: impl AsRef<[u8]>,
+    options: &Options,
+) -> Result<(Vec<Line>, Summary), BadReport> {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("report.csv");
     std::fs::write(&file, text).expect("a file");
     let mut lines = Vec::new();
-    let summary = read(&file, form(name), &mut |_, line| {
+    let summary = Report::open(&file, form(name), options)?.read(&mut |_, line| {
         lines.push(line);
         Ok(())
     })?;
@@ -272,7 +282,7 @@ fn a_report_of_the_wrong_kind_is_named_with_the_one_that_is_needed() {
 fn money_sent_is_no_charge_and_a_refund_belongs_to_its_charge() {
     let text = "CH,Transaction ID,Invoice ID,PayPal Reference ID,PayPal Reference ID Type,Transaction Event Code,Transaction Initiation Date,Transaction  Debit or Credit,Gross Transaction Amount,Gross Transaction Currency\n\
         SB,1A,A1,O1,ODR,T0006,2026/03/01 10:00:00 +0000,CR,12840,EUR\nSB,2A,,,,T0001,2026/03/01 10:00:00 +0000,DR,5000,EUR\n\
-        SB,3A,A1,1A,TXN,T1107,2026/03/01 11:00:00 +0000,DR,2840,EUR\nSB,4A,,1A,TXN,T1110,2026/03/01 11:00:00 +0000,DR,100,EUR\n";
+        SB,3A,A1,1A,TXN,T1107,2026/03/01 11:00:00 +0000,DR,2840,EUR\nSB,4A,,1A,TXN,T1110,2026/03/01 11:00:00 +0000,DR,100,EUR\nFF,4\n";
     let (lines, _) = loaded("paypal", text).expect("a report");
     assert_eq!(
         told(&lines),
@@ -330,8 +340,8 @@ fn the_foot_of_a_paypal_section_states_totals_that_must_agree() {
         why,
         "the EUR lines add up to EUR 100.00, but the report states a total of EUR 101.00: the difference is EUR -1.00"
     );
-    let none =
-        loaded("paypal", format!("{head}SF,USD,0,0,0,0\nSC,3\n")).expect("a section without lines");
+    let none = loaded("paypal", format!("{head}SF,USD,0,0,0,0\nSC,3\nFF,3\n"))
+        .expect("a section without lines");
     assert!(none.1.stated.is_some());
     for wrong in ["-12840,2840", "12840,x"] {
         assert!(loaded("paypal", foot(wrong)).is_err(), "{wrong}");

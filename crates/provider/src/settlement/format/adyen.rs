@@ -2,8 +2,9 @@
 //! customer's currency and net in the merchant's. A column names the time zone. A batch adds up to
 //! zero with its payout.
 
-use super::{Format, Row, first_record};
-use crate::settlement::line::{Item, Line, LineKind, Part, Share, Side, decimal, zoned};
+use super::row::Types;
+use super::{AmountColumn, Footer, Format, Row};
+use crate::settlement::line::{Item, Line, LineKind, Part, Share, Side};
 use payments::money::Money;
 
 pub(super) const FORMAT: Format = Format {
@@ -18,7 +19,28 @@ pub(super) const FORMAT: Format = Format {
         &["Net Debit (NC)"],
         &["Net Credit (NC)"],
     ],
-    is_head: first_record,
+    kind: &["Type"],
+    amounts: &[
+        AmountColumn {
+            names: &["Gross Debit (GC)"],
+            currency: &["Gross Currency"],
+        },
+        AmountColumn {
+            names: &["Gross Credit (GC)"],
+            currency: &["Gross Currency"],
+        },
+        AmountColumn {
+            names: &["Net Debit (NC)"],
+            currency: &["Net Currency"],
+        },
+        AmountColumn {
+            names: &["Net Credit (NC)"],
+            currency: &["Net Currency"],
+        },
+    ],
+    times: &["Creation Date"],
+    ids: &["Psp Reference", "Modification Reference"],
+    footer: Footer::None,
     read,
     wanted: "Adyen's settlement details report: Customer Area, Reports, Settlement details",
 };
@@ -27,30 +49,48 @@ pub(super) const FORMAT: Format = Format {
 const AUTOMATIC: &str = "<auto>";
 
 /// A captured sum may be less than what was authorised, and come in several lines.
-fn kind(word: &str) -> Result<(LineKind, Option<Part>), String> {
-    Ok(match word {
-        "Settled" | "SettledInInstallments" | "SettledBulk" | "SettledExternally" => {
-            (LineKind::Charge, Some(Part::Capture))
-        }
-        "SettledReversed" | "CaptureFailed" => (LineKind::Refund, Some(Part::Undone)),
-        "Refunded" | "RefundedBulk" | "RefundedExternally" | "RefundedReversed"
-        | "RefundFailed" => (LineKind::Refund, None),
-        "Chargeback"
-        | "SecondChargeback"
-        | "ChargebackReversed"
-        | "ChargebackExternally"
-        | "ChargebackReversedExternally" => (LineKind::Chargeback, None),
-        "Fee" | "InvoiceDeduction" | "MiscCosts" | "PaymentCost" | "SettleCost" => {
-            (LineKind::Fee, None)
-        }
-        "" => return Err("the column Type is empty".to_owned()),
-        _ => (LineKind::Other, None),
-    })
-}
+const TYPES: &Types = &[
+    (
+        "Settled SettledInInstallments SettledInstallment SettledBulk SettledExternally \
+         SettledExternallyWithInfo SettledInstallmentExternallyWithInfo",
+        LineKind::Charge,
+        Some(Part::Capture),
+    ),
+    (
+        "SettledReversed CaptureFailed",
+        LineKind::Refund,
+        Some(Part::Undone),
+    ),
+    (
+        "Refunded RefundedBulk RefundedInInstallments RefundedInstallment RefundedExternally \
+         RefundedExternallyWithInfo RefundedInstallmentExternallyWithInfo RefundedReversed \
+         RefundFailed",
+        LineKind::Refund,
+        None,
+    ),
+    (
+        "Chargeback SecondChargeback ChargebackReversed ChargebackExternally \
+         ChargebackExternallyWithInfo ChargebackReversedExternally \
+         ChargebackReversedExternallyWithInfo",
+        LineKind::Chargeback,
+        None,
+    ),
+    (
+        "Fee InvoiceDeduction MiscCosts PaymentCost SettleCost AdvancementCommissionExternallyWithInfo",
+        LineKind::Fee,
+        None,
+    ),
+    (
+        "MerchantPayout MerchantPayin MerchantPayinReversed AcquirerPayout BalanceTransfer \
+         DepositCorrection ReserveAdjustment ManualCorrected BankInstructionReturned \
+         InternalCompanyPayout PaidOut PaidOutReversed XASTransfer",
+        LineKind::Other,
+        None,
+    ),
+];
 
 fn read(row: &Row<'_>) -> Result<Item, String> {
-    let word = row.get("Type");
-    let (kind, part) = kind(word)?;
+    let (word, kind, part) = row.kind(row.get("Type"), TYPES)?;
     let net = amount(row, "Net Currency", "Net Debit (NC)", "Net Credit (NC)")?;
     // Payouts, fees and corrections have their amounts in the net columns only.
     let money = match (
@@ -62,6 +102,13 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         )?,
         kind,
     ) {
+        (Some(_), LineKind::Charge)
+            if row
+                .any(&["Gross Credit (GC)", "Gross Debit (GC)"])
+                .is_empty() =>
+        {
+            return Err("the column Gross Credit (GC) is empty".to_owned());
+        }
         (Some(gross), _) => gross,
         (None, LineKind::Charge | LineKind::Refund | LineKind::Chargeback) => {
             return Err("the column Gross Currency is empty".to_owned());
@@ -76,6 +123,14 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         row.get("Batch Number"),
         row.get("Merchant Account")
     );
+    let (at, zone) = (row.get("Creation Date"), row.get("TimeZone"));
+    if !at.is_empty() && zone.is_empty() && !row.notation.dates.has_zone() {
+        return Err(
+            "the column TimeZone is missing or empty. Give the offset of the report's \
+                    times, such as --time-zone +01:00"
+                .to_owned(),
+        );
+    }
     let modification = row.maybe(&["Modification Reference"]);
     Ok(Item::Line(Line {
         reference: row.maybe(&["Psp Reference"]),
@@ -100,7 +155,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
                 .to_owned()
         }),
         part,
-        at: zoned(row.get("Creation Date"), row.get("TimeZone"))?,
+        at: row.instant(at, zone)?,
         share: net.map(|money| Share {
             batch: batch.trim().to_owned(),
             money,
@@ -113,17 +168,18 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
 /// Returns credit minus debit, or `None` if the currency is empty.
 fn amount(
     row: &Row<'_>,
-    currency: &str,
-    debit: &str,
-    credit: &str,
+    currency: &'static str,
+    debit: &'static str,
+    credit: &'static str,
 ) -> Result<Option<Money>, String> {
     let currency = row.get(currency);
     if currency.is_empty() {
         return Ok(None);
     }
-    let side = |name: &str| match row.get(name) {
-        "" => Ok(Money::new(0, currency)),
-        text => decimal(text, currency),
+    let side = |name: &'static str| match row.get(name) {
+        // A spreadsheet's accounting format shows 0 as a dash.
+        "" | "-" => Ok(Money::new(0, currency)),
+        text => row.money(text, currency),
     };
     let (debit, credit) = (side(debit)?, side(credit)?);
     if debit.minor != 0 && credit.minor != 0 {

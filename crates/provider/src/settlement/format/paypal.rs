@@ -1,10 +1,9 @@
 //! PayPal's settlement report (STL). The first field of a record gives its type. Amounts are
 //! unsigned minor units, and another column says debit or credit.
 
-use csv::StringRecord;
-
-use super::{Format, Head, Row};
-use crate::settlement::line::{Item, Line, LineKind, Part, instant, minor};
+use super::{Footer, Format, Row};
+use crate::settlement::amount;
+use crate::settlement::line::{Item, Line, LineKind, Part};
 use payments::money::Money;
 
 pub(super) const FORMAT: Format = Format {
@@ -16,29 +15,24 @@ pub(super) const FORMAT: Format = Format {
         &["Gross Transaction Amount"],
         &["Gross Transaction Currency"],
     ],
-    is_head,
+    kind: &["Transaction Event Code"],
+    amounts: &[],
+    times: &["Transaction Initiation Date"],
+    ids: &["Transaction ID", "PayPal Reference ID"],
+    footer: Footer::Required,
     read,
     wanted: "PayPal's settlement report (STL): Reports, Settlement, in the business account, or the folder \
              ppreports/outgoing on its SFTP server",
 };
 
-fn is_head(record: &StringRecord) -> Head {
-    if record.get(0).is_some_and(|code| code.trim() == "CH") {
-        Head::Yes
-    } else {
-        Head::NotYet
-    }
+fn minor(text: &str, currency: &str) -> Result<Money, String> {
+    amount::minor(text, currency).map_err(|why| why.to_string())
 }
 
 /// Reads a section footer: the currency, then the gross credits and gross debits in unsigned minor
 /// units. A shorter footer states no total.
-fn total(record: &StringRecord) -> Result<Item, String> {
-    let field = |nth: usize| {
-        record
-            .get(nth)
-            .map(str::trim)
-            .filter(|text| !text.is_empty())
-    };
+fn total(record: &[String]) -> Result<Item, String> {
+    let field = |nth: usize| record.get(nth).filter(|text| !text.is_empty());
     let (Some(currency), Some(credits), Some(debits)) = (field(1), field(2), field(3)) else {
         return Ok(Item::Nothing);
     };
@@ -57,18 +51,26 @@ fn total(record: &StringRecord) -> Result<Item, String> {
 }
 
 fn read(row: &Row<'_>) -> Result<Item, String> {
-    match row.record.get(0).unwrap_or("").trim() {
+    // In a workbook the table need not begin in the first column.
+    let record = row
+        .fields
+        .get(row.columns.place("CH").unwrap_or(0)..)
+        .unwrap_or_default();
+    let field = |nth: usize| record.get(nth).map_or("", String::as_str);
+    match field(0).to_ascii_uppercase().as_str() {
         "SB" => {}
         // The number of body records in all sections of the report.
         "RC" => {
-            let count = row.record.get(1).unwrap_or("").trim();
+            let count = field(1);
             return count
                 .parse()
                 .map(Item::Count)
                 .map_err(|_| format!("the record count (RC) {count:?} is not a number"));
         }
-        "SF" => return total(row.record),
-        "RH" | "FH" | "SH" | "CH" | "SC" | "RF" | "FF" | "" => return Ok(Item::Nothing),
+        "SF" => return total(record),
+        "FF" => return Ok(Item::End),
+        "RH" | "FH" | "SH" | "SC" | "RF" => return Ok(Item::Nothing),
+        "CH" => return Err("the columns change here. Load each report as its own file".to_owned()),
         other => return Err(format!("the record type {other:?} is not known")),
     }
     let money = minor(
@@ -80,7 +82,11 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
             "Gross Transaction Amount is negative, but PayPal writes it without a sign".to_owned(),
         );
     }
-    let money = match row.get("Transaction Debit or Credit") {
+    let money = match row
+        .get("Transaction Debit or Credit")
+        .to_ascii_uppercase()
+        .as_str()
+    {
         "CR" => money,
         "DR" => Money {
             minor: money.minor.saturating_neg(),
@@ -92,10 +98,14 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
             ));
         }
     };
-    let kind = kind(row.get("Transaction Event Code"))?;
+    let kind = kind(&row.get("Transaction Event Code").to_ascii_uppercase())?;
     let own = row.maybe(&["Transaction ID"]);
     // The parent transaction: the charge of a refund, or the order or authorisation of a charge.
-    let parent = match row.get("PayPal Reference ID Type") {
+    let parent = match row
+        .get("PayPal Reference ID Type")
+        .to_ascii_uppercase()
+        .as_str()
+    {
         "TXN" | "ODR" => row.maybe(&["PayPal Reference ID"]),
         _ => None,
     };
@@ -113,7 +123,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         part: parent
             .filter(|_| kind == LineKind::Charge)
             .map(|_| Part::Capture),
-        at: instant(row.get("Transaction Initiation Date"))?,
+        at: row.instant(row.get("Transaction Initiation Date"), "")?,
         ..Line::new(kind, money)
     }))
 }
@@ -121,12 +131,14 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
 /// Classifies an event code by its group. Only reversals that return a customer's payment are
 /// refunds.
 fn kind(code: &str) -> Result<LineKind, String> {
-    Ok(match (code.get(..3), code) {
+    let digits = code.strip_prefix('T').filter(|digits| digits.len() == 4);
+    let is_code = digits.is_some_and(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()));
+    Ok(match (code.get(..3).filter(|_| is_code), code) {
+        (None, _) => return Err(format!("{code:?} is not a Transaction Event Code")),
         (Some("T00"), _) => LineKind::Charge,
         (_, "T1106" | "T1107") => LineKind::Refund,
         (_, "T1201" | "T1202" | "T1207" | "T1208") => LineKind::Chargeback,
         (Some("T01"), _) | (_, "T1108" | "T1109") => LineKind::Fee,
         (Some(_), _) => LineKind::Other,
-        (None, _) => return Err(format!("{code:?} is not a Transaction Event Code")),
     })
 }

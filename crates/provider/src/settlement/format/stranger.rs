@@ -1,10 +1,11 @@
 //! Recognises other kinds of report by their headings, so that the error can name the download that
 //! is needed.
 
-use super::{FORMATS, Format, place};
+use super::{FORMATS, Format, has};
 
 /// A report that is not a settlement report.
 struct Stranger {
+    /// The format of the same provider, if there is one.
     of: &'static str,
     /// The provider's name for the report.
     what: &'static str,
@@ -29,30 +30,33 @@ const STRANGERS: &[Stranger] = &[
     Stranger { of: "stripe", what: "Stripe's export of payments", headings: &[&["id"], &["Amount Refunded"]] },
     Stranger { of: "stripe", what: "Stripe's list of payouts", headings: &[&["Arrival Date", "Arrival Date (UTC)", "payout_expected_arrival_date", "payout_status"]] },
     Stranger { of: "stripe", what: "a summary of Stripe", headings: &[&["reporting_category", "category"], &["count", "net_amount"]] },
+    Stranger { of: "", what: "a report of Braintree", headings: &[&["Transaction ID"], &["Currency ISO Code"], &["Settlement Amount", "Amount Submitted For Settlement"]] },
+    Stranger { of: "", what: "a report of Checkout.com", headings: &[&["Action Type"], &["Breakdown Type"]] },
+    Stranger { of: "", what: "a report of Mollie", headings: &[&["Consumer name"], &["Settlement reference"]] },
+    Stranger { of: "", what: "a report of Razorpay", headings: &[&["entity_id"], &["settlement_id"]] },
+    Stranger { of: "", what: "a report of Square", headings: &[&["Gross Sales"], &["Net Total"]] },
 ];
 
 /// Names the report that has these headings and says what to do, if it is known and is not the
 /// requested one.
-pub fn named(names: &[String], asked: &Format) -> Option<String> {
+pub(crate) fn named(names: &[String], asked: &Format) -> Option<String> {
     let missing = asked.lacks(names);
     let is = |stranger: &&Stranger| {
         // A valid report may share column names with another provider's report.
         (stranger.of == asked.name || missing.is_some())
-            && stranger
-                .headings
-                .iter()
-                .all(|heading| place(names, heading).is_some())
+            && stranger.headings.iter().all(|heading| has(names, heading))
     };
     if let Some(found) = STRANGERS.iter().find(is) {
-        let needed = FORMATS
-            .iter()
-            .find(|format| format.name == found.of)
-            .unwrap_or(asked)
-            .wanted;
-        return Some(format!(
-            "this is {}. What is needed is {needed}",
-            found.what
-        ));
+        let what = found.what;
+        return Some(
+            match FORMATS.iter().find(|format| format.name == found.of) {
+                Some(format) => format!("this is {what}. What is needed is {}", format.wanted),
+                None => format!(
+                    "this is {what}, for which there is no format. Rename its columns to ref, type, \
+                 amount, currency and at, and load it with --provider generic --name NAME"
+                ),
+            },
+        );
     }
     missing?;
     // A PayPal report starts with header records before it names its columns.
@@ -60,7 +64,6 @@ pub fn named(names: &[String], asked: &Format) -> Option<String> {
         .first()
         .is_some_and(|first| ["RH", "SH"].contains(&first.as_str()));
     let fits = |format: &&Format| match format.name {
-        "generic" => false,
         "paypal" => begins || format.lacks(names).is_none(),
         _ => format.lacks(names).is_none(),
     };

@@ -2,8 +2,9 @@
 //! Amounts are decimal major units. Times are UTC unless another zone was chosen, which the report
 //! does not say.
 
-use super::{Format, Row, first_record};
-use crate::settlement::line::{Item, Line, LineKind, Part, Share, Side, decimal, instant};
+use super::row::Types;
+use super::{AmountColumn, Footer, Format, Row};
+use crate::settlement::line::{Item, Line, LineKind, Part, Share, Side};
 use payments::money::Money;
 
 pub(super) const FORMAT: Format = Format {
@@ -15,43 +16,90 @@ pub(super) const FORMAT: Format = Format {
         GROSS,
         CATEGORY,
     ],
-    is_head: first_record,
+    kind: CATEGORY,
+    amounts: &[
+        AmountColumn {
+            names: GROSS,
+            currency: &["currency"],
+        },
+        AmountColumn {
+            names: FEE,
+            currency: SETTLED_IN,
+        },
+        AmountColumn {
+            names: &["net"],
+            currency: SETTLED_IN,
+        },
+        AmountColumn {
+            names: &["customer_facing_amount"],
+            currency: &["customer_facing_currency"],
+        },
+    ],
+    times: CREATED,
+    // Stripe's ids have letters, so no spreadsheet takes them for numbers.
+    ids: &[],
+    footer: Footer::None,
     read,
     wanted: "Stripe's itemised payout reconciliation or balance report: Dashboard, Reports, Download, Itemized; \
              with the columns charge_id, payment_intent_id and your order's metadata",
 };
 
-const CREATED: &[&str] = &["created_utc", "created", "Created date (UTC)"];
+const CREATED: &[&str] = &["created_utc", "Created date (UTC)", "created"];
 const GROSS: &[&str] = &["gross", "amount"];
+const FEE: &[&str] = &["fee", "fees"];
+const SETTLED_IN: &[&str] = &["Converted Currency", "currency"];
 const CATEGORY: &[&str] = &["reporting_category", "type"];
 
 /// Categories of the reports, and the types of the older balance history.
-fn kind(category: &str, description: &str) -> Result<(LineKind, Option<Part>), String> {
-    Ok(match category {
-        "charge" | "payment" => (LineKind::Charge, None),
-        "refund" | "refund_failure" | "payment_refund" => (LineKind::Refund, None),
-        // An uncaptured rest or a debit that the bank returned. The money was never received.
-        "partial_capture_reversal"
-        | "charge_failure"
-        | "payment_failure_refund"
-        | "payment_reversal" => (LineKind::Refund, Some(Part::Undone)),
-        "dispute" | "dispute_reversal" => (LineKind::Chargeback, None),
-        "adjustment" if description.starts_with("Chargeback") => (LineKind::Chargeback, None),
-        "fee" | "network_cost" | "tax" | "stripe_fee" | "application_fee" => (LineKind::Fee, None),
-        "" => return Err("the column reporting_category is empty".to_owned()),
-        _ => (LineKind::Other, None),
-    })
-}
+const TYPES: &Types = &[
+    ("charge payment", LineKind::Charge, None),
+    (
+        "refund refund_failure payment_refund",
+        LineKind::Refund,
+        None,
+    ),
+    // An uncaptured rest or a debit that the bank returned. The money was never received.
+    (
+        "partial_capture_reversal charge_failure payment_failure_refund payment_reversal",
+        LineKind::Refund,
+        Some(Part::Undone),
+    ),
+    ("dispute dispute_reversal", LineKind::Chargeback, None),
+    (
+        "fee network_cost tax stripe_fee stripe_fx_fee tax_fee application_fee",
+        LineKind::Fee,
+        None,
+    ),
+    (
+        "payout payout_reversal payout_cancel payout_failure payout_minimum_balance_hold \
+         payout_minimum_balance_release adjustment other_adjustment advance advance_funding \
+         anticipation_repayment application_fee_refund climate_order_purchase \
+         climate_order_refund connect_collection_transfer connect_reserved_funds contribution \
+         currency_conversion fee_credit_funding financing_paydown financing_paydown_reversal \
+         financing_payout financing_payout_reversal inbound_transfer inbound_transfer_reversal \
+         issuing_authorization_hold issuing_authorization_release issuing_disbursement \
+         issuing_dispute issuing_dispute_provisional_credit \
+         issuing_dispute_provisional_credit_reversal issuing_transaction obligation_outbound \
+         obligation_reversal_inbound payment_network_reserve_hold payment_network_reserve_release \
+         payment_unreconciled platform_earning platform_earning_refund reserve_hold \
+         reserve_release reserve_transaction reserved_funds revenue_share risk_reserved_funds \
+         stripe_balance_payment_debit stripe_balance_payment_debit_reversal tax_fund topup \
+         topup_reversal transfer transfer_cancel transfer_failure transfer_refund \
+         transfer_reversal unreconciled_customer_funds",
+        LineKind::Other,
+        None,
+    ),
+];
 
 fn read(row: &Row<'_>) -> Result<Item, String> {
-    let (category, description, source) = (
-        row.any(CATEGORY),
-        row.get("description"),
-        row.any(&["source_id", "source"]),
-    );
-    let (kind, part) = kind(category, description)?;
+    let description = row.get("description");
+    let source = row.any(&["source_id", "source"]);
+    let (category, mut kind, part) = row.kind(row.any(CATEGORY), TYPES)?;
+    if category == "adjustment" && description.starts_with("Chargeback") {
+        kind = LineKind::Chargeback;
+    }
     let currency = row.get("currency");
-    let gross = decimal(row.any(GROSS), currency)?;
+    let gross = row.money(row.any(GROSS), currency)?;
     // Use the amount that the customer paid, if the payout is in another currency.
     let money = match (
         row.get("customer_facing_amount"),
@@ -59,7 +107,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
     ) {
         ("", _) | (_, "") => gross.clone(),
         (amount, currency) => {
-            let facing = decimal(amount, currency)?;
+            let facing = row.money(amount, currency)?;
             Money {
                 minor: facing
                     .minor
@@ -75,10 +123,17 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
             .iter()
             .any(|start| id.starts_with(start))
     };
+    // The export of one payout has the charge's id where other reports have the line's own.
+    let own = row.any(&["balance_transaction_id", "id"]);
     let mut aliases: Vec<String> = Vec::new();
-    for id in [row.get("charge_id"), source, row.get("payment_intent_id")]
-        .into_iter()
-        .filter(is_charge)
+    for id in [
+        row.get("charge_id"),
+        source,
+        own,
+        row.get("payment_intent_id"),
+    ]
+    .into_iter()
+    .filter(is_charge)
     {
         if !aliases.iter().any(|known| known == id) {
             aliases.push(id.to_owned());
@@ -90,17 +145,23 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         Some(aliases.remove(0))
     };
     let mut order = None;
-    for (name, field) in row
-        .filled()
-        .filter(|(name, _)| name.starts_with("payment_metadata"))
-    {
-        let name = name.to_ascii_lowercase();
+    for (name, field) in row.filled() {
+        // The headings are `payment_metadata[order_id]`, or `order_id (metadata)`.
+        let metadata = name.strip_prefix("paymentmetadata");
+        let Some(name) = metadata.or_else(|| name.strip_suffix("metadata")) else {
+            continue;
+        };
         if name.contains("order") {
             order.get_or_insert_with(|| field.to_owned());
-        } else if name.contains("[payment") || name.contains("reference") {
+        } else if name.starts_with("payment") || name.contains("reference") {
             aliases.push(field.to_owned());
         }
     }
+    let zone = if row.any(&["created_utc", "Created date (UTC)"]).is_empty() {
+        ""
+    } else {
+        "UTC"
+    };
     Ok(Item::Line(Line {
         reference: reference.or_else(|| {
             Some(source)
@@ -109,9 +170,9 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         }),
         aliases,
         order: order.or_else(|| order_in(description)),
-        movement: row.maybe(&["balance_transaction_id", "id"]),
+        movement: (!own.is_empty() && !is_charge(&own)).then(|| own.to_owned()),
         part,
-        at: instant(row.any(CREATED))?,
+        at: row.instant(row.any(CREATED), zone)?,
         share: share(row, category, source, &gross)?,
         ..Line::new(kind, money)
     }))
@@ -131,9 +192,13 @@ fn share(
         (_, own) if own == source => ("", Side::Line),
         (_, own) => (own, Side::Line),
     };
-    let fee = match row.get("fee") {
+    let gross = match row.get("Converted Amount") {
+        "" => gross.clone(),
+        converted => row.money(converted, row.any(SETTLED_IN))?,
+    };
+    let fee = match row.any(FEE) {
         "" => Money::new(0, gross.currency.code()),
-        fee => decimal(fee, gross.currency.code())?,
+        fee => row.money(fee, gross.currency.code())?,
     };
     let minor = gross
         .minor
@@ -144,7 +209,7 @@ fn share(
         currency: gross.currency.clone(),
     };
     let stated = row.get("net");
-    if !stated.is_empty() && decimal(stated, gross.currency.code())? != net {
+    if !stated.is_empty() && row.money(stated, gross.currency.code())? != net {
         return Err(format!(
             "gross minus fee is {net}, but the column net has {stated}"
         ));

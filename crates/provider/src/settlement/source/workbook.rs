@@ -1,0 +1,166 @@
+//! Reads the rows of an Excel workbook (.xlsx), one at a time.
+
+use std::fs::File;
+use std::io::{self, BufReader, Read as _, Seek};
+use std::ops::ControlFlow;
+
+use calamine::{DataRef, Reader as _, SheetType, SheetVisible, Xlsx, XlsxError};
+use zip::ZipArchive;
+
+use super::{Decoding, EachRecord, End, Record, clean};
+use crate::settlement::error::BadReport;
+use crate::settlement::format::Format;
+use crate::settlement::table::MOST_ABOVE;
+
+/// The largest workbook after unpacking, in bytes. Its table of texts is held in memory.
+const LARGEST_WORKBOOK: u64 = 256 * 1024 * 1024;
+
+/// Cells to the right of this many columns are not read.
+const MOST_COLUMNS: usize = 1_000;
+
+/// The largest whole number up to which a cell holds every digit.
+const LARGEST_EXACT: f64 = 9_007_199_254_740_992.0;
+
+type Workbook = Xlsx<BufReader<File>>;
+
+/// Unpacks every part to measure it, because the sizes that an archive states may be false.
+pub(super) fn check_size(archive: &mut ZipArchive<impl io::Read + Seek>) -> Result<(), BadReport> {
+    let mut left = LARGEST_WORKBOOK;
+    for index in 0..archive.len() {
+        let part = archive
+            .by_index(index)
+            .map_err(|why| BadReport::damaged("workbook", &why))?;
+        let size = if part.size() > left {
+            part.size()
+        } else {
+            io::copy(&mut part.take(left + 1), &mut io::sink())
+                .map_err(|why| BadReport::damaged("workbook", &why))?
+        };
+        left = left
+            .checked_sub(size)
+            .ok_or_else(|| BadReport::too_many_bytes("unpacked workbook", LARGEST_WORKBOOK))?;
+    }
+    Ok(())
+}
+
+/// Reads the one visible sheet that has the format's columns. If none has them, the first sheet is
+/// read, so that the error can say what it is instead.
+pub(super) fn read(file: File, format: &Format, each: EachRecord<'_>) -> Result<(), BadReport> {
+    let mut workbook = Workbook::new(BufReader::new(file)).map_err(|why| damaged(&why))?;
+    let sheets: Vec<String> = workbook
+        .sheets_metadata()
+        .iter()
+        .filter(|sheet| sheet.typ == SheetType::WorkSheet && sheet.visible == SheetVisible::Visible)
+        .map(|sheet| sheet.name.clone())
+        .collect();
+    let mut reports = Vec::new();
+    for sheet in &sheets {
+        let mut rows = 0;
+        read_sheet(&mut workbook, sheet, &mut |record| {
+            rows += 1;
+            let is_head = format.is_head(&record.fields);
+            reports.extend(is_head.then_some(sheet.as_str()));
+            Ok(if is_head || rows > MOST_ABOVE {
+                ControlFlow::Break(())
+            } else {
+                ControlFlow::Continue(())
+            })
+        })?;
+    }
+    if reports.len() > 1 {
+        return Err(BadReport::SeveralSheets(reports.join(", ")));
+    }
+    match reports
+        .first()
+        .copied()
+        .or(sheets.first().map(String::as_str))
+    {
+        Some(sheet) => read_sheet(&mut workbook, sheet, &mut |record| {
+            each(record).map(ControlFlow::Continue)
+        }),
+        None => Ok(()),
+    }
+}
+
+fn read_sheet(
+    workbook: &mut Workbook,
+    sheet: &str,
+    each: &mut dyn FnMut(Record) -> Result<ControlFlow<()>, BadReport>,
+) -> Result<(), BadReport> {
+    let mut cells = workbook
+        .worksheet_cells_reader(sheet)
+        .map_err(|why| damaged(&why))?;
+    let mut current: Option<Record> = None;
+    while let Some(cell) = cells.next_cell().map_err(|why| damaged(&why))? {
+        let (row, column) = cell.get_position();
+        let line = u64::from(row) + 1;
+        if let Some(finished) = current.take_if(|record| record.line != line)
+            && each(finished)?.is_break()
+        {
+            return Ok(());
+        }
+        let text = text_of(cell.get_value());
+        let column = usize::try_from(column).unwrap_or(MOST_COLUMNS);
+        if text.is_empty() || column >= MOST_COLUMNS {
+            continue;
+        }
+        let record = current.get_or_insert_with(|| Record {
+            line,
+            fields: Vec::new(),
+            delimiter: None,
+            end: End::OfLine,
+            decoding: Decoding::Certain,
+        });
+        record.fields.resize(column, String::new());
+        record.fields.push(text);
+    }
+    current.map_or(Ok(()), |last| each(last).map(drop))
+}
+
+fn damaged(why: &XlsxError) -> BadReport {
+    BadReport::damaged("workbook", why)
+}
+
+/// Writes a cell as text that has only one reading.
+fn text_of(cell: &DataRef<'_>) -> String {
+    match cell {
+        DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => {
+            clean(text)
+        }
+        DataRef::SharedString(text) => clean(text),
+        DataRef::Int(number) => number.to_string(),
+        DataRef::Float(number) => number_text(*number),
+        DataRef::DateTime(time) => {
+            let (year, month, day, hour, minute, second, milli) = time.to_ymd_hms_milli();
+            let clock = format!("{hour:02}:{minute:02}:{second:02}.{milli:03}");
+            if time.as_f64() < 1.0 {
+                clock
+            } else {
+                format!("{year:04}-{month:02}-{day:02} {clock}")
+            }
+        }
+        DataRef::Bool(truth) => truth.to_string(),
+        DataRef::Error(error) => error.to_string(),
+        DataRef::Empty => String::new(),
+    }
+}
+
+fn number_text(number: f64) -> String {
+    if number.abs() > LARGEST_EXACT {
+        return format!("{number:E}").replace('E', "E+");
+    }
+    let exact = number.to_string();
+    if !exact.contains('.') {
+        return exact;
+    }
+    // Excel shows 15 digits, and so stores 12.049999999999999 for what it shows as 12.05.
+    let shown = format!("{number:.14e}")
+        .parse()
+        .unwrap_or(number)
+        .to_string();
+    match shown.split_once('.') {
+        // A fourth decimal keeps 1.250 from being read as a thousands separator.
+        Some((_, decimals)) if decimals.len() == 3 => shown + "0",
+        Some(_) | None => shown,
+    }
+}

@@ -1,0 +1,120 @@
+//! Prints what was compared in a report, what differs, and what could not be compared.
+
+use std::path::Path;
+
+use serde_json::json;
+
+use crate::cli::args::ReconcileArgs;
+use crate::cli::out::{ExitCode, Out};
+use payments::money::Totals;
+use payments::time::stamp;
+use provider::settlement::format::Format;
+use store::settlement::Settled;
+
+pub(super) fn print(
+    file: &Path,
+    settled: &Settled,
+    format: &Format,
+    args: &ReconcileArgs,
+    out: &mut Out<'_>,
+) -> ExitCode {
+    let report = &settled.report;
+    if args.json {
+        out.json(&json!({
+            "file": file.display().to_string(), "hash": report.hash, "provider": report.provider,
+            "lines": report.lines, "matched": report.matched, "breaks": settled.breaks,
+            "ours": report.ours, "theirs": report.theirs, "stated": report.stated,
+            "compared": settled.compared(), "not_compared": settled.not_compared(),
+            "skipped": settled.skipped, "without_time": settled.without_time,
+            "from": report.from, "to": report.to,
+        }));
+    } else {
+        print_text(file, settled, out);
+    }
+    for name in &settled.other_names {
+        out.error(&format!(
+            "{}: this file is also loaded under the name {name}. If that was a mistake, run \
+             unstuck reconcile --withdraw {} --name {name} --act --reason TEXT.",
+            file.display(),
+            report.hash.get(..12).unwrap_or(&report.hash),
+        ));
+    }
+    let doubts = doubts(settled, format);
+    for doubt in &doubts {
+        out.error(&format!("{}: {doubt}", file.display()));
+    }
+    if settled.breaks.is_empty() && doubts.is_empty() {
+        ExitCode::Ok
+    } else {
+        ExitCode::Finding
+    }
+}
+
+fn print_text(file: &Path, settled: &Settled, out: &mut Out<'_>) {
+    let report = &settled.report;
+    out.line(&format!(
+        "{}: {} lines, {} compared, {} breaks.",
+        file.display(),
+        report.lines,
+        settled.compared(),
+        settled.breaks.values().sum::<u64>()
+    ));
+    for (kind, count) in &settled.breaks {
+        out.line(&format!("  {count:>8}  {kind}"));
+    }
+    let skipped = settled
+        .skipped
+        .iter()
+        .map(|(kind, count)| format!("{count} of type {kind}"));
+    let skipped: Vec<String> = skipped.collect();
+    if !skipped.is_empty() {
+        out.line(&format!(
+            "  not compared: {}. Only charges are compared with payments.",
+            skipped.join(", ")
+        ));
+    }
+    let sum = |totals: &Totals| {
+        if totals.is_empty() {
+            "nothing".to_owned()
+        } else {
+            totals.to_string()
+        }
+    };
+    out.line(&format!(
+        "  charges: {} in the report; the matching payments in our database total {}.",
+        sum(&report.theirs),
+        sum(&report.ours)
+    ));
+    if let Some((from, to)) = report.from.zip(report.to) {
+        out.line(&format!(
+            "  period: our payments from {} to {} were expected in it.",
+            stamp(from),
+            stamp(to)
+        ));
+    }
+    out.line(&match &report.stated {
+        Some(stated) => format!("  totals: {stated}, as the report states"),
+        None => "  totals: not stated by the provider".to_owned(),
+    });
+}
+
+/// Returns the reasons why a report without breaks would not prove agreement.
+fn doubts(settled: &Settled, format: &Format) -> Vec<String> {
+    let mut doubts = Vec::new();
+    if settled.not_compared() > 0 {
+        doubts.push(format!(
+            "NOT KNOWN whether {} of its charges are ours. They have no provider id, and no \
+             payment in our database has their order and amount. To compare them, download {}.",
+            settled.not_compared(),
+            format.wanted
+        ));
+    }
+    if settled.without_time > 0 {
+        doubts.push(format!(
+            "NOT KNOWN whether payments of ours are missing from it. {} of its charges have no \
+             time, so its period is not known. Load {}.",
+            settled.without_time, format.wanted
+        ));
+    }
+    doubts
+}
