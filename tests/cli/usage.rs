@@ -70,6 +70,17 @@ fn who_still_names_query_files_is_told_what_to_write_instead() {
 }
 
 #[test]
+fn a_capital_m_is_not_taken_for_months() {
+    let place = Place::new().file("unstuck.toml", "[policy]\nstuck_after = \"5M\"\n");
+    let ran = place.run(&["check"]);
+    assert_eq!(ran.code, 3);
+    assert!(
+        ran.complained.contains("stuck_after") && ran.complained.contains("months"),
+        "{ran:?}"
+    );
+}
+
+#[test]
 fn hostile_arguments_are_made_visible() {
     let ran = Place::new().run(&["\u{1b}]52;c;x\u{7}\u{202e}"]);
     assert_eq!(ran.code, 3);

@@ -116,6 +116,16 @@ fn is_near(known: &str, typed: &str) -> bool {
 pub fn length(text: &str) -> Result<Seconds, String> {
     let hint = "a duration such as \"90s\", \"5m\" or \"24h\"";
     let length = humantime::parse_duration(text).map_err(|_| format!("must be {hint}"))?;
+    if text
+        .split(|c: char| !c.is_alphabetic())
+        .any(|unit| unit == "M")
+    {
+        return Err(
+            "must not use a capital M, which would mean months. Write \"m\" for minutes, \
+                    or give the time in days"
+                .to_owned(),
+        );
+    }
     if length.subsec_nanos() == 0 {
         Ok(Seconds(length.as_secs()))
     } else {
