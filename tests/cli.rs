@@ -12,4 +12,5 @@ mod replay;
 mod responses;
 mod settings;
 mod triage;
+mod typed;
 mod usage;

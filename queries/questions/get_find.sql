@@ -1,7 +1,7 @@
 -- Finds the records that an id belongs to. The id must match exactly.
 -- $1 text: an order, payment, key, provider id or customer; $2 bigint: the row limit.
--- $3 text, instead of $1: an e-mail address, or the last four digits of a card (a numeric column
--- drops leading zeros).
+-- $3 text, instead of $1: an e-mail address, the last four digits of a card (a numeric column
+-- drops leading zeros), or an id with letters, which may match the newest payments in any case.
 -- A payment whose record is missing is still found, because its scope and key are known. A charge
 -- that is only in a settlement report is found by any of its ids or by its order. If our database
 -- knows its owner, it is listed under that record. Otherwise the provider is used as the scope and
@@ -32,8 +32,17 @@ WITH paid AS (
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
   UNION ALL
   (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'last four digits' AS why, 8 AS nth FROM payments p
-  WHERE strpos($3::text, '@') = 0 AND p.card_last4 IN ($3::text, ltrim($3::text, '0'))
+  WHERE $3::text ~ '^[0-9]+$' AND p.card_last4 IN ($3::text, ltrim($3::text, '0'))
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
+  UNION ALL
+  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'id in another letter case' AS why, 9 AS nth
+  FROM (
+    SELECT q.scope, q.key, q.order_id, q.id, q.created_at, q.amount, q.currency, q.provider_ref FROM payments q
+    WHERE $3::text !~ '@|^[0-9]+$'
+    ORDER BY q.created_at_raw DESC LIMIT 20000
+  ) p
+  WHERE lower($3::text) IN (lower(p.order_id), lower(p.id), lower(p.key), lower(p.provider_ref))
+  ORDER BY p.created_at DESC, p.id LIMIT $2::bigint)
 -- if orders.code
   UNION ALL
   (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
@@ -119,6 +128,7 @@ names AS (
   SELECT t.provider, t.ref, a.ref
   FROM told t
   JOIN unstuck.settlement_row x ON x.ref = t.ref AND x.kind IN ('charge', 'refund', 'chargeback')
+  JOIN unstuck.settlement_report f ON f.load_id = x.load_id AND {f counts}
   JOIN unstuck.settlement_alias a ON a.load_id = x.load_id AND a.line = x.line
 -- end
 ),

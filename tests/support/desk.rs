@@ -49,6 +49,7 @@ impl Desk {
             TicketWish::Find(question, clue) => {
                 let (text, paid) = match clue {
                     SearchTerm::Id(text) | SearchTerm::Hint(text) => (text, false),
+                    SearchTerm::Respelled(_) => return TicketMsg::Found(question, Ok(vec![])),
                     SearchTerm::Paid(paid) => (format!("{:?}", paid.amounts), true),
                 };
                 let found = match self.exactly {

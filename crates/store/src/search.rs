@@ -7,22 +7,53 @@ use monitor::store_error::StoreError;
 use payments::time::Instant;
 use triage::candidates::{Candidate, MOST_CANDIDATES};
 use triage::others::{MOST_OTHERS, Other};
-use triage::search_term::{Paid, SearchTerm};
+use triage::search_term::{Paid, SearchTerm, other_spellings};
 use triage::verdict::Cause;
 
 /// How many payments of one amount are read for one day.
 const PAID: i64 = 200;
 
+fn text(text: &str) -> Given {
+    Given::Text(text.trim().replace('\0', ""))
+}
+
 impl PgStore {
     /// Finds records by any id a person may have, or by an amount and a day.
     pub async fn find(&self, clue: &SearchTerm) -> Result<Vec<Candidate>, StoreError> {
-        let text = |text: &str| Given::Text(text.trim().replace('\0', ""));
-        let given = match clue {
-            SearchTerm::Id(id) => [text(id), Given::int(MOST_CANDIDATES), Given::Null],
-            SearchTerm::Hint(hint) => [Given::Null, Given::int(MOST_CANDIDATES), text(hint)],
-            SearchTerm::Paid(paid) => return self.by_amount(paid).await,
-        };
+        match clue {
+            SearchTerm::Id(id) => self.by_id(id).await,
+            SearchTerm::Respelled(id) => self.by_other_spelling(id).await,
+            SearchTerm::Hint(hint) => self.by_hint(hint).await,
+            SearchTerm::Paid(paid) => self.by_amount(paid).await,
+        }
+    }
+
+    async fn by_id(&self, id: &str) -> Result<Vec<Candidate>, StoreError> {
+        let given = [text(id), Given::int(MOST_CANDIDATES), Given::Null];
         Ok(self.ask(Question::Find, &given).await?.0)
+    }
+
+    async fn by_hint(&self, hint: &str) -> Result<Vec<Candidate>, StoreError> {
+        let given = [Given::Null, Given::int(MOST_CANDIDATES), text(hint)];
+        Ok(self.ask(Question::Find, &given).await?.0)
+    }
+
+    /// Tries the spellings that an index can find, and then any letter case among recent payments.
+    async fn by_other_spelling(&self, id: &str) -> Result<Vec<Candidate>, StoreError> {
+        let mut all: Vec<Candidate> = Vec::new();
+        for spelling in other_spellings(id) {
+            let mut found = self.by_id(&spelling).await?;
+            found.retain(|one| !all.iter().any(|known| known.id == one.id));
+            all.extend(found);
+        }
+        if !all.is_empty() || !id.contains(char::is_alphabetic) || id.contains('@') {
+            return Ok(all);
+        }
+        match self.by_hint(id).await {
+            // Without an index on the time this reads the whole table. The search goes on without it.
+            Err(StoreError::TimedOut { .. }) => Ok(Vec::new()),
+            other => other,
+        }
     }
 
     async fn by_amount(&self, paid: &Paid) -> Result<Vec<Candidate>, StoreError> {

@@ -1,8 +1,8 @@
 //! Turns a customer's message into search terms: ids, hints, and an amount with a day.
 //!
 //! The whole text is tried first, since it may be an id with spaces in it. Its words come next.
-//! E-mail address, card digits and amount are tried only if nothing was found, because they may
-//! match somebody else's purchase.
+//! Other spellings, e-mail address, card digits and amount are tried only if nothing was found,
+//! because they may match somebody else's purchase.
 
 use std::collections::VecDeque;
 
@@ -16,17 +16,24 @@ use payments::time::Instant;
 mod amount;
 mod day;
 mod hint;
+mod tidy;
 mod words;
 
 pub use amount::AskedAmount;
 pub use day::Span;
+use tidy::tidy;
 use words::{Word, words};
+
+/// The most words that are also searched for in other spellings.
+const MOST_RESPELLED: usize = 3;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SearchTerm {
     /// The id of an order, payment, key, charge or customer.
     Id(String),
+    /// An id that may be stored in another letter case, or with a leading `#`.
+    Respelled(String),
     /// An e-mail address, or the last four digits of a card.
     Hint(String),
     Paid(Paid),
@@ -43,6 +50,18 @@ impl SearchTerm {
     }
 }
 
+/// Returns the usual other spellings of an id, each of which an index can find.
+pub fn other_spellings(id: &str) -> Vec<String> {
+    let (lower, upper) = (id.to_lowercase(), id.to_uppercase());
+    let mut spellings = Vec::new();
+    for spelling in [format!("#{id}"), format!("#{upper}"), lower, upper] {
+        if spelling != id && !spellings.contains(&spelling) {
+            spellings.push(spelling);
+        }
+    }
+    spellings
+}
+
 fn is_plain_id(text: &str) -> bool {
     text.bytes()
         .all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte))
@@ -56,7 +75,7 @@ pub fn provider_ids_in(text: &str) -> Vec<ProviderRef> {
     if !text.is_empty() && is_plain_id(text) {
         return vec![ProviderRef::new(text)];
     }
-    let terms = words(text, "")
+    let terms = words(&tidy(text), "")
         .into_iter()
         .map(|word| SearchTerm::Id(word.text));
     terms
@@ -102,16 +121,21 @@ impl SearchTerms {
     /// Extracts the search terms of a text. `now` is needed for words such as "yesterday".
     pub fn from_text(text: &str, now: Instant) -> Self {
         let text = text.trim();
-        let (hints, plain) = hint::hints(text);
+        let (hints, plain) = hint::hints(&tidy(text));
         let (spans, rest) = day::spans(&plain, now);
         let dated = rest != plain;
         let (amounts, rest) = amount::amounts(&rest);
         let given = Paid { amounts, spans };
         let paid = (!given.amounts.is_empty()).then(|| SearchTerm::Paid(given.clone()));
         // A day or an amount is not an id. An order with that number would be somebody else's.
-        let words = words(&rest, text);
-        let ids = words.iter().map(|word| SearchTerm::Id(word.text.clone()));
+        let words = words(&rest, &tidy(text));
+        let new = words.iter().filter(|word| word.text != text);
+        let ids = new.map(|word| SearchTerm::Id(word.text.clone()));
+        // Of a message's words, those with a digit are the likelier ids.
+        let has_digit = |word: &&Word| words.len() == 1 || word.text.contains(char::is_numeric);
+        let respelled = words.iter().filter(has_digit).take(MOST_RESPELLED);
         let more = ids
+            .chain(respelled.map(|word| SearchTerm::Respelled(word.text.clone())))
             .chain(hints.into_iter().map(SearchTerm::Hint))
             .chain(paid)
             .collect();
@@ -174,15 +198,19 @@ impl SearchTerms {
         let whole_was_it = self.tried == 0 && found > 0;
         let no_id_is_left = matches!(
             self.more.front(),
-            Some(SearchTerm::Hint(_) | SearchTerm::Paid(_))
+            Some(SearchTerm::Respelled(_) | SearchTerm::Hint(_) | SearchTerm::Paid(_))
         );
         if whole_was_it || found >= MOST_CANDIDATES || (no_id_is_left && found > 0) {
             self.more.clear();
         }
         self.tried = self.tried.saturating_add(1);
         let term = self.more.pop_front()?;
-        let is_term = |word: &&Word| matches!(&term, SearchTerm::Id(id) if *id == word.text);
-        self.current = self.words.iter().find(is_term).cloned();
+        let word = |id: &str| self.words.iter().find(|word| word.text == id);
+        self.current = match &term {
+            SearchTerm::Id(id) => word(id).cloned(),
+            SearchTerm::Respelled(id) => word(id).map(Word::respelled),
+            SearchTerm::Hint(_) | SearchTerm::Paid(_) => None,
+        };
         Some(term)
     }
 }
@@ -191,7 +219,10 @@ impl SearchTerms {
 pub fn ids_in(text: &str) -> Vec<String> {
     let text = text.trim();
     if text.contains(char::is_whitespace) {
-        words(text, "").into_iter().map(|word| word.text).collect()
+        words(&tidy(text), "")
+            .into_iter()
+            .map(|word| word.text)
+            .collect()
     } else {
         vec![text.to_owned()]
     }

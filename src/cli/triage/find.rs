@@ -27,7 +27,7 @@ impl Refused {
     pub(super) fn why(&self) -> String {
         match self {
             Self::Nothing(what) => format!(
-                "Nothing was found for {what:?}. Search for an exact order, payment, key, \
+                "Nothing was found for {what:?}. Search for an order, payment, key, \
                  provider id or customer, for an amount with its date, or for a message that \
                  contains one of these. An amount without a date is searched for in the last \
                  week. With --lookup, an id that is not in the database is looked up at the \

@@ -119,6 +119,7 @@ checked! {
     EnvironmentKind: String, "production, staging, development or demo" = |word: &String| word.parse().ok();
     Matched: String, "a kind of match" = |why: &String| Some(match why.as_str() {
         "amount and day" => Self::Amount,
+        "id in another letter case" => Self::Word,
         "e-mail" | "last four digits" => Self::Hint,
         _ => Self::Id,
     });

@@ -1,8 +1,8 @@
-//! Amounts as people write them: `EUR 1,934.20`, `1.934,20 €`, `14 500 JPY`, `128.40`.
+//! Amounts as people write them: `EUR 1,934.20`, `1.934,20 €`, `14 500 JPY`, `128.40`, `128k`.
 
 use std::sync::LazyLock;
 
-use regex_lite::{Match, Regex};
+use regex_lite::{Captures, Match, Regex};
 use serde::{Deserialize, Serialize};
 
 use payments::money::{Currency, Money};
@@ -20,6 +20,7 @@ const NAMES: &[(&str, &str)] = &[
     ("yen", "JPY"),
     ("₫", "VND"),
     ("đ", "VND"),
+    ("vnđ", "VND"),
     ("dong", "VND"),
     ("đồng", "VND"),
 ];
@@ -63,14 +64,65 @@ static NUMBER: LazyLock<Option<Regex>> = LazyLock::new(|| {
         r"(?x)
         (?:(?P<before>[A-Za-z]{3}|[€£¥₫$])[\x20\u{a0}\u{202f}]?)?
         (?P<number>[0-9]{1,3}(?:[\x20.,'’\u{a0}\u{202f}][0-9]{3})+(?:[.,][0-9]{1,3})?|[0-9]+(?:[.,][0-9]{1,3})?)
-        (?:[\x20\u{a0}\u{202f}]?(?P<after>[A-Za-zđĐồ]{3,9}|[€£¥₫đ$]))?",
+        (?:[\x20\u{a0}\u{202f}]?(?P<after>[A-Za-zđĐồ]{3,9}|[€£¥₫đĐ$]))?",
     )
     .ok()
 });
 
+/// Vietnamese shorthand: `128k`, `128 nghìn`, `1,5 triệu`, `1tr5`, and `128.000d` for `128.000đ`.
+static SHORTHAND: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    Regex::new(
+        r"(?ix)
+        (?P<whole>[0-9]{1,4})(?:[.,](?P<decimals>[0-9]{1,2}))?\x20?
+            (?:(?P<thousand>k|nghìn|nghin|ngàn|ngan)|triệu|trieu|tr(?P<more>[0-9]{1,3})?)
+        | (?P<grouped>[0-9]{1,3}(?:[.,][0-9]{3})+)\x20?d",
+    )
+    .ok()
+});
+
+/// Writes shorthand amounts in full, with `VND` unless a currency stands beside them.
+fn expand_shorthand(text: &str) -> String {
+    let Some(pattern) = SHORTHAND.as_ref() else {
+        return text.to_owned();
+    };
+    let expand = |seen: &Captures<'_>| {
+        let part = |name: &str| seen.name(name).map(|part| part.as_str());
+        let all = seen.get(0)?;
+        let (before, after) = (text.get(..all.start())?, text.get(all.end()..)?);
+        let is_currency = |word: Option<&str>| {
+            let word = word.unwrap_or_default().trim_matches([',', '.', '!', '?']);
+            currency(word).is_some() || is_several(word)
+        };
+        let has_currency = is_currency(before.split_whitespace().next_back())
+            || is_currency(after.split_whitespace().next());
+        if is_inside_a_word(text, all.start(), all.end()) {
+            return None;
+        }
+        if let Some(grouped) = part("grouped") {
+            return Some(format!("{grouped} VND"));
+        }
+        let (whole, decimals) = (part("whole")?, part("decimals").or(part("more")));
+        let zeros = if part("thousand").is_some() { 3 } else { 6 };
+        // A bare `4K` is a screen, and nobody is charged 4,000 dong.
+        if zeros == 3 && whole.len() == 1 && !has_currency {
+            return None;
+        }
+        let code = if has_currency { "" } else { " VND" };
+        Some(format!(
+            "{whole}{:0<zeros$}{code}",
+            decimals.unwrap_or_default()
+        ))
+    };
+    let replace = |seen: &Captures<'_>| {
+        expand(seen).unwrap_or_else(|| seen.get(0).map_or("", |all| all.as_str()).to_owned())
+    };
+    pattern.replace_all(text, replace).into_owned()
+}
+
 /// Returns the amounts in a text, and the text without them. A number without a currency counts
 /// only if it has two decimals, since it may be an order number.
 pub(super) fn amounts(text: &str) -> (Vec<AskedAmount>, String) {
+    let text = &expand_shorthand(text);
     let (mut found, mut rest, mut done, mut from) =
         (Vec::<AskedAmount>::new(), String::new(), 0, 0);
     let Some(pattern) = NUMBER.as_ref() else {
@@ -80,15 +132,26 @@ pub(super) fn amounts(text: &str) -> (Vec<AskedAmount>, String) {
         let Some(number) = seen.name("number") else {
             break;
         };
+        // Banks write `128,000VND`. Only well-known codes count, because `TRY1041` may be an order.
+        let is_joined = |word: &Match<'_>| {
+            let (start, end) = (
+                word.start().min(number.start()),
+                word.end().max(number.end()),
+            );
+            let small = word.as_str().to_lowercase();
+            end - start == word.len() + number.len()
+                && (SMALL.contains(&small.as_str()) || small == "vnđ")
+                && stands_alone(text, start, end, &small)
+        };
         let names = |word: &Match<'_>| {
-            stands_alone(text, word.start(), word.end(), word.as_str())
+            (stands_alone(text, word.start(), word.end(), word.as_str()) || is_joined(word))
                 && (currency(word.as_str()).is_some() || is_several(word.as_str()))
         };
         let before = seen.name("before").filter(names);
         let after = seen
             .name("after")
             .filter(names)
-            .filter(|word| before.is_some() || !leads_on(text, word.end()));
+            .filter(|word| before.is_some() || is_joined(word) || !leads_on(text, word.end()));
         from = after.map_or(number.end(), |word| word.end());
         let words: Vec<&str> = [before, after]
             .into_iter()
@@ -160,11 +223,12 @@ fn currency(word: &str) -> Option<Currency> {
 }
 
 /// Whether another number follows a code. In `88213 JPY 1800` the code belongs to the second
-/// number.
+/// number. A time of day is no such number.
 fn leads_on(text: &str, end: usize) -> bool {
     let rest = text.get(end..).unwrap_or_default();
-    rest.trim_start_matches([' ', '\u{a0}', '\u{202f}'])
-        .starts_with(|c: char| c.is_ascii_digit())
+    let rest = rest.trim_start_matches([' ', '\u{a0}', '\u{202f}']);
+    let after_digits = rest.trim_start_matches(|c: char| c.is_ascii_digit());
+    after_digits.len() < rest.len() && !after_digits.starts_with(':')
 }
 
 /// Whether letters are a word of their own: `EUR 5`, but not the end of `order 5`.

@@ -34,11 +34,11 @@ static DAY: LazyLock<Option<Regex>> = LazyLock::new(|| {
             \.?(?:,?\s+(?P<y3>[0-9]{4})\b)?
         | \b(?P<n4>jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?|sept?(?:ember)?|oct(?:ober)?|nov(?:ember)?|dec(?:ember)?)
             \.?\s+(?P<d4>[0-9]{1,2})(?:st|nd|rd|th)?(?:,?\s+(?P<y4>[0-9]{4}))?\b
-        | \b(?P<d5>[0-9]{1,2})\s+tháng\s+(?P<m5>[0-9]{1,2})(?:\s+(?:năm\s+)?(?P<y5>[0-9]{4}))?\b
+        | \b(?P<d5>[0-9]{1,2})\s+(?:tháng|thang)\s+(?P<m5>[0-9]{1,2})(?:\s+(?:(?:năm|nam)\s+)?(?P<y5>[0-9]{4}))?\b
         | \b(?P<d6>[0-9]{1,2})/(?P<m6>[0-9]{1,2})\b
         | \b(?P<d7>[0-9]{1,2})\.(?P<m7>[0-9]{1,2})\.(?:\s|$|[,;!?)])
-        | (?P<today>\btoday\b|hôm\s+nay)
-        | (?P<yesterday>\byesterday\b|hôm\s+qua)",
+        | (?P<today>\btoday\b|h[ôÔo]m\s+nay)
+        | (?P<yesterday>\byesterday\b|h[ôÔo]m\s+qua)",
     )
     .ok()
 });

@@ -3,7 +3,7 @@
 /// Four digits belong to a card if they follow a word of `CARD`, with only words of `BETWEEN` in
 /// between.
 const CARD: &str =
-    "card visa mastercard amex ending ends digits last4 karte endziffern tarjeta thẻ đuôi";
+    "card visa mastercard amex ending ends digits last4 karte endziffern tarjeta thẻ đuôi duoi";
 const BETWEEN: &str = "in with is are number no nr endet auf terminada en số";
 const MASKS: [char; 5] = ['*', '•', '…', 'x', 'X'];
 const MOST: usize = 5;

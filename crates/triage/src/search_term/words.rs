@@ -8,13 +8,15 @@ const MOST_WORDS: usize = 40;
 const QUANTITY_DIGITS: usize = 2;
 
 /// Words after which a number is an order.
-const ORDER_LEADS: &str = "order orders invoice booking purchase đơn hàng hang bestellung pedido";
+const ORDER_LEADS: &str = "order orders order_id orderid invoice booking purchase đơn don hàng hang đh dh bestellung \
+    bestellnummer commande pedido";
 
 /// Words after which a number is some other id of ours.
-const ID_LEADS: &str = "payment key ref reference charge customer transaction mã khách";
+const ID_LEADS: &str = "payment payments key ref reference pspreference charge customer \
+    transaction transactions mã ma khách khach";
 
 /// Words that only say that a number follows. The word before them says of what.
-const NUMBER_WORDS: &str = "number no nr id số";
+const NUMBER_WORDS: &str = "number no nr id số n° nº №";
 
 /// Things whose numbers are not ours.
 const FOREIGN_LEADS: &str = "ticket case issue thread chat request phone mobile tel card account tracking \
@@ -23,7 +25,8 @@ const FOREIGN_LEADS: &str = "ticket case issue thread chat request phone mobile 
 /// Words that make the number before them a quantity or a time.
 const UNITS: &str = "second seconds sec secs minute minutes min mins hour hours hr hrs h day days week weeks \
     month months year years time times x am pm o'clock item items piece pieces pcs ticket tickets seat seats \
-    lần giờ phút ngày tuần tháng mal stunden minuten tage tagen wochen veces horas días";
+    lần lan giờ gio phút phut ngày ngay tuần tuan tháng thang \
+    mal stunden minuten tage tagen wochen veces horas días";
 
 /// Endings that do the same: `2nd`, `12h`, `3pm`.
 const UNIT_ENDINGS: &str = "st nd rd th am pm h hr hrs min mins x";
@@ -48,6 +51,19 @@ pub(super) struct Word {
 }
 
 impl Word {
+    /// Returns the word for a search in other spellings. Keys and providers' ids that differ in
+    /// case are different ids, so only an order is trusted.
+    pub(super) fn respelled(&self) -> Self {
+        let meaning = match self.meaning {
+            Meaning::AnyId | Meaning::Order => Meaning::Order,
+            Meaning::Unclear => Meaning::Unclear,
+        };
+        Self {
+            text: self.text.clone(),
+            meaning,
+        }
+    }
+
     /// Whether the word can be trusted to name a row that it matched in this role, such as `order` or `customer`.
     pub(super) fn names(&self, role: &str) -> bool {
         match self.meaning {
@@ -66,16 +82,19 @@ struct Token<'a> {
     ends_clause: bool,
 }
 
-/// Returns the words that may be ids, each once. `whole` has been looked for already.
+/// Returns the words that may be ids, each once. `whole` is the message before amounts and days
+/// were removed. If it is a single word, that word is an id whatever it looks like.
 pub(super) fn words(text: &str, whole: &str) -> Vec<Word> {
+    let is_alone = !whole.contains(char::is_whitespace) && tokens(whole).len() == 1;
     let tokens = tokens(text);
     let mut words: Vec<Word> = Vec::new();
     for (place, token) in tokens.iter().enumerate() {
         let before = tokens.get(..place).unwrap_or_default();
         let after = tokens.get(place.saturating_add(1));
         let after = after.filter(|_| !token.ends_clause);
-        let is_new = token.text != whole && words.iter().all(|word| word.text != token.text);
-        if let Some(meaning) = meaning(before, token, after).filter(|_| is_new) {
+        let is_new = words.iter().all(|word| word.text != token.text);
+        let alone = (is_alone && text == whole).then_some(Meaning::AnyId);
+        if let Some(meaning) = meaning(before, token, after).or(alone).filter(|_| is_new) {
             words.push(Word {
                 text: token.text.to_owned(),
                 meaning,
@@ -89,14 +108,23 @@ pub(super) fn words(text: &str, whole: &str) -> Vec<Word> {
 }
 
 fn tokens(text: &str) -> Vec<Token<'_>> {
-    let separates = |sign: char| sign.is_whitespace() || ",;()[]{}<>\"'`!?=“”„‘’«»".contains(sign);
+    let separates = |sign: char| {
+        sign.is_whitespace() || ",;()[]{}<>\"'`!?=|“”„‘’‚«»‹›「」…—。、".contains(sign)
+    };
     let mut tokens = Vec::new();
     let mut has_hash = false;
     for piece in text.split_inclusive(|sign| separates(sign) || sign == '#') {
         let raw = piece.trim_end_matches(|sign| separates(sign) || sign == '#');
-        // An address in the provider's dashboard ends with the id.
-        let raw = match raw.trim_end_matches('/').rsplit_once('/') {
-            Some((_, last)) if raw.starts_with("http") => last,
+        // `order:1041` and `no.1041` are two words.
+        let raw = match raw.split_once([':', '.']) {
+            Some((lead, rest)) if is_lead(lead) && !rest.is_empty() => {
+                tokens.push(Token {
+                    text: lead,
+                    has_hash,
+                    ends_clause: true,
+                });
+                rest
+            }
             Some(_) | None => raw,
         };
         let word = raw.trim_matches(['.', ':', '/', '-', '_', '*']);
@@ -117,20 +145,26 @@ fn is_in(list: &str, word: &str) -> bool {
     list.split_whitespace().any(|known| known == word)
 }
 
+fn is_lead(word: &str) -> bool {
+    [ORDER_LEADS, ID_LEADS, NUMBER_WORDS]
+        .iter()
+        .any(|list| is_in(list, word))
+}
+
 fn meaning(before: &[Token<'_>], token: &Token<'_>, after: Option<&Token<'_>>) -> Option<Meaning> {
     let mut leads = before.iter().rev().map(|token| token.text);
     let nearest = leads.next().unwrap_or_default();
-    let is_announced = token.has_hash || is_in(NUMBER_WORDS, nearest);
-    let lead = if is_in(NUMBER_WORDS, nearest) {
-        leads.next().unwrap_or_default()
-    } else {
-        nearest
-    };
+    let second = leads.next().unwrap_or_default();
+    // Without its accent `số` is the English `so`, which counts only after a word for an order.
+    let is_number_word = is_in(NUMBER_WORDS, nearest)
+        || (is_in("so", nearest) && is_in("đơn don hàng hang mã ma", second));
+    let is_announced = token.has_hash || is_number_word;
+    let lead = if is_number_word { second } else { nearest };
     let is_led = is_announced || is_in(ORDER_LEADS, lead) || is_in(ID_LEADS, lead);
     let word = token.text;
     let ending = word.trim_start_matches(|sign: char| sign.is_ascii_digit());
     if !word.contains(|sign: char| sign.is_ascii_digit()) {
-        let is_id_like = is_led || word.contains('_');
+        let is_id_like = (is_led && !is_lead(word)) || word.contains('_');
         return (is_id_like && word.chars().count() >= SHORTEST).then_some(Meaning::AnyId);
     }
     if !ending.is_empty() {

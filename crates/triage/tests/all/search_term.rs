@@ -12,9 +12,15 @@ fn now() -> Instant {
         .to_utc()
 }
 
-fn all(text: &str) -> Vec<SearchTerm> {
+fn with_respelled(text: &str) -> Vec<SearchTerm> {
     let mut trail = SearchTerms::from_text(text, now());
     std::iter::from_fn(|| trail.next(0)).collect()
+}
+
+fn all(text: &str) -> Vec<SearchTerm> {
+    let mut terms = with_respelled(text);
+    terms.retain(|term| !matches!(term, SearchTerm::Respelled(_)));
+    terms
 }
 
 /// What the text says was paid.
@@ -84,6 +90,22 @@ fn an_amount_is_tried_last_and_only_when_no_id_was_found() {
 }
 
 proptest::proptest! {
+    #![proptest_config(proptest::test_runner::Config {
+        rng_seed: proptest::test_runner::RngSeed::Fixed(1_041),
+        failure_persistence: None,
+        ..proptest::test_runner::Config::default()
+    })]
+
+    #[test]
+    fn an_id_is_searched_for_whatever_surrounds_it(
+        id in "[a-z]{2,3}_[A-Za-z]{2}[0-9]{3,8}",
+        before in "(Hi, |my order #|Order:|ma don |https://pay[.]example/payments/)?[“«(]?",
+        after in "[”»)]?[.,!?…。]?( please| bị trừ 2 lần)?",
+    ) {
+        let terms = all(&format!("{before}{id}{after}"));
+        proptest::prop_assert!(terms.contains(&SearchTerm::Id(id)), "{:?}", terms);
+    }
+
     /// Whatever is pasted: it ends, it is short, and nothing panics.
     #[test]
     fn any_text_is_a_short_trail(text in "(?s)[0-9€£$đA-Za-z .,/'\u{a0}\u{202e}\\-]{0,400}", at in proptest::num::i32::ANY) {
@@ -97,7 +119,7 @@ proptest::proptest! {
                 proptest::prop_assert!(paid.amounts.iter().all(|asked| asked.minor > 0));
             }
         }
-        proptest::prop_assert!(clues <= 42);
+        proptest::prop_assert!(clues <= 45);
     }
 }
 
@@ -156,6 +178,7 @@ fn days_are_read_as_people_write_them() {
         "Nov 30",
         "November 30th, 2026",
         "ngày 30 tháng 11",
+        "ngay 30 thang 11 nam 2026",
         "30/11",
         "on 30.11.",
         "2026-11-30T14:03Z",
@@ -257,6 +280,17 @@ fn amounts_are_read_as_people_write_them() {
         ("12.99 all in", 1_299, "EUR"),
         ("try 12.99", 1_299, "EUR"),
         ("order 88213 JPY 1800", 1_800, "JPY"),
+        ("bi tru 128k hom qua", 128_000, "VND"),
+        ("128K VND", 128_000, "VND"),
+        ("128 nghìn", 128_000, "VND"),
+        ("1,5 triệu", 1_500_000, "VND"),
+        ("1tr25", 1_250_000, "VND"),
+        ("1.5k EUR", 150_000, "EUR"),
+        ("128.000 VNĐ", 128_000, "VND"),
+        ("128.000d", 128_000, "VND"),
+        ("GD: -128,000VND 30/11/26 10:15", 128_000, "VND"),
+        ("128,000 VND 10:15", 128_000, "VND"),
+        ("EUR128.40", 12_840, "EUR"),
     ] {
         assert!(means(text, minor, currency), "{text}: {:?}", paid(text));
     }
@@ -275,6 +309,10 @@ fn numbers_of_other_things_are_no_amounts() {
         "+84 901 234 567",
         "0.00",
         "EURO",
+        "a 4K screen",
+        "ord_128k",
+        "12 kg",
+        "order TRY1041",
         "",
         "99999999999999999999.99 EUR",
     ] {
@@ -342,4 +380,47 @@ fn a_number_names_only_what_the_sentence_calls_it() {
         Matched::Word
     );
     assert_eq!(matched("I tried to order 12 roses", "order"), Matched::Word);
+}
+
+#[test]
+fn an_id_is_found_as_people_type_and_paste_it() {
+    for text in [
+        "1041.",
+        "#1041",
+        "“1041”",
+        "１０４１",
+        "\u{200b}1041",
+        "Order:1041",
+        "order no.1041…",
+        "don hang so 1041 bi tru 2 lan",
+        "đo\u{31b}n 1041",
+        "https://admin.example/store/shop/orders/1041/edit?tab=2",
+        "admin.example.com/orders/1041",
+    ] {
+        assert_eq!(
+            all(text).get(1),
+            Some(&SearchTerm::Id("1041".to_owned())),
+            "{text}"
+        );
+    }
+    for text in [
+        "so 1041 people complained",
+        "see https://help.example/tickets/1041",
+    ] {
+        assert_eq!(ids_in(text), Vec::<String>::new(), "{text}");
+    }
+}
+
+#[test]
+fn other_spellings_are_tried_only_after_the_exact_one_found_nothing() {
+    let respelled = SearchTerm::Respelled("Ord_7".to_owned());
+    assert_eq!(with_respelled("Ord_7").last(), Some(&respelled));
+    assert_eq!(
+        other_spellings("Ord_7"),
+        ["#Ord_7", "#ORD_7", "ord_7", "ORD_7"]
+    );
+    let mut terms = SearchTerms::from_text("about Ord_7", now());
+    terms.next(0);
+    assert_eq!(terms.next(0), Some(SearchTerm::Id("Ord_7".to_owned())));
+    assert_eq!(terms.next(1), None);
 }
