@@ -9,7 +9,6 @@ use clap::{Args, Subcommand, ValueEnum};
 use guard::chain::Head;
 use payments::environment::EnvironmentKind;
 use payments::ids::{EvidenceId, LogId};
-use payments::time::Seconds;
 use values::{Since, intent, look_up, no_queries, since};
 
 mod reconcile;
@@ -241,8 +240,8 @@ pub struct TriageArgs {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["from", "others", "json", "md", "svg", "export"])]
     pub refunds: Option<PathBuf>,
     /// How far back to search for other affected orders: a duration (7d), a date or a time
-    #[arg(long, value_name = "TIME", default_value = "7d", value_parser = declared::length)]
-    pub since: Seconds,
+    #[arg(long, value_name = "TIME", default_value = "7d", value_parser = since)]
+    pub since: Since,
     /// The language of the reply to the customer
     #[arg(long, value_name = "LANGUAGE", default_value = "en")]
     pub language: String,

@@ -2,10 +2,9 @@
 
 use std::convert::Infallible;
 
-use chrono::DateTime;
-
 use payments::ids::{EvidenceId, LogId};
 use payments::time::{Instant, Seconds};
+use provider::settlement::time::{BadTime, Dates};
 
 /// The start of a time range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,17 +48,33 @@ pub(super) fn no_queries(_: &str) -> Result<Infallible, &'static str> {
     Err(NO_QUERIES)
 }
 
+/// Reads a duration, a date or a moment. A time without a zone is UTC, like every time that is shown.
 pub(super) fn since(text: &str) -> Result<Since, String> {
-    if let Ok(at) = DateTime::parse_from_rfc3339(text) {
-        return Ok(Since::At(at.to_utc()));
-    }
-    declared::length(text).map(Since::Back).map_err(|_| {
-        "expected a time such as 2026-07-01T12:00:00Z or a duration such as 2h".to_owned()
-    })
+    let not_a_duration = match declared::length(text) {
+        Ok(length) => return Ok(Since::Back(length)),
+        Err(why) => why,
+    };
+    Dates::default()
+        .instant(text, "")
+        .map(Since::At)
+        .map_err(|why| match why {
+            BadTime::Ambiguous(_, one, other) => {
+                format!("the date may be {one} or {other}. Write it in that form")
+            }
+            BadTime::Zone(zone) => {
+                format!("the time zone {zone:?} is not known. Write its offset, such as +08:00")
+            }
+            BadTime::NoTime(_) | BadTime::Serial(_) | BadTime::OtherOrder(_) => format!(
+                "expected a time such as 2026-07-01 or 2026-07-01T12:00:00Z. Otherwise it \
+                 {not_a_duration}"
+            ),
+        })
 }
 
 #[cfg(test)]
 mod tests {
+    use chrono::DateTime;
+
     use super::*;
 
     #[test]
@@ -67,12 +82,29 @@ mod tests {
         let noon = DateTime::parse_from_rfc3339("2026-07-01T12:00:00Z")
             .unwrap()
             .to_utc();
-        assert_eq!(since("2026-07-01T14:00:00+02:00"), Ok(Since::At(noon)));
+        for text in [
+            "2026-07-01T14:00:00+02:00",
+            "2026-07-01 12:00Z",
+            "1 Jul 2026 12:00",
+            "01.07.2026 12:00",
+        ] {
+            assert_eq!(since(text), Ok(Since::At(noon)), "{text}");
+        }
+        assert_eq!(
+            since("2026-07-01"),
+            Ok(Since::At(Seconds(12 * 3_600).before(noon)))
+        );
+        assert!(
+            since("01/07/2026")
+                .unwrap_err()
+                .contains("2026-07-01 or 2026-01-07")
+        );
+        assert!(since("5M").unwrap_err().contains("months"));
         assert_eq!(
             since("2h").map(|since| since.from(noon).to_rfc3339()),
             Ok("2026-07-01T10:00:00+00:00".to_owned())
         );
-        for wrong in ["", "yesterday", "2026-07-01", "-2h", "2"] {
+        for wrong in ["", "yesterday", "2026-13-01", "-2h", "2"] {
             assert!(since(wrong).is_err(), "{wrong}");
         }
     }

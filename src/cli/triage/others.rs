@@ -56,7 +56,7 @@ async fn find(args: &TriageArgs, gathered: &Gathered) -> Result<Found, Failure> 
         ));
     }
     let now = database_time(gathered)?;
-    let since = args.since.before(now);
+    let since = args.since.from(now);
     let others = gathered
         .store
         .others(cause, since)

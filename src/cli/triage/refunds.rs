@@ -46,7 +46,7 @@ pub(super) async fn write(
     if cause.is_none() && needs_no_refund {
         return Err(others::no_cause(verdict));
     }
-    let since = args.since.before(others::database_time(gathered)?);
+    let since = args.since.from(others::database_time(gathered)?);
     let covered = OtherCustomers::search(&gathered.store, cause, since)
         .await
         .map_err(Failure::no_answer)?;
