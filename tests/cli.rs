@@ -7,6 +7,7 @@ mod configuration;
 mod database;
 mod metrics;
 mod out;
+mod privileges;
 mod reconcile;
 mod replay;
 mod responses;

@@ -102,6 +102,12 @@ BEGIN
   IF NOT (SELECT r.rolsuper FROM pg_catalog.pg_roles r WHERE r.rolname = current_user) THEN
     GRANT unstuck_definer, unstuck_books TO CURRENT_USER;
   END IF;
+EXCEPTION WHEN insufficient_privilege THEN
+  IF NOT (SELECT r.rolcreaterole FROM pg_catalog.pg_roles r WHERE r.rolname = current_user) THEN
+    RAISE EXCEPTION '% may not manage roles. Ask a superuser to run: ALTER ROLE % CREATEROLE', current_user, pg_catalog.quote_ident(current_user);
+  END IF;
+  -- Since PostgreSQL 16, CREATEROLE covers only the roles that the same user created.
+  RAISE EXCEPTION '% may not manage the roles that another user created. Ask that user or a superuser to run: GRANT unstuck_definer, unstuck_books, unstuck_reader, unstuck_operator, unstuck_approver, unstuck_recoverer TO % WITH ADMIN TRUE, INHERIT FALSE, SET FALSE', current_user, pg_catalog.quote_ident(current_user);
 END
 $roles$;
 

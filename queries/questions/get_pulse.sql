@@ -178,7 +178,8 @@ running AS (
     min(t.started) AS started,
     count(*) FILTER (WHERE t.hidden) AS hidden
   FROM (
-    SELECT a.xact_start AS started, (a.state IS NULL AND a.backend_type = 'client backend') AS hidden
+    -- Of another role's session the server hides the type, too.
+    SELECT a.xact_start AS started, (a.backend_type IS NULL AND a.usesysid IS NOT NULL) AS hidden
     FROM pg_catalog.pg_stat_activity a
     WHERE a.datname = current_database() AND a.pid <> pg_backend_pid()
       AND coalesce(a.backend_type, 'client backend') IN ('client backend', 'autovacuum worker', 'parallel worker')

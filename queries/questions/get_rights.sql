@@ -34,7 +34,7 @@ found AS (
   FROM plain p
   WHERE p.rolname IN ('pg_write_all_data', 'pg_execute_server_program', 'pg_write_server_files', 'pg_read_server_files',
     'pg_signal_backend', 'pg_database_owner', 'pg_maintain', 'pg_create_subscription')
-    OR p.rolname IN ('unstuck_definer', 'unstuck_books')
+    OR starts_with(p.rolname, 'unstuck_definer') OR starts_with(p.rolname, 'unstuck_books')
   UNION
   SELECT 'OWNER', t.name
   FROM tables t JOIN plain p ON p.oid = t.relowner
@@ -44,14 +44,16 @@ found AS (
   WHERE t.relkind <> 'S' AND has_any_column_privilege(p.oid, t.oid, v.right_name)
   UNION
   SELECT v.right_name, t.name
-  FROM tables t, plain p, (VALUES ('DELETE'), ('TRUNCATE'), ('TRIGGER')) AS v(right_name)
+  -- MAINTAIN allows locking a table. Servers before version 17 refuse the word.
+  FROM tables t, plain p, (VALUES ('DELETE'), ('TRUNCATE'), ('TRIGGER'),
+    (CASE WHEN current_setting('server_version_num')::integer >= 170000 THEN 'MAINTAIN' END)) AS v(right_name)
   WHERE t.relkind <> 'S' AND has_table_privilege(p.oid, t.oid, v.right_name)
   UNION
   SELECT v.right_name, t.name
   FROM tables t, plain p, (VALUES ('USAGE'), ('UPDATE')) AS v(right_name)
   WHERE t.relkind = 'S' AND has_sequence_privilege(p.oid, t.oid, v.right_name)
   UNION
-  SELECT 'CREATE', 'schema ' || n.nspname
+  SELECT 'CREATE', 'schema ' || quote_ident(n.nspname) || CASE WHEN has_schema_privilege('public', n.oid, 'CREATE') THEN ' (through PUBLIC)' ELSE '' END
   FROM pg_catalog.pg_namespace n, plain p
   WHERE NOT starts_with(n.nspname, 'pg_') AND n.nspname <> 'information_schema' AND has_schema_privilege(p.oid, n.oid, 'CREATE')
   UNION

@@ -269,4 +269,22 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
             "{case}"
         );
     }
+
+    // The driver cannot bind a login to the channel, so the server must be verified instead.
+    serve(&cluster, &office, "old").await;
+    for (authority, is_trusted) in [
+        (Some("ours"), true),
+        (Some("impostor"), false),
+        (None, false),
+    ] {
+        let authority = authority.map(|name| format!("sslrootcert={}", office.file(name)));
+        let text = format!(
+            "host=localhost hostaddr=127.0.0.1 port={port} user={user} password={password} dbname={name} \
+             sslmode=require channel_binding=require {}",
+            authority.unwrap_or_default()
+        );
+        let ours = reached(address(&text, &[("HOME", &home)])).await;
+        assert_eq!(ours.is_ok(), is_trusted, "{ours:?}");
+        assert!(ours.err().is_none_or(|why| why.contains("verify-full")));
+    }
 }

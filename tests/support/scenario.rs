@@ -624,6 +624,7 @@ pub fn hostile() -> Snapshot {
 /// What is learned on connecting.
 pub fn facts() -> ServerFacts {
     ServerFacts {
+        operator_role: "unstuck_operator".to_owned(),
         profile: "reference".into(),
         server: "PostgreSQL 15.18".into(),
         database: "payments-eu1".into(),

@@ -18,6 +18,8 @@ pub struct ServerFacts {
     pub database: String,
     /// The role the console logged in as.
     pub role: String,
+    /// The role that this database's operators must be members of.
+    pub operator_role: String,
     /// The environment as the database knows it; `None` without schema `unstuck`.
     pub environment: Option<Environment>,
     /// The role's privileges beyond SELECT and EXECUTE. There should be none.

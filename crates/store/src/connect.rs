@@ -18,7 +18,7 @@ use super::reading::{Given, Reading, only};
 use super::rows::{Field, rows};
 use super::statement::Checked;
 use super::version::{self, SchemaVersion, UPGRADE};
-use super::{calls, citus};
+use super::{calls, citus, operator_role};
 use guard::action::Request;
 use guard::server::{DisabledQuery, DisabledReason, ServerFacts};
 use monitor::store_error::StoreError;
@@ -147,6 +147,7 @@ pub(super) async fn glance(
         ),
         database: server.database.clone(),
         role: server.role.clone(),
+        operator_role: operator_role::USUAL.to_owned(),
         environment: None,
         excess_rights: Answer::not_known(not_yet),
         off: Vec::new(),
@@ -171,6 +172,9 @@ pub(super) async fn look_around(
 ) -> Result<Bound, StoreError> {
     let mut bound = glance(options, reading).await?;
     let denied: Vec<String> = reading.own(DENIED, &[]).await?;
+    if let Some(name) = reading.own(operator_role::QUERY, &[]).await?.pop() {
+        bound.facts.operator_role = name;
+    }
     bound.plan(options, reading).await;
     bound.list_off();
     let mut asking = Asking {
@@ -184,9 +188,8 @@ pub(super) async fn look_around(
     bound.facts.excess_rights = rights::read(&mut asking).await;
     bound.facts.environment = environment.clone().ok().flatten();
     let no_right = format!(
-        "Database user {} is not an operator. Ask an administrator for the role \
-         unstuck_operator.",
-        bound.server.role
+        "Database user {} is not an operator. Ask an administrator for the role {}.",
+        bound.server.role, bound.facts.operator_role
     );
     let why_not = |name: &str| {
         let is_denied = denied.iter().any(|denied| denied == name);
@@ -376,6 +379,11 @@ impl Bound {
                     .map_err(|why| why.to_string())?;
             }
         }
-        rights::too_many(&theirs, &self.facts.excess_rights).map_or(Ok(()), Err)
+        rights::too_many(
+            &theirs,
+            &self.facts.excess_rights,
+            &self.facts.operator_role,
+        )
+        .map_or(Ok(()), Err)
     }
 }

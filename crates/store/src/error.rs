@@ -94,7 +94,7 @@ fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
 }
 
 /// Appends the statement that grants `role` the missing privilege.
-pub(super) fn with_grant(error: StoreError, role: &str) -> StoreError {
+pub(super) fn with_grant(error: StoreError, role: &str, operator_role: &str) -> StoreError {
     let StoreError::Denied { what } = error else {
         return error;
     };
@@ -105,7 +105,7 @@ pub(super) fn with_grant(error: StoreError, role: &str) -> StoreError {
         None => return StoreError::Denied { what },
         // No query needs a right on a system catalogue, and some of them hold password hashes.
         Some((_, name)) if name.starts_with("pg_") => return StoreError::Denied { what },
-        Some(("function", _) | ("schema", "unstuck")) => "unstuck_operator".to_owned(),
+        Some(("function", _) | ("schema", "unstuck")) => operator_role.to_owned(),
         Some(("schema", name)) => format!("USAGE ON SCHEMA {}", quoted(name)),
         Some((_, name)) => ["SELECT ON ", &quoted(name)].concat(),
     };
@@ -199,6 +199,7 @@ mod tests {
                     what: what.to_owned(),
                 },
                 "on-call",
+                "unstuck_operator_eu",
             )
             .to_string()
         };
@@ -211,7 +212,8 @@ mod tests {
             told("x: permission denied for schema shop").contains("GRANT USAGE ON SCHEMA shop TO")
         );
         assert!(
-            told("x: permission denied for function do_note").contains("GRANT unstuck_operator TO")
+            told("x: permission denied for function do_note")
+                .contains("GRANT unstuck_operator_eu TO")
         );
         assert!(!told("x: must be owner").contains("GRANT"));
         for catalogue in ["table pg_authid", "view pg_shadow", "schema pg_toast"] {

@@ -29,6 +29,7 @@ mod known;
 pub mod library;
 mod live;
 pub mod mapping;
+mod operator_role;
 pub mod options;
 pub mod own_rules;
 mod poll;

@@ -20,7 +20,7 @@ use super::mapping::{Planning, built_in};
 use super::options::{APPLICATION, Pooling, StoreOptions};
 use super::rows::{Field, Reader};
 use super::statement::Checked;
-use super::{clock, vouched};
+use super::{clock, operator_role, vouched};
 use monitor::store_error::StoreError;
 use payments::fault::step;
 use payments::ids::RecordId;
@@ -436,9 +436,23 @@ impl Reading {
             Ok(Some(who)) => StoreError::TimedOut {
                 what: format!("{what}: another session holds a lock on the table {who}"),
             },
-            Ok(None) => with_grant(meaning(error, what), &self.session.role),
+            Ok(None) => Box::pin(self.advise_grant(meaning(error, what))).await,
             Err(error) => self.lose(&error, what),
         }
+    }
+
+    /// Adds the GRANT that would allow what the server denied.
+    async fn advise_grant(&mut self, error: StoreError) -> StoreError {
+        let mut name: Option<String> = None;
+        if matches!(error, StoreError::Denied { .. }) {
+            let query = sqlx::query_scalar(operator_role::QUERY).persistent(false);
+            match query.fetch_optional(&mut self.session.connection).await {
+                Ok(found) => name = found,
+                Err(error) => return self.lose(&error, "the catalogue"),
+            }
+        }
+        let name = name.as_deref().unwrap_or(operator_role::USUAL);
+        with_grant(error, &self.session.role, name)
     }
 
     /// Notes that nothing more can be asked, and why.

@@ -40,8 +40,8 @@ pub fn no_connection(error: &StoreError, settings: &Settings) -> Finding {
             format!("check the server, the network and the address in {variable}")
         }
         StoreError::Denied { .. } => {
-            "grant the role unstuck_operator to this database user (see unstuck install \
-             --print)"
+            "grant this database user the operator role that unstuck install names. It is \
+             unstuck_operator, followed by the database's name if the server has several"
                 .to_owned()
         }
         StoreError::TimedOut { .. } => {
@@ -85,12 +85,21 @@ pub fn facts(facts: &ServerFacts, settings: &Settings) -> Vec<Finding> {
 }
 
 /// Returns how to enable actions. Excess privileges disable them only in a production database.
-fn fix_of_actions(facts: &ServerFacts) -> &'static str {
+fn fix_of_actions(facts: &ServerFacts) -> String {
+    let why = facts.read_only.as_deref().unwrap_or_default();
+    if why.contains("is not an operator")
+        || why.contains(&format!("GRANT {} TO", facts.operator_role))
+    {
+        return format!(
+            "have an administrator run GRANT {} TO \"{}\". Until then the console is read-only",
+            facts.operator_role, facts.role
+        );
+    }
     let production = facts
         .environment
         .as_ref()
         .is_some_and(|place| place.kind == EnvironmentKind::Production);
-    if production
+    let fix = if production
         && facts
             .excess_rights
             .value()
@@ -101,7 +110,8 @@ fn fix_of_actions(facts: &ServerFacts) -> &'static str {
     } else {
         "have an administrator run unstuck install --apply --environment NAME --kind KIND. \
          Until then the console is read-only"
-    }
+    };
+    fix.to_owned()
 }
 
 fn environment(facts: &ServerFacts, settings: &Settings) -> Finding {
@@ -146,14 +156,36 @@ fn rights(facts: &ServerFacts) -> Finding {
                 facts.role,
                 few(value)
             ),
-            "connect as a role that is a member of unstuck_operator and has no other \
-             privileges, so that the console can never delete anything",
+            fix_of_rights(value, &facts.operator_role),
         ),
         Answer::NotKnown { why } | Answer::Off { why } => Finding::not_known(
             format!("rights: not known ({why})"),
             "allow the role to read pg_catalog",
         ),
     }
+}
+
+/// Returns how to lose the excess privileges. One that every role has cannot be avoided by
+/// connecting as another, and PostgreSQL 14 gives every role CREATE on schema `public`.
+fn fix_of_rights(excess: &[String], operator_role: &str) -> String {
+    let revoke = |right: &String| {
+        let schema = right
+            .strip_prefix("CREATE on schema ")?
+            .strip_suffix(" (through PUBLIC)")?;
+        Some(format!(
+            "grant CREATE to the roles that create tables there, then have an administrator run: \
+             REVOKE CREATE ON SCHEMA {schema} FROM PUBLIC"
+        ))
+    };
+    let mut fixes: Vec<String> = excess.iter().filter_map(revoke).collect();
+    if fixes.len() < excess.len() {
+        let connect = format!(
+            "connect as a role that is a member of {operator_role} and has no other privileges, \
+             so that the console can never delete anything"
+        );
+        fixes.insert(0, connect);
+    }
+    fixes.join(". Also ")
 }
 
 /// Reports whether schema `unstuck` matches what this version installs.

@@ -23,6 +23,7 @@ const PROD: &str = "[environments.prod]\nkind = \"production\"\n";
 
 fn facts() -> ServerFacts {
     ServerFacts {
+        operator_role: "unstuck_operator".to_owned(),
         profile: "reference".into(),
         server: "PostgreSQL 15.18".into(),
         database: "payments".into(),

@@ -70,8 +70,8 @@ impl Stage {
             .create_login("lee", &["unstuck_approver"])
             .await
             .expect("a login");
-        let kim = person(&scene, server, retention, "kim", kim).await;
-        let lee = person(&scene, server, retention, "lee", lee).await;
+        let kim = Box::pin(person(&scene, server, retention, "kim", kim)).await;
+        let lee = Box::pin(person(&scene, server, retention, "lee", lee)).await;
         let client = reqwest::Client::builder()
             .no_proxy()
             .build()

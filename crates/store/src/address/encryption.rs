@@ -32,6 +32,17 @@ pub(super) enum Negotiation {
     Direct,
 }
 
+/// libpq's `channel_binding`. The driver cannot bind a login to the SSL channel. Where that is
+/// required, the server's certificate and name are verified instead, which also defeats a man in
+/// the middle.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString, strum::VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+enum ChannelBinding {
+    Disable,
+    Prefer,
+    Require,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Authorities {
     /// Those the operating system trusts.
@@ -46,6 +57,7 @@ pub(super) struct Encryption {
     pub(super) negotiation: Negotiation,
     authorities: Authorities,
     check: Check,
+    binding: ChannelBinding,
     /// Our own certificate and its key, where the server asks for one.
     identity: Option<(PathBuf, PathBuf)>,
 }
@@ -73,6 +85,22 @@ impl Encryption {
             SslMode::Prefer
         };
         let mode = parameters.word("sslmode")?.unwrap_or(default);
+        let binding = parameters
+            .word("channel_binding")?
+            .unwrap_or(ChannelBinding::Prefer);
+        let (mode, system) = match (binding, mode) {
+            (ChannelBinding::Disable | ChannelBinding::Prefer, _) => (mode, system),
+            (ChannelBinding::Require, SslMode::Disable) => {
+                return Err(AddressError::new(
+                    "channel_binding=require needs SSL, but sslmode is disable. Write \
+                     sslmode=verify-full",
+                ));
+            }
+            (ChannelBinding::Require, _) => {
+                let has_own = parameters.text("sslrootcert").is_some() || own("root.crt").exists();
+                (SslMode::VerifyFull, system || !has_own)
+            }
+        };
         if system && mode != SslMode::VerifyFull {
             return Err(AddressError::new(
                 "sslrootcert=system needs sslmode=verify-full, because anybody can get a \
@@ -108,6 +136,7 @@ impl Encryption {
             negotiation,
             authorities,
             check,
+            binding,
             identity,
         })
     }
@@ -122,6 +151,12 @@ impl Encryption {
         let source = match &self.authorities {
             Authorities::System => "the system's certificate authorities".to_owned(),
             Authorities::File(file) => file.display().to_string(),
+        };
+        let source = match self.binding {
+            ChannelBinding::Require => {
+                format!("{source} (channel_binding=require implies sslmode=verify-full)")
+            }
+            ChannelBinding::Disable | ChannelBinding::Prefer => source,
         };
         let verifier = Verifier::new(self.check, authorities, source, host, &provider);
         let builder = ClientConfig::builder_with_provider(provider)

@@ -34,11 +34,7 @@ const KNOWN: &[(&str, &str, Use)] = &[
     ("sslrootcert", "PGSSLROOTCERT", Read),
     ("sslcert", "PGSSLCERT", Read),
     ("sslkey", "PGSSLKEY", Read),
-    (
-        "channel_binding",
-        "PGCHANNELBINDING",
-        Only(&["prefer", "disable"]),
-    ),
+    ("channel_binding", "PGCHANNELBINDING", Read),
     ("gssencmode", "PGGSSENCMODE", Only(&["prefer", "disable"])),
     ("replication", "", Only(&["false", "off", "no", "0"])),
     ("require_auth", "PGREQUIREAUTH", Only(&[])),

@@ -23,7 +23,11 @@ pub(super) async fn read(asking: &mut Asking<'_>) -> Answer<Vec<String>> {
 /// Returns the reason why changes are refused with these privileges, or `None` if they are allowed.
 /// With extra privileges only the console's own code limits what it can do, which is not enough in
 /// production.
-pub(super) fn too_many(place: &Environment, excess: &Answer<Vec<String>>) -> Option<String> {
+pub(super) fn too_many(
+    place: &Environment,
+    excess: &Answer<Vec<String>>,
+    operator_role: &str,
+) -> Option<String> {
     match place.kind {
         EnvironmentKind::Production => {}
         EnvironmentKind::Staging | EnvironmentKind::Development | EnvironmentKind::Demo => {
@@ -46,7 +50,7 @@ pub(super) fn too_many(place: &Environment, excess: &Answer<Vec<String>>) -> Opt
             Some(format!(
                 "This role has more privileges than SELECT and EXECUTE: {named}{more}. It \
                  cannot make changes in production. Connect as a user that is only a member \
-                 of unstuck_operator."
+                 of {operator_role}."
             ))
         }
         Answer::NotKnown { why } | Answer::Off { why } => Some(format!(
@@ -79,8 +83,13 @@ mod tests {
 
     #[test]
     fn production_wants_to_know_and_to_find_none() {
-        let of =
-            |excess: &Answer<Vec<String>>| too_many(&place(EnvironmentKind::Production), excess);
+        let of = |excess: &Answer<Vec<String>>| {
+            too_many(
+                &place(EnvironmentKind::Production),
+                excess,
+                "unstuck_operator",
+            )
+        };
         assert_eq!(of(&known(&[])), None);
         let many = of(&known(&[
             "DELETE on a",
@@ -108,10 +117,10 @@ mod tests {
             EnvironmentKind::Demo,
         ] {
             assert_eq!(
-                too_many(&place(kind), &known(&["SUPERUSER on role root"])),
+                too_many(&place(kind), &known(&["SUPERUSER on role root"]), ""),
                 None
             );
-            assert_eq!(too_many(&place(kind), &Answer::not_known("x")), None);
+            assert_eq!(too_many(&place(kind), &Answer::not_known("x"), ""), None);
         }
     }
 }

@@ -18,7 +18,8 @@ fn read_in(text: &str, variables: &[(&str, &str)]) -> Result<Address, AddressErr
 #[test]
 fn what_cannot_be_done_is_refused_and_never_left_out_in_silence() {
     for (text, says) in [
-        ("channel_binding=require", "does not support"),
+        ("channel_binding=require sslmode=disable", "verify-full"),
+        ("channel_binding=yes", "disable, prefer, require"),
         ("sslcrl=revoked.pem", "does not support"),
         ("sslmode=verify", "verify-ca, verify-full"),
         ("sslmode=require sslrootcert=system", "verify-full"),
