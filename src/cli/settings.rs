@@ -28,7 +28,7 @@ use payments::text::glyphs::Charset;
 use payments::time::Seconds;
 use provider::Adapter;
 use store::address::{Address, AddressError, Variable};
-use store::mapping::Mapping;
+use store::mapping::{Mapping, built_in};
 use store::own_rules::RuleSettings;
 
 /// The default variable for the database address.
@@ -344,7 +344,10 @@ fn environment<'c>(
 /// Returns the mapping that the environment names, else the only one.
 fn mapping(place: Option<&EnvironmentConfig>, mut schemas: Vec<Mapping>) -> Option<Mapping> {
     match place.and_then(|place| place.schema.as_ref()) {
-        Some(name) => schemas.into_iter().find(|schema| schema.name == *name),
+        Some(name) => {
+            let own = schemas.into_iter().find(|schema| schema.name == *name);
+            own.or_else(|| (name == built_in::RECORDS).then(|| built_in::records().clone()))
+        }
         None if schemas.len() > 1 => None,
         None => schemas.pop(),
     }

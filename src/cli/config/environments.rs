@@ -64,7 +64,7 @@ fn one(
     );
     let password_command = section.parsed("password_command", PasswordCommand::new);
     let known = |name: &str| {
-        let known = name == built_in::NAME || schemas.contains(&name);
+        let known = [built_in::NAME, built_in::RECORDS].contains(&name) || schemas.contains(&name);
         if known {
             Ok(name.to_owned())
         } else {

@@ -1,4 +1,5 @@
-//! The built-in mapping of the demo's tables, and how a database is recognised as having them.
+//! The built-in mappings, and how a database is recognised as having their tables. One is for the
+//! demo's tables, and the other for a lone table of idempotency records.
 
 use std::sync::LazyLock;
 
@@ -12,6 +13,14 @@ use monitor::store_error::StoreError;
 pub const NAME: &str = "reference";
 
 const FILE: &str = include_str!("../../../../queries/reference/mapping.toml");
+
+/// The name of the mapping of a lone table of idempotency records.
+pub const RECORDS: &str = "records";
+
+const RECORDS_FILE: &str = include_str!("../../../../queries/records/mapping.toml");
+const RECORDS_TABLE: &str = "idempotency_records";
+const RECORDS_COLUMNS: &str =
+    "key user_id request_hash status response_code response_body created_at locked_at";
 
 /// The tables and columns that a database must have. The rest of the mapping is used as far as it is there.
 const RECOGNISED_BY: &[(&str, &str)] = &[
@@ -34,12 +43,18 @@ const RECOGNISED_BY: &[(&str, &str)] = &[
 
 /// The mapping as its file has it.
 pub fn mapping() -> &'static Mapping {
-    static MAPPING: LazyLock<Mapping> = LazyLock::new(|| read().0);
+    static MAPPING: LazyLock<Mapping> = LazyLock::new(|| read(FILE).0);
     &MAPPING
 }
 
-fn read() -> (Mapping, Vec<declared::Mistake>) {
-    let reading = declared::Reading::new(FILE);
+/// The mapping of a lone table of idempotency records.
+pub fn records() -> &'static Mapping {
+    static MAPPING: LazyLock<Mapping> = LazyLock::new(|| read(RECORDS_FILE).0);
+    &MAPPING
+}
+
+fn read(text: &str) -> (Mapping, Vec<declared::Mistake>) {
+    let reading = declared::Reading::new(text);
     let schemas = reading.top().section("schemas");
     let mapping = schemas.and_then(|schemas| file::read("the built-in mapping", schemas).pop());
     (mapping.unwrap_or_default(), reading.mistakes())
@@ -51,19 +66,27 @@ pub fn schema() -> Schema {
     fitted(catalog, WriteSupport::OneServer)
 }
 
-/// The mapping over this database's tables, when it has them.
+/// The built-in mapping whose tables a database has.
+pub(super) enum Recognised {
+    Reference(Box<Schema>),
+    Records,
+}
+
 pub(super) async fn recognise(
     writes: WriteSupport,
     reading: &mut Reading,
-) -> Result<Schema, StoreError> {
-    let names = mapping()
-        .tables
-        .values()
-        .map(|table| table.from.clone())
-        .collect();
-    let catalog = catalog::read(names, writes, reading).await?;
+) -> Result<Recognised, StoreError> {
+    let names = mapping().tables.values().map(|table| table.from.clone());
+    let names = names.chain([RECORDS_TABLE.to_owned()]).collect();
+    let mut catalog = catalog::read(names, writes, reading).await?;
+    let has_records = catalog.remove(RECORDS_TABLE).is_some_and(|table| {
+        RECORDS_COLUMNS
+            .split(' ')
+            .all(|column| table.column(column).is_some())
+    });
     match lacks(&catalog) {
-        None => Ok(fitted(catalog, writes)),
+        None => Ok(Recognised::Reference(Box::new(fitted(catalog, writes)))),
+        Some(_) if has_records => Ok(Recognised::Records),
         Some(why) => Err(StoreError::CannotAnswer { why }),
     }
 }
@@ -133,9 +156,11 @@ mod tests {
 
     #[test]
     fn the_file_has_no_mistake() {
-        let (mapping, mistakes) = read();
-        assert_eq!(mistakes, Vec::new());
-        assert_eq!(mapping.name, NAME);
+        for (file, name) in [(FILE, NAME), (RECORDS_FILE, RECORDS)] {
+            let (mapping, mistakes) = read(file);
+            assert_eq!(mistakes, Vec::new());
+            assert_eq!(mapping.name, name);
+        }
     }
 
     #[test]

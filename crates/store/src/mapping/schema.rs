@@ -45,8 +45,12 @@ pub(crate) async fn resolve(
     writes: WriteSupport,
     reading: &mut Reading,
 ) -> Result<Schema, StoreError> {
-    let Some(mapping) = mapping else {
-        return built_in::recognise(writes, reading).await;
+    let mapping = match mapping {
+        Some(mapping) => mapping,
+        None => match built_in::recognise(writes, reading).await? {
+            built_in::Recognised::Reference(schema) => return Ok(*schema),
+            built_in::Recognised::Records => built_in::records(),
+        },
     };
     let mut mapping = merged(vetted(mapping, reading).await?);
     let mut names: Vec<String> = mapping.tables.values().flat_map(tables_read_by).collect();
