@@ -15,6 +15,7 @@ pub mod install;
 pub mod list;
 pub mod log;
 pub mod out;
+pub mod query_files;
 pub mod reconcile;
 pub mod replay;
 pub mod resume;
@@ -229,7 +230,12 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         return triage::from_bundle(args, file, &config?.team.languages, out);
     }
     let all = config
-        .and_then(|config| Ok(Settings::resolve_all(common, &config, variable)?))
+        .and_then(|mut config| {
+            if let Some(folder) = &common.queries {
+                config.rules.replacements = query_files::read(folder)?;
+            }
+            Ok(Settings::resolve_all(common, &config, variable)?)
+        })
         .inspect_err(|_| {
             // Monitoring reads one line from stdout whatever went wrong. The full list of errors
             // goes to stderr.
@@ -237,6 +243,9 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
                 check::unusable(args, out);
             }
         })?;
+    if common.queries.is_some() {
+        Box::pin(query_files::warn(&all, out)).await;
+    }
     let record = common.record.as_deref();
     match (&cli.command, all.as_slice()) {
         (None, _) => console::run(&all, Seat::OnCall, record, variable, out).await,

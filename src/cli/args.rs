@@ -1,7 +1,6 @@
 //! The command-line arguments. This module only parses them; its doc comments are the `--help`
 //! text.
 
-use std::convert::Infallible;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
@@ -9,7 +8,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use guard::chain::Head;
 use payments::environment::EnvironmentKind;
 use payments::ids::{EvidenceId, LogId};
-use values::{Since, intent, look_up, no_queries, since};
+use values::{Since, intent, look_up, since};
 
 mod reconcile;
 pub(super) mod values;
@@ -37,9 +36,9 @@ pub struct Common {
     /// configuration file
     #[arg(long, value_name = "NAME", global = true)]
     pub theme: Option<String>,
-    /// No longer supported: describe your tables with a mapping instead
-    #[arg(long, value_name = "DIR", global = true, hide = true, value_parser = no_queries)]
-    pub queries: Option<Infallible>,
+    /// Folder of SQL files that replace the built-in queries and rules of the same names
+    #[arg(long, value_name = "DIR", global = true)]
+    pub queries: Option<PathBuf>,
     /// Seconds between database polls, at least 1
     #[arg(long, visible_alias = "poll-interval", value_name = "SECONDS", global = true, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub poll: Option<u64>,

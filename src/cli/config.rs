@@ -29,7 +29,6 @@ use store::address::PasswordCommand;
 use store::mapping::Mapping;
 use store::own_rules::RuleSettings;
 
-use super::args::values::NO_QUERIES;
 use engine::responses::ResponsesConfig;
 
 pub use environments::is_a_name as is_environment_name;
@@ -272,7 +271,11 @@ fn whole(
             "`environment` must be the name of one of the [environments.NAME] sections",
         );
     }
-    top.refuse("queries", NO_QUERIES);
+    top.refuse(
+        "queries",
+        "a folder of query files is named with --queries DIR, not in this file. To describe \
+         your tables instead, run `unstuck init`",
+    );
     top.close();
     Config {
         file: Some(file.to_owned()),

@@ -12,6 +12,7 @@ use super::settings::{OPERATOR, Settings, connect};
 use console::world::Acting;
 use engine::clock;
 use store::address::Variable;
+use store::own_rules::Replacement;
 use store::postgres::PgStore;
 
 /// The result of one check.
@@ -187,12 +188,18 @@ async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
              not_confirmed";
             // A schema version mismatch is already reported on its own line.
             let version = store.schema_version().await.ok();
+            let replacements = store.replacements().await.unwrap_or_default();
+            let left_out: Vec<String> = replacements
+                .iter()
+                .filter_map(Replacement::warning)
+                .collect();
+            findings.extend(replacements.iter().map(database::replacement));
             let upgrade = version.and_then(store::version::SchemaVersion::mismatch);
             findings.extend(
                 snapshot
                     .remarks
                     .into_iter()
-                    .filter(|remark| Some(remark) != upgrade.as_ref())
+                    .filter(|remark| Some(remark) != upgrade.as_ref() && !left_out.contains(remark))
                     .map(|guesses| Finding::not_known(guesses, fix)),
             );
         }

@@ -59,13 +59,12 @@ fn help_and_version_are_answers() {
 }
 
 #[test]
-fn who_still_names_query_files_is_told_what_to_write_instead() {
+fn a_folder_of_queries_that_does_not_exist_is_named() {
     let ran = Place::new().run(&["--queries", "mine", "check"]);
     assert_eq!(ran.code, 3);
     assert!(
-        ran.complained.contains("unstuck init"),
-        "{}",
-        ran.complained
+        ran.complained.contains("--queries: mine cannot be read"),
+        "{ran:?}"
     );
 }
 

@@ -322,6 +322,12 @@ const GROUPS: &[(&str, &[Limit])] = &[
                 "LARGEST_BODY",
             ),
             (
+                "Files in the folder of `--queries`.",
+                Count,
+                "src/cli/query_files.rs",
+                "MOST_FILES",
+            ),
+            (
                 "A settlement report, before and after unpacking.",
                 Size,
                 "crates/provider/src/settlement/source.rs",

@@ -18,6 +18,8 @@ pub enum Form {
     Table,
     /// A rule file: one SELECT that may use `$1`, `$2` and `$3`, and may end with a semicolon.
     Rule,
+    /// A file that replaces a built-in query: the same, with the parameters `$1` to `$9` in its own casts.
+    Query,
 }
 
 /// The parameters of a rule: number, name and type.
@@ -75,7 +77,7 @@ pub fn read(form: Form, text: &str) -> Result<Passed, Refused> {
         .with_unescape(false)
         .tokenize_with_location();
     let mut tokens = tokens.map_err(|error| refused(error.location, error.message))?;
-    if form == Form::Rule {
+    if matches!(form, Form::Rule | Form::Query) {
         remove_final_semicolon(&mut tokens);
     }
     small_enough(&tokens)?;
@@ -185,6 +187,10 @@ fn joined(form: Form, tokens: &[TokenWithSpan]) -> Result<String, Refused> {
 
 /// Why a word may mean more than it shows, or does not belong here; `before` is what stands before it.
 fn doubt(form: Form, token: &Token, before: &str) -> Option<String> {
+    if let (Form::Query, Token::Placeholder(name)) = (form, token) {
+        let is_parameter = matches!(name.as_bytes(), [b'$', b'1'..=b'9']);
+        return (!is_parameter).then(|| format!("a query has no parameter {token}"));
+    }
     if form == Form::Rule && *token == Token::SemiColon {
         return Some(
             "a rule must be a single SELECT. Put the second query in its own file".to_owned(),
@@ -211,10 +217,10 @@ fn doubt(form: Form, token: &Token, before: &str) -> Option<String> {
             .then(|| "Unicode escapes are not supported. Write the name without U&".to_owned());
     }
     let word = word.value.to_uppercase();
-    let what = if form == Form::Rule {
-        "rule"
-    } else {
-        "description"
+    let what = match form {
+        Form::Rule => "rule",
+        Form::Query => "query",
+        Form::Select | Form::Condition | Form::Table => "description",
     };
     VERBS.split(' ').any(|verb| verb == word).then(|| {
         format!(
@@ -276,7 +282,7 @@ fn calls(tokens: &[TokenWithSpan]) -> Vec<Call> {
 fn parse(form: Form, tokens: Vec<TokenWithSpan>) -> Result<(), Refused> {
     let mut parser = Parser::new(&PostgreSqlDialect {}).with_tokens_with_locations(tokens);
     let (parsed, wanted) = match form {
-        Form::Select | Form::Rule => (parser.parse_query().map(drop), "one SELECT"),
+        Form::Select | Form::Rule | Form::Query => (parser.parse_query().map(drop), "one SELECT"),
         Form::Condition => (parser.parse_expr().map(drop), "one condition"),
         Form::Table => (
             parser.parse_object_name(false).map(drop),

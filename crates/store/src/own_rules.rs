@@ -5,7 +5,10 @@
 //! second step is reported as NOT KNOWN with the reason.
 
 mod header;
+mod replacement;
 mod statement;
+
+pub use replacement::{QueryFile, Replacement};
 
 use crate::gate::{self, Form, Passed};
 use crate::library;
@@ -20,6 +23,8 @@ use payments::rule::Rule;
 pub struct RuleSettings {
     pub own: Vec<OwnRule>,
     pub off: Vec<SwitchedOff>,
+    /// The files of `--queries`.
+    pub replacements: Vec<QueryFile>,
 }
 
 /// A rule that the configuration switches off.
@@ -59,13 +64,23 @@ impl OwnRule {
     /// Every mistake in the header, and the first one in the query.
     pub fn parse(file: &str, text: &str) -> Result<Self, Vec<RuleMistake>> {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        let (mut header, query) = match (header::parse(file, text), parse_query(text)) {
+        let (header, query) = match (header::parse(file, text), parse_query(text)) {
             (Ok(header), Ok(query)) => (header, query),
             (header, query) => {
                 let in_header = header.err().into_iter().flatten();
                 return Err(in_header.chain(query.err()).collect());
             }
         };
+        Self::new(header.rule, header.id_line, header.needs, query, text)
+    }
+
+    fn new(
+        rule: Rule,
+        id_line: usize,
+        mut needs: Vec<String>,
+        query: Passed,
+        text: &str,
+    ) -> Result<Self, Vec<RuleMistake>> {
         // A missing policy value is NULL in the query. Comparing with it finds no row, which would look like a pass.
         for key in policy_keys_read(&query.text) {
             if !policy_keys().contains(&key) {
@@ -78,14 +93,14 @@ impl OwnRule {
                     ),
                 }]);
             }
-            if !header.needs.contains(&key) {
-                header.needs.push(key);
+            if !needs.contains(&key) {
+                needs.push(key);
             }
         }
         Ok(Self {
-            rule: header.rule,
-            id_line: header.id_line,
-            needs: header.needs,
+            rule,
+            id_line,
+            needs,
             query,
             text: text.to_owned(),
         })
@@ -110,6 +125,7 @@ pub fn built_in_ids() -> Vec<String> {
 
 /// Adds the team's rules to a profile, and moves the rules that are switched off to its list of those.
 pub(crate) async fn apply(settings: &RuleSettings, profile: &mut Profile, reading: &mut Reading) {
+    Box::pin(replacement::apply(&settings.replacements, profile, reading)).await;
     let is_off = |rule: &Rule| settings.off.iter().any(|off| off.id == rule.id);
     for own in &settings.own {
         if is_off(&own.rule) {

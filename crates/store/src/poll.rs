@@ -276,6 +276,7 @@ async fn slow_panels(asking: &mut Asking<'_>, options: &StoreOptions, listed: Ro
             .guesses()
             .into_iter()
             .chain(asking.bound.version.mismatch())
+            .chain(asking.bound.profile.replacement_warnings())
             .collect(),
         ..Snapshot::default()
     }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use super::library;
 use super::mapping::{self, Relation, Schema};
+use super::own_rules::Replacement;
 use super::question::Question;
 use super::statement::Checked;
 use super::version::UPGRADE;
@@ -121,6 +122,8 @@ pub struct Profile {
     /// The statement of every query, or why it cannot run. `CannotAnswer` means that it is turned
     /// off.
     pub(super) questions: BTreeMap<Question, Result<Checked, StoreError>>,
+    /// What became of each file of `--queries`.
+    pub(super) replacements: Vec<Replacement>,
 }
 
 impl Profile {
@@ -169,6 +172,7 @@ impl Profile {
             direct_writes: DirectWrites::default(),
             application: None,
             signals_off: BTreeMap::new(),
+            replacements: Vec::new(),
             questions: Question::all()
                 .map(|question| (question, statement(question)))
                 .collect(),

@@ -25,6 +25,15 @@ impl Checked {
         }
     }
 
+    /// Another text that takes the same parameters.
+    pub(super) fn replaced(&self, file: &str, sql: &str) -> Self {
+        Self {
+            file: file.to_owned(),
+            sql: sql.into(),
+            parameters: self.parameters,
+        }
+    }
+
     /// The same, only planned: nothing is read.
     pub(super) fn explained(&self) -> Self {
         Self {

@@ -1,7 +1,5 @@
 //! Parsers for command-line values that have a structure.
 
-use std::convert::Infallible;
-
 use payments::ids::{EvidenceId, LogId};
 use payments::time::{Instant, Seconds};
 use provider::settlement::time::{BadTime, Dates};
@@ -38,14 +36,6 @@ pub(super) fn look_up(text: &str) -> Result<EvidenceId, String> {
         .parse()
         .map(EvidenceId)
         .map_err(|_| "expected the id of a look-up, such as ev_17".to_owned())
-}
-
-/// The error for a flag or a setting that still names a folder of query files.
-pub const NO_QUERIES: &str = "custom query files are no longer supported. Run `unstuck init`, which maps your tables \
- under [schemas.NAME] in unstuck.toml";
-
-pub(super) fn no_queries(_: &str) -> Result<Infallible, &'static str> {
-    Err(NO_QUERIES)
 }
 
 /// Reads a duration, a date or a moment. A time without a zone is UTC, like every time that is shown.

@@ -48,7 +48,11 @@ pub fn read(
         .map(|ids| switched_off(config_file, &section, &ids, &own))
         .unwrap_or_default();
     section.close();
-    RuleSettings { own, off }
+    RuleSettings {
+        own,
+        off,
+        replacements: Vec::new(),
+    }
 }
 
 /// The names of a folder's SQL files, sorted. Hidden files, such as an editor's, are left out.

@@ -10,6 +10,7 @@ use payments::answer::Answer;
 use payments::environment::EnvironmentKind;
 use payments::time::{self, Instant, Now, Seconds};
 use store::indexes::Index;
+use store::own_rules::Replacement;
 
 /// Reports that there is no usable database address.
 pub fn no_store(error: &SettingsError, settings: &Settings) -> Finding {
@@ -206,6 +207,19 @@ pub fn installed(differences: Result<Vec<String>, StoreError>) -> Finding {
         Err(why) => Finding::not_known(
             format!("schema unstuck: could not be checked ({why})"),
             "allow the role to read pg_catalog",
+        ),
+    }
+}
+
+/// Reports whether a file of `--queries` is used.
+pub fn replacement(replacement: &Replacement) -> Finding {
+    match replacement {
+        Replacement::Used { file } => {
+            Finding::good(format!("query files: {file} replaces the built-in one"))
+        }
+        Replacement::LeftOut { file, why } => Finding::wrong(
+            format!("query files: {file} is not used: {why}"),
+            "correct the file, or remove it from the folder of --queries",
         ),
     }
 }

@@ -51,7 +51,7 @@ pub(super) async fn prepare(own: &OwnRule, reading: &mut Reading) -> Result<Chec
     Ok(wrap(own, &select_list(&columns)))
 }
 
-async fn first_volatile<'c>(
+pub(super) async fn first_volatile<'c>(
     calls: &'c [Call],
     reading: &mut Reading,
 ) -> Result<Option<&'c Call>, StoreError> {
