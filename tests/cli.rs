@@ -5,6 +5,7 @@ mod candidates;
 mod config;
 mod configuration;
 mod database;
+mod first_release;
 mod metrics;
 mod out;
 mod privileges;

@@ -1,13 +1,15 @@
 //! `unstuck replay FILE`: plays a recording. It uses no database or provider, and offers no
 //! actions.
 
+use std::io::IsTerminal as _;
 use std::path::Path;
 
 use super::args::Common;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings;
-use crate::shell::film::{self, CannotPlay};
+use crate::shell::film::{self, CannotPlay, Film, Recording};
 use crate::shell::replay;
+use console::ui::Look;
 use store::address::Variable;
 
 /// Plays a recording until the user quits. Reads no configuration and no database address.
@@ -18,19 +20,34 @@ pub async fn run(
     out: &mut Out<'_>,
 ) -> CommandResult {
     let look = settings::look(common, None, variable)?;
-    let film = film::load(file).map_err(|refused| match refused {
+    let recording = film::load(file).map_err(|refused| match refused {
         CannotPlay::Unreadable { .. } | CannotPlay::NoFile(_) => {
             Failure::not_known(refused.to_string())
         }
         CannotPlay::NoFilm(_) | CannotPlay::TooLarge(_) => Failure::finding(refused.to_string()),
     })?;
-    let broken_at = film.broken_at;
-    let played = replay::play(film, &look).await;
-    played.map_err(|error| Failure::not_known(format!("The terminal cannot be used: {error}")))?;
+    let broken_at = match recording {
+        Recording::Transcript(transcript) if !std::io::stdout().is_terminal() => {
+            for (_, line) in &transcript.lines {
+                out.line(line);
+            }
+            transcript.broken_at
+        }
+        Recording::Transcript(transcript) => play(transcript.into_film(), &look).await?,
+        Recording::Film(film) => play(film, &look).await?,
+    };
     if let Some(line) = broken_at {
         out.line(&format!(
             "The recording is incomplete: line {line} cannot be read."
         ));
     }
     Ok(ExitCode::Ok)
+}
+
+/// Plays a film, and returns the number of its first damaged line.
+async fn play(film: Film, look: &Look) -> Result<Option<usize>, Failure> {
+    let broken_at = film.broken_at;
+    let played = replay::play(film, look).await;
+    played.map_err(|error| Failure::not_known(format!("The terminal cannot be used: {error}")))?;
+    Ok(broken_at)
 }

@@ -7,8 +7,10 @@ use std::{fs, io};
 
 use serde_json::{Value, json};
 
+mod transcript;
 mod writer;
 
+pub use transcript::Transcript;
 pub use writer::{CannotRecord, FilmFile, FilmWriter};
 
 /// The largest file that is read into memory.
@@ -134,8 +136,15 @@ pub enum CannotPlay {
     NoFilm(PathBuf),
 }
 
-/// Reads a recording from a file.
-pub fn load(path: &Path) -> Result<Film, CannotPlay> {
+/// A file that can be played.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Recording {
+    Film(Film),
+    Transcript(Transcript),
+}
+
+/// Reads a recording of any version from a file.
+pub fn load(path: &Path) -> Result<Recording, CannotPlay> {
     let unreadable = |why: io::Error| CannotPlay::Unreadable {
         path: path.to_owned(),
         why,
@@ -149,5 +158,10 @@ pub fn load(path: &Path) -> Result<Film, CannotPlay> {
         return Err(CannotPlay::TooLarge(path.to_owned()));
     }
     let bytes = fs::read(path).map_err(unreadable)?;
-    Film::read(&String::from_utf8_lossy(&bytes)).ok_or_else(|| CannotPlay::NoFilm(path.to_owned()))
+    let text = String::from_utf8_lossy(&bytes);
+    let text = text.trim_start_matches('\u{feff}');
+    Film::read(text)
+        .map(Recording::Film)
+        .or_else(|| Transcript::read(text).map(Recording::Transcript))
+        .ok_or_else(|| CannotPlay::NoFilm(path.to_owned()))
 }

@@ -1,0 +1,107 @@
+//! What the first release offered: the profile `records`, `--queries`, and recordings of version 1.
+
+use serde_json::Value;
+use sqlx::ConnectOptions as _;
+
+use crate::support::cluster::fresh_database;
+use crate::support::command::Place;
+use crate::support::store::{Ground, Tables};
+
+const RECORDS: &str = "
+    CREATE TABLE idempotency_records (key varchar(255), user_id uuid, request_hash char(64), status varchar(32),
+      response_code integer, response_body jsonb, created_at timestamptz, locked_at timestamptz, PRIMARY KEY (user_id, key));
+    INSERT INTO idempotency_records
+    SELECT key, '00000000-0000-4000-8000-000000000001', 'a', status, NULL, NULL, now() - interval '2 hours', now() - age::interval
+    FROM (VALUES ('left', 'STARTED', '1 hour'), ('broke', 'FAILED', '330 s'), ('leased', 'STARTED', '0 s')) AS v (key, status, age)";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lone_table_of_records_needs_no_mapping() {
+    let database = fresh_database("records").await;
+    let mut admin = database.admin_options().connect().await.unwrap();
+    demo::sql::run(&mut admin, RECORDS).await.unwrap();
+    let url = database.admin_options().to_url_lossy().to_string();
+    for configuration in [
+        "",
+        "[environments.staging]\nkind = \"staging\"\nprofile = \"records\"\n",
+    ] {
+        let place = Place::new()
+            .with("UNSTUCK_DATABASE_URL", &url)
+            .file("unstuck.toml", configuration);
+        let ran = place.run(&["list", "stuck", "--json"]);
+        let list: Value = serde_json::from_str(&ran.said).unwrap_or_else(|_| panic!("{ran:?}"));
+        let mut keys: Vec<&str> = list["rows"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter_map(|row| row["key"].as_str())
+            .collect();
+        keys.sort_unstable();
+        assert_eq!(keys, ["broke", "left"], "{ran:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_query_file_replaces_the_built_in_one_or_is_named_in_a_warning() {
+    let ground = Ground::new(Tables::Installed).await;
+    let place = Place::new().with("UNSTUCK_DATABASE_URL", &ground.url());
+    std::fs::create_dir_all(place.path().join("q/reference/rules")).unwrap();
+    let place = place
+        .file("q/reference/get_rights.sql", "SELECT 'MINE'::text AS right, 'my table'::text AS on_what;")
+        .file(
+            "q/reference/rules/i02_done_has_answer.sql",
+            "SELECT 'shop' AS scope, 'my-key' AS key WHERE $1::timestamptz IS NOT NULL AND $2::jsonb IS NOT NULL",
+        )
+        .file("q/reference/get_stuck.sql", "SELECT 'k'::text AS key")
+        .file("q/reference/get_unknown.sql", "DELETE FROM payments")
+        .file("q/reference/get_log.sql", "SELECT pg_sleep(1)")
+        .file("q/reference/do_adopt.sql", "SELECT 1");
+    let doctor = place.run(&["--queries", "q", "doctor"]);
+    assert!(doctor.said.contains("MINE on my table"), "{doctor:?}");
+    let check = place.run(&["--queries", "q", "check", "--format", "prometheus"]);
+    assert!(
+        check.said.contains("unstuck_rule_broken{rule=\"I2\"} 1"),
+        "{check:?}"
+    );
+    let warnings: Vec<&str> = check.complained.lines().collect();
+    assert_eq!(warnings.len(), 4, "{warnings:?}");
+    for (warning, (file, why)) in warnings.iter().zip([
+        ("do_adopt", "no built-in query"),
+        ("get_log", "volatile"),
+        ("get_stuck", "does not return the columns"),
+        ("get_unknown", "DELETE is not allowed"),
+    ]) {
+        assert!(warning.contains(file) && warning.contains(why), "{warning}");
+    }
+}
+
+const RECORDING: &str = r#"{"format":"unstuck recording","version":1,"tool":"0.1.0","started_at":"2026-12-26T13:52:39Z","environment":{"name":"prod","kind":"production"},"operator":"ada"}
+{"against":"nothing","event":{"polled":{"result":{"Ok":{"pulse":{"value":[{"count":8,"signal":"stuck"}]},"stuck":{"value":[{"id":{"key":"k-2","scope":"shop"},"money":{"currency":"EUR","minor":4200},"order":"A2","payment_status":"unknown","status":"processing"}]}}}}},"ms":900}
+{"event":"drawn","ms":1000}
+{"event":{"key":{"held":"ctrl","key":{"char":"u"}}},"ms":2000}
+{"against":"last","event":{"polled":{"result":{"Ok":{"pulse":{"value":{"@":{"0":{"count":7}}}}}}}},"ms":3000}
+{"event":{"said":"\u001b[2J"},"ms":4000}
+{"event":{"key":
+"#;
+
+#[test]
+fn a_recording_of_version_1_is_shown_as_a_transcript() {
+    let ran = Place::new()
+        .file("night.rec", RECORDING)
+        .run(&["replay", "night.rec"]);
+    assert_eq!(ran.code, 0, "{ran:?}");
+    let lines: Vec<&str> = ran.said.lines().collect();
+    assert_eq!(
+        lines[..5],
+        [
+            "13:52:39Z recording of ada in prod (production), made by unstuck 0.1.0 on 2026-12-26",
+            "13:52:39Z signals: stuck 8",
+            "13:52:39Z stuck: shop/k-2, order A2, EUR 42.00, processing, payment unknown",
+            "13:52:41Z key ctrl+u",
+            "13:52:42Z signals: stuck 7",
+        ]
+    );
+    assert!(
+        !ran.said.contains('\u{1b}') && lines[6].contains("line 7 cannot be read"),
+        "{ran:?}"
+    );
+}
