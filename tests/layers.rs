@@ -58,7 +58,10 @@ fn sql_reaches_the_database_through_one_call() {
 #[test]
 fn every_test_file_is_declared() {
     let root = root();
-    for path in files(&root, "tests", "rs") {
+    let mut paths = files(&root, "tests", "rs");
+    // The fuzz targets are a package of their own.
+    paths.retain(|path| !path.starts_with("tests/fuzz/"));
+    for path in paths {
         let module = path.strip_suffix(".rs").unwrap();
         let parent = match module.rsplit_once('/').unwrap() {
             ("tests", "main" | "deep") => continue,

@@ -1,0 +1,24 @@
+//! A settlement report of any format is read or refused, and its summary counts its lines.
+
+#![no_main]
+
+use provider::settlement::format::FORMATS;
+use provider::settlement::options::Options;
+use provider::settlement::report::Report;
+
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, bytes).unwrap();
+    for format in FORMATS {
+        let mut lines = 0;
+        let summary = Report::open(file.path(), format, &Options::default()).and_then(|report| {
+            report.read(&mut |_, _| {
+                lines += 1;
+                Ok(())
+            })
+        });
+        if let Ok(summary) = summary {
+            assert_eq!(summary.lines, lines);
+        }
+    }
+});

@@ -1,0 +1,10 @@
+//! A customer's message gives a bounded number of search terms.
+
+#![no_main]
+
+use triage::search_term::SearchTerms;
+
+libfuzzer_sys::fuzz_target!(|text: &str| {
+    let mut terms = SearchTerms::from_text(text, "2026-12-01T05:00:00Z".parse().unwrap());
+    assert!(std::iter::from_fn(|| terms.next(0)).count() <= 50);
+});
