@@ -15,6 +15,7 @@ pub mod install;
 pub mod list;
 pub mod log;
 pub mod out;
+pub mod provider;
 pub mod query_files;
 pub mod reconcile;
 pub mod replay;
@@ -94,6 +95,9 @@ pub enum Command {
     Acknowledge(findings::AcknowledgeArgs),
     /// Check the configuration, database and providers, and say how to fix each problem
     Doctor,
+    /// List or print the built-in provider adapters
+    #[command(subcommand)]
+    Provider(provider::ProviderCommand),
     /// Verify or export the audit log, resolve its unfinished actions, or dispute a look-up
     Audit(AuditArgs),
     /// Compare a naive and a correct payment service in a temporary database
@@ -204,6 +208,7 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
             out.block(include_str!("cli/uninstall.sql"));
             return Ok(ExitCode::Ok);
         }
+        Some(Command::Provider(command)) => return provider::run(command, out),
         Some(Command::ConfigSchema { adapter }) => {
             let document = if *adapter {
                 Document::Adapter
@@ -275,6 +280,7 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
                 | Command::Lab(_)
                 | Command::Install(_)
                 | Command::Uninstall(_)
+                | Command::Provider(_)
                 | Command::ConfigSchema { .. }
                 | Command::Completions { .. }
                 | Command::Replay { .. },

@@ -75,7 +75,7 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
     );
     shows(&console, "NEXT  look up at the provider first");
     console.keys("al");
-    shows(&console, "GET only, no charge, no state change");
+    shows(&console, "read only, no charge, no state change");
     console.keys("<Enter>");
     shows(&console, "ok yes  CAPTURED at");
     shows(

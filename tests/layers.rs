@@ -132,6 +132,16 @@ fn the_gate_catches_every_kind_of_wrong_file() {
             "client.request(Method::POST, url)",
             "only asked with GET",
         ),
+        (
+            "crates/provider/src/fixed.rs",
+            "client.post(url);\nclient.post(other)",
+            "only asked with GET",
+        ),
+        (
+            "crates/provider/src/fixed.rs",
+            "client.put(url)",
+            "only asked with GET",
+        ),
     ];
     for (path, text, sentence) in cases {
         let found = broken_by(path, text);
@@ -161,6 +171,7 @@ fn the_gate_lets_good_files_through() {
             "crates/console/src/ui/theme.rs",
             "use ratatui::style::Color;\nconst C: Color = Color::Red;\n",
         ),
+        ("crates/provider/src/fixed.rs", "client.post(url)"),
         ("src/shell/a.rs", "use crossterm::event;\n"),
         (
             "crates/demo/src/a.rs",

@@ -47,6 +47,8 @@ mod presets;
 #[cfg(test)]
 mod proof;
 #[cfg(test)]
+mod providers;
+#[cfg(test)]
 mod queries;
 #[cfg(test)]
 mod reconciliation;

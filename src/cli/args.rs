@@ -223,7 +223,7 @@ pub struct TriageArgs {
     /// Search only this scope, such as a tenant, user or client
     #[arg(long)]
     pub scope: Option<String>,
-    /// Look up each payment at the provider first (GET only; nothing is stored)
+    /// Look up each payment at the provider first (it is only read; nothing is stored)
     #[arg(long)]
     pub lookup: bool,
     #[command(flatten)]

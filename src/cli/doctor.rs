@@ -22,6 +22,8 @@ pub enum CheckState {
     Good,
     /// The feature is not available on these tables, which is not an error.
     Off,
+    /// A risk that the configuration cannot remove. It does not change the exit code.
+    Warning,
     /// The check failed, and the fix is known.
     Wrong,
     /// The check could not be completed.
@@ -86,6 +88,7 @@ pub async fn run(settings: &Settings, variable: Variable<'_>, out: &mut Out<'_>)
         let sign = match finding.standing {
             CheckState::Good => "ok",
             CheckState::Off => "--",
+            CheckState::Warning => " !",
             CheckState::Wrong => "!!",
             CheckState::NotKnown => " ?",
         };

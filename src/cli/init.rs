@@ -109,6 +109,17 @@ pub async fn run(
     let provider_name = provider.map(|adapter| adapter.name.as_str());
     let future_name = (!has_provider && provider_section::uses_stripe(&found)).then_some(STRIPE);
     let mut mapping = found.mapping(provider_name.or(future_name));
+    found.name_providers(
+        &mut mapping,
+        provider_name.or(future_name),
+        |kind, method| provider_section::section_name(&providers, kind, method),
+    );
+    for kind in provider_section::missing(&providers, &found) {
+        out.line(&format!(
+            "Some payments seem to go to {kind}. To look them up, the configuration needs \
+             [providers.{kind}]."
+        ));
+    }
     // Only a single provider is implied for rows that do not name theirs.
     if let (Some(payments), Some(provider)) = (&mut mapping.payments, provider_name)
         && providers.len() > 1
@@ -130,12 +141,13 @@ pub async fn run(
              section, for example: succeeded = [\"paid\"]",
         );
     }
+    let provider_comment = (!has_provider).then(|| provider_section::commented(&found));
     let addition = write::Addition {
         schema: &name,
         mapping: &mapping,
         finish: &finish,
         links: provider_name.map(|provider| (provider, &learned.links)),
-        provider_comment: (!has_provider).then(|| provider_section::commented(&found)),
+        provider_comment: provider_comment.as_deref(),
     };
     let draft = read(&write::add(&base, &addition).map_err(unchanged)?.text)?;
     let mut next_step = None;

@@ -1,5 +1,5 @@
-//! `unstuck triage`: finds out whether a customer was charged twice, and why. It uses only SELECT
-//! and GET, and changes nothing.
+//! `unstuck triage`: finds out whether a customer was charged twice, and why. It only reads, and
+//! changes nothing.
 
 mod find;
 mod gather;

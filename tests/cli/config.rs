@@ -22,7 +22,7 @@ fn mistakes(text: &str) -> String {
 fn the_example_is_a_configuration_and_names_the_defaults() {
     let config = parse(include_str!("../../unstuck.example.toml")).unwrap();
     assert_eq!(config.environments.len(), 2);
-    assert_eq!(config.providers.len(), 3);
+    assert_eq!(config.providers.len(), 4);
     let (ours, default) = (&config.policy, Policy::default());
     let lengths = |p: &Policy| {
         [

@@ -53,7 +53,7 @@ impl Team {
         fs::write(folder.path().join("unstuck.toml"), config.join("\n")).unwrap();
         fs::write(
             folder.path().join("lab.toml"),
-            include_str!("../../crates/provider/src/lab.toml"),
+            include_str!("../../crates/provider/src/adapters/lab.toml"),
         )
         .unwrap();
         Self {

@@ -46,7 +46,7 @@ fn sample(shape: &Shape) -> String {
         Shape::Pointer => "'/x'",
         Shape::Pointers => "['/x']",
         Shape::Row | Shape::Rows => "{ x = 1 }",
-        Shape::Tables(_) => "[{}]",
+        Shape::Tables(_) | Shape::OneOrMore(_) => "[{}]",
     };
     value.to_owned()
 }

@@ -55,18 +55,21 @@ fn with_descendants(section: Section<'_>) -> Vec<Section<'_>> {
 fn child<'k>(parent: &Section<'k>, key: &'k Key) -> Option<Section<'k>> {
     let path = format!("{}.{}", parent.path(), key.name);
     let path = path.trim_start_matches('.');
-    let (header, keys) =
-        if let Shape::Table(keys) | Shape::Relation(keys) | Shape::Step(keys) = &key.shape {
-            (format!("[{path}]"), keys)
-        } else if let Shape::Tables(keys) = &key.shape {
-            (format!("[[{path}]]"), keys)
-        } else if let Shape::Map(name, values) = &key.shape
-            && let Shape::Table(keys) = values.as_ref()
-        {
-            (format!("[{path}.{name}]"), keys)
-        } else {
-            return None;
-        };
+    let (header, keys) = if let Shape::Table(keys)
+    | Shape::OneOrMore(keys)
+    | Shape::Relation(keys)
+    | Shape::Step(keys) = &key.shape
+    {
+        (format!("[{path}]"), keys)
+    } else if let Shape::Tables(keys) = &key.shape {
+        (format!("[[{path}]]"), keys)
+    } else if let Shape::Map(name, values) = &key.shape
+        && let Shape::Table(keys) = values.as_ref()
+    {
+        (format!("[{path}.{name}]"), keys)
+    } else {
+        return None;
+    };
     let mut headers = parent.headers.clone();
     headers.push(header);
     Some(Section {
@@ -99,6 +102,7 @@ fn type_name(shape: &Shape) -> String {
         Shape::Rows => "row or list of rows",
         Shape::Table(_) | Shape::Relation(_) | Shape::Step(_) => "table",
         Shape::Tables(_) => "list of tables",
+        Shape::OneOrMore(_) => "table or list of tables",
         Shape::Role(Kind::Id) => "id",
         Shape::Role(Kind::Text) => "text",
         Shape::Role(Kind::Scope) => "scope",

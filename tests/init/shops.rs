@@ -350,3 +350,43 @@ async fn order_numbers_that_repeat_between_shops_are_no_double_payments() {
     let checked = place.run(&["check", "--audit"]);
     assert_eq!(checked.code, 0, "{checked:?}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_provider_of_a_gateway_column_gets_its_rows_and_its_section() {
+    let _log = LogGuard::over(shared().await);
+    let tables = "
+        CREATE TABLE payments (id serial PRIMARY KEY, gateway text NOT NULL, transaction_id text, amount bigint NOT NULL,
+          currency text NOT NULL, status text NOT NULL, created_at timestamptz NOT NULL);
+        INSERT INTO payments (gateway, transaction_id, amount, currency, status, created_at)
+        SELECT name, id, 150000, 'VND', 'paid', now()
+        FROM (VALUES ('VNPAY_QR', '14836001'), ('VNPAY_ATM', '14836002'), ('momo', '3996000001'), ('cod', NULL)) v (name, id)";
+    let (database, place) = service(tables).await;
+    let text = init(&place);
+    assert_has_lines(
+        &text,
+        "# [providers.momo]\n# [providers.vnpay]\n# user_env = \"UNSTUCK_VNPAY_TERMINAL\"",
+    );
+    assert_eq!(
+        json!(select(&database, &text, &["id", "provider"]).await),
+        json!([[1, "vnpay"], [2, "vnpay"], [3, "momo"], [4, "cod"]])
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_ids_show_the_provider_even_where_a_method_is_called_paypal() {
+    let _log = LogGuard::over(shared().await);
+    let tables = "
+        CREATE TABLE payments (id serial PRIMARY KEY, method text NOT NULL, provider_ref text, amount bigint NOT NULL,
+          currency text NOT NULL, status text NOT NULL, created_at timestamptz NOT NULL);
+        INSERT INTO payments (method, provider_ref, amount, currency, status, created_at)
+        SELECT (ARRAY['ideal', 'paypal'])[g % 2 + 1], 'tr_7UhSN1zuX' || g, 1500, 'EUR', 'paid', now() FROM generate_series(1, 6) g";
+    for tables in [
+        tables,
+        &format!("{tables}; ALTER TABLE payments DROP method"),
+    ] {
+        let (_database, place) = service(tables).await;
+        let text = init(&place);
+        assert_has_lines(&text, "# [providers.mollie]");
+        assert!(!text.contains("providers.paypal"), "{text}");
+    }
+}

@@ -106,18 +106,23 @@ pub fn no_delete(source: &Source) -> Vec<Broken> {
     broken
 }
 
-/// Nothing outside the demo can send a provider anything but GET.
+/// The file with the five fixed requests. Its own tests pin them.
+const FIXED_REQUESTS: &str = "crates/provider/src/fixed.rs";
+
+/// Nothing outside the demo can send a provider anything but GET, except through the one call that
+/// builds the fixed requests.
 pub fn provider_only_reads(source: &Source) -> Vec<Broken> {
     let verbs = pattern(
         r"\.(?:post|put|patch|delete)\s*\(|\bMethod\s*::\s*(?:POST|PUT|PATCH|DELETE|CONNECT|from_bytes)|\bClient\s*::\s*request\b",
     );
-    let rule = "outside the demo a provider is only asked with GET";
-    only_in(
-        source,
-        &["provider", "responses", "store", "engine", "unstuck"],
-        &verbs,
-        rule,
-    )
+    let rule = "outside the demo a provider is only asked with GET, or with a fixed request";
+    let rooms = ["provider", "responses", "store", "engine", "unstuck"];
+    let mut broken = only_in(source, &rooms, &verbs, rule);
+    let post = broken.iter().position(|one| one.found.starts_with(".post"));
+    if let Some(post) = post.filter(|_| source.path == FIXED_REQUESTS) {
+        broken.remove(post);
+    }
+    broken
 }
 
 fn report(source: &Source, what: &Regex, rule: &str) -> Vec<Broken> {

@@ -836,6 +836,7 @@ impl Desk {
         let terms = ProviderTerms {
             key_retention: Some(Seconds(86_400)),
             settle: Seconds(0),
+            escalate_after: None,
         };
         let context = Context {
             environment: demo(),

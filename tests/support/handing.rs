@@ -30,6 +30,7 @@ pub fn brisk() -> (Policy, ProviderTerms) {
         ProviderTerms {
             key_retention: Some(Seconds(86_400)),
             settle: Seconds(0),
+            escalate_after: None,
         },
     )
 }

@@ -84,6 +84,7 @@ pub fn setup(look: Look, acting: Acting) -> Setup {
     let terms = ProviderTerms {
         key_retention: Some(Seconds(86_400)),
         settle: Seconds(60),
+        escalate_after: None,
     };
     Setup {
         context: Context {

@@ -46,7 +46,7 @@ impl Seat {
         );
         fs::write(folder.path().join("unstuck.toml"), config).expect("a configuration");
         // Nothing in the lab is live, and production takes nothing else: an adapter that does not tell.
-        let adapter = include_str!("../../crates/provider/src/lab.toml")
+        let adapter = include_str!("../../crates/provider/src/adapters/lab.toml")
             .replace("live = \"/livemode\"\n", "");
         fs::write(folder.path().join("lab.toml"), adapter).expect("an adapter");
         let name = scene.database.name();

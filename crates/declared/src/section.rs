@@ -251,6 +251,14 @@ impl<'r> Section<'r> {
         }
     }
 
+    /// Reads one table or a list of tables, written as `[key]` or `[[key]]`.
+    pub fn one_or_more(&mut self, key: &'static str) -> Vec<Section<'r>> {
+        match self.entries.get(key) {
+            Some((_, value)) if value.get_ref().as_array().is_some() => self.sections(key),
+            Some(_) | None => self.section(key).into_iter().collect(),
+        }
+    }
+
     /// Returns every subtable with its name. Use it where users choose the names.
     pub fn named_sections(mut self) -> Vec<(Placed<String>, Section<'r>)> {
         let entries = std::mem::take(&mut self.entries);

@@ -40,5 +40,6 @@ pub fn terms() -> ProviderTerms {
     ProviderTerms {
         key_retention: Some(Seconds(86_400)),
         settle: Seconds(2),
+        escalate_after: None,
     }
 }

@@ -11,6 +11,7 @@ use payments::ids::RecordId;
 use payments::ids::{Operator, ProviderName, ProviderRef};
 use payments::policy::{Context, Policy};
 use payments::query::{Query, Window};
+use payments::record::RecordStatus;
 use payments::time::Instant;
 use provider::HttpProvider;
 use std::collections::BTreeMap;
@@ -169,7 +170,12 @@ pub async fn look_up(
                 "no adapter is configured for provider {}",
                 name.as_ref().map_or("(not known)", |name| name.as_str())
             );
-            unanswered.extend(keys.into_iter().map(|key| not_asked(key, &why)));
+            for (key, query) in keys.into_iter().zip(&queries) {
+                match from_reports(store, key, query, name.as_ref()).await {
+                    Some(evidence) => key.asked.push(evidence),
+                    None => unanswered.push(not_asked(key, &why)),
+                }
+            }
             continue;
         };
         for (key, mut evidence) in keys
@@ -187,6 +193,21 @@ pub async fn look_up(
             key.asked.push(evidence);
         }
     }
+}
+
+/// Returns what settlement reports and verified events say about an unfinished payment whose
+/// provider cannot be asked. A resume rests on the same evidence.
+async fn from_reports(
+    store: &PgStore,
+    key: &CaseKey,
+    query: &Query,
+    provider: Option<&ProviderName>,
+) -> Option<Evidence> {
+    // They show a charge but cannot rule out another, which is the question about a finished payment.
+    if key.facts.as_ref()?.detail.record.status != RecordStatus::Processing {
+        return None;
+    }
+    store.look_up_in_reports(query, provider?).await.ok()?
 }
 
 /// Returns a warning if a provider look-up failed, found nothing or may be incomplete.

@@ -118,7 +118,7 @@ pub struct KeyTerms {
 #[serde(rename_all = "snake_case", tag = "change")]
 #[strum(serialize_all = "snake_case")]
 pub enum Change {
-    /// Look the payment up with GET requests, and store one row of evidence.
+    /// Look the payment up at its provider, and store one row of evidence.
     #[strum(serialize = "lookup")]
     LookUp,
     /// Mark the payment as paid with a charge that the provider reports.

@@ -131,7 +131,7 @@ impl PlanLine {
     pub fn asked(&self) -> String {
         match self {
             Self::AskProvider { provider } => {
-                format!("ask {provider} what happened: GET only, no charge, no state change")
+                format!("ask {provider} what happened: read only, no charge, no state change")
             }
             Self::EvidenceKept { .. } => "store the response as evidence".to_owned(),
             Self::LeaseTaken { from } => {

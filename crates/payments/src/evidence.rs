@@ -17,7 +17,9 @@ mod owner;
 pub mod told;
 
 pub use attribution::Named;
-pub use details::{ChargeDetails, DisputeState, FoundBy, Refund, RefundState, StoredBy};
+pub use details::{
+    ChargeDetails, DisputeState, FoundBy, Refund, RefundState, RefundVisibility, StoredBy,
+};
 pub use owner::ChargeOwner;
 
 /// The provider-neutral state of a charge, as the recovery table uses it.

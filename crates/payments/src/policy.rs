@@ -109,6 +109,10 @@ pub struct ProviderTerms {
     pub key_retention: Option<Seconds>,
     /// The longest delay between a call and its charge appearing in look-ups.
     pub settle: Seconds,
+    /// The time after the last possible attempt at which a charge that is not final is escalated.
+    /// With it, whatever waiting cannot change is escalated too. `None` waits without an end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub escalate_after: Option<Seconds>,
 }
 
 /// The amounts from which approval is needed, by currency. A currency that is not listed always

@@ -11,6 +11,7 @@ mod books;
 mod charge_match;
 mod found;
 mod not_found;
+mod overdue;
 
 use super::calibration::Calibration;
 use super::evidence::told::{self, Told};
@@ -21,6 +22,7 @@ use super::record::{RecordDetail, RecordStatus};
 use super::time::{self, Instant, Seconds};
 
 pub use not_found::{NotFound, not_found};
+pub use overdue::unprovable_absence;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {
@@ -173,7 +175,7 @@ pub fn next_step(
         .weigh(),
         LookupOutcome::NotFound { .. } => case.absent(latest),
     };
-    case.unless_a_worker_may_write(decision)
+    case.unless_a_worker_may_write(case.unless_overdue(decision, latest))
 }
 
 /// The two look-ups that together prove that nothing was charged, the earlier first; `None` while nothing is proven.

@@ -140,6 +140,7 @@ pub fn terms() -> ProviderTerms {
     ProviderTerms {
         key_retention: Some(Seconds(86_400)),
         settle: Seconds(60),
+        escalate_after: None,
     }
 }
 

@@ -5,14 +5,19 @@
 
 use std::collections::BTreeSet;
 
+use chrono::FixedOffset;
 use reqwest::header::{HeaderMap, HeaderName};
 
 use payments::evidence::{Class, Mode};
 use payments::ids::{ProviderKey, ProviderName, ProviderRef};
 use payments::links::Links;
 use payments::policy::ProviderTerms;
+use payments::time::Seconds;
 
 use super::amount::Counting;
+use super::auth::{Auth, Scheme};
+use super::caveats::Caveats;
+use super::condition::Condition;
 use super::events::Events;
 use super::json::{Json, Pointer};
 use super::object::ObjectKind;
@@ -22,14 +27,26 @@ use super::template::{Id, Template, Values};
 pub struct Adapter {
     /// The provider's name, as the payment service stores it.
     pub name: ProviderName,
+    /// The name in the adapter's file, which stays when the provider is renamed.
+    pub kind: String,
     /// The provider's address; `None` when it is given at run time.
     pub address: Option<String>,
+    /// The provider's addresses for live and for test payments, where it has separate ones.
+    pub mode_addresses: Vec<(Mode, String)>,
+    /// The mode that the key or the address shows. It is set when the provider is opened.
+    pub mode: Option<Mode>,
+    /// The timeout of one request, in place of the default.
+    pub timeout: Option<Seconds>,
     /// The authentication; `None` if the provider needs none.
     pub auth: Option<Auth>,
     /// Headers that go with every request, such as the version of its API.
     pub headers: HeaderMap,
     /// The location of the provider's own error message.
     pub error: Option<Pointer>,
+    /// The location of the provider's own error code.
+    pub error_code: Option<Pointer>,
+    /// A response with status 200 is an error unless one of these holds. If there are none, it never is.
+    pub success: Vec<Condition>,
     /// The header that selects one of several accounts.
     pub account_header: Option<HeaderName>,
     /// The object that represents a charge.
@@ -40,12 +57,22 @@ pub struct Adapter {
     pub link_fields: Vec<Pointer>,
     /// The same for fields that only a wrapper has.
     pub wrapper_fields: Vec<Pointer>,
+    /// The field in which the adapter's file expects our payment's id.
+    pub reference_field: Option<Pointer>,
     /// The links that are declared or learned. They are applied to the fields of every object.
     pub links: Links,
     /// The names of the objects that this shop stores or links through.
     pub used_objects: BTreeSet<String>,
     /// The provider's notation for amounts.
     pub counting: Counting,
+    /// The currency of a provider whose responses name none.
+    pub currency: Option<String>,
+    /// The time zone of times that name none.
+    pub utc_offset: Option<FixedOffset>,
+    pub fees: Fees,
+    /// The time after which a declined charge ends its payment, even without a complete look-up.
+    pub decline_final_after: Option<Seconds>,
+    pub caveats: Caveats,
     /// The provider's treatment of the uncaptured part of an authorisation hold.
     pub uncaptured: Uncaptured,
     /// The form in which the payment service sends its key to the provider.
@@ -94,6 +121,12 @@ impl Adapter {
         look_ups.find(|one| one.matched.is_none() && one.object == object.name)
     }
 
+    pub(super) fn scheme(&self) -> Scheme {
+        self.auth
+            .as_ref()
+            .map_or(Scheme::Header, |auth| auth.scheme)
+    }
+
     pub(super) fn asks_by_id(&self) -> bool {
         let mut look_ups = self.look_ups.iter();
         look_ups.any(|one| one.matched == Some(Id::ProviderRef))
@@ -103,11 +136,15 @@ impl Adapter {
     pub(super) fn sends(&self, look_up: &LookUp, stored: Option<&ProviderRef>) -> bool {
         let stored = stored.map_or("", |id| self.object_of(id).name.as_str());
         match (look_up.matched, look_up.usage) {
-            (Some(Id::ProviderRef), _) => look_up.object == stored,
+            // Objects without prefixes cannot be told apart by their ids, so each is tried.
+            (Some(Id::ProviderRef), _) => {
+                look_up.object == stored
+                    || (stored.is_empty() && self.object(&look_up.object).prefixes.is_empty())
+            }
             (_, Usage::IfUsed) => {
                 look_up.object == stored || self.used_objects.contains(&look_up.object)
             }
-            (_, Usage::Always | Usage::ReconciliationToo) => true,
+            (_, Usage::Always | Usage::ReconciliationToo | Usage::LookUpsOnly) => true,
         }
     }
 
@@ -133,49 +170,27 @@ impl Adapter {
         }
         self
     }
+
+    /// Takes the second credential from another variable.
+    pub fn user_from(&mut self, variable: impl Into<String>) -> Result<(), TakesNoUser> {
+        let auth = self.auth.as_mut().filter(|auth| auth.takes_user());
+        auth.ok_or(TakesNoUser)?.user_variable = Some(variable.into());
+        Ok(())
+    }
 }
 
-/// The way in which requests are authenticated.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Auth {
-    pub variable: String,
-    pub header: String,
-    /// The text before the secret in the header, such as `Bearer `.
-    pub prefix: String,
-    /// Prefixes of keys that are refused because they can do more than read.
-    pub refused: Vec<String>,
-    /// The key prefixes of each mode.
-    pub modes: Vec<(Mode, String)>,
-}
+/// The adapter has no place for a second credential.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("this adapter takes no second credential. Remove the line")]
+pub struct TakesNoUser;
 
 /// A state that is determined by several fields together.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct State {
     pub class: Class,
-    /// The conditions, which must all hold. Each needs one of the listed values at its pointer.
-    pub when: Vec<(Pointer, Vec<Wanted>)>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Wanted {
-    Any,
-    /// Exactly this string, number or boolean.
-    Value(Json),
-}
-
-impl State {
-    pub fn holds(&self, charge: &Json) -> bool {
-        let is = |wanted: &Wanted, found: &Json| match wanted {
-            Wanted::Any => true,
-            Wanted::Value(value) => value == found,
-        };
-        self.when.iter().all(|(at, listed)| {
-            charge
-                .all(at)
-                .into_iter()
-                .any(|found| listed.iter().any(|wanted| is(wanted, found)))
-        })
-    }
+    pub when: Condition,
+    /// The text that is shown in place of the provider's status.
+    pub label: Option<String>,
 }
 
 /// A provider's treatment of the part of an authorisation hold that was never captured.
@@ -231,14 +246,20 @@ pub struct LookUp {
     pub path: Template,
     pub values: Values,
     pub shape: Shape,
+    /// The charge within a response of one object.
+    pub item: Pointer,
+    /// The condition for items of a list that are charges. Other items are left out.
+    pub only: Option<Condition>,
+    pub sorting: Sorting,
+    pub detail: Detail,
     /// The id that every result is checked against on our side. With `None`, the provider lists all
     /// charges of a period, and any of our ids makes a charge ours.
     pub matched: Option<Id>,
     /// Whether a charge that exists is always in the response.
     pub consistency: Consistency,
     pub support: Support,
-    /// The response that means "no such object". Any other 404 may be a missing route.
-    pub absent: Option<NoSuchObject>,
+    /// The responses that mean "no such object". Any other 404 may be a missing route.
+    pub absent: Vec<NoSuchObject>,
 }
 
 impl LookUp {
@@ -247,6 +268,17 @@ impl LookUp {
     pub fn is_complete(&self) -> bool {
         self.consistency == Consistency::Strong
             && matches!(self.matched, None | Some(Id::ProviderKey | Id::Payment))
+    }
+
+    /// Whether the provider may say "no such object" about a payment that exists.
+    pub fn doubts_absence(&self) -> bool {
+        self.absent.iter().any(|one| one.proof == Proof::None)
+    }
+
+    /// Returns the charge within a response of one object.
+    pub(super) fn item_of<'j>(&self, json: &'j Json) -> Result<&'j Json, &'static str> {
+        let item = json.at(&self.item);
+        item.ok_or("the response has no charge where the adapter expects one")
     }
 }
 
@@ -268,6 +300,10 @@ pub struct Paging {
     /// The source of the value that selects the next page.
     pub cursor: Cursor,
     pub parameter: String,
+    /// The field with the number of all items for an offset, or of all pages for a page number.
+    pub total: Option<Pointer>,
+    /// The number of items on a full page. A shorter page is the last one.
+    pub size: Option<u64>,
 }
 
 /// The source of the value that selects the next page.
@@ -276,6 +312,41 @@ pub enum Cursor {
     /// The id of the last charge on this page.
     LastRef,
     At(Pointer),
+    /// The paging parameter within the address at this pointer.
+    InLink(Pointer),
+    /// The number of items that were read.
+    Offset,
+    /// The number of the page.
+    Page {
+        first: u64,
+    },
+}
+
+/// The way in which a list by time is limited to its period.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Sorting {
+    /// The provider filters it.
+    #[default]
+    Filtered,
+    /// It has no filter, and is read from the newest charge back to the start of the period.
+    NewestFirst,
+}
+
+/// Whether the items of a list say everything about their charges.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Detail {
+    #[default]
+    Whole,
+    /// An item of ours is read again by its id.
+    Abridged,
+}
+
+/// Whether the captured amount may include fees that the customer paid on top.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Fees {
+    #[default]
+    Separate,
+    InCaptured,
 }
 
 /// The condition under which a look-up is sent.
@@ -287,6 +358,8 @@ pub enum Usage {
     IfUsed,
     /// Always, and it is the list that live reconciliation reads.
     ReconciliationToo,
+    /// Always, but it lags too far behind for live reconciliation.
+    LookUpsOnly,
 }
 
 /// Whether the provider is known to have the filter that a look-up uses.
@@ -310,6 +383,16 @@ pub enum Consistency {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NoSuchObject {
     pub status: u16,
-    pub pointer: Pointer,
-    pub value: String,
+    /// The field with the error code, and the code. With `None`, the response has no content.
+    pub code: Option<(Pointer, String)>,
+    pub proof: Proof,
+}
+
+/// What a "no such object" response shows.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Proof {
+    #[default]
+    Absence,
+    /// The provider also gives it for some payments that exist.
+    None,
 }

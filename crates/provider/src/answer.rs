@@ -2,30 +2,32 @@
 
 use payments::mask::Masks;
 
-use super::adapter::NoSuchObject;
+use super::adapter::{Adapter, NoSuchObject};
 use super::get_only::{GetOnly, Reply};
 use super::json::{Json, Pointer};
 
 /// The most characters of a provider's error message that are shown.
 const LONGEST_SENTENCE: usize = 200;
 
-/// Returns the body, or `None` if the provider says that there is no such object. `error` points at
-/// the provider's error message, which is included in the reason because it often says what to do.
+/// Returns the body, or `None` if the provider says that there is no such object. The reason for an
+/// error includes the provider's own message, because it often says what to do.
 pub fn understand(
     reply: &Reply,
-    absent: Option<&NoSuchObject>,
-    error: Option<&Pointer>,
+    absent: &[NoSuchObject],
+    adapter: &Adapter,
     client: &GetOnly,
 ) -> Result<Option<Json>, String> {
-    let declared = absent.filter(|absent| absent.status == reply.status);
+    let with_status = || absent.iter().filter(|one| one.status == reply.status);
+    let declared = with_status().next();
     let json = body(reply);
-    if let (Some(absent), Ok(json)) = (declared, &json)
-        && says_absent(absent, json)
-    {
+    if with_status().any(|absent| says_absent(absent, reply, json.as_ref().ok())) {
         return Ok(None);
     }
     let status = reply.status;
     let meaning = match status {
+        200 if json.as_ref().is_ok_and(|json| !is_success(adapter, json)) => {
+            "the response reports an error, or has a form that the adapter does not know"
+        }
         200 => return json.map(Some),
         300..=399 => {
             return Err(format!(
@@ -51,8 +53,7 @@ pub fn understand(
     let said = json
         .as_ref()
         .ok()
-        .zip(error)
-        .and_then(|(json, at)| sentence(json, at, client));
+        .and_then(|json| message(adapter, json, client));
     Err(match said {
         Some(said) if status == 400 => format!("{status}: {said}"),
         Some(said) => format!("{status}: {meaning}. The provider says: {said}"),
@@ -60,7 +61,7 @@ pub fn understand(
     })
 }
 
-fn body(reply: &Reply) -> Result<Json, String> {
+pub fn body(reply: &Reply) -> Result<Json, String> {
     if reply.html || reply.body.trim_ascii_start().first() == Some(&b'<') {
         return Err("the response is an HTML page, not JSON".to_owned());
     }
@@ -68,19 +69,32 @@ fn body(reply: &Reply) -> Result<Json, String> {
     Json::parse(text).map_err(|why| format!("the response is not valid JSON ({why})"))
 }
 
-fn says_absent(absent: &NoSuchObject, json: &Json) -> bool {
-    match json.at(&absent.pointer) {
-        Some(Json::Text(text) | Json::Number(text)) => *text == absent.value,
-        Some(Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_)) | None => false,
+fn is_success(adapter: &Adapter, json: &Json) -> bool {
+    adapter.success.is_empty() || adapter.success.iter().any(|one| one.holds(json))
+}
+
+fn says_absent(absent: &NoSuchObject, reply: &Reply, json: Option<&Json>) -> bool {
+    match &absent.code {
+        Some((at, code)) => json.and_then(|json| json.at(at)?.scalar()) == Some(code),
+        None => {
+            (reply.body.trim_ascii().is_empty() && reply.status != 200)
+                || matches!(json, Some(Json::Object(members)) if members.is_empty())
+        }
     }
 }
 
-/// Returns the provider's error message on one line, shortened, with personal data and secrets
-/// masked.
-fn sentence(json: &Json, at: &Pointer, client: &GetOnly) -> Option<String> {
-    let Some(Json::Text(text)) = json.at(at) else {
-        return None;
-    };
+/// Returns the provider's error message with its code.
+fn message(adapter: &Adapter, json: &Json, client: &GetOnly) -> Option<String> {
+    let part = |at: &Option<Pointer>| sentence(json.at(at.as_ref()?)?.scalar()?, client);
+    match (part(&adapter.error), part(&adapter.error_code)) {
+        (Some(text), Some(code)) => Some(format!("{text} (code {code})")),
+        (None, Some(code)) => Some(format!("code {code}")),
+        (text, None) => text,
+    }
+}
+
+/// Returns a provider's text on one line, shortened, with personal data and secrets masked.
+pub fn sentence(text: &str, client: &GetOnly) -> Option<String> {
     let plain = |c: char| if c.is_control() { ' ' } else { c };
     let line = client
         .without_secret(text)

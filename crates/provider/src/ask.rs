@@ -1,6 +1,7 @@
 //! Runs the look-ups of an adapter: sends the requests, page by page, and collects the results.
 
 mod follow;
+mod follow_up;
 mod listing;
 
 use std::collections::BTreeMap;
@@ -14,14 +15,18 @@ use payments::query::{Query, Window};
 use payments::text::hex;
 use payments::time::Instant;
 
-use super::adapter::{Adapter, Consistency, Cursor, LookUp, NoSuchObject, Paging, Shape, Support};
+use super::adapter::{Adapter, Consistency, Detail, LookUp, NoSuchObject, Shape, Support};
 use super::answer::understand;
+use super::auth::Scheme;
+use super::caveats;
 use super::clock;
 use super::conclude::{conclude, is_complete};
-use super::get_only::{GetOnly, Limits};
+use super::get_only::{Call, GetOnly, Limits};
 use super::json::{Json, Pointer};
 use super::object::ObjectRole;
+use super::page::Page;
 use super::read::{self, Charge};
+use super::requests::describe_status;
 use super::template::{self, Id, NotAsked};
 use super::window::{Span, Spans};
 
@@ -97,6 +102,13 @@ impl<'q> Wanted<'q> {
         }
     }
 
+    fn window(self) -> Option<Window> {
+        match self {
+            Self::MadeIn(window) => window,
+            Self::Anything | Self::Carrying(..) => None,
+        }
+    }
+
     fn check(self, charge: &Charge) -> Result<(), Rest> {
         match self {
             Self::Anything => Ok(()),
@@ -118,15 +130,17 @@ impl<'q> Wanted<'q> {
 /// The special meanings that a response other than 200 may have.
 #[derive(Debug, Clone, Copy, Default)]
 struct Expectation<'l> {
-    absent: Option<&'l NoSuchObject>,
+    absent: &'l [NoSuchObject],
     support: Support,
+    call: Call,
 }
 
 impl<'l> From<&'l LookUp> for Expectation<'l> {
     fn from(look_up: &'l LookUp) -> Self {
         Self {
-            absent: look_up.absent.as_ref(),
+            absent: &look_up.absent,
             support: look_up.support,
+            call: Call::Get,
         }
     }
 }
@@ -215,11 +229,23 @@ impl<'a> Asking<'a> {
             {
                 continue;
             }
+            // A stored id names one object, so the other kinds are not tried once it is found.
+            let is_by_id = |look_up: &LookUp| look_up.matched == Some(Id::ProviderRef);
+            let has_found = |(one, part): &(&LookUp, Heard)| is_by_id(one) && !part.hits.is_empty();
+            if is_by_id(look_up) && heard.iter().any(has_found) {
+                continue;
+            }
             let part = self.make(look_up, query, trace).await;
             searched |= lags && !matches!(part.rest, Rest::NotAsked(_) | Rest::Unsupported(_));
             heard.push((look_up, part));
         }
-        conclude(query, &heard)
+        caveats::apply(
+            adapter,
+            query,
+            &heard,
+            conclude(query, &heard),
+            trace.started_at,
+        )
     }
 
     /// Runs one look-up for one record. Every result is checked again on our side.
@@ -271,6 +297,10 @@ impl<'a> Asking<'a> {
         query: &Query,
         trace: &mut Trace,
     ) -> Result<Option<Observed>, Rest> {
+        let charge = match look_up.detail {
+            Detail::Whole => charge,
+            Detail::Abridged => self.reread(charge, query, &mut trace.steps).await?,
+        };
         if let Some(id) = &charge.own_id
             && look_up.consistency == Consistency::Strong
         {
@@ -374,10 +404,20 @@ impl<'a> Asking<'a> {
     ) -> Result<Option<Charge>, Rest> {
         let target = self.target(look_up, query, self.spans.holding(query));
         let target = target.map_err(Rest::NotAsked)?;
-        let Some(json) = self.request(look_up.into(), &target, steps).await? else {
+        let mut expected = Expectation::from(look_up);
+        if let Scheme::Signed(status) = self.adapter.scheme() {
+            let window = query.window.ok_or(Rest::NotAsked(NotAsked::NoTime))?;
+            expected.call = Call::Status(status, window.from);
+        }
+        let Some(mut json) = self.request(expected, &target, steps).await? else {
             return Ok(None);
         };
-        let charge = read::charge(self.adapter, self.adapter.object(&look_up.object), &json);
+        if expected.call != Call::Get {
+            // ZaloPay's response does not repeat the id that it is about.
+            json = json.with_member("reference", Json::Text(target));
+        }
+        let item = look_up.item_of(&json).map_err(silent)?;
+        let charge = read::charge(self.adapter, self.adapter.object(&look_up.object), item);
         // A different charge is the wrong response, even if it carries our key.
         let is_asked_for = match (look_up.matched, &query.provider_ref) {
             (Some(Id::ProviderRef), Some(wanted)) => charge.refs.contains(wanted),
@@ -401,7 +441,7 @@ impl<'a> Asking<'a> {
         wanted: Wanted<'_>,
         list: &mut Listed,
     ) -> Result<Rest, Rest> {
-        let Shape::List { items, paging } = &look_up.shape else {
+        let Shape::List { paging, .. } = &look_up.shape else {
             return Err(silent("this look-up returns one charge, not a list"));
         };
         let paging = paging.as_ref();
@@ -421,9 +461,9 @@ impl<'a> Asking<'a> {
             let Some(json) = self.request(look_up.into(), &page, &mut list.steps).await? else {
                 return Ok(Rest::None);
             };
-            let mut last = None;
-            for charge in self.items(object, json.at(items))? {
-                last = charge.own_id.as_ref().map(|id| id.as_str().to_owned());
+            let page = Page::read(self.adapter, look_up, &json, wanted.window());
+            let mut page = page.map_err(silent)?;
+            for charge in std::mem::take(&mut page.charges) {
                 // Every wrapper is kept, because it may show that a charge is somebody else's.
                 let by_time = look_up.matched.is_none() && object.role == ObjectRole::Charge;
                 wanted.check(&charge)?;
@@ -442,7 +482,8 @@ impl<'a> Asking<'a> {
             let Some(paging) = paging else {
                 return Ok(Rest::Unpaged);
             };
-            let Some(cursor) = next(&json, paging, last).map_err(silent)? else {
+            let next = page.next(&json, paging, seen_cursors.last());
+            let Some(cursor) = next.map_err(silent)? else {
                 return Ok(Rest::None);
             };
             if seen_cursors.contains(&cursor) {
@@ -463,7 +504,10 @@ impl<'a> Asking<'a> {
         target: &str,
         steps: &mut Vec<LookupStep>,
     ) -> Result<Option<Json>, Rest> {
-        let asked = format!("GET {target}");
+        let asked = match expected.call {
+            Call::Get => format!("GET {target}"),
+            Call::Status(query, _) => describe_status(query, target),
+        };
         let account = match (&self.adapter.account_header, &self.account) {
             (Some(header), Some(account)) => Some((header, account.as_str())),
             (None, Some(_)) => {
@@ -473,7 +517,8 @@ impl<'a> Asking<'a> {
             }
             (_, None) => None,
         };
-        let reply = match timeout_at(self.deadline, self.client.get(target, account)).await {
+        let sent = self.client.call(expected.call, target, account);
+        let reply = match timeout_at(self.deadline, sent).await {
             Ok(reply) => reply.map_err(|why| why.to_string()),
             Err(_) => Err("timeout: the look-up as a whole took too long".to_owned()),
         };
@@ -491,15 +536,16 @@ impl<'a> Asking<'a> {
                 return Err(silent(why));
             }
         };
-        let answer = understand(
-            &reply,
-            expected.absent,
-            self.adapter.error.as_ref(),
-            self.client,
-        );
+        let answer = understand(&reply, expected.absent, self.adapter, self.client);
         let status = reply.status.to_string();
         let answered = match &answer {
-            Ok(Some(_)) => status,
+            Ok(Some(_)) => match reply.reused_after {
+                Some(age) => format!(
+                    "refused as a repeat; the response of {} s ago is used",
+                    age.0
+                ),
+                None => status,
+            },
             Ok(None) => format!("{status}, no such object"),
             Err(why) if why.starts_with(&status) => why.clone(),
             Err(why) => format!("{status}, {why}"),
@@ -523,37 +569,5 @@ impl<'a> Asking<'a> {
             }
             Support::Optional | Support::Declared => Rest::Silent { why, retry_after_s },
         })
-    }
-}
-
-/// Returns the cursor of the next page, or `None` at the end of the list.
-fn next(json: &Json, paging: &Paging, last: Option<String>) -> Result<Option<String>, String> {
-    if let Some(more) = &paging.more {
-        match json.at(more) {
-            Some(Json::Truth(false)) => return Ok(None),
-            Some(Json::Truth(true)) => {}
-            Some(
-                Json::Null | Json::Number(_) | Json::Text(_) | Json::List(_) | Json::Object(_),
-            )
-            | None => {
-                return Err("the response does not say whether the list has more pages".to_owned());
-            }
-        }
-    }
-    let cursor = match &paging.cursor {
-        Cursor::LastRef => last,
-        Cursor::At(pointer) => match json.at(pointer) {
-            Some(Json::Text(text) | Json::Number(text)) if !text.is_empty() => Some(text.clone()),
-            Some(Json::Text(_) | Json::Number(_)) | None => None,
-            Some(Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_)) => {
-                return Err("the page cursor in the response is not a string".to_owned());
-            }
-        },
-    };
-    match (cursor, &paging.more) {
-        (None, Some(_)) => {
-            Err("the response says that more pages follow, but has no cursor".to_owned())
-        }
-        (cursor, _) => Ok(cursor),
     }
 }

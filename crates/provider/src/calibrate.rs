@@ -9,11 +9,12 @@ use payments::evidence::{LookupOutcome, Mode};
 use payments::links::Links;
 use payments::query::Query;
 
-use super::adapter::{Adapter, LookUp};
+use super::adapter::{Adapter, LookUp, Shape};
 use super::ask::Trace;
 use super::clock;
 use super::http::HttpProvider;
 use super::inspect::Wrappers;
+use super::template::Id;
 
 /// The number of sampled payments that are also looked for without their stored id.
 const BLIND_SAMPLES: usize = 2;
@@ -107,12 +108,15 @@ impl HttpProvider {
             key_mode: self.key_mode,
             declared_mode: mode.declared,
             assumed_mode: mode.assumed,
-            declared_links: adapter.links.clone(),
+            declared_links: adapter.links_to_check(),
             default_links: adapter.default_links(),
             learns_links: !adapter.link_fields.is_empty(),
             proves_by_time: adapter.look_ups.iter().any(|one| one.matched.is_none()),
         };
-        let report = judge(&subject, &probes, clock::now());
+        let mut report = judge(&subject, &probes, clock::now());
+        if let Calibration::Failed { why } = &mut report.calibration {
+            why.extend(reference_advice(adapter, &probes));
+        }
         self.adopt_calibration(report.clone());
         report
     }
@@ -167,4 +171,25 @@ impl HttpProvider {
         let mut asking = self.asking(std::slice::from_ref(query), adapter);
         asking.outcome(query, &mut Trace::new()).await
     }
+}
+
+/// Names the likeliest fix where a provider that is asked by our reference misses a paid payment.
+fn reference_advice(adapter: &Adapter, probes: &[Probe<'_>]) -> Option<String> {
+    let is_missed = |probe: &Probe<'_>| {
+        matches!(
+            probe.answer,
+            Answer::Missing | Answer::FoundOnlyByStoredId(_)
+        )
+    };
+    let is_by_reference =
+        |one: &LookUp| one.shape == Shape::One && one.matched != Some(Id::ProviderRef);
+    (probes.iter().any(is_missed) && adapter.look_ups.iter().any(is_by_reference)).then(|| {
+        let name = &adapter.name;
+        let caveat = adapter.caveats.not_found.as_deref().unwrap_or_default();
+        let advice = format!(
+            " Also check that `reference` in [providers.{name}] names the id that your service \
+             sends. {caveat}"
+        );
+        advice.trim_end().to_owned()
+    })
 }

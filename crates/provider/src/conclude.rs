@@ -78,7 +78,11 @@ fn unreachable(why: &str) -> LookupOutcome {
 /// Whether the responses certainly hold all charges of the payment. That takes one list by our id,
 /// or the lists by time of every kind of object together.
 pub fn is_complete(heard: &[Part<'_>]) -> bool {
-    let is_whole = |(look_up, part): &&Part<'_>| look_up.is_complete() && part.rest == Rest::None;
+    let is_whole = |(look_up, part): &&Part<'_>| {
+        look_up.is_complete()
+            && part.rest == Rest::None
+            && !(part.hits.is_empty() && look_up.doubts_absence())
+    };
     let by_time = || {
         heard
             .iter()

@@ -178,8 +178,8 @@ impl Search<'_> {
         if reply.status == 403 {
             return Err(EventId::Forbidden);
         }
-        let body = understand(&reply, None, None, client).ok().flatten();
-        body.ok_or(EventId::NotKnown)
+        let body = understand(&reply, &[], &self.provider.declared, client);
+        body.ok().flatten().ok_or(EventId::NotKnown)
     }
 }
 

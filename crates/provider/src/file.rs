@@ -3,6 +3,7 @@
 //! A missing or invalid value is recorded and replaced by a default, so that one run finds all
 //! mistakes. An adapter with mistakes is never returned.
 
+mod auth;
 mod events;
 pub mod headers;
 mod look_up;
@@ -11,15 +12,19 @@ mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use payments::evidence::Mode;
+use payments::evidence::{Mode, RefundVisibility};
 use payments::ids::ProviderName;
 use payments::links::Links;
 use payments::policy::ProviderTerms;
+use payments::time::Seconds;
 
-use super::adapter::{Adapter, Auth, KeyEncoding, Uncaptured};
+use super::adapter::{Adapter, Fees, KeyEncoding, Uncaptured};
 use super::address;
 use super::amount::{Counting, Notation};
-use super::declared::{Mistake, Reading, Section};
+use super::auth::Scheme;
+use super::caveats::Caveats;
+use super::condition::Condition;
+use super::declared::{self, Mistake, Reading, Section};
 use super::json::Pointer;
 use super::object::ObjectKind;
 
@@ -35,35 +40,65 @@ pub fn read(text: &str) -> Result<Adapter, Vec<Mistake>> {
 }
 
 fn adapter(mut top: Section<'_>) -> Adapter {
-    let auth = top.section("auth").map(auth);
+    let auth = top.section("auth").map(auth::read);
+    let scheme = auth.as_ref().map_or(Scheme::Header, |auth| auth.scheme);
     let own_header = auth.as_ref().map(|auth| auth.header.as_str());
     let headers = top
         .section("headers")
         .map(|section| headers::read(section, own_header))
         .unwrap_or_default();
-    let absent = top.section("not_found").map(look_up::no_such_object);
+    let absent = look_up::no_such_objects(&mut top);
     let look_ups = top.sections("lookup");
     if look_ups.is_empty() {
         top.wrong(&top.place(), "at least one [[lookup]] is needed");
     }
-    let objects: Vec<ObjectKind> = top
+    let main = object::main(&mut top);
+    let mut objects: Vec<ObjectKind> = top
         .section("objects")
         .map(Section::named_sections)
         .unwrap_or_default()
         .into_iter()
         .map(|(name, section)| object::named(name.into_inner(), section))
         .collect();
-    let read_look_up = |section| look_up::read(section, absent.as_ref(), &objects);
+    for object in &mut objects {
+        object.pair_with(&main.fields);
+    }
+    let read_look_up = |section| look_up::read(section, &absent, &objects, scheme);
     let look_ups = look_ups.into_iter().map(read_look_up).collect();
     let sweep = top.section("sweep").map(read_look_up);
     let changes = top.sections("changes").into_iter().map(read_look_up);
     let changes = changes.collect();
+    let kind = required(&mut top, "name", text);
     let adapter = Adapter {
-        name: ProviderName::new(required(&mut top, "name", text)),
+        name: ProviderName::new(&kind),
+        kind,
         address: value(&mut top, "base_url", |text| {
             address::check(text).map(|_| Some(text.to_owned()))
         }),
+        mode_addresses: mode_addresses(&mut top),
+        mode: None,
+        timeout: timeout(&mut top),
         counting: counting(&mut top),
+        currency: value(&mut top, "currency", |code| {
+            let is_code = code.len() == 3 && code.bytes().all(|b| b.is_ascii_uppercase());
+            let code = is_code.then(|| Some(code.to_owned()));
+            code.ok_or_else(|| "expected an ISO 4217 code such as \"VND\"".to_owned())
+        }),
+        utc_offset: value(&mut top, "utc_offset", |offset| {
+            let offset = offset.parse().map(Some);
+            offset.map_err(|_| "expected an offset such as \"+07:00\"".to_owned())
+        }),
+        fees: value(&mut top, "fees", |word| {
+            one_of(
+                word,
+                &[
+                    ("separate", Fees::Separate),
+                    ("in_captured", Fees::InCaptured),
+                ],
+            )
+        }),
+        decline_final_after: duration(&mut top, "decline_final_after"),
+        caveats: top.section("limits").map(caveats).unwrap_or_default(),
         key_encoding: value(&mut top, "key_encoding", |word| {
             one_of(
                 word,
@@ -71,11 +106,9 @@ fn adapter(mut top: Section<'_>) -> Adapter {
             )
         }),
         terms: ProviderTerms {
-            key_retention: top.length("key_retention").map(toml::Spanned::into_inner),
-            settle: top
-                .length("settle")
-                .map(toml::Spanned::into_inner)
-                .unwrap_or_default(),
+            key_retention: duration(&mut top, "key_retention"),
+            settle: duration(&mut top, "settle").unwrap_or_default(),
+            escalate_after: duration(&mut top, "escalate_after"),
         },
         uncaptured: value(&mut top, "uncaptured", |word| {
             one_of(
@@ -87,10 +120,17 @@ fn adapter(mut top: Section<'_>) -> Adapter {
             )
         }),
         error: pointer(&mut top, "error"),
+        error_code: pointer(&mut top, "error_code"),
+        success: top
+            .sections("success")
+            .into_iter()
+            .filter_map(success)
+            .collect(),
         account_header: value(&mut top, "account_header", |name| {
             headers::free_name(name, own_header).map(Some)
         }),
-        main: object::main(&mut top),
+        reference_field: main.fields.reference.clone(),
+        main,
         objects,
         link_fields: top.parsed_texts("link_fields", Pointer::parse),
         wrapper_fields: top.parsed_texts("wrapper_fields", Pointer::parse),
@@ -103,20 +143,7 @@ fn adapter(mut top: Section<'_>) -> Adapter {
         auth,
         headers,
     };
-    let mut lists = adapter
-        .look_ups
-        .iter()
-        .chain(&adapter.sweep)
-        .chain(&adapter.changes);
-    if lists
-        .any(|list| list.matched.is_none() && adapter.object(&list.object).fields.created.is_none())
-    {
-        top.wrong(
-            &top.place(),
-            "a list by time needs `fields.created`, because each listed charge is checked \
-             against the requested period",
-        );
-    }
+    check(&adapter, &top);
     top.close();
     adapter
 }
@@ -154,6 +181,24 @@ fn required<T: Default>(
 #[expect(clippy::unnecessary_wraps, reason = "a parser, as the others are")]
 fn text(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
+}
+
+fn optional_text(section: &mut Section<'_>, key: &'static str) -> Option<String> {
+    section.text(key).map(toml::Spanned::into_inner)
+}
+
+pub fn duration(section: &mut Section<'_>, key: &'static str) -> Option<Seconds> {
+    section.length(key).map(toml::Spanned::into_inner)
+}
+
+/// Reads a boolean, and returns the value that it selects. Without the key, that is the default.
+fn switch<T: Default>(section: &mut Section<'_>, key: &'static str, when: bool, value: T) -> T {
+    let found = section.typed(key, "true or false", toml::de::DeValue::as_bool);
+    if found.is_some_and(|found| found.into_inner() == when) {
+        value
+    } else {
+        T::default()
+    }
 }
 
 fn pointer(section: &mut Section<'_>, key: &'static str) -> Option<Pointer> {
@@ -198,24 +243,72 @@ fn counting(top: &mut Section<'_>) -> Counting {
     }
 }
 
-fn auth(mut section: Section<'_>) -> Auth {
-    let auth = Auth {
-        variable: required(&mut section, "env", text),
-        header: section
-            .text("header")
-            .map_or_else(|| "Authorization".to_owned(), toml::Spanned::into_inner),
-        prefix: value(&mut section, "prefix", text),
-        refused: section
-            .texts("refuse")
-            .map(toml::Spanned::into_inner)
-            .unwrap_or_default(),
-        modes: [("live", Mode::Live), ("test", Mode::Test)]
-            .into_iter()
-            .flat_map(|(key, mode)| {
-                section.parsed_texts(key, |prefix| Ok((mode, prefix.to_owned())))
-            })
-            .collect(),
+fn caveats(mut section: Section<'_>) -> Caveats {
+    const REFUNDS: [(&str, RefundVisibility); 2] = [
+        ("shown", RefundVisibility::Shown),
+        ("hidden", RefundVisibility::Hidden),
+    ];
+    let caveats = Caveats {
+        paid: optional_text(&mut section, "paid"),
+        not_found: optional_text(&mut section, "not_found"),
+        refunds: value(&mut section, "refunds", |word| one_of(word, &REFUNDS)),
     };
     section.close();
-    auth
+    caveats
+}
+
+fn success(mut section: Section<'_>) -> Option<Condition> {
+    section.require("when");
+    let when = section.section("when").map(state::condition);
+    section.close();
+    when
+}
+
+fn mode_addresses(top: &mut Section<'_>) -> Vec<(Mode, String)> {
+    let read = |(key, mode)| {
+        top.parsed_texts(key, |url| {
+            address::check(url).map(|_| (mode, url.to_owned()))
+        })
+    };
+    let keys = [("live_urls", Mode::Live), ("test_urls", Mode::Test)];
+    keys.into_iter().flat_map(read).collect()
+}
+
+/// Reads `timeout`, which an adapter and a provider's section both have.
+pub fn timeout(section: &mut Section<'_>) -> Option<Seconds> {
+    const LONGEST: u64 = 3_600;
+    value(section, "timeout", |text| match declared::length(text)? {
+        timeout @ Seconds(1..=LONGEST) => Ok(Some(timeout)),
+        Seconds(_) => Err("must be between 1 second and 1 hour".to_owned()),
+    })
+}
+
+/// Reports the mistakes that involve several sections.
+fn check(adapter: &Adapter, top: &Section<'_>) {
+    let wrong = |what| top.wrong(&top.place(), what);
+    let mut lists = adapter
+        .look_ups
+        .iter()
+        .chain(&adapter.sweep)
+        .chain(&adapter.changes);
+    if lists
+        .any(|list| list.matched.is_none() && adapter.object(&list.object).fields.created.is_none())
+    {
+        wrong(
+            "a list by time needs `fields.created`, because each listed charge is checked \
+             against the requested period",
+        );
+    }
+    let mut objects = adapter.objects.iter().chain([&adapter.main]);
+    if adapter.currency.is_none() && objects.any(|object| object.fields.currency.is_none()) {
+        wrong("set `fields.currency`, or a top-level `currency` if the responses name none");
+    }
+    let main = &adapter.main;
+    let has_requests =
+        main.follow_up.is_some() || main.disputes.is_some() || adapter.events.is_some();
+    if matches!(adapter.scheme(), Scheme::Signed(_))
+        && (has_requests || !adapter.objects.is_empty())
+    {
+        wrong("a scheme with a signed status query sends no other request");
+    }
 }

@@ -1,17 +1,23 @@
-//! An HTTP client that can only send GET requests.
+//! An HTTP client whose callers can compose only GET requests.
 //!
 //! The underlying client is private, so callers cannot use another method, send a body or follow a
-//! redirect.
+//! redirect. The logins and status queries that it also sends are fixed in [`super::fixed`].
+
+mod login;
+mod status;
 
 use std::fmt;
 use std::time::Duration;
 
 use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
-use reqwest::{Client, Url, redirect, retry};
-use secrecy::{ExposeSecret as _, SecretString};
+use reqwest::{Client, RequestBuilder, Url, redirect, retry};
 
+use super::auth::Scheme;
+use super::credentials::Credentials;
+use super::fixed::{FixedRequest, StatusQuery};
 use super::{address, clock};
 use payments::fault::step;
+use payments::time::{Instant, Seconds};
 
 /// Limits on the time, size and rate of requests to a provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,10 +56,22 @@ pub struct Reply {
     /// The number of seconds that the server asks us to wait.
     pub retry_after_s: Option<u64>,
     pub request_id: Option<String>,
+    /// The age of an earlier response that stands in because the provider refused a repeated query.
+    pub reused_after: Option<Seconds>,
+}
+
+/// The kind of a look-up's request.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Call {
+    /// The target is a path with its query.
+    #[default]
+    Get,
+    /// The target is our reference of the payment that was created at this time.
+    Status(StatusQuery, Instant),
 }
 
 /// The reason why no readable response arrived. It never holds an address, a header or a body.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoReply {
     /// The request could not be put together.
     #[error("the request was not sent, because the id would change its address")]
@@ -69,13 +87,24 @@ pub enum NoReply {
     /// The body exceeds the size limit.
     #[error("the response is larger than the size limit")]
     TooLarge,
+    /// It holds the status and the provider's message, with secrets masked.
+    #[error("the login failed with {0}")]
+    Login(String),
+    #[error("the response does not have the provider's signature")]
+    BadSignature,
+    #[error(
+        "the provider refuses a repeated query about this payment (code 94); ask again in 5 minutes"
+    )]
+    Repeated,
 }
 
-/// A client for one provider that can GET and nothing else.
+/// A client for one provider that can GET, log in and ask for a status.
 pub struct GetOnly {
     client: Client,
     base: Url,
-    secret: Option<(HeaderName, SecretString)>,
+    credentials: Credentials,
+    tokens: login::Tokens,
+    recent: status::Recent,
     body_limit: usize,
 }
 
@@ -88,12 +117,12 @@ impl fmt::Debug for GetOnly {
 }
 
 impl GetOnly {
-    /// Creates a client for `base` that sends `headers`, and `secret` in its own header. Returns
+    /// Creates a client for `base` that sends `headers` with every request. Returns
     /// `None` if TLS cannot be set up.
     pub fn new(
         base: Url,
         headers: HeaderMap,
-        secret: Option<(HeaderName, SecretString)>,
+        credentials: Credentials,
         limits: Limits,
     ) -> Option<Self> {
         // This fails only if a default is already installed, which is fine.
@@ -118,9 +147,24 @@ impl GetOnly {
         Some(Self {
             client: builder.build().ok()?,
             base,
-            secret,
+            credentials,
+            tokens: login::Tokens::default(),
+            recent: status::Recent::default(),
             body_limit: limits.body,
         })
+    }
+
+    /// Sends the request of a look-up.
+    pub async fn call(
+        &self,
+        call: Call,
+        target: &str,
+        account: Option<(&HeaderName, &str)>,
+    ) -> Result<Reply, NoReply> {
+        match call {
+            Call::Get => self.get(target, account).await,
+            Call::Status(query, created_at) => self.ask_status(query, target, created_at).await,
+        }
     }
 
     /// Asks for `target`, a path with query below the base URL. `account` is the header that selects an account, and its value.
@@ -130,21 +174,33 @@ impl GetOnly {
         account: Option<(&HeaderName, &str)>,
     ) -> Result<Reply, NoReply> {
         let url = self.below_base(target)?;
-        let mut request = self
-            .client
-            .get(url)
-            .header(ACCEPT, HeaderValue::from_static("application/json"));
+        let mut request = self.client.get(url);
         if let Some((name, account)) = account {
             let value = HeaderValue::from_str(account).map_err(|_| NoReply::NotSent)?;
             request = request.header(name, value);
         }
-        if let Some((name, secret)) = &self.secret {
-            let mut value =
-                HeaderValue::from_str(secret.expose_secret()).map_err(|_| NoReply::NotSent)?;
-            value.set_sensitive(true);
-            request = request.header(name, value);
+        match self.credentials.scheme {
+            Scheme::Login(login) => self.get_with_token(login, request).await,
+            Scheme::Header | Scheme::Basic | Scheme::Signed(_) => {
+                let request = request.headers(self.credentials.headers());
+                self.receive("GET", request).await
+            }
         }
-        let mut response = step("GET", "head", request.send())
+    }
+
+    async fn send_fixed(&self, request: FixedRequest<'_>) -> Result<Reply, NoReply> {
+        let request = request.build(&self.client, &self.base, &self.credentials);
+        self.receive("POST", request.ok_or(NoReply::NotSent)?).await
+    }
+
+    /// Sends a request and reads its whole response. `method` only names the step for fault injection.
+    async fn receive(
+        &self,
+        method: &'static str,
+        request: RequestBuilder,
+    ) -> Result<Reply, NoReply> {
+        let request = request.header(ACCEPT, HeaderValue::from_static("application/json"));
+        let mut response = step(method, "head", request.send())
             .await
             .map_err(|error| meaning(&error))?;
         let header = |name: HeaderName| {
@@ -167,7 +223,7 @@ impl GetOnly {
             .filter(|id| id.len() <= 64);
         let status = response.status().as_u16();
         let mut body = Vec::new();
-        while let Some(chunk) = step("GET", "body", response.chunk())
+        while let Some(chunk) = step(method, "body", response.chunk())
             .await
             .map_err(|error| meaning(&error))?
         {
@@ -182,16 +238,13 @@ impl GetOnly {
             html,
             retry_after_s,
             request_id,
+            reused_after: None,
         })
     }
 
-    /// Removes our secret from a text. Some providers repeat it in their errors.
+    /// Removes our credentials, tokens and signatures from a text. Some providers repeat them in their errors.
     pub fn without_secret(&self, text: &str) -> String {
-        let bare = self
-            .secret
-            .as_ref()
-            .and_then(|(_, secret)| secret.expose_secret().split_whitespace().last());
-        bare.map_or_else(|| text.to_owned(), |bare| text.replace(bare, "<secret>"))
+        self.credentials.hide(&self.tokens.hide(text))
     }
 
     /// Returns the full URL, unless normalising it would change its path or origin.

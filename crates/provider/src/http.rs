@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
-use reqwest::header::{HeaderName, HeaderValue};
-use secrecy::{ExposeSecret as _, SecretString};
 use sha2::{Digest as _, Sha256};
 
 use payments::evidence::{Evidence, LookupOutcome, LookupStep, Mode};
@@ -13,11 +12,13 @@ use payments::ids::{ProviderAccount, ProviderName};
 use payments::policy::ProviderTerms;
 use payments::query::{Query, Window};
 use payments::text::hex;
+use payments::time::Seconds;
 
-use super::adapter::{Adapter, Auth};
+use super::adapter::Adapter;
 use super::address;
 use super::ask::{Asking, Changes, ChargeList, Pages, Rest, Trace};
 use super::calibrate::Calibrations;
+use super::credentials::Credentials;
 use super::get_only::{GetOnly, Limits};
 use super::pace::{Pace, TooSoon};
 
@@ -54,6 +55,13 @@ pub enum OpenError {
         name: ProviderName,
         variable: String,
     },
+    /// The second credential is not set, or does not have its form.
+    #[error("provider {name}: the environment variable {variable} must hold {expected}")]
+    UserUnusable {
+        name: ProviderName,
+        variable: String,
+        expected: &'static str,
+    },
     #[error("provider {0}: `auth.header` is not a valid HTTP header name")]
     BadHeader(ProviderName),
     /// TLS cannot be set up on this machine.
@@ -66,9 +74,9 @@ pub enum OpenError {
 /// A provider's HTTP API, as its adapter describes it. It supports only look-ups.
 pub struct HttpProvider {
     /// The adapter as it is configured, without anything that calibration learned.
-    pub(super) declared: Adapter,
+    pub(super) declared: Box<Adapter>,
     pub(super) calibrations: Mutex<Calibrations>,
-    /// The mode that the key's prefix shows.
+    /// The mode that the key's prefix or the address shows.
     pub(super) key_mode: Option<Mode>,
     fingerprint: String,
     pub(super) client: GetOnly,
@@ -87,9 +95,9 @@ impl fmt::Debug for HttpProvider {
 impl HttpProvider {
     /// Opens a declared provider; `variable` reads the environment.
     pub fn open(
-        adapter: Adapter,
+        mut adapter: Adapter,
         variable: &dyn Fn(&str) -> Option<String>,
-        limits: Limits,
+        mut limits: Limits,
     ) -> Result<Self, OpenError> {
         let name = adapter.name.clone();
         let address = adapter
@@ -100,27 +108,39 @@ impl HttpProvider {
             name: name.clone(),
             why,
         })?;
-        let secret = adapter
-            .auth
-            .as_ref()
-            .map(|auth| secret(&name, auth, variable))
-            .transpose()?;
-        let key = secret.as_ref().map_or("", |(_, key)| key.expose_secret());
-        let key_mode = adapter.auth.as_ref().and_then(|auth| {
-            let bare = key.strip_prefix(&auth.prefix)?;
-            let mut modes = auth.modes.iter();
-            modes.find_map(|(mode, prefix)| bare.starts_with(prefix).then_some(*mode))
+        let auth = adapter.auth.as_ref();
+        let credentials = auth.map(|auth| Credentials::read(&name, auth, variable));
+        let credentials = credentials.transpose()?.unwrap_or_default();
+        let by_address = || {
+            let mut addresses = adapter.mode_addresses.iter();
+            let is_base = |address: &str| address::check(address).is_ok_and(|url| url == base);
+            addresses.find_map(|(mode, address)| is_base(address).then_some(*mode))
+        };
+        let key_mode = auth.and_then(|auth| {
+            let by_user = || auth.mode_of(credentials.user());
+            auth.mode_of(credentials.secret()).or_else(by_user)
         });
-        let identity = format!("{base}\n{:?}\n{}\n{key}", adapter.headers, adapter.links);
+        let key_mode = key_mode.or_else(by_address);
+        adapter.mode = key_mode;
+        if let Some(Seconds(timeout)) = adapter.timeout {
+            limits.request = Duration::from_secs(timeout);
+            limits.whole = limits.whole.max(limits.request.saturating_mul(2));
+        }
+        let identity = format!(
+            "{base}\n{:?}\n{}\n{}",
+            adapter.headers,
+            adapter.links,
+            credentials.basic()
+        );
         let fingerprint = hex(&Sha256::digest(identity));
-        let client = GetOnly::new(base, adapter.headers.clone(), secret, limits)
+        let client = GetOnly::new(base, adapter.headers.clone(), credentials, limits)
             .ok_or(OpenError::NoTls(name))?;
         Ok(Self {
             calibrations: Mutex::new(Calibrations {
                 adapter: Arc::new(adapter.clone()),
                 reports: BTreeMap::new(),
             }),
-            declared: adapter,
+            declared: Box::new(adapter),
             key_mode,
             fingerprint,
             client,
@@ -267,38 +287,4 @@ impl HttpProvider {
         let mut asking = self.asking(std::slice::from_ref(query), &adapter);
         self.ask(query, &mut asking).await
     }
-}
-
-/// Validates the secret, and returns it with the name of its header.
-fn secret(
-    name: &ProviderName,
-    auth: &Auth,
-    variable: &dyn Fn(&str) -> Option<String>,
-) -> Result<(HeaderName, SecretString), OpenError> {
-    let missing = || OpenError::SecretMissing {
-        name: name.clone(),
-        variable: auth.variable.clone(),
-    };
-    let secret = SecretString::from(variable(&auth.variable).ok_or_else(missing)?);
-    let bare = secret.expose_secret().trim();
-    if bare.is_empty() {
-        return Err(missing());
-    }
-    if let Some(prefix) = auth.refused.iter().find(|prefix| bare.starts_with(*prefix)) {
-        return Err(OpenError::SecretTooStrong {
-            name: name.clone(),
-            variable: auth.variable.clone(),
-            prefix: prefix.clone(),
-        });
-    }
-    let whole = SecretString::from(format!("{}{bare}", auth.prefix));
-    if HeaderValue::from_str(whole.expose_secret()).is_err() {
-        return Err(OpenError::SecretUnusable {
-            name: name.clone(),
-            variable: auth.variable.clone(),
-        });
-    }
-    let header = HeaderName::from_bytes(auth.header.as_bytes())
-        .map_err(|_| OpenError::BadHeader(name.clone()))?;
-    Ok((header, whole))
 }

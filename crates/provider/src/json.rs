@@ -104,6 +104,28 @@ impl Json {
         here
     }
 
+    /// The text of a string or a number.
+    pub fn scalar(&self) -> Option<&str> {
+        match self {
+            Self::Text(text) | Self::Number(text) => Some(text),
+            Self::Null | Self::Truth(_) | Self::List(_) | Self::Object(_) => None,
+        }
+    }
+
+    /// The text of an object's member that is a string or a number.
+    pub fn member(&self, name: &str) -> Option<&str> {
+        self.at(&Pointer(vec![name.to_owned()]))?.scalar()
+    }
+
+    /// Sets a member of an object. Any other value is returned unchanged.
+    #[must_use]
+    pub fn with_member(mut self, name: &str, value: Self) -> Self {
+        if let Self::Object(members) = &mut self {
+            members.insert(name.to_owned(), value);
+        }
+        self
+    }
+
     /// Returns the value's type, for messages.
     pub fn kind(&self) -> &'static str {
         match self {
@@ -177,6 +199,13 @@ impl Pointer {
             Some((METADATA, name)) => Self(vec![METADATA.to_owned(), name.to_owned()]),
             Some(_) | None => Self(field.split('.').map(str::to_owned).collect()),
         }
+    }
+
+    /// Splits the pointer into the parts before and after its first `*`, if it has one.
+    pub fn split_at_star(&self) -> (Self, Option<Self>) {
+        let mut parts = self.0.splitn(2, |step| step == "*");
+        let outer = Self(parts.next().unwrap_or_default().to_vec());
+        (outer, parts.next().map(|inner| Self(inner.to_vec())))
     }
 
     pub fn dotted(&self) -> String {

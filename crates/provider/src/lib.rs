@@ -1,4 +1,5 @@
-//! Asks a payment provider what happened to a payment, over HTTP. It can only send GET requests.
+//! Asks a payment provider what happened to a payment, over HTTP.
+//! It sends GET requests, and the five fixed logins and status queries of `fixed.rs`.
 //!
 //! A provider is described by an adapter, which is one TOML file. It holds the address, the
 //! authentication, the fields of a charge, the meaning of each status, the look-ups, and whether an
@@ -16,12 +17,17 @@ mod address;
 mod amount;
 mod answer;
 mod ask;
+mod auth;
 mod calibrate;
+mod caveats;
 mod clock;
 mod conclude;
+mod condition;
+mod credentials;
 pub use ::declared;
 mod events;
 mod file;
+mod fixed;
 mod get_only;
 mod http;
 mod inspect;
@@ -30,12 +36,15 @@ mod linking;
 mod object;
 mod optional;
 mod pace;
+mod page;
 mod read;
+mod refund_list;
+mod requests;
 pub mod settlement;
 mod template;
 mod window;
 
-pub use adapter::Adapter;
+pub use adapter::{Adapter, TakesNoUser};
 pub use address::check as check_address;
 pub use ask::{Changes, ChargeList, Pages};
 pub use calibrate::ExpectedMode;
@@ -48,9 +57,24 @@ pub use payments::calibration::probe::Inspected;
 
 /// The adapters that come with the console, by the name in `adapter = "…"`.
 pub const BUILT_IN: &[(&str, &str)] = &[
-    ("stripe", include_str!("stripe.toml")),
-    ("generic", include_str!("generic.toml")),
-    ("lab", include_str!("lab.toml")),
+    ("stripe", include_str!("adapters/stripe.toml")),
+    ("paypal", include_str!("adapters/paypal.toml")),
+    ("square", include_str!("adapters/square.toml")),
+    ("mollie", include_str!("adapters/mollie.toml")),
+    ("razorpay", include_str!("adapters/razorpay.toml")),
+    ("checkout", include_str!("adapters/checkout.toml")),
+    ("mercadopago", include_str!("adapters/mercadopago.toml")),
+    ("paystack", include_str!("adapters/paystack.toml")),
+    ("midtrans", include_str!("adapters/midtrans.toml")),
+    ("xendit", include_str!("adapters/xendit.toml")),
+    ("gocardless", include_str!("adapters/gocardless.toml")),
+    ("airwallex", include_str!("adapters/airwallex.toml")),
+    ("payos", include_str!("adapters/payos.toml")),
+    ("vnpay", include_str!("adapters/vnpay.toml")),
+    ("momo", include_str!("adapters/momo.toml")),
+    ("zalopay", include_str!("adapters/zalopay.toml")),
+    ("generic", include_str!("adapters/generic.toml")),
+    ("lab", include_str!("adapters/lab.toml")),
 ];
 
 /// Returns the built-in adapter of that name, if there is one.

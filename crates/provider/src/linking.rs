@@ -5,22 +5,111 @@ use strum::VariantArray as _;
 use payments::calibration::CalibrationReport;
 use payments::links::{LinkColumn, LinkTarget, Links};
 
-use super::adapter::{Adapter, Consistency, LookUp};
+use super::adapter::{Adapter, Consistency, LookUp, Shape};
 use super::declared::Section;
-use super::file::headers;
+use super::file::{duration, headers, timeout};
 use super::json::Pointer;
 use super::template::Id;
 
 impl Adapter {
-    /// Reads `links` and `headers` of `[providers.NAME]`.
+    /// Reads the keys of `[providers.NAME]` that change how the provider is asked.
     pub fn configure(&mut self, section: &mut Section<'_>) {
         if let Some(links) = section.section("links") {
             self.links = read_links(links);
-            self.apply(&self.links.clone());
         }
+        self.read_reference(section);
+        self.apply(&self.links.clone());
+        if let Some(parameters) = section.section("list_parameters") {
+            self.read_list_parameters(parameters);
+        }
+        self.timeout = timeout(section).or(self.timeout);
+        let escalate_after = duration(section, "escalate_after");
+        self.terms.escalate_after = escalate_after.or(self.terms.escalate_after);
         if let Some(more) = section.section("headers") {
             let secret = self.auth.as_ref().map(|auth| auth.header.as_str());
             self.headers.extend(headers::read(more, secret));
+        }
+    }
+
+    /// Reads `reference`, which links one of our columns to the provider's field for the merchant's id.
+    fn read_reference(&mut self, section: &mut Section<'_>) {
+        let parse = |word: &str| {
+            word.parse::<LinkColumn>()
+                .map_err(|_| format!("must be {}", one_of_columns()))
+        };
+        let Some(column) = section.parsed("reference", parse) else {
+            return;
+        };
+        let target = column.get_ref().target();
+        let mistake = match &self.reference_field {
+            None => "this adapter has no field for your reference; use `links` instead",
+            Some(_) if self.links.to(target).is_some() => {
+                "`links` already has a field for this id; remove one of the two"
+            }
+            Some(field) => return self.links.set(*column.get_ref(), field.dotted()),
+        };
+        section.wrong(&column.span(), format!("`reference`: {mistake}"));
+    }
+
+    fn read_list_parameters(&mut self, mut section: Section<'_>) {
+        let text = |value: &toml::de::DeValue<'_>| value.as_str().map(str::to_owned);
+        for (name, value) in section.rest("a text in quotes", text) {
+            // Some servers take the HTTP method from a parameter such as `_method`.
+            if name.get_ref().to_lowercase().contains("method") {
+                section.wrong(
+                    &name.span(),
+                    "this parameter cannot be set, because it may change the method",
+                );
+                continue;
+            }
+            let all = self.look_ups.iter_mut().chain(&mut self.sweep);
+            let is_list =
+                |one: &&mut LookUp| one.shape != Shape::One && one.matched != Some(Id::ProviderRef);
+            for list in all.chain(&mut self.changes).filter(is_list) {
+                list.path.add_parameter(name.get_ref(), &value);
+            }
+        }
+    }
+
+    /// The declared links that calibration can check. A charge that is read by its id may lack the
+    /// reference, as Razorpay's does.
+    pub(super) fn links_to_check(&self) -> Links {
+        let is_hidden = |field: &str| {
+            self.is_reference(field)
+                && !self.link_fields.is_empty()
+                && !self
+                    .link_fields
+                    .iter()
+                    .any(|at| field.starts_with(&at.dotted()))
+        };
+        let mut links = Links::default();
+        for (column, field) in self.links.iter().filter(|(_, field)| !is_hidden(field)) {
+            links.set(column, field);
+        }
+        links
+    }
+
+    fn is_reference(&self, field: &str) -> bool {
+        self.reference_field == Some(Pointer::from_dotted(field))
+    }
+
+    /// Makes the look-ups by reference send our order or our key, because the shop sent that.
+    fn use_as_reference(&mut self, target: LinkTarget) {
+        let id = match target {
+            LinkTarget::Payment => return,
+            LinkTarget::Order => Id::Order,
+            LinkTarget::Key => Id::ProviderKey,
+        };
+        if self.main.fields.reference == self.reference_field {
+            self.set_link(LinkTarget::Payment, None);
+        }
+        for look_up in &mut self.look_ups {
+            if look_up.matched == Some(Id::Payment)
+                && let Some(path) = look_up.path.with_payment_as(id)
+            {
+                look_up.path = path;
+                look_up.matched = Some(id);
+            }
         }
     }
 
@@ -49,7 +138,13 @@ impl Adapter {
     }
 
     fn apply(&mut self, links: &Links) {
+        // The reference may equal two of our ids, as where a payment has the id of its order.
+        let of_payment = links.to(LinkTarget::Payment);
+        let holds_payment = of_payment.is_some_and(|(_, field)| self.is_reference(field));
         for (column, field) in links.iter() {
+            if self.is_reference(field) && !holds_payment {
+                self.use_as_reference(column.target());
+            }
             let pointer = Pointer::from_dotted(field);
             // A link through a field that only a wrapper has is useless unless that wrapper is read.
             let wrappers = self.objects.iter().filter(|object| {
@@ -76,9 +171,15 @@ impl Adapter {
 
     fn set_link(&mut self, target: LinkTarget, field: Option<&Pointer>) {
         for object in self.objects.iter_mut().chain([&mut self.main]) {
-            object.fields.set_link(target, field.cloned());
+            let own = field.map(|field| object.counterpart(field).clone());
+            object.fields.set_link(target, own);
         }
     }
+}
+
+fn one_of_columns() -> String {
+    let columns = LinkColumn::VARIANTS.iter().map(ToString::to_string);
+    format!("one of: {}", columns.collect::<Vec<_>>().join(", "))
 }
 
 fn read_links(mut section: Section<'_>) -> Links {
@@ -87,14 +188,7 @@ fn read_links(mut section: Section<'_>) -> Links {
     for (name, field) in section.rest(expected, |value| value.as_str().map(str::to_owned)) {
         let place = name.span();
         let Ok(column) = name.get_ref().parse::<LinkColumn>() else {
-            let known: Vec<String> = LinkColumn::VARIANTS
-                .iter()
-                .map(ToString::to_string)
-                .collect();
-            section.wrong(
-                &place,
-                format!("a link must be one of: {}", known.join(", ")),
-            );
+            section.wrong(&place, format!("a link must be {}", one_of_columns()));
             continue;
         };
         if field.split('.').any(str::is_empty) || field.starts_with('/') {

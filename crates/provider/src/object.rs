@@ -5,12 +5,15 @@
 
 use std::collections::BTreeMap;
 
+use strum::VariantArray as _;
+
 use payments::evidence::Class;
 use payments::ids::ProviderRef;
 use payments::links::LinkTarget;
 
 use super::adapter::State;
 use super::json::Pointer;
+use super::refund_list::RefundList;
 use super::template::Template;
 
 /// The objects that the adapter reads for the refunds and the disputes of a charge.
@@ -34,6 +37,33 @@ pub struct ObjectKind {
     pub of_charge: Option<RelatedList>,
     /// Lists the disputes of an object of this kind.
     pub disputes: Option<RelatedList>,
+    pub follow_up: Option<FollowUp>,
+    pub refund_list: Option<RefundList>,
+    /// Each link field of the main object, with the field that holds the same value in this one.
+    pub counterparts: Vec<(Pointer, Pointer)>,
+}
+
+/// A second request without which a successful charge is not fully known. It returns a short list.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct FollowUp {
+    pub path: Template,
+    /// The field with the id to send, if it is not the object's own.
+    pub id: Option<Pointer>,
+    pub items: Pointer,
+    /// The field in which each item repeats that id.
+    pub refers_to: Option<Pointer>,
+    pub more: Option<Pointer>,
+    pub topic: Topic,
+}
+
+/// The content of a follow-up, which decides what its failure means.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Topic {
+    /// Without them the charge is no evidence.
+    #[default]
+    Refunds,
+    /// Without them the charge counts, and the answer says what is missing.
+    Disputes,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -56,6 +86,8 @@ pub struct RelatedList {
 pub struct Fields {
     /// The first that holds an id is the charge's main id. The last is the object's own.
     pub provider_ref: Vec<Pointer>,
+    /// The value that stands for "no id yet". The first alias then names the charge.
+    pub placeholder_id: Option<String>,
     /// The provider's other ids for the same charge. Reports and our database may use one of them.
     pub aliases: Vec<Pointer>,
     /// Our payment's id, as it was sent to the provider.
@@ -68,8 +100,10 @@ pub struct Fields {
     pub reason: Option<Pointer>,
     pub amount: Pointer,
     pub captured: Option<Pointer>,
+    /// The captured amount, in a field that also has a value while nothing is captured.
+    pub paid: Option<Pointer>,
     pub refunded: Option<Pointer>,
-    pub currency: Pointer,
+    pub currency: Option<Pointer>,
     /// The creation time, in Unix seconds or RFC 3339.
     pub created: Option<Pointer>,
     /// The mode: `true` or `"live"`, `false` or `"test"`.
@@ -101,6 +135,23 @@ impl Fields {
 }
 
 impl ObjectKind {
+    /// Notes which of its link fields correspond to those of the main object.
+    pub fn pair_with(&mut self, main: &Fields) {
+        let pair = |target: &LinkTarget| {
+            Some((
+                main.link(*target)?.clone(),
+                self.fields.link(*target)?.clone(),
+            ))
+        };
+        self.counterparts = LinkTarget::VARIANTS.iter().filter_map(pair).collect();
+    }
+
+    /// Returns this object's place for a field of the main object.
+    pub fn counterpart<'p>(&'p self, field: &'p Pointer) -> &'p Pointer {
+        let pair = self.counterparts.iter().find(|(main, _)| main == field);
+        pair.map_or(field, |(_, own)| own)
+    }
+
     pub fn claims(&self, id: &ProviderRef) -> bool {
         self.prefixes
             .iter()

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use chrono::DateTime;
+use chrono::{DateTime, FixedOffset, NaiveDateTime};
 
 use payments::evidence::{
     ChargeDetails, Class, DisputeState, Mode, Observed, ObservedMoney, Refund, RefundState,
@@ -14,9 +14,10 @@ use payments::money::{Currency, Money};
 use payments::query::Query;
 use payments::time::Instant;
 
-use super::adapter::{Adapter, Uncaptured};
+use super::adapter::{Adapter, Fees, State, Uncaptured};
 use super::json::{Json, Pointer};
 use super::object::{Fields, ObjectKind, ObjectRole, REFUND};
+use super::refund_list;
 use super::template::Id;
 
 /// The maximum length of an id or a status.
@@ -40,6 +41,8 @@ pub struct Charge {
     order: Option<OrderId>,
     money: Option<Money>,
     pub created_at: Option<Instant>,
+    /// The response, kept while the charge's follow-up request has yet to be sent.
+    pub source: Option<Json>,
     /// The complete charge, or the reason why it cannot be read. The reason names fields, never
     /// values.
     pub whole: Result<Observed, String>,
@@ -53,11 +56,13 @@ pub fn charge(adapter: &Adapter, object: &ObjectKind, json: &Json) -> Charge {
         .keys()
         .filter(|_| object.role == ObjectRole::Wrapper)
         .map(|field| (field.clone(), object.name.clone()));
+    let class = class(object, json);
     Charge {
         refs: refs(fields, json),
-        own_id: read(fields.provider_ref.last()).map(ProviderRef::new),
+        own_id: own_id(fields, json).ok().flatten(),
         object: object.name.clone(),
-        class: class(object, json),
+        class,
+        source: (object.follow_up.is_some() && class == Class::Succeeded).then(|| json.clone()),
         wrapper_fields: wrapper_fields.collect(),
         link_fields,
         provider_key: read(fields.provider_key.as_ref())
@@ -65,13 +70,25 @@ pub fn charge(adapter: &Adapter, object: &ObjectKind, json: &Json) -> Charge {
         reference: read(fields.reference.as_ref()).map(PaymentId::new),
         order: read(fields.order.as_ref()).map(OrderId::new),
         money: asked_for(adapter, fields, json).ok(),
-        created_at: instant_at(json, fields.created.as_ref()),
+        created_at: instant_at(adapter, json, fields.created.as_ref()),
         whole: observed(adapter, object, json),
     }
 }
 
+fn own_id(fields: &Fields, json: &Json) -> Result<Option<ProviderRef>, String> {
+    let id = text(json, fields.provider_ref.last(), "id")?;
+    Ok(match fields.placeholder_id {
+        Some(_) => refs(fields, json).into_iter().next(),
+        None => id.map(ProviderRef::new),
+    })
+}
+
+fn state<'o>(object: &'o ObjectKind, json: &Json) -> Option<&'o State> {
+    object.states.iter().find(|state| state.when.holds(json))
+}
+
 fn class(object: &ObjectKind, json: &Json) -> Class {
-    let state = object.states.iter().find(|state| state.holds(json));
+    let state = state(object, json);
     let by_word = || {
         let word = text(json, Some(&object.fields.status), "").ok()??;
         object.words.get(&word).copied()
@@ -82,15 +99,25 @@ fn class(object: &ObjectKind, json: &Json) -> Class {
 
 fn observed(adapter: &Adapter, object: &ObjectKind, json: &Json) -> Result<Observed, String> {
     let fields = &object.fields;
-    text(json, fields.provider_ref.last(), "id")?
-        .ok_or("the response has a charge without its id")?;
+    own_id(fields, json)?.ok_or("the response has a charge without its id")?;
     let mut refs = refs(fields, json).into_iter();
     let provider_ref = refs
         .next()
         .ok_or("the response has a charge without its id")?;
     let raw = text(json, Some(&fields.status), "status")?.unwrap_or_default();
-    let money = money(adapter, fields, json)?;
-    let class = class(object, json);
+    let label = state(object, json).and_then(|state| state.label.clone());
+    let raw = label.unwrap_or(raw);
+    let mut class = class(object, json);
+    let mut money = money(adapter, fields, json, class)?;
+    let mut refunds = refunds(adapter, fields, json, &money);
+    if let Some(list) = &object.refund_list {
+        refunds = list.read(json, &adapter.counting, &Currency::new(&money.currency))?;
+        money.refunded = money.refunded.max(Some(refund_list::total(&refunds)));
+        let is_pending = |refund: &Refund| refund.state == RefundState::Pending;
+        if matches!(class, Class::Succeeded | Class::Reversed) && refunds.iter().any(is_pending) {
+            class = Class::Refunding;
+        }
+    }
     let optional = |at: &Option<Pointer>| text(json, at.as_ref(), "").ok().flatten();
     let reason = optional(&fields.reason);
     // The decline code is stored unchanged as the payment's failure reason, which clients compare.
@@ -107,16 +134,19 @@ fn observed(adapter: &Adapter, object: &ObjectKind, json: &Json) -> Result<Obser
             .map(|stored| adapter.key_encoding.read(stored)),
         class: unless_refunded(class, &money),
         raw,
-        created_at: instant_at(json, fields.created.as_ref()),
-        mode: fields.live.as_ref().and_then(|at| mode(json.at(at)?)),
+        created_at: instant_at(adapter, json, fields.created.as_ref()),
+        mode: fields
+            .live
+            .as_ref()
+            .map_or(adapter.mode, |at| mode(json.at(at)?)),
         details: ChargeDetails {
             customer: optional(&fields.customer),
             card: optional(&fields.card),
-            paid_at: instant_at(json, fields.paid_at.as_ref()),
-            hold_expires_at: instant_at(json, fields.hold_expires.as_ref())
+            paid_at: instant_at(adapter, json, fields.paid_at.as_ref()),
+            hold_expires_at: instant_at(adapter, json, fields.hold_expires.as_ref())
                 .filter(|_| !class.moved_money()),
             declined_because: reason.filter(|_| matches!(class, Class::Open | Class::Failed)),
-            refunds: refunds(adapter, fields, json, &money),
+            refunds,
             dispute: (class == Class::Disputed).then_some(DisputeState::Open),
             ..ChargeDetails::default()
         },
@@ -142,16 +172,9 @@ fn refs(fields: &Fields, json: &Json) -> Vec<ProviderRef> {
         let expanded = || text(json.at(at)?, Some(&Pointer::from_dotted("id")), "").ok()?;
         text(json, Some(at), "").unwrap_or_else(|_| expanded())
     });
+    let main = main.filter(|id| Some(id) != fields.placeholder_id.as_ref());
     let aliases = fields.aliases.iter().flat_map(|at| json.all(at));
-    let aliases = aliases.filter_map(|value| match value {
-        Json::Text(id) if !id.is_empty() && id.chars().count() <= LONGEST => Some(id.clone()),
-        Json::Text(_)
-        | Json::Number(_)
-        | Json::Null
-        | Json::Truth(_)
-        | Json::List(_)
-        | Json::Object(_) => None,
-    });
+    let aliases = aliases.filter_map(|value| text(value, Some(&Pointer::default()), "").ok()?);
     let mut refs = Vec::new();
     add_new(&mut refs, main.chain(aliases).map(ProviderRef::new));
     refs
@@ -212,7 +235,7 @@ fn refunds(adapter: &Adapter, fields: &Fields, json: &Json, money: &ObservedMone
             | Class::ChargedBack
             | Class::Unrecognised => RefundState::Pending,
         },
-        created_at: instant_at(item, object.fields.created.as_ref()),
+        created_at: instant_at(adapter, item, object.fields.created.as_ref()),
     };
     items.iter().map(refund).collect()
 }
@@ -238,10 +261,22 @@ fn text(json: &Json, at: Option<&Pointer>, field: &str) -> Result<Option<String>
 }
 
 fn asked_for(adapter: &Adapter, fields: &Fields, json: &Json) -> Result<Money, String> {
-    let code = text(json, Some(&fields.currency), "currency")?
+    let code = text(json, fields.currency.as_ref(), "currency")?
+        .or_else(|| {
+            adapter
+                .currency
+                .clone()
+                .filter(|_| fields.currency.is_none())
+        })
         .ok_or("the response has a charge without its currency")?;
+    let with_fees = fields
+        .paid
+        .as_ref()
+        .filter(|_| adapter.fees == Fees::InCaptured);
     let value = json
         .at(&fields.amount)
+        // Without fees, a provider may leave out the amount that it was asked for.
+        .or_else(|| json.at(with_fees?))
         .ok_or("the response has a charge without its amount")?;
     Ok(Money::new(
         adapter.counting.minor(value, &Currency::new(&code))?,
@@ -249,7 +284,12 @@ fn asked_for(adapter: &Adapter, fields: &Fields, json: &Json) -> Result<Money, S
     ))
 }
 
-fn money(adapter: &Adapter, fields: &Fields, json: &Json) -> Result<ObservedMoney, String> {
+fn money(
+    adapter: &Adapter,
+    fields: &Fields,
+    json: &Json,
+    class: Class,
+) -> Result<ObservedMoney, String> {
     let Money {
         minor: amount,
         currency,
@@ -260,10 +300,14 @@ fn money(adapter: &Adapter, fields: &Fields, json: &Json) -> Result<ObservedMone
         Some(Json::Truth(all)) => Ok(Some(if *all { amount } else { 0 })),
         Some(value) => adapter.counting.minor(value, &currency).map(Some),
     };
-    let (captured, mut refunded) = (
-        part(fields.captured.as_ref())?,
+    let paid = fields.paid.as_ref().filter(|_| class.moved_money());
+    let (mut captured, mut refunded) = (
+        part(fields.captured.as_ref().or(paid))?,
         part(fields.refunded.as_ref())?,
     );
+    if adapter.fees == Fees::InCaptured {
+        captured = captured.map(|taken| taken.min(amount));
+    }
     if let (Uncaptured::CountsAsRefunded, Some(taken), Some(back)) =
         (adapter.uncaptured, captured, refunded)
     {
@@ -282,12 +326,25 @@ fn money(adapter: &Adapter, fields: &Fields, json: &Json) -> Result<ObservedMone
     })
 }
 
-fn instant_at(json: &Json, at: Option<&Pointer>) -> Option<Instant> {
+fn instant_at(adapter: &Adapter, json: &Json, at: Option<&Pointer>) -> Option<Instant> {
     match json.at(at?)? {
         Json::Number(text) => DateTime::from_timestamp(text.parse().ok()?, 0),
-        Json::Text(text) => Some(DateTime::parse_from_rfc3339(text).ok()?.to_utc()),
+        Json::Text(text) => parse_time(text, adapter.utc_offset),
         Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_) => None,
     }
+}
+
+/// Parses RFC 3339, also without the colon in its offset. A time without a zone needs `offset`.
+pub fn parse_time(text: &str, offset: Option<FixedOffset>) -> Option<Instant> {
+    const WITHOUT_ZONE: [&str; 3] = ["%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M:%S%.f", "%Y%m%d%H%M%S"];
+    let zoned = DateTime::parse_from_rfc3339(text)
+        .or_else(|_| DateTime::parse_from_str(text, "%Y-%m-%dT%H:%M:%S%.f%z"));
+    let local = |form: &&str| {
+        let naive = NaiveDateTime::parse_from_str(text, form).ok()?;
+        naive.and_local_timezone(offset?).single()
+    };
+    let at = zoned.ok().or_else(|| WITHOUT_ZONE.iter().find_map(local))?;
+    Some(at.to_utc())
 }
 
 fn mode(value: &Json) -> Option<Mode> {

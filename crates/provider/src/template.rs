@@ -1,5 +1,7 @@
 //! Path templates. An id is encoded when it is filled in, so that it cannot change the request.
 
+use std::fmt;
+
 use chrono::SecondsFormat;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, utf8_percent_encode};
 
@@ -7,6 +9,7 @@ use payments::links::LinkTarget;
 use payments::query::{Query, Window};
 
 use super::adapter::KeyEncoding;
+use super::fixed::PlainId;
 
 /// An id of the record that a look-up can ask by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
@@ -61,6 +64,23 @@ pub enum Values {
     /// Only letters, digits and a few punctuation marks. The value goes into the provider's query
     /// language, where a quotation mark would change the query.
     Plain,
+    /// Only digits. The provider's ids of this kind are numbers.
+    Digits,
+    /// Only what a signed status query accepts.
+    Signed,
+}
+
+impl Values {
+    fn accept(self, value: &str) -> bool {
+        match self {
+            Self::Any => true,
+            Self::Plain => value
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || "-_.:/@+=~".contains(c)),
+            Self::Digits => value.bytes().all(|byte| byte.is_ascii_digit()),
+            Self::Signed => PlainId::new(value).is_some(),
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -114,6 +134,23 @@ impl Template {
     /// Parses a template. The placeholders are the four ids, the two ends of a period and
     /// `{metadata}`.
     pub fn parse(text: &str) -> Result<Self, String> {
+        let template = Self::parse_unfiltered(text)?;
+        if template
+            .0
+            .iter()
+            .any(|piece| matches!(piece, Piece::Id(_) | Piece::Time(..)))
+        {
+            Ok(template)
+        } else {
+            Err(
+                "the path needs an id, such as {provider_ref}, or a period: {from} and {to}"
+                    .to_owned(),
+            )
+        }
+    }
+
+    /// Parses a template that need not select anything.
+    pub fn parse_unfiltered(text: &str) -> Result<Self, String> {
         if !text.starts_with('/') {
             return Err(
                 "a path must start with /, such as \"/v1/charges/{provider_ref}\"".to_owned(),
@@ -154,17 +191,38 @@ impl Template {
                 .iter()
                 .any(|piece| matches!(piece, Piece::Time(edge, _) if *edge == wanted))
         };
-        let by_id = pieces.iter().any(|piece| matches!(piece, Piece::Id(_)));
-        match (ends(Edge::From), ends(Edge::To), by_id) {
-            (true, true, _) | (false, false, true) => Ok(Self(pieces)),
-            (false, false, false) => Err(
-                "the path needs an id, such as {provider_ref}, or a period: {from} and {to}"
-                    .to_owned(),
-            ),
-            (true, false, _) | (false, true, _) => {
-                Err("a period needs both {from} and {to}".to_owned())
-            }
+        if ends(Edge::From) == ends(Edge::To) {
+            Ok(Self(pieces))
+        } else {
+            Err("a period needs both {from} and {to}".to_owned())
         }
+    }
+
+    /// The template that is only an id, as a status query takes it.
+    pub fn of(id: Id) -> Self {
+        Self(vec![Piece::Id(id)])
+    }
+
+    /// Asks by `other` in place of our payment's id. Returns `None` for a search of metadata, which
+    /// names the field for each id itself.
+    pub fn with_payment_as(&self, other: Id) -> Option<Self> {
+        let replace = |piece: &Piece| match piece {
+            Piece::MetadataName => None,
+            Piece::Id(Id::Payment) => Some(Piece::Id(other)),
+            Piece::Id(_) | Piece::Literal(_) | Piece::Time(..) => Some(piece.clone()),
+        };
+        self.0.iter().map(replace).collect::<Option<_>>().map(Self)
+    }
+
+    /// Appends a query parameter with a constant value.
+    pub fn add_parameter(&mut self, name: &str, value: &str) {
+        let separator = if self.to_string().contains('?') {
+            '&'
+        } else {
+            '?'
+        };
+        let parameter = format!("{separator}{}={}", encoded(name), encoded(value));
+        self.0.push(Piece::Literal(parameter));
     }
 
     pub fn ids(&self) -> impl Iterator<Item = Id> + '_ {
@@ -223,11 +281,7 @@ impl Template {
                     // URL parsers treat these as relative path segments, even when they are
                     // encoded.
                     let walks = value == "." || value == "..";
-                    let odd = values == Values::Plain
-                        && !value
-                            .chars()
-                            .all(|c| c.is_ascii_alphanumeric() || "-_.:/@+=~".contains(c));
-                    if walks || odd || value.chars().count() > 512 {
+                    if walks || !values.accept(&value) || value.chars().count() > 512 {
                         return Err(NotAsked::Unfit(*id));
                     }
                     target.extend(encoded(&value));
@@ -235,6 +289,21 @@ impl Template {
             }
         }
         Ok(target)
+    }
+}
+
+/// Formats the template as it is written in an adapter.
+impl fmt::Display for Template {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|piece| match piece {
+            Piece::Literal(text) => f.write_str(text),
+            Piece::Id(id) => write!(f, "{{{}}}", id.word()),
+            Piece::MetadataName => f.write_str("{metadata}"),
+            Piece::Time(edge, form) => {
+                let time = TIMES.iter().find(|(_, e, g)| e == edge && g == form);
+                write!(f, "{{{}}}", time.map_or("", |(word, ..)| word))
+            }
+        })
     }
 }
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::next::Next;
 use crate::verdict::Verdict;
 use payments::calibration::Calibration;
-use payments::evidence::{Class, DisputeState, Refund};
+use payments::evidence::{Class, DisputeState, Refund, RefundVisibility};
 use payments::ids::{
     Key, OrderId, PaymentId, ProviderKey, ProviderName, ProviderRef, RecordId, Scope,
 };
@@ -282,6 +282,11 @@ pub struct Charge {
     /// For an unattributed charge: whether its customer or card differs from that of the order's own charges.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub other_payer: bool,
+    /// Sentences on what the provider cannot show about it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub caveats: Vec<String>,
+    #[serde(skip_serializing_if = "RefundVisibility::is_shown")]
+    pub refund_visibility: RefundVisibility,
 }
 
 impl Charge {

@@ -22,8 +22,8 @@ use payments::evidence::told::{ReportLine, Told, says};
 use payments::evidence::{Absence, ChargeOwner, Evidence, LookupOutcome, Observed};
 use payments::ids::{ProviderName, ProviderRef, RecordId};
 use payments::policy::{Context, ProviderTerms};
-use payments::record::RecordDetail;
-use payments::recovery::{self, NotFound, Refused, Step, not_found};
+use payments::record::{RecordDetail, RecordStatus};
+use payments::recovery::{self, NotFound, Refused, Step, not_found, unprovable_absence};
 use payments::time::{Instant, Seconds};
 
 /// The record and the look-ups of one key of a case.
@@ -230,6 +230,12 @@ fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> Reco
             NotFound::NotYet { look_again, .. } => {
                 step.not_charged = Some(false);
                 step.look_again = step.look_again.or(Some(look_again));
+                // The recovery table has no step for a finished row, but asking again is no use there either.
+                let unprovable = |latest| unprovable_absence(latest, last, &context.policy, &terms);
+                if let (None, Some(why)) = (step.next, latest_answer(key).and_then(unprovable)) {
+                    step.next = Some(Next::HandOver);
+                    step.why = Some(why);
+                }
             }
         }
     }
@@ -245,6 +251,11 @@ fn missed_another(case: &Case, key: &KeyFile<'_>, context: &Context) -> bool {
     let Some(latest) = latest_answer(key) else {
         return false;
     };
+    // A report or an event shows one charge of an unfinished payment, and says nothing about others.
+    let is_unfinished = |detail: &RecordDetail| detail.record.status == RecordStatus::Processing;
+    if latest.is_from_reports() && key.detail.is_some_and(is_unfinished) {
+        return true;
+    }
     let settle = context
         .policy
         .skew

@@ -11,6 +11,7 @@ mod asked;
 mod books;
 mod calibration;
 mod cause;
+mod caveats;
 mod charge_state;
 mod combine;
 mod conclude;

@@ -7,6 +7,9 @@ use declared::{Placed, Section};
 use payments::ids::ProviderName;
 use provider::{Adapter, Filter, Guarantee};
 
+/// Well-known providers for which there can be no adapter.
+const CANNOT_BE_ASKED: &[&str] = &["adyen", "braintree"];
+
 /// A provider's section. It has no adapter if it has mistakes.
 pub struct Named {
     /// The provider's name as the payment service stores it.
@@ -45,6 +48,7 @@ fn one(
         provider::check_address(text).map(|_| text.to_owned())
     });
     let variable = section.parsed("secret_env", secrets::variable);
+    let user_variable = section.parsed("user_env", secrets::variable);
     let key_retention = section.length("key_retention");
     let settle_key = section.name_in_use(aliases::SETTLE);
     let settle = section.length(settle_key);
@@ -58,6 +62,11 @@ fn one(
         (None, None) => named(name, &section),
     };
     declare_look_ups(&mut section, adapter.as_mut());
+    if let (Some(variable), Some(adapter)) = (user_variable, adapter.as_mut())
+        && let Err(error) = adapter.user_from(variable.get_ref())
+    {
+        section.wrong(&variable.span(), format!("`user_env`: {error}"));
+    }
     // Without an adapter, the generic one is used so that mistakes in these keys are still found.
     if let Some(adapter) = adapter.as_mut().or(provider::built_in("generic").as_mut()) {
         adapter.configure(&mut section);
@@ -99,7 +108,14 @@ fn declare_look_ups(section: &mut Section<'_>, mut adapter: Option<&mut Adapter>
 
 fn named(word: &Placed<String>, section: &Section<'_>) -> Option<Adapter> {
     let adapter = provider::built_in(word.get_ref());
-    if adapter.is_none() {
+    if CANNOT_BE_ASKED.contains(&word.get_ref().to_lowercase().as_str()) {
+        section.wrong(
+            &word.span(),
+            "there is no built-in adapter for this provider, because it has no usable status call. \
+             Remove the section: docs/providers.md explains how its events and settlement reports \
+             are used instead",
+        );
+    } else if adapter.is_none() {
         let known: Vec<&str> = provider::BUILT_IN.iter().map(|(name, _)| *name).collect();
         section.wrong(
             &word.span(),

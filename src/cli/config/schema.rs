@@ -91,6 +91,8 @@ pub enum Shape {
     Table(Vec<Key>),
     /// A list of tables, written as `[[name]]`.
     Tables(Vec<Key>),
+    /// One table, or a list of them.
+    OneOrMore(Vec<Key>),
     /// A table of roles. With `from = "@payments"`, no role is required.
     Relation(Vec<Key>),
     /// A step of `[finish]`. Besides these keys, it takes the name of a mapped table.

@@ -6,7 +6,7 @@ use super::{CheckState, Finding};
 use engine::calibration::calibrate;
 use payments::calibration::{Calibration, CalibrationReport};
 use payments::ids::ProviderName;
-use provider::{HttpProvider, OpenError, Right};
+use provider::{Adapter, HttpProvider, OpenError, Right};
 use store::address::Variable;
 use store::postgres::PgStore;
 
@@ -25,7 +25,8 @@ pub(super) async fn findings(
         )];
     }
     let mut findings = Vec::new();
-    for (name, opened) in opened {
+    for (adapter, (name, opened)) in settings.providers.iter().zip(opened) {
+        findings.extend(requests(adapter));
         let provider = match opened {
             Ok(provider) => provider,
             Err(error) => {
@@ -43,15 +44,29 @@ pub(super) async fn findings(
     findings
 }
 
+/// Lists every request that can be sent, and warns if the key can do more than those.
+fn requests(adapter: &Adapter) -> Vec<Finding> {
+    let name = &adapter.name;
+    let line = |request| Finding::good(format!("provider {name}: can send {request}"));
+    let mut findings: Vec<Finding> = adapter.requests().into_iter().map(line).collect();
+    let warning = adapter.auth.as_ref().and_then(|auth| auth.warning.as_ref());
+    findings.extend(warning.map(|warning| Finding {
+        standing: CheckState::Warning,
+        what: format!("provider {name}: {warning} Guard it like your payment service's own key."),
+        fix: None,
+    }));
+    findings
+}
+
 fn key_retention(provider: &HttpProvider) -> Finding {
     let name = provider.name();
     Finding::good(match provider.terms().key_retention {
         Some(kept) => format!(
-            "provider {name}: supports look-ups (GET only); keeps idempotency keys for {}",
+            "provider {name}: supports look-ups; keeps idempotency keys for {}",
             payments::time::words(kept)
         ),
         None => format!(
-            "provider {name}: supports look-ups (GET only); it is not known how long it \
+            "provider {name}: supports look-ups; it is not known how long it \
              keeps idempotency keys, so your service is never told to retry a charge"
         ),
     })
@@ -135,6 +150,11 @@ fn fix_of(error: &OpenError) -> String {
             format!(
                 "create a restricted, read-only API key at the provider and set {variable} to it"
             )
+        }
+        OpenError::UserUnusable {
+            variable, expected, ..
+        } => {
+            format!("set {variable} to {expected}, or name another variable in `user_env`")
         }
         OpenError::BadHeader(_) => {
             "correct `header` under [auth] in the provider's adapter file".to_owned()

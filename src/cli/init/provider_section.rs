@@ -13,11 +13,11 @@ pub const STRIPE_SECTION: &str = "\
 ## environment variable below, remove one # from the next two lines, and run `unstuck init` again.
 # [providers.stripe]
 # secret_env = \"UNSTUCK_STRIPE_KEY\"
-## Stripe is a guess from your data. For another provider, see docs/your-provider.md.
+## Stripe is a guess from your data. For another provider, see docs/providers.md.
 ";
 
 const OTHER_SECTION: &str = "\
-## Without a provider, nothing can be looked up. docs/your-provider.md lists the adapters. Fill in this section,
+## Without a provider, nothing can be looked up. docs/providers.md lists the adapters. Fill in this section,
 ## remove one # from its lines, and run `unstuck init` again.
 # [providers.acquirer]
 # adapter = \"generic\"
@@ -42,11 +42,37 @@ pub fn choose<'a>(providers: &'a [Adapter], found: &Discovery) -> Option<&'a Ada
     if let [only] = providers {
         return Some(only);
     }
-    let mut named = providers
-        .iter()
-        .filter(|adapter| adapter.name.as_str().to_lowercase().contains(STRIPE));
-    let first = named.next().filter(|_| uses_stripe(found))?;
+    let known = found.known_providers();
+    let mut named = providers.iter().filter(|adapter| {
+        if uses_stripe(found) {
+            adapter.name.as_str().to_lowercase().contains(STRIPE)
+        } else {
+            known.len() == 1 && known.contains(adapter.kind.as_str())
+        }
+    });
+    let first = named.next()?;
     named.next().is_none().then_some(first)
+}
+
+/// The section for the rows of a method: one that has the method's name, else one with its adapter, else a future one.
+pub fn section_name(providers: &[Adapter], kind: &str, method: &str) -> String {
+    let by_name = providers.iter().find(|one| one.name.as_str() == method);
+    let configured = by_name.or_else(|| providers.iter().find(|one| one.kind == kind));
+    configured.map_or_else(|| kind.to_owned(), |adapter| adapter.name.to_string())
+}
+
+/// The adapters of the recognised providers that the configuration lacks.
+pub fn missing(providers: &[Adapter], found: &Discovery) -> Vec<&'static str> {
+    let is_missing = |kind: &&str| {
+        !providers
+            .iter()
+            .any(|one| one.kind == *kind || one.name.as_str() == *kind)
+    };
+    found
+        .known_providers()
+        .into_iter()
+        .filter(is_missing)
+        .collect()
 }
 
 /// Offers to add Stripe, and returns its section. An empty answer declines, because accepting sends requests.
@@ -72,13 +98,40 @@ pub fn offer(answers: &mut Answers<'_>, out: &mut Out<'_>) -> Option<String> {
     }
 }
 
-/// The commented-out section for a configuration without a provider.
-pub fn commented(found: &Discovery) -> &'static str {
-    if uses_stripe(found) {
-        STRIPE_SECTION
+/// The commented-out sections for a configuration without a provider.
+pub fn commented(found: &Discovery) -> String {
+    let stripe = uses_stripe(found).then(|| STRIPE_SECTION.to_owned());
+    let known = found
+        .known_providers()
+        .into_iter()
+        .filter_map(known_section);
+    let sections: Vec<String> = stripe.into_iter().chain(known).collect();
+    if sections.is_empty() {
+        OTHER_SECTION.to_owned()
     } else {
-        OTHER_SECTION
+        sections.join("\n")
     }
+}
+
+fn known_section(kind: &str) -> Option<String> {
+    let adapter = provider::built_in(kind)?;
+    let auth = adapter.auth?;
+    let mut lines = vec![
+        format!(
+            "## Your data suggests the provider {kind}. docs/providers.md says what its variables hold. Set them,"
+        ),
+        "## remove one # from the next lines, and run `unstuck init` again.".to_owned(),
+        format!("# [providers.{kind}]"),
+        format!("# secret_env = \"{}\"", auth.variable),
+    ];
+    lines.extend(
+        auth.user_variable
+            .map(|name| format!("# user_env = \"{name}\"")),
+    );
+    if adapter.address.is_none() {
+        lines.push("## Also set base_url to the address that the provider gave you.".to_owned());
+    }
+    Some(lines.join("\n") + "\n")
 }
 
 /// Adds `links` to a provider's section that has none.

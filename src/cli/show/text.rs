@@ -217,7 +217,7 @@ fn hit(charge: &Observed) -> String {
 /// Returns further details of a charge, one per line.
 fn details(charge: &Observed, detail: &RecordDetail) -> Vec<String> {
     let details = &charge.details;
-    let mut lines = Vec::new();
+    let mut lines = details.caveats.clone();
     if charge.owner(detail) == ChargeOwner::Unnamed {
         lines.push("unattributed: no id links this charge to this payment".to_owned());
     }

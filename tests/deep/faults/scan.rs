@@ -28,6 +28,7 @@ const WAY: &[&str] = &[
     "crates/provider/src/calibrate.rs",
     "crates/provider/src/inspect.rs",
     "crates/provider/src/get_only.rs",
+    "crates/provider/src/get_only/",
     "crates/provider/src/http.rs",
     "crates/provider/src/pace.rs",
 ];

@@ -22,6 +22,7 @@ fn without_keys() -> ServiceOptions {
         terms: ProviderTerms {
             key_retention: None,
             settle: Seconds(2),
+            escalate_after: None,
         },
         ..by_hand()
     }

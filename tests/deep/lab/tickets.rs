@@ -48,7 +48,7 @@ impl Desk {
             world.provider_url()
         );
         fs::write(folder.path().join("unstuck.toml"), config).unwrap();
-        let adapter = include_str!("../../../crates/provider/src/lab.toml");
+        let adapter = include_str!("../../../crates/provider/src/adapters/lab.toml");
         fs::write(folder.path().join("lab.toml"), adapter).unwrap();
         Self {
             world,

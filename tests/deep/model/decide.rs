@@ -166,6 +166,7 @@ fn ask(fence: Fence, situation: Situation) -> Next {
     let terms = ProviderTerms {
         key_retention: Some(Seconds(10_000)),
         settle: Seconds(50),
+        escalate_after: None,
     };
     let me = Holder::new("operator:dana");
     match next_step(

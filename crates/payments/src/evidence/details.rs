@@ -38,6 +38,27 @@ pub struct ChargeDetails {
     /// The event that announces the charge. It is looked for only while the service has yet to record the charge.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub event: Option<ChargeEvent>,
+    /// Sentences on what the provider cannot show about this charge.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub caveats: Vec<String>,
+    #[serde(skip_serializing_if = "RefundVisibility::is_shown")]
+    pub refund_visibility: RefundVisibility,
+}
+
+/// Whether a look-up would show that a charge was refunded.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RefundVisibility {
+    #[default]
+    Shown,
+    /// A refunded charge looks like a paid one.
+    Hidden,
+}
+
+impl RefundVisibility {
+    pub fn is_shown(&self) -> bool {
+        *self == Self::Shown
+    }
 }
 
 /// One refund of a charge.

@@ -59,6 +59,8 @@ impl Case<'_> {
                 ));
             }
             Class::Reversed => return refuse(format!("{name} was reversed or refunded.")),
+            // Some providers report no amount until the customer has paid.
+            Class::Pending | Class::Open if hit.money.amount == 0 => return None,
             Class::Succeeded
             | Class::Authorised
             | Class::Pending

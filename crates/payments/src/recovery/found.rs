@@ -426,7 +426,9 @@ impl Found<'_> {
                 "{name} was declined, but our database does not show the latest time at \
                  which the payment may have been sent again."
             );
-            return Decision::refuse(13, why, HAND_OVER);
+            let way_out = "Escalate the record, or map `provider_key`, set last_send_after in [policy] \
+                 and look up again.";
+            return Decision::refuse(13, why, way_out);
         };
         if self.latest.started_at <= settled {
             let why = format!(

@@ -19,6 +19,8 @@ mod recovery_not_found;
 #[cfg(test)]
 mod recovery_on_shops;
 #[cfg(test)]
+mod recovery_overdue;
+#[cfg(test)]
 mod spelling;
 #[cfg(test)]
 #[cfg(test)]

@@ -638,6 +638,7 @@ fn rows_17_and_18_the_key_decides() {
     let no_keys = ProviderTerms {
         key_retention: None,
         settle: Seconds(60),
+        escalate_after: None,
     };
     assert_eq!(
         next_step(

@@ -6,6 +6,7 @@ use payments::ids::ProviderRef;
 use super::super::adapter::{LookUp, Shape};
 use super::super::json::Json;
 use super::super::object::{DISPUTE, ObjectKind, ObjectRole, RelatedList};
+use super::super::page::Page;
 use super::super::read::{self, Charge};
 use super::super::template::{Id, Template, Values};
 use super::{Asking, Expectation, Rest, silent};
@@ -20,22 +21,45 @@ impl Asking<'_> {
         id: &ProviderRef,
         steps: &mut Vec<LookupStep>,
     ) -> Result<Option<Charge>, Rest> {
-        let object = self.adapter.object_of(id);
-        let is_fitting = |look_up: &&LookUp| {
-            look_up.matched == Some(Id::ProviderRef) && look_up.object == object.name
-        };
-        let look_up = self.adapter.look_ups.iter().find(is_fitting);
-        let look_up = look_up.ok_or_else(|| silent("this provider has no look-up by charge id"))?;
+        let mut outcome = Err(silent("this provider has no look-up by charge id"));
+        for look_up in &self.adapter.look_ups {
+            if look_up.matched != Some(Id::ProviderRef) || !self.adapter.sends(look_up, Some(id)) {
+                continue;
+            }
+            match self.by_id_with(look_up, id, steps).await {
+                Ok(None) => outcome = Ok(None),
+                Err(unfit @ Rest::NotAsked(_)) => outcome = outcome.or(Err(unfit)),
+                found => return found,
+            }
+        }
+        outcome
+    }
+
+    async fn by_id_with(
+        &self,
+        look_up: &LookUp,
+        id: &ProviderRef,
+        steps: &mut Vec<LookupStep>,
+    ) -> Result<Option<Charge>, Rest> {
         let target = target(&look_up.path, id, look_up.values)?;
         let Some(json) = self.request(look_up.into(), &target, steps).await? else {
             return Ok(None);
         };
         let mut charges = match &look_up.shape {
-            Shape::One => vec![read::charge(self.adapter, object, &json)],
-            Shape::List { items, .. } => self.items(object, json.at(items))?,
+            Shape::One => {
+                let object = self.adapter.object(&look_up.object);
+                let item = look_up.item_of(&json).map_err(silent)?;
+                vec![read::charge(self.adapter, object, item)]
+            }
+            Shape::List { .. } => {
+                let page = Page::read(self.adapter, look_up, &json, None);
+                page.map_err(silent)?.charges
+            }
         };
         let is_empty = charges.is_empty();
         charges.retain(|charge| charge.refs.contains(id));
+        // Of several attempts under one id, the one that took the money stands for it.
+        charges.sort_by_key(|charge| charge.class.moved_money());
         match charges.pop() {
             None if !is_empty => Err(silent(
                 "the provider returned another charge than the requested one",
@@ -99,8 +123,10 @@ impl Asking<'_> {
         Ok(wrapper)
     }
 
-    /// Asks how the disputes of a disputed charge ended. If that fails, the charge stays disputed.
-    pub async fn with_disputes(&self, mut charge: Charge, steps: &mut Vec<LookupStep>) -> Charge {
+    /// Sends a charge's follow-up, and asks how the disputes of a disputed charge ended. If that
+    /// fails, the charge stays disputed.
+    pub async fn with_disputes(&self, charge: Charge, steps: &mut Vec<LookupStep>) -> Charge {
+        let mut charge = self.with_follow_up(charge, steps).await;
         let list = self.adapter.object(&charge.object).disputes.as_ref();
         let asked = list.zip(charge.own_id.clone());
         let Some((list, id)) = asked.filter(|_| charge.class == Class::Disputed) else {
@@ -153,7 +179,7 @@ impl Asking<'_> {
     }
 }
 
-fn target(path: &Template, id: &ProviderRef, values: Values) -> Result<String, Rest> {
+pub(super) fn target(path: &Template, id: &ProviderRef, values: Values) -> Result<String, Rest> {
     let ids = |wanted| (wanted == Id::ProviderRef).then(|| id.as_str().to_owned());
     path.fill(ids, None, values).map_err(Rest::NotAsked)
 }

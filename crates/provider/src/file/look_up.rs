@@ -2,16 +2,23 @@
 //! result proves anything.
 
 use super::super::adapter::{
-    Consistency, Cursor, LookUp, NoSuchObject, Paging, Shape, Support, Usage,
+    Consistency, Cursor, Detail, LookUp, NoSuchObject, Paging, Proof, Shape, Sorting, Support,
+    Usage,
 };
-use super::super::declared::Section;
+use super::super::auth::Scheme;
+use super::super::declared::{Placed, Section};
 use super::super::json::Pointer;
 use super::super::object::ObjectKind;
 use super::super::template::{Id, Template, Values};
-use super::{one_of, pointer, required, text, value};
+use super::{one_of, optional_text, pointer, required, state, switch, text, value};
 
-/// Parses a `not_found` table.
-pub fn no_such_object(mut section: Section<'_>) -> NoSuchObject {
+/// Parses `not_found`, which is one table or several.
+pub fn no_such_objects(parent: &mut Section<'_>) -> Vec<NoSuchObject> {
+    let sections = parent.one_or_more("not_found");
+    sections.into_iter().map(no_such_object).collect()
+}
+
+fn no_such_object(mut section: Section<'_>) -> NoSuchObject {
     let status = section
         .number("status")
         .and_then(|found| u16::try_from(found.into_inner()).ok())
@@ -22,21 +29,28 @@ pub fn no_such_object(mut section: Section<'_>) -> NoSuchObject {
             "`status` must be an HTTP status such as 404",
         );
     }
-    let pointer = required(&mut section, "pointer", Pointer::parse);
-    let value = required(&mut section, "value", text);
+    let code = pointer(&mut section, "pointer").zip(optional_text(&mut section, "value"));
+    if switch(&mut section, "empty", true, true) == code.is_some() {
+        section.wrong(
+            &section.place(),
+            "give `pointer` and `value` of the provider's error code, or else empty = true",
+        );
+    }
+    let proof = switch(&mut section, "proof", false, Proof::None);
     section.close();
     NoSuchObject {
         status,
-        pointer,
-        value,
+        code,
+        proof,
     }
 }
 
 /// Parses one `[[lookup]]`. `absent` is the adapter's top-level `not_found`.
 pub fn read(
     mut section: Section<'_>,
-    absent: Option<&NoSuchObject>,
+    absent: &[NoSuchObject],
     objects: &[ObjectKind],
+    scheme: Scheme,
 ) -> LookUp {
     const MATCHES: [(&str, Option<Id>); 5] = [
         ("ref", Some(Id::ProviderRef)),
@@ -45,14 +59,20 @@ pub fn read(
         ("order", Some(Id::Order)),
         ("any", None),
     ];
-    const USAGES: [(&str, Usage); 3] = [
+    const USAGES: [(&str, Usage); 4] = [
         ("always", Usage::Always),
         ("if_used", Usage::IfUsed),
         ("reconciliation_too", Usage::ReconciliationToo),
+        ("lookups_only", Usage::LookUpsOnly),
+    ];
+    const VALUES: [(&str, Values); 3] = [
+        ("any", Values::Any),
+        ("plain", Values::Plain),
+        ("digits", Values::Digits),
     ];
     let name = required(&mut section, "name", text);
-    section.require("path");
-    let path = section.parsed("path", Template::parse);
+    let sorting = switch(&mut section, "newest_first", true, Sorting::NewestFirst);
+    let path = path(&mut section, scheme, sorting);
     section.require("match");
     let matched = section.parsed("match", |word| one_of(word, &MATCHES));
     if let (Some(path), Some(matched)) = (&path, &matched)
@@ -63,15 +83,19 @@ pub fn read(
             "\"any\" is for a list by time, whose path has {from} and {to} and no id",
         );
     }
-    let own_absent = section.section("not_found").map(no_such_object);
+    let own_absent = no_such_objects(&mut section);
     let shape = shape(&mut section);
     // The top-level `not_found` applies to look-ups of one object. A list reports absence by being
     // empty.
-    let absent = own_absent.or_else(|| absent.filter(|_| shape == Shape::One).cloned());
+    let absent = if own_absent.is_empty() && shape == Shape::One {
+        absent.to_vec()
+    } else {
+        own_absent
+    };
     let optional = section
         .typed("optional", "true or false", toml::de::DeValue::as_bool)
         .filter(|optional| *optional.get_ref());
-    let look_up = LookUp {
+    let mut look_up = LookUp {
         name,
         object: value(&mut section, "object", |name| {
             let known = objects.iter().any(|object| object.name == name);
@@ -81,10 +105,12 @@ pub fn read(
         }),
         usage: value(&mut section, "use", |word| one_of(word, &USAGES)),
         path: path.map(toml::Spanned::into_inner).unwrap_or_default(),
-        values: value(&mut section, "values", |word| {
-            one_of(word, &[("any", Values::Any), ("plain", Values::Plain)])
-        }),
+        values: value(&mut section, "values", |word| one_of(word, &VALUES)),
         shape,
+        item: pointer(&mut section, "item").unwrap_or_default(),
+        only: section.section("only").map(state::condition),
+        sorting,
+        detail: switch(&mut section, "abridged", true, Detail::Abridged),
         matched: matched.map_or(Some(Id::ProviderRef), toml::Spanned::into_inner),
         consistency: required(&mut section, "consistency", |word| {
             one_of(
@@ -109,8 +135,53 @@ pub fn read(
             "only a list by \"key\" or \"order\" with consistency = \"search\" can be optional",
         );
     }
+    if sorting == Sorting::NewestFirst && look_up.matched.is_some() {
+        section.wrong(
+            &section.place(),
+            "`newest_first` is for a list with match = \"any\"",
+        );
+    }
+    if matches!(scheme, Scheme::Signed(_)) {
+        make_status_query(&mut look_up, &section);
+    }
     section.close();
     look_up
+}
+
+fn path(section: &mut Section<'_>, scheme: Scheme, sorting: Sorting) -> Option<Placed<Template>> {
+    if matches!(scheme, Scheme::Signed(_)) {
+        section.refuse(
+            "path",
+            "the status query of this scheme has a fixed path. Remove the line",
+        );
+        return None;
+    }
+    if !section.has("path") {
+        section.wrong(
+            &section.place(),
+            "a look-up needs `path`, such as \"/payments/{provider_ref}\"",
+        );
+    }
+    section.parsed(
+        "path",
+        match sorting {
+            Sorting::Filtered => Template::parse,
+            Sorting::NewestFirst => Template::parse_unfiltered,
+        },
+    )
+}
+
+fn make_status_query(look_up: &mut LookUp, section: &Section<'_>) {
+    match look_up.matched {
+        Some(id) if id != Id::ProviderRef && look_up.shape == Shape::One => {
+            look_up.path = Template::of(id);
+            look_up.values = Values::Signed;
+        }
+        Some(_) | None => section.wrong(
+            &section.place(),
+            "a status query has answer = \"one\" and matches \"reference\", \"order\" or \"key\"",
+        ),
+    }
 }
 
 fn shape(section: &mut Section<'_>) -> Shape {
@@ -134,12 +205,18 @@ fn shape(section: &mut Section<'_>) -> Shape {
 fn paging(mut section: Section<'_>) -> Paging {
     let more = pointer(&mut section, "more");
     let parameter = required(&mut section, "parameter", text);
+    let total = pointer(&mut section, "total");
+    let size = section.number("size").map(toml::Spanned::into_inner);
+    let first = section.number("first").map_or(1, toml::Spanned::into_inner);
+    let is_link = switch(&mut section, "link", true, true);
     section.require("cursor");
     let cursor = section.parsed("cursor", |word| match word {
         "last_ref" => Ok(Cursor::LastRef),
+        "offset" => Ok(Cursor::Offset),
+        "page" => Ok(Cursor::Page { first }),
         pointer => Pointer::parse(pointer)
-            .map(Cursor::At)
-            .map_err(|_| "must be \"last_ref\" or a JSON pointer".to_owned()),
+            .map(if is_link { Cursor::InLink } else { Cursor::At })
+            .map_err(|_| "must be \"last_ref\", \"offset\", \"page\" or a JSON pointer".to_owned()),
     });
     if let Some(found) = cursor
         .as_ref()
@@ -155,5 +232,7 @@ fn paging(mut section: Section<'_>) -> Paging {
         more,
         cursor: cursor.map_or(Cursor::LastRef, toml::Spanned::into_inner),
         parameter,
+        total,
+        size,
     }
 }

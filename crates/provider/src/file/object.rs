@@ -3,9 +3,10 @@
 
 use super::super::declared::Section;
 use super::super::json::Pointer;
-use super::super::object::{Fields, ObjectKind, ObjectRole, RelatedList};
+use super::super::object::{Fields, FollowUp, ObjectKind, ObjectRole, RelatedList, Topic};
+use super::super::refund_list::RefundList;
 use super::super::template::Template;
-use super::{one_of, pointer, required, required_section, state, value};
+use super::{one_of, optional_text, pointer, required, required_section, state, text, value};
 
 /// Reads the keys that the main object and the others have in common.
 pub fn main(section: &mut Section<'_>) -> ObjectKind {
@@ -22,6 +23,8 @@ pub fn main(section: &mut Section<'_>) -> ObjectKind {
             .filter_map(state::read)
             .collect(),
         disputes: section.section("disputes").map(related_list),
+        follow_up: section.section("follow_up").map(follow_up),
+        refund_list: section.section("refund_list").map(refund_list),
         ..ObjectKind::default()
     }
 }
@@ -55,6 +58,34 @@ fn related_list(mut section: Section<'_>) -> RelatedList {
     list
 }
 
+fn follow_up(mut section: Section<'_>) -> FollowUp {
+    const TOPICS: [(&str, Topic); 2] = [("refunds", Topic::Refunds), ("disputes", Topic::Disputes)];
+    let follow_up = FollowUp {
+        path: required(&mut section, "path", Template::parse),
+        id: pointer(&mut section, "id"),
+        items: required(&mut section, "items", Pointer::parse),
+        refers_to: pointer(&mut section, "refers_to"),
+        more: pointer(&mut section, "more"),
+        topic: required(&mut section, "lists", |word| one_of(word, &TOPICS)),
+    };
+    section.close();
+    follow_up
+}
+
+fn refund_list(mut section: Section<'_>) -> RefundList {
+    section.require("succeeded");
+    let list = RefundList {
+        items: required(&mut section, "items", Pointer::parse),
+        id: pointer(&mut section, "id"),
+        amount: required(&mut section, "amount", Pointer::parse),
+        status: required(&mut section, "status", Pointer::parse),
+        succeeded: section.parsed_texts("succeeded", text),
+        failed: section.parsed_texts("failed", text),
+    };
+    section.close();
+    list
+}
+
 fn fields(mut section: Section<'_>) -> Fields {
     let mut provider_ref = section.parsed_texts("refers_to", Pointer::parse);
     provider_ref.push(required(&mut section, "ref", Pointer::parse));
@@ -62,11 +93,13 @@ fn fields(mut section: Section<'_>) -> Fields {
         provider_ref,
         status: required(&mut section, "status", Pointer::parse),
         amount: required(&mut section, "amount", Pointer::parse),
-        currency: required(&mut section, "currency", Pointer::parse),
+        currency: pointer(&mut section, "currency"),
+        placeholder_id: optional_text(&mut section, "placeholder_id"),
         reference: pointer(&mut section, "reference"),
         order: pointer(&mut section, "order"),
         provider_key: pointer(&mut section, "key"),
         captured: pointer(&mut section, "captured"),
+        paid: pointer(&mut section, "paid"),
         refunded: pointer(&mut section, "refunded"),
         created: pointer(&mut section, "created"),
         live: pointer(&mut section, "live"),

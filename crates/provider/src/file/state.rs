@@ -7,10 +7,11 @@ use toml::de::DeValue;
 
 use payments::evidence::Class;
 
-use super::super::adapter::{State, Wanted};
+use super::super::adapter::State;
+use super::super::condition::{Condition, Wanted};
 use super::super::declared::Section;
 use super::super::json::{Json, Pointer};
-use super::one_of;
+use super::{one_of, optional_text};
 
 const CLASSES: [(&str, Class); 9] = [
     ("succeeded", Class::Succeeded),
@@ -45,9 +46,21 @@ pub fn words(mut section: Section<'_>) -> BTreeMap<String, Class> {
 /// Parses one `[[state]]`, which has a class and the conditions for it.
 pub fn read(mut section: Section<'_>) -> Option<State> {
     section.require("class");
-    let class = section.parsed("class", |word| one_of(word, &CLASSES));
+    let classes = [CLASSES.as_slice(), &[("unrecognised", Class::Unrecognised)]].concat();
+    let class = section.parsed("class", |word| one_of(word, &classes));
     section.require("when");
-    let mut conditions = section.section("when")?;
+    let when = section.section("when").map(condition);
+    let label = optional_text(&mut section, "label");
+    section.close();
+    Some(State {
+        class: class?.into_inner(),
+        when: when?,
+        label,
+    })
+}
+
+/// Parses a table of pointers and the values that they must have.
+pub fn condition(mut conditions: Section<'_>) -> Condition {
     let mut when = Vec::new();
     for (at, listed) in conditions.rest(
         "a text, a whole number, true, false, or a list of them",
@@ -61,21 +74,22 @@ pub fn read(mut section: Section<'_>) -> Option<State> {
     if when.is_empty() {
         conditions.wrong(
             &conditions.place(),
-            "`when` needs a field, such as { \"/disputed\" = true }",
+            "a condition needs a field, such as { \"/disputed\" = true }",
         );
     }
-    section.close();
-    Some(State {
-        class: class?.into_inner(),
-        when,
-    })
+    Condition(when)
 }
 
-/// Parses one value, or a list of alternatives. `"*"` matches anything but null.
+/// Parses one value, or a list of alternatives. `"*"` matches anything but null, `"T0*"` any text
+/// that begins with `T0`, and `">0"` any positive number.
 fn wanted(value: &DeValue<'_>) -> Option<Vec<Wanted>> {
     match value {
         DeValue::String(text) if text == "*" => Some(vec![Wanted::Any]),
-        DeValue::String(text) => Some(vec![Wanted::Value(Json::Text(text.to_string()))]),
+        DeValue::String(text) if text == ">0" => Some(vec![Wanted::Positive]),
+        DeValue::String(text) => Some(vec![match text.strip_suffix('*') {
+            Some(prefix) => Wanted::Prefix(prefix.to_owned()),
+            None => Wanted::Value(Json::Text(text.to_string())),
+        }]),
         DeValue::Integer(number) => Some(vec![Wanted::Value(Json::Number(
             number.as_str().to_owned(),
         ))]),

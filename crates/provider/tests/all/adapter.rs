@@ -1,6 +1,7 @@
 //! The adapter against a real server on this machine: every odd answer a provider can give.
 
 mod answers;
+mod gateways;
 mod generic;
 mod lists;
 mod lookups;

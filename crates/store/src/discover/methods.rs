@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::catalogue::{Column, Kind, Table, literal};
 use super::field;
+use super::known_providers::{SAMPLED_IDS, recognise};
 use super::lexicon::Sense as S;
 use super::names::{senses, words};
 use super::proposal::Relation;
@@ -33,6 +34,8 @@ pub struct Methods {
     name_sql: String,
     /// Each known name, and how many sampled rows with it have a provider id.
     names: BTreeMap<String, usize>,
+    /// A few provider ids of the rows with each name.
+    sampled_ids: BTreeMap<String, Vec<String>>,
     /// The column's value in the newest row that has a provider id.
     usual_value: Option<String>,
     ids: Ids,
@@ -86,6 +89,7 @@ impl PgStore {
                     || methods.mentions(STRIPE)
                         && (payments.get("provider").is_none() || methods.usual_value.is_some())
                     || says_method && ids == Ids::Recognised && methods.usual_value.is_some()
+                    || payments.get("provider").is_none() && methods.names_known_providers()
             })
             .min_by_key(|methods| !methods.mentions(STRIPE))
     }
@@ -149,10 +153,16 @@ impl Methods {
         let mut names: BTreeMap<String, usize> =
             column.words().into_iter().map(|word| (word, 0)).collect();
         let mut usual_value = None;
+        let mut sampled_ids: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for row in rows {
             let Some(name) = row.get(position) else {
                 continue;
             };
+            let sampled = sampled_ids.entry(name.to_owned()).or_default();
+            let id = row
+                .get(0)
+                .filter(|id| !id.is_empty() && sampled.len() < SAMPLED_IDS);
+            sampled.extend(id.map(str::to_owned));
             let has_id = row
                 .get(0)
                 .is_some_and(|id| ids == Ids::Any || is_provider_id(id));
@@ -166,6 +176,7 @@ impl Methods {
             column: column.name.clone(),
             name_sql,
             names,
+            sampled_ids,
             usual_value,
             ids,
         }
@@ -173,6 +184,26 @@ impl Methods {
 
     pub fn mentions(&self, provider: &str) -> bool {
         self.names.keys().any(|name| contains(name, provider))
+    }
+
+    /// Each name that belongs to a provider with a built-in adapter other than Stripe's, with that adapter.
+    pub(super) fn recognised(&self) -> impl Iterator<Item = (&str, &'static str)> {
+        self.names.keys().filter_map(|name| {
+            let ids = self.sampled_ids.get(name).map(Vec::as_slice);
+            Some((name.as_str(), recognise(name, ids.unwrap_or_default())?))
+        })
+    }
+
+    /// Whether the names tell providers apart: one names a known provider, and no other method has provider ids.
+    fn names_known_providers(&self) -> bool {
+        let mut with_ids = self.sampled_ids.iter().filter(|(_, ids)| !ids.is_empty());
+        self.names.keys().any(|name| recognise(name, &[]).is_some())
+            && with_ids.all(|(name, ids)| recognise(name, ids).is_some())
+    }
+
+    /// Whether the names are read from another table.
+    pub(super) fn is_in_parent(&self) -> bool {
+        self.name_sql.contains("SELECT")
     }
 
     pub(super) fn name_sql(&self) -> &str {
@@ -192,7 +223,7 @@ impl Methods {
     }
 
     /// The names of the methods that go to this provider.
-    fn of_provider(&self, provider: &str) -> BTreeSet<&str> {
+    pub(super) fn of_provider(&self, provider: &str) -> BTreeSet<&str> {
         let keyword = self.keyword(provider);
         let with_ids = || self.names.iter().filter(|(_, with_id)| **with_id > 0);
         let ids_decide = match self.ids {

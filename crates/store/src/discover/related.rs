@@ -26,6 +26,8 @@ pub struct Related {
     /// Whether the provider's ids were recognised by their values. They are Stripe's then.
     pub has_stripe_ids: bool,
     pub methods: Option<Methods>,
+    /// The adapter of the provider that the ids show, where no column names the provider.
+    pub only_provider: Option<&'static str>,
     pub order: Option<Order>,
     /// Set where the payment row is written only after the customer has paid.
     pub unpaid_orders: Option<UnpaidOrders>,
@@ -135,6 +137,10 @@ impl PgStore {
                 None => drop(payments.remove("provider")),
             }
         }
+        found.related.only_provider = match methods {
+            None if !has_stripe_ids => self.find_only_provider(found).await,
+            None | Some(_) => None,
+        };
         found.related.methods = methods;
     }
 

@@ -2,7 +2,7 @@
 
 use super::file::MOST_ITEMS;
 use super::{Case, Charge};
-use payments::evidence::{Absence, Evidence, LookupOutcome, Observed};
+use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Observed};
 use payments::ids::RecordId;
 
 impl Case {
@@ -43,10 +43,11 @@ impl Case {
                         asked_at: Some(evidence.started_at),
                         ..Charge::from(one)
                     };
-                    match charges
-                        .iter_mut()
-                        .find(|known| known.provider_ref == charge.provider_ref)
-                    {
+                    let position = charges
+                        .iter()
+                        .position(|known| known.provider_ref == charge.provider_ref)
+                        .or_else(|| charges.iter().position(|known| is_renamed(known, &charge)));
+                    match position.and_then(|position| charges.get_mut(position)) {
                         // Two keys of one order may have seen it, the one long before the other.
                         Some(known) if known.asked_at > charge.asked_at => {}
                         Some(known) => *known = charge,
@@ -67,6 +68,18 @@ impl Case {
             | LookupOutcome::Unreachable { .. } => {}
         }
     }
+}
+
+/// Whether two look-ups saw one charge before and after it got its id. Until it is paid, some providers
+/// name a payment only by our reference, which stays as an alias.
+fn is_renamed(one: &Charge, other: &Charge) -> bool {
+    let became = |earlier: &Charge, later: &Charge| {
+        earlier.asked_at < later.asked_at
+            && earlier.aliases.is_empty()
+            && matches!(earlier.class, Some(Class::Open | Class::Pending))
+            && earlier.provider_ref.as_ref().is_some_and(|id| later.is(id))
+    };
+    became(one, other) || became(other, one)
 }
 
 impl From<&Observed> for Charge {
@@ -96,6 +109,14 @@ impl From<&Observed> for Charge {
                 .collect(),
             dispute: seen.details.dispute,
             other_payer: false,
+            caveats: seen
+                .details
+                .caveats
+                .iter()
+                .take(MOST_ITEMS)
+                .cloned()
+                .collect(),
+            refund_visibility: seen.details.refund_visibility,
         }
     }
 }

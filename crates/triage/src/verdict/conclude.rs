@@ -8,8 +8,8 @@ use super::charge_state::{ChargeState, Source};
 use super::next::Need;
 use super::same_purchase::{Proof, Relation, is_verification, relation};
 use super::{
-    Cause, Confidence, Note, Verdict, calibration, contradictions, findings, labels, not_queried,
-    note, other_method, unattributed,
+    Cause, Confidence, Note, Verdict, calibration, caveats, contradictions, findings, labels,
+    not_queried, note, other_method, unattributed,
 };
 use crate::case::MAY_BE_FOREIGN;
 use crate::case::{AttemptState, PaymentRow};
@@ -173,6 +173,7 @@ pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
     other_method::weigh(purchase, &mut one);
     unattributed::weigh(books, purchase, &mut one);
     calibration::weigh(books, purchase, &mut one);
+    caveats::weigh(purchase, &mut one);
     one
 }
 

@@ -24,6 +24,13 @@ pub(super) fn charge(one: &Placed<'_>) -> String {
     };
     let became = match seen.state {
         ChargeState::Taken if seen.returned > 0 => "was captured and partly refunded",
+        ChargeState::Taken
+            if seen
+                .charge
+                .is_some_and(|row| !row.refund_visibility.is_shown()) =>
+        {
+            "was captured"
+        }
         ChargeState::Taken => "was captured and is not refunded",
         ChargeState::Refunding => "was captured, and a refund is in progress",
         ChargeState::Disputed => "was captured, and the customer disputes it with the bank",

@@ -3,7 +3,7 @@
 use super::books::{Books, Purchase};
 use super::conclude::One;
 use super::next::Need;
-use super::{Confidence, Verdict};
+use super::{Confidence, Next, Verdict};
 use crate::case::Case;
 use payments::ids::RecordId;
 
@@ -17,6 +17,10 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
     let mine = |id: &&RecordId| {
         purchase.keys.contains(id) || books.purchases.iter().all(|other| !other.keys.contains(id))
     };
+    let can_resume = |id: &RecordId| {
+        let mut steps = case.steps.iter();
+        steps.any(|step| step.is_of(id) && step.next == Some(Next::Resume))
+    };
     if case.not_asked.iter().any(|id| mine(&id)) {
         one.at_most(Confidence::Medium);
         match one.verdict {
@@ -25,6 +29,8 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
                 one.note = None;
                 one.needs.insert(Need::Lookup);
             }
+            // A list may lag for hours. The recovery table does not wait for it, so neither does the answer.
+            Verdict::PaidNotRecorded if case.not_asked.iter().filter(mine).all(can_resume) => {}
             Verdict::PaidNotRecorded => {
                 one.needs.insert(Need::Lookup);
             }

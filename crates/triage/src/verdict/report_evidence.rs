@@ -24,9 +24,12 @@ pub fn report_evidence(
     now: Instant,
 ) -> Option<Evidence> {
     let settled = settled(case, &Names::new(case));
-    let lines = settled
-        .values()
-        .map(|lines| observed(lines, query, provider, mode));
+    let lines = settled.values().map(|lines| {
+        Some(under_earlier_name(
+            observed(lines, query, provider, mode)?,
+            case,
+        ))
+    });
     let lines: Vec<Observed> = lines.collect::<Option<_>>()?;
     let has_line = |id: &ProviderRef| lines.iter().any(|hit| hit.is(id));
     let events = case
@@ -80,6 +83,20 @@ pub fn report_evidence(
         steps,
         disputed: None,
     })
+}
+
+/// Keeps the main id that an earlier look-up gave the charge. A line is read under whichever of its ids is
+/// known, and an approver's look-up has to name the same charge as the plan.
+fn under_earlier_name(mut hit: Observed, case: &Case) -> Observed {
+    let is_listed = |id: &ProviderRef| {
+        let mut charges = case.charges.iter().flatten();
+        charges.any(|one| one.provider_ref.as_ref() == Some(id) && one.is(&hit.provider_ref))
+    };
+    let earlier = hit.aliases.iter().position(is_listed);
+    if let Some(alias) = earlier.and_then(|position| hit.aliases.get_mut(position)) {
+        std::mem::swap(alias, &mut hit.provider_ref);
+    }
+    hit
 }
 
 /// A charge for each event that says money was taken. It is final only while all other events of the charge lead up to

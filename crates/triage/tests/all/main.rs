@@ -7,6 +7,8 @@ mod case_file;
 #[cfg(test)]
 mod case_masked;
 #[cfg(test)]
+mod caveats;
+#[cfg(test)]
 mod lanes;
 #[cfg(test)]
 mod not_queried;

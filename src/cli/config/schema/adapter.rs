@@ -1,7 +1,8 @@
 //! The keys of an adapter file, which `crates/provider/src/file.rs` reads.
 
 use super::Shape::{
-    self, Boolean, Duration, Integer, Pointer, Pointers, Scalars, Table, Tables, Text, Texts,
+    self, Boolean, Duration, Integer, OneOrMore, Pointer, Pointers, Scalars, Table, Tables, Text,
+    Texts,
 };
 use super::{Key, key};
 
@@ -20,6 +21,18 @@ pub(super) fn keys() -> Vec<Key> {
         )
         .default_is("`base_url` of `[providers.NAME]`"),
         key(
+            "live_urls",
+            Texts,
+            "The addresses at which the provider has live payments. They give the mode where \
+             neither charge nor key does.",
+        ),
+        key(
+            "test_urls",
+            Texts,
+            "The addresses at which it has test payments.",
+        ),
+        key("timeout", Duration, "The timeout of one request.").default("10s"),
+        key(
             "amounts",
             Shape::choice(&["minor", "decimal"]),
             "How the provider writes EUR 19.34: `minor` is 1934, and `decimal` is \
@@ -33,6 +46,23 @@ pub(super) fn keys() -> Vec<Key> {
              from ISO 4217.",
         )
         .default_is("ISO 4217"),
+        key(
+            "currency",
+            Text,
+            "The currency of all charges, for a provider whose responses name none.",
+        ),
+        key(
+            "utc_offset",
+            Text,
+            "The zone of times that name none, such as `\"+07:00\"`.",
+        ),
+        key(
+            "fees",
+            Shape::choice(&["separate", "in_captured"]),
+            "With `in_captured`, what the captured amount has above `fields.amount` is a fee that \
+             the customer paid.",
+        )
+        .default("separate"),
         key(
             "key_encoding",
             Shape::choice(&["raw", "quoted"]),
@@ -52,6 +82,21 @@ pub(super) fn keys() -> Vec<Key> {
         )
         .default("0s"),
         key(
+            "decline_final_after",
+            Duration,
+            "How long a declined charge may still succeed. After that and `settle`, it ends its \
+             payment even if no look-up is complete.",
+        )
+        .default_is("a decline needs a complete look-up"),
+        key(
+            "escalate_after",
+            Duration,
+            "How long after the last possible attempt a charge that is not final is escalated. \
+             With it, an unknown status and a \"not found\" that cannot become proof are \
+             escalated too.",
+        )
+        .default_is("waiting has no end"),
+        key(
             "uncaptured",
             Shape::choice(&["falls_off", "counts_as_refunded"]),
             "How the provider reports the part of an authorisation that was never captured.",
@@ -63,6 +108,18 @@ pub(super) fn keys() -> Vec<Key> {
             "The provider's own message in an error response, which is shown to the \
              operator.",
         ),
+        key(
+            "error_code",
+            Pointer,
+            "The provider's own error code, which is shown with its message.",
+        ),
+        key(
+            "success",
+            Tables(success()),
+            "The forms of a usable response. Any other response with status 200 is an error.",
+        )
+        .default_is("every response with status 200"),
+        key("limits", Table(limits()), "What the provider cannot show."),
         key(
             "account_header",
             Text,
@@ -93,8 +150,8 @@ pub(super) fn keys() -> Vec<Key> {
     keys.extend([
         key(
             "not_found",
-            Table(not_found()),
-            "The response that means that an object does not exist. Any other 404 may be a \
+            OneOrMore(not_found()),
+            "The responses that mean that an object does not exist. Any other 404 may be a \
              missing route, and proves nothing.",
         ),
         key(
@@ -138,6 +195,32 @@ fn auth() -> Vec<Key> {
             "The environment variable that holds the secret.",
         )
         .required(),
+        key(
+            "scheme",
+            Shape::choice(&[
+                "header",
+                "basic",
+                "paypal",
+                "airwallex",
+                "vnpay",
+                "momo",
+                "zalopay",
+            ]),
+            "`header` sends the secret in a header, and `basic` as HTTP Basic. The others select \
+             that provider's fixed login or signed status query.",
+        )
+        .default("header"),
+        key(
+            "user_env",
+            Text,
+            "The environment variable that holds the second credential. With `basic` and without \
+             it, the secret is the user name.",
+        ),
+        key(
+            "user_header",
+            Text,
+            "The header that carries the second credential.",
+        ),
         key("header", Text, "The header that carries the secret.").default("Authorization"),
         key(
             "prefix",
@@ -151,6 +234,101 @@ fn auth() -> Vec<Key> {
         ),
         key("live", Texts, "The prefixes of keys for live mode."),
         key("test", Texts, "The prefixes of keys for test mode."),
+        key(
+            "warning",
+            Text,
+            "A sentence for `unstuck doctor` on what else the key can do, if it is not read-only.",
+        ),
+    ]
+}
+
+fn success() -> Vec<Key> {
+    vec![
+        key(
+            "when",
+            Shape::map("POINTER", Scalars),
+            "The value that each field must have, as in `[[state]]`.",
+        )
+        .required(),
+    ]
+}
+
+fn limits() -> Vec<Key> {
+    vec![
+        key(
+            "paid",
+            Text,
+            "A sentence that is added to every answer with a successful charge.",
+        ),
+        key(
+            "not_found",
+            Text,
+            "A sentence that is added when nothing is found.",
+        ),
+        key(
+            "refunds",
+            Shape::choice(&["shown", "hidden"]),
+            "With `hidden`, a refunded charge looks paid. An unrecorded or double charge then has \
+             at most MEDIUM confidence, and no refund is recommended.",
+        )
+        .default("shown"),
+    ]
+}
+
+fn follow_up() -> Vec<Key> {
+    vec![
+        key(
+            "lists",
+            Shape::choice(&["refunds", "disputes"]),
+            "If a request for `refunds` fails, the charge is no evidence. If one for `disputes` \
+             fails, the answer says so.",
+        )
+        .required(),
+        key(
+            "path",
+            Text,
+            "The path and query, with `{provider_ref}` for the id.",
+        )
+        .required(),
+        key("id", Pointer, "The id to send.").default_is("the object's own"),
+        key("items", Pointer, "The list in the response.").required(),
+        key(
+            "refers_to",
+            Pointer,
+            "The field in which each item must repeat that id.",
+        ),
+        key(
+            "more",
+            Pointer,
+            "The boolean that says whether more pages follow. The request counts as failed unless \
+             it is false.",
+        ),
+    ]
+}
+
+fn refund_list() -> Vec<Key> {
+    vec![
+        key(
+            "items",
+            Pointer,
+            "The list of refunds in the object, or `/follow_up`.",
+        )
+        .required(),
+        key("id", Pointer, "The id of a refund."),
+        key("amount", Pointer, "The amount of a refund.").required(),
+        key("status", Pointer, "The status of a refund.").required(),
+        key(
+            "succeeded",
+            Texts,
+            "The statuses of refunds that are added up.",
+        )
+        .required(),
+        key(
+            "failed",
+            Texts,
+            "The statuses of refunds that are ignored. Any other status means that a refund is in \
+             progress.",
+        ),
     ]
 }
 
@@ -181,6 +359,17 @@ fn object() -> Vec<Key> {
             Table(related_list()),
             "The request that lists the disputes of this object.",
         ),
+        key(
+            "follow_up",
+            Table(follow_up()),
+            "A second GET for each successful charge. Fields and states find its list at \
+             `/follow_up`.",
+        ),
+        key(
+            "refund_list",
+            Table(refund_list()),
+            "The refunds to add up, for a provider that reports no total.",
+        ),
     ]
 }
 
@@ -189,7 +378,8 @@ fn named_object() -> Vec<Key> {
         key(
             "prefixes",
             Texts,
-            "The prefixes of this object's ids. The main object takes every other id.",
+            "The prefixes of this object's ids. The main object takes every other id. \
+             With an empty list, the object is tried for ids that the main one does not know.",
         )
         .required(),
         key(
@@ -225,7 +415,13 @@ fn fields() -> Vec<Key> {
         ),
         key("status", Pointer, "The status.").required(),
         key("amount", Pointer, "The amount.").required(),
-        key("currency", Pointer, "The currency code.").required(),
+        key("currency", Pointer, "The currency code.").default_is("the top-level `currency`"),
+        key(
+            "placeholder_id",
+            Text,
+            "The value of `ref` that means that there is no id yet. The first alias then names \
+             the charge.",
+        ),
         key(
             "reference",
             Pointer,
@@ -242,11 +438,18 @@ fn fields() -> Vec<Key> {
             "The idempotency key that your service sent.",
         ),
         key("captured", Pointer, "The captured amount."),
+        key(
+            "paid",
+            Pointer,
+            "The captured amount, in a field that also has a value while nothing is captured. It \
+             counts only for a charge that took money.",
+        ),
         key("refunded", Pointer, "The refunded amount."),
         key(
             "created",
             Pointer,
-            "The time of creation, in Unix seconds or RFC 3339. A list by time needs it.",
+            "The time of creation, in Unix seconds, RFC 3339, or local time with `utc_offset`. \
+             A list by time needs it.",
         ),
         key(
             "live",
@@ -293,7 +496,8 @@ fn status() -> Vec<Key> {
 }
 
 fn state() -> Vec<Key> {
-    let classes = status().iter().map(|class| class.name).collect();
+    let classes = status().into_iter().map(|class| class.name);
+    let classes = classes.chain(["unrecognised"]).collect();
     vec![
         key(
             "class",
@@ -305,9 +509,15 @@ fn state() -> Vec<Key> {
             "when",
             Shape::map("POINTER", Scalars),
             "The value that each field must have. A list gives alternatives. `*` stands for \
-             every item in a pointer, and for anything but null as a value.",
+             every item in a pointer, and for anything but null as a value. `\"T0*\"` matches \
+             by prefix, and `\">0\"` any positive number.",
         )
         .required(),
+        key(
+            "label",
+            Text,
+            "The text that is shown in place of the provider's status.",
+        ),
     ]
 }
 
@@ -336,14 +546,24 @@ fn not_found() -> Vec<Key> {
             "pointer",
             Pointer,
             "The field of the response that has the error code.",
-        )
-        .required(),
+        ),
         key(
             "value",
             Text,
             "The error code that means that the object does not exist.",
+        ),
+        key(
+            "empty",
+            Boolean,
+            "Matches a response without content, in place of `pointer` and `value`.",
         )
-        .required(),
+        .default(false),
+        key(
+            "proof",
+            Boolean,
+            "Set it to `false` if the provider may give this response for a payment that exists.",
+        )
+        .default(true),
     ]
 }
 
@@ -360,9 +580,8 @@ fn look_up() -> Vec<Key> {
             Text,
             "The path and query. It may use `{provider_ref}`, `{provider_key}`, `{payment}` \
              and `{order}`, and the times `{from}` and `{to}` or `{from_rfc3339}` and \
-             `{to_rfc3339}`.",
-        )
-        .required(),
+             `{to_rfc3339}`. Every look-up needs it, except a signed status query.",
+        ),
         key(
             "match",
             Shape::choice(&["ref", "key", "reference", "order", "any"]),
@@ -378,8 +597,34 @@ fn look_up() -> Vec<Key> {
         key(
             "items",
             Pointer,
-            "The list in the response. It is required with `answer = \"list\"`.",
+            "The list in the response. It is required with `answer = \"list\"`. With a `*`, \
+             it is a list within each item of another, which is then at `/parent`.",
         ),
+        key(
+            "item",
+            Pointer,
+            "The object in a response with `answer = \"one\"`.",
+        )
+        .default_is("the whole response"),
+        key(
+            "only",
+            Shape::map("POINTER", Scalars),
+            "A condition as in `[[state]]`. Items that do not meet it are left out.",
+        ),
+        key(
+            "abridged",
+            Boolean,
+            "The items lack some fields, so each one with an id of yours is read again by its own \
+             id.",
+        )
+        .default(false),
+        key(
+            "newest_first",
+            Boolean,
+            "The list by time has no filter. It is read from the newest charge back to the start \
+             of the period.",
+        )
+        .default(false),
         key(
             "consistency",
             Shape::choice(&["strong", "search"]),
@@ -395,17 +640,17 @@ fn look_up() -> Vec<Key> {
         .default_is("the main object"),
         key(
             "use",
-            Shape::choice(&["always", "if_used", "reconciliation_too"]),
+            Shape::choice(&["always", "if_used", "reconciliation_too", "lookups_only"]),
             "`if_used` sends it only if your database stores or links through its object. \
              `reconciliation_too` always sends it, and makes it the list for live \
-             reconciliation.",
+             reconciliation. `lookups_only` keeps a lagging list out of live reconciliation.",
         )
         .default("always"),
         key(
             "values",
-            Shape::choice(&["any", "plain"]),
+            Shape::choice(&["any", "plain", "digits"]),
             "With `plain`, ids with special characters are not sent. Use it where an id \
-             becomes part of a search expression.",
+             becomes part of a search expression. With `digits`, only numbers are sent.",
         )
         .default("any"),
         key(
@@ -417,8 +662,8 @@ fn look_up() -> Vec<Key> {
         .default(false),
         key(
             "not_found",
-            Table(not_found()),
-            "The response of this look-up that means that the object does not exist.",
+            OneOrMore(not_found()),
+            "The responses of this look-up that mean that the object does not exist.",
         )
         .default_is("the top-level `[not_found]`, for one object"),
         key(
@@ -435,8 +680,9 @@ fn paging() -> Vec<Key> {
         key(
             "cursor",
             Text,
-            "A JSON pointer to the next page's cursor, or `last_ref` for the id of the \
-             page's last item.",
+            "A JSON pointer to the next page's cursor, `last_ref` for the id of the \
+             page's last item, `offset` for the number of items so far, or `page` for a page \
+             number.",
         )
         .required(),
         key(
@@ -451,6 +697,25 @@ fn paging() -> Vec<Key> {
             "The boolean that says whether more pages follow. `last_ref` requires it.",
         )
         .default_is("a cursor means that there is more"),
+        key(
+            "link",
+            Boolean,
+            "The cursor is the next page's address. Only `parameter` is taken from it.",
+        )
+        .default(false),
+        key(
+            "total",
+            Pointer,
+            "The number of all items for `offset`, or of all pages for `page`.",
+        ),
+        key(
+            "size",
+            Integer,
+            "The number of items on a full page. Without `total` and `more`, a shorter page is \
+             the last.",
+        )
+        .default_is("an empty page is the last"),
+        key("first", Integer, "The number of the first page.").default(1),
     ]
 }
 

@@ -188,6 +188,39 @@ fn provider() -> Vec<Key> {
         )
         .default_is("the adapter's"),
         key(
+            "user_env",
+            Text,
+            "The environment variable that holds the second credential, such as a client id or a \
+             merchant code.",
+        )
+        .default_is("the adapter's"),
+        key(
+            "reference",
+            Shape::choice(&["order_code", "order", "reference", "payment", "key"]),
+            "Which of your ids your service sends as the provider's reference. The values are the \
+             keys of `links`.",
+        )
+        .default("payment"),
+        key(
+            "timeout",
+            Duration,
+            "The timeout of one request to the provider.",
+        )
+        .default_is("the adapter's"),
+        key(
+            "escalate_after",
+            Duration,
+            "How long after the last possible attempt a charge that is not final is escalated. \
+             With it, an unknown status and a \"not found\" that cannot become proof are \
+             escalated too.",
+        )
+        .default_is("the adapter's"),
+        key(
+            "list_parameters",
+            Shape::map("NAME", Text),
+            "Extra query parameters for the provider's lists, such as a location or a profile.",
+        ),
+        key(
             "key_retention",
             Duration,
             "How long the provider remembers an idempotency key. Without it, unstuck never \

@@ -115,6 +115,10 @@ fn value(shape: &Shape, definitions: &mut Definitions) -> Value {
         Shape::Rows => any_of(&[row(), list_of(&row())]),
         Shape::Table(keys) => table(keys, definitions),
         Shape::Tables(keys) => list_of(&table(keys, definitions)),
+        Shape::OneOrMore(keys) => {
+            let one = table(keys, definitions);
+            any_of(&[one.clone(), list_of(&one)])
+        }
         Shape::Relation(keys) => {
             let mut schema = table(keys, definitions);
             let is_same_row = json!({ "properties": { "from": { "const": SAME_ROW } } });

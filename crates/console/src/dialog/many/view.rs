@@ -179,7 +179,7 @@ fn terms(world: &World, request: BulkRequest, plan: &BulkPlan) -> Vec<Line> {
     let wording = plan.plans().first().map(Plan::wording);
     let (each, stops) = match request {
         BulkRequest::LookUp => (
-            "GET requests only, at most 2 per second; stores the result".to_owned(),
+            "read-only queries, at most 2 per second; stores the result".to_owned(),
             "3 look-ups without a response, a database refusal or outage, or Esc".to_owned(),
         ),
         BulkRequest::Adopt => {

@@ -116,11 +116,16 @@ fn charge_line(hit: &Observed, detail: &RecordDetail) -> Line {
         }
         ChargeOwner::Unnamed => "may be ours: has no identifying reference".to_owned(),
     };
+    let no_refund = if hit.details.refund_visibility.is_shown() {
+        "not refunded"
+    } else {
+        "refunds NOT KNOWN"
+    };
     let back = hit
         .money
         .refunded
         .filter(|m| *m != 0)
-        .map_or("not refunded", |_| "REFUNDED");
+        .map_or(no_refund, |_| "REFUNDED");
     let (name, class, raw, money) = (&hit.provider_ref, hit.class, &hit.raw, hit.money());
     Line::plain(
         safe_value(&format!(

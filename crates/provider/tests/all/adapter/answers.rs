@@ -196,7 +196,7 @@ async fn hostile_words_are_carried_as_they_are_and_never_into_reasons() {
 
 #[tokio::test]
 async fn decimal_amounts_follow_their_currency() {
-    let decimal = include_str!("../../../src/lab.toml")
+    let decimal = include_str!("../../../src/adapters/lab.toml")
         .replace("amounts = \"minor\"", "amounts = \"decimal\"");
     for (amount, currency, minor) in [
         ("\"19.34\"", "EUR", 1934),

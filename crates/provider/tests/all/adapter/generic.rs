@@ -198,7 +198,7 @@ fn only_an_optional_look_up_can_be_declared_strong() {
     let mut stripe = built_in("stripe").unwrap();
     assert!(stripe.declare(Filter::Key, Guarantee::Strong).is_err());
 
-    let strong_and_optional = include_str!("../../../src/generic.toml")
+    let strong_and_optional = include_str!("../../../src/adapters/generic.toml")
         .replace("\"search\"\noptional", "\"strong\"\noptional");
     let mistakes = read_adapter(&strong_and_optional).unwrap_err();
     assert!(format!("{mistakes:?}").contains("can be optional"));

@@ -103,7 +103,7 @@ async fn a_list_must_say_that_it_is_whole() {
 
 #[tokio::test]
 async fn without_declared_paging_nothing_found_is_not_proof() {
-    let unpaged = include_str!("../../../src/lab.toml")
+    let unpaged = include_str!("../../../src/adapters/lab.toml")
         .replace("[lookup.paging]\nmore = \"/has_more\"\ncursor = \"last_ref\"\nparameter = \"starting_after\"\n", "");
     let server = Server::start(|_| json(200, page(&[], "false"))).await;
     let evidence = ask(read_adapter(&unpaged).unwrap(), &server, &by_key()).await;
@@ -118,7 +118,7 @@ async fn without_declared_paging_nothing_found_is_not_proof() {
 
 #[tokio::test]
 async fn cursors_of_the_answer_are_encoded() {
-    let cursor = include_str!("../../../src/generic.toml");
+    let cursor = include_str!("../../../src/adapters/generic.toml");
     let adapter = read_adapter(&cursor.replace("[auth]", "[x]").replace("[x]\nenv = \"UNSTUCK_PROVIDER_KEY\"\nheader = \"Authorization\"\nprefix = \"Bearer \"\nrefuse = [\"sk_live_\"]\n", "")).unwrap();
     let server = Server::start(|target| {
         if target.contains("cursor=") {

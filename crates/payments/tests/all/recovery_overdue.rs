@@ -1,0 +1,107 @@
+//! With `escalate_after`, every wait for the provider has an end.
+
+use payments::evidence::{Absence, Class, Evidence, LookupOutcome};
+use payments::ids::Holder;
+use payments::policy::{Policy, ProviderTerms};
+use payments::recovery::{Step, next_step};
+use payments::samples::{asked, found, hit, nothing, now, stuck, terms};
+use payments::time::Seconds;
+
+/// The step for a payment whose last possible attempt was 1,200 seconds ago.
+fn step(evidence: Evidence, settle: u64, escalate_after: Option<u64>) -> String {
+    let terms = ProviderTerms {
+        settle: Seconds(settle),
+        escalate_after: escalate_after.map(Seconds),
+        ..terms()
+    };
+    let me = Holder::new("operator:dana");
+    let decision = next_step(
+        &stuck(),
+        &[evidence],
+        &[],
+        &me,
+        &Policy::default(),
+        &terms,
+        now(),
+    );
+    let row = decision.row;
+    if let Step::Wait { why, .. } = &decision.step {
+        format!("{row} wait: {why}")
+    } else if let Step::Refuse(refusal) = &decision.step {
+        format!("{row} refuse: {}", refusal.why)
+    } else {
+        format!("{row} other")
+    }
+}
+
+#[test]
+fn waiting_ends_when_time_cannot_help() {
+    let charge = |class| found(5, vec![hit("ch_1", class)]);
+    let unproven = || {
+        let (absence, why) = (Absence::MayHaveMissed, "the date may be wrong".to_owned());
+        asked(5, LookupOutcome::NotFound { absence, why })
+    };
+    let mut without_amount = hit("ch_1", Class::Pending);
+    without_amount.money.amount = 0;
+    for (evidence, settle, limit, start, part) in [
+        (
+            charge(Class::Pending),
+            60,
+            Some(3_600),
+            "12 wait",
+            "escalate it",
+        ),
+        (
+            charge(Class::Pending),
+            60,
+            Some(600),
+            "12 refuse",
+            "should have been final",
+        ),
+        (charge(Class::Pending), 60, None, "12 wait", "not final"),
+        (
+            found(5, vec![without_amount]),
+            60,
+            Some(3_600),
+            "12 wait",
+            "not final",
+        ),
+        (
+            charge(Class::Unrecognised),
+            60,
+            Some(3_600),
+            "12 refuse",
+            "NOT KNOWN",
+        ),
+        (
+            charge(Class::Failed),
+            3_600,
+            Some(600),
+            "13 wait",
+            "was declined",
+        ),
+        (charge(Class::Succeeded), 60, Some(600), "10 other", ""),
+        (
+            unproven(),
+            60,
+            Some(3_600),
+            "15 refuse",
+            "the date may be wrong",
+        ),
+        (
+            unproven(),
+            3_600,
+            Some(600),
+            "15 wait",
+            "If nothing is found by",
+        ),
+        (unproven(), 60, None, "15 wait", "can miss a charge"),
+        (nothing(5), 60, Some(600), "15 wait", "A second look-up"),
+    ] {
+        let step = step(evidence, settle, limit);
+        assert!(
+            step.starts_with(start) && step.contains(part),
+            "{start}, {part}: {step}"
+        );
+    }
+}

@@ -1,0 +1,105 @@
+//! Completes a charge whose first response is not the whole truth: an abridged item of a list, or a
+//! charge whose refunds or disputes need a request of their own.
+
+use payments::evidence::LookupStep;
+use payments::ids::ProviderRef;
+use payments::query::Query;
+
+use super::super::json::Json;
+use super::super::object::{FollowUp, Topic};
+use super::super::read::{self, Charge};
+use super::follow::target;
+use super::{Asking, Expectation, Rest, silent};
+use crate::template::Values;
+
+/// The field of a charge under which its fields and states find the list of the follow-up.
+const FOLLOW_UP: &str = "follow_up";
+
+impl Asking<'_> {
+    /// Replaces an abridged item by the whole object. One without an id of ours stays as it is,
+    /// because it can never decide a payment.
+    pub(super) async fn reread(
+        &self,
+        listed: Charge,
+        query: &Query,
+        steps: &mut Vec<LookupStep>,
+    ) -> Result<Charge, Rest> {
+        let Some(id) = &listed.own_id else {
+            return Ok(listed);
+        };
+        let whole = match self.known.values().find(|one| one.refs.contains(id)) {
+            Some(known) => Some(known.clone()),
+            None if listed.carries_an_id_of(query) => self.by_id(id, steps).await?,
+            None => return Ok(listed),
+        };
+        let unknown = || {
+            silent(format!(
+                "the provider lists {id}, but does not know that id"
+            ))
+        };
+        Ok(whole.ok_or_else(unknown)?.joined_with(&listed))
+    }
+
+    /// Sends the follow-up request of a successful charge, and reads the charge again with its result.
+    pub(super) async fn with_follow_up(
+        &self,
+        mut charge: Charge,
+        steps: &mut Vec<LookupStep>,
+    ) -> Charge {
+        let object = self.adapter.object(&charge.object);
+        let Some((follow_up, json)) = object.follow_up.as_ref().zip(charge.source.take()) else {
+            return charge;
+        };
+        let named = follow_up.id.as_ref().and_then(|at| json.at(at)?.scalar());
+        let id = named.map(ProviderRef::new).or(charge.own_id.clone());
+        let why = match self.follow_up_list(follow_up, id, steps).await {
+            Ok(list) => {
+                let json = json.with_member(FOLLOW_UP, list);
+                let mut whole = read::charge(self.adapter, object, &json);
+                whole.source = None;
+                return whole.joined_with(&charge);
+            }
+            Err(why) => why,
+        };
+        match (follow_up.topic, &mut charge.whole) {
+            (Topic::Refunds, whole) => {
+                *whole = Err(format!("the charge's refunds could not be read ({why})"));
+            }
+            (Topic::Disputes, Ok(whole)) => whole.details.caveats.push(format!(
+                "The disputes of {} could not be read ({why}).",
+                whole.provider_ref
+            )),
+            (Topic::Disputes, Err(_)) => {}
+        }
+        charge
+    }
+
+    async fn follow_up_list(
+        &self,
+        follow_up: &FollowUp,
+        id: Option<ProviderRef>,
+        steps: &mut Vec<LookupStep>,
+    ) -> Result<Json, String> {
+        const NO_ID: &str = "the charge has no id that the request can carry";
+        let id = id.ok_or(NO_ID)?;
+        let target = target(&follow_up.path, &id, Values::Any).map_err(|_| NO_ID)?;
+        let json = match self.request(Expectation::default(), &target, steps).await {
+            Err(Rest::Silent { why, .. }) => return Err(why),
+            response => response.ok().flatten().unwrap_or(Json::Null),
+        };
+        let Some(Json::List(items)) = json.at(&follow_up.items) else {
+            return Err("the response has no list where the adapter expects one".to_owned());
+        };
+        if let Some(more) = &follow_up.more
+            && json.at(more) != Some(&Json::Truth(false))
+        {
+            return Err("the list may have more than one page".to_owned());
+        }
+        if let Some(at) = &follow_up.refers_to
+            && (items.iter()).any(|item| item.at(at).and_then(Json::scalar) != Some(id.as_str()))
+        {
+            return Err("the list has entries of other charges".to_owned());
+        }
+        Ok(Json::List(items.clone()))
+    }
+}

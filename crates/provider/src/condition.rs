@@ -1,0 +1,42 @@
+//! Conditions on the fields of a response, as an adapter writes them in `when`.
+
+use super::json::{Json, Pointer};
+
+/// Holds if every pointer has one of its listed values.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Condition(pub Vec<(Pointer, Vec<Wanted>)>);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Wanted {
+    /// Anything but null.
+    Any,
+    /// A number above zero, which may be written as a string.
+    Positive,
+    /// A string that begins with this text.
+    Prefix(String),
+    /// Exactly this string, number or boolean.
+    Value(Json),
+}
+
+impl Condition {
+    pub fn holds(&self, json: &Json) -> bool {
+        self.0.iter().all(|(at, listed)| {
+            let mut values = json.all(at).into_iter();
+            values.any(|found| listed.iter().any(|wanted| wanted.matches(found)))
+        })
+    }
+}
+
+impl Wanted {
+    fn matches(&self, found: &Json) -> bool {
+        match self {
+            Self::Any => true,
+            Self::Positive => found.scalar().is_some_and(|text| {
+                text.bytes().all(|b| b.is_ascii_digit() || b == b'.')
+                    && text.bytes().any(|b| matches!(b, b'1'..=b'9'))
+            }),
+            Self::Prefix(prefix) => found.scalar().is_some_and(|text| text.starts_with(prefix)),
+            Self::Value(value) => value == found,
+        }
+    }
+}

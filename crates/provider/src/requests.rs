@@ -1,0 +1,40 @@
+//! Lists every request that an adapter can cause, for `unstuck doctor`.
+
+use super::adapter::Adapter;
+use super::auth::Scheme;
+use super::fixed::StatusQuery;
+
+impl Adapter {
+    /// Returns the method and the path of each request once. A list may also get its paging parameter.
+    pub fn requests(&self) -> Vec<String> {
+        let mut requests = Vec::new();
+        match self.scheme() {
+            Scheme::Signed(query) => {
+                let ids = self.look_ups.iter().map(|look_up| &look_up.path);
+                return ids.map(|id| describe_status(query, id)).collect();
+            }
+            Scheme::Login(login) => requests.push(format!("POST {} (login)", login.path())),
+            Scheme::Header | Scheme::Basic => {}
+        }
+        let lists = self.look_ups.iter().chain(&self.sweep).chain(&self.changes);
+        let objects = std::iter::once(&self.main).chain(&self.objects);
+        let of_objects = objects.flat_map(|object| {
+            let related = object.of_charge.iter().chain(&object.disputes);
+            let follow_up = object.follow_up.iter().map(|one| &one.path);
+            related.map(|list| &list.path).chain(follow_up)
+        });
+        let events = self.events.iter().map(|events| &events.path);
+        for path in (lists.map(|one| &one.path)).chain(of_objects).chain(events) {
+            let request = format!("GET {path}");
+            if !requests.contains(&request) {
+                requests.push(request);
+            }
+        }
+        requests
+    }
+}
+
+/// Names a status query without its body, which holds a signature.
+pub fn describe_status(query: StatusQuery, reference: impl std::fmt::Display) -> String {
+    format!("POST {} (status of {reference})", query.path())
+}

@@ -1,0 +1,193 @@
+//! Recognises providers other than Stripe: by the words in a provider column, by the form of their
+//! ids, or by the name of the id's column.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Discovery;
+use super::catalogue::literal;
+use super::evidence::Certainty;
+use super::proposal::Proposal;
+use super::provider_ids::is_provider_id;
+use crate::mapping::Source;
+use crate::postgres::PgStore;
+
+/// The number of ids that are compared with the providers' forms.
+pub(super) const SAMPLED_IDS: usize = 20;
+
+/// Each built-in adapter with the text that its provider's names contain. The wallets come last,
+/// because a name such as `mollie_paypal` means a wallet that is paid through another provider.
+pub const KNOWN_PROVIDERS: &[(&str, &str)] = &[
+    ("square", "square"),
+    ("mollie", "mollie"),
+    ("razorpay", "razorpay"),
+    ("checkout", "checkoutcom"),
+    ("mercadopago", "mercadopago"),
+    ("paystack", "paystack"),
+    ("midtrans", "midtrans"),
+    ("xendit", "xendit"),
+    ("gocardless", "gocardless"),
+    ("airwallex", "airwallex"),
+    ("payos", "payos"),
+    ("vnpay", "vnpay"),
+    ("paypal", "paypal"),
+    ("zalopay", "zalopay"),
+    ("momo", "momo"),
+];
+
+/// A name with one of these is another provider's, whatever else it contains. MTN's wallet is also called MoMo.
+const OTHERS: &[&str] = &["stripe", "adyen", "braintree", "mtn", "squarespace"];
+
+fn by_name(name: &str) -> Option<&'static str> {
+    let mut name = name.to_ascii_lowercase();
+    name.retain(|c| c.is_ascii_alphanumeric());
+    let mut known = KNOWN_PROVIDERS.iter();
+    let (adapter, _) = known.find(|(_, part)| name.contains(part))?;
+    (!OTHERS.iter().any(|other| name.contains(other))).then_some(*adapter)
+}
+
+/// The provider whose ids have this form. Plain numbers and UUIDs show nothing.
+fn by_id(id: &str) -> Option<&'static str> {
+    let is_upper = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit();
+    let has_upper = |text: &str| text.bytes().any(|b| b.is_ascii_uppercase());
+    let is_word = |text: &str| text.bytes().all(|b| b.is_ascii_alphanumeric());
+    let is_base32 = |text: &str| text.bytes().all(|b| matches!(b, b'a'..=b'z' | b'2'..=b'7'));
+    match id.split_once(['_', '-']) {
+        Some(("pr", rest)) if rest.len() == 36 && rest.matches('-').count() == 4 => Some("xendit"),
+        Some((_, rest)) if !is_word(rest) => None,
+        // Stripe's transfers also begin with tr_, and have 24 characters after it.
+        Some(("tr", rest)) if (10..=21).contains(&rest.len()) && has_upper(rest) => Some("mollie"),
+        Some(("pay" | "order", rest)) if rest.len() == 14 && has_upper(rest) => Some("razorpay"),
+        Some(("pay", rest)) if rest.len() == 26 && is_base32(rest) => Some("checkout"),
+        Some(("int", rest)) if rest.len() >= 16 => Some("airwallex"),
+        None if id.bytes().all(is_upper) && has_upper(id) => match id.len() {
+            17 if id.starts_with(|c: char| c.is_ascii_digit()) => Some("paypal"),
+            12..=16 if id.starts_with("PM0") => Some("gocardless"),
+            _ => None,
+        },
+        Some(_) | None => None,
+    }
+}
+
+/// The provider of most of these ids.
+fn by_ids(ids: &[String]) -> Option<&'static str> {
+    let found: Vec<&str> = ids.iter().filter_map(|id| by_id(id)).collect();
+    let count = |adapter: &str| found.iter().filter(|one| **one == adapter).count();
+    let mut adapters = found.iter().copied();
+    adapters.find(|adapter| count(adapter).saturating_mul(2) > ids.len())
+}
+
+/// The provider of the rows that have this method and these ids. The ids decide, because `paypal`
+/// may be a method at another provider.
+pub(super) fn recognise(name: &str, ids: &[String]) -> Option<&'static str> {
+    if ids.iter().any(|id| is_provider_id(id)) {
+        return None;
+    }
+    // PayPal's ids have no prefix, so they count for less than a name.
+    let by_form = by_ids(ids);
+    let by_prefix = by_form.filter(|adapter| *adapter != "paypal");
+    by_prefix.or_else(|| by_name(name)).or(by_form)
+}
+
+impl PgStore {
+    /// Recognises the provider of a table that has no provider column.
+    pub(super) async fn find_only_provider(&self, found: &Discovery) -> Option<&'static str> {
+        let (table, payments) = found.payments()?;
+        let id = payments.sql(table, "provider_ref")?;
+        let has_value = format!("({id})::text <> ''");
+        let rows = self
+            .read_values(table, &[id], &has_value, SAMPLED_IDS)
+            .await;
+        let ids = rows.iter().filter_map(|row| row.get(0).map(str::to_owned));
+        let column = payments.column("provider_ref").unwrap_or_default();
+        recognise(column, &ids.collect::<Vec<_>>())
+    }
+}
+
+impl Discovery {
+    /// The built-in adapters, other than Stripe's, of the providers that the payments seem to go to.
+    pub fn known_providers(&self) -> BTreeSet<&'static str> {
+        let methods = self.related.methods.iter();
+        let of_methods =
+            methods.flat_map(|methods| methods.recognised().map(|(_, adapter)| adapter));
+        of_methods.chain(self.related.only_provider).collect()
+    }
+
+    /// Makes the mapping give the rows of each known provider the name of its section.
+    ///
+    /// `main` is the provider for which the mapping was made, and keeps its rows. `section` returns
+    /// the section for an adapter and a method's name.
+    pub fn name_providers(
+        &self,
+        mapping: &mut Proposal,
+        main: Option<&str>,
+        section: impl Fn(&'static str, &str) -> String,
+    ) {
+        let (Some(methods), Some(payments)) = (&self.related.methods, &mut mapping.payments) else {
+            return;
+        };
+        let taken = main
+            .map(|main| methods.of_provider(main))
+            .unwrap_or_default();
+        let mut renamed: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for (name, adapter) in methods.recognised() {
+            let section = section(adapter, name);
+            if section != name && !taken.contains(name) && !name.contains('\\') {
+                renamed.entry(section).or_default().push(literal(name));
+            }
+        }
+        let name = methods.name_sql();
+        let otherwise = match payments.get("provider").map(|entry| &entry.source) {
+            Some(Source::Sql(sql)) => sql.as_str(),
+            // The column may be a foreign key, in which case its own values name nothing.
+            Some(Source::One(_)) if !renamed.is_empty() || methods.is_in_parent() => name,
+            Some(_) | None => return,
+        };
+        let branches = renamed.iter().map(|(section, names)| {
+            format!(
+                "WHEN {name} IN ({}) THEN {}",
+                names.join(", "),
+                literal(section)
+            )
+        });
+        let sql = match branches.collect::<Vec<_>>().join(" ").as_str() {
+            "" if methods.recognised().next().is_none() => return,
+            "" => otherwise.to_owned(),
+            branches => format!("CASE {branches} ELSE {otherwise} END"),
+        };
+        payments.set("provider", Source::Sql(sql), Certainty::Sure);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ids_decide_before_names_and_plain_ids_decide_nothing() {
+        for (name, id, expected) in [
+            ("VNPAY_QR", "14836001", Some("vnpay")),
+            ("Zalo Pay", "230512000007001", Some("zalopay")),
+            ("checkout.com", "", Some("checkout")),
+            ("checkout", "", None),
+            ("mtn_momo", "", None),
+            ("mollie_paypal", "", Some("mollie")),
+            ("paypal", "tr_7UhSN1zuXS", Some("mollie")),
+            ("paypal", "pi_3NqA8kLx02", None),
+            ("ref", "5O190127TN364715T", Some("paypal")),
+            ("ref", "order_EpMTIJM0rhOj3h", Some("razorpay")),
+            ("ref", "pay_mbabizu24mvu3mela5njyhpit4", Some("checkout")),
+            (
+                "ref",
+                "pr-6fd4595a-fbc6-4b7e-9d8a-55e1f0a20001",
+                Some("xendit"),
+            ),
+            ("ref", "PM000ABC123XYZ", Some("gocardless")),
+            ("ref", "int_hkdmr7v9rg1j58ky8re", Some("airwallex")),
+            ("ref", "pay_7001", None),
+            ("ref", "tr_1MiN3gLkdIwHu7ixNCZvFdgA", None),
+            ("ref", "12345678901234567", None),
+        ] {
+            assert_eq!(recognise(name, &[id.to_owned()]), expected, "{name} {id}");
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! What a provider cannot show reaches the verdict.
+
+use payments::evidence::{Class, RefundVisibility};
+use payments::ids::ProviderRef;
+use payments::samples::{found, hit};
+use triage::case::Case;
+use triage::verdict::{Confidence, Next, Verdict, judge};
+
+#[test]
+fn no_refund_is_recommended_where_refunds_cannot_be_seen() {
+    let text = include_str!("../../../../tests/fixtures/triage/shared/01-new-key-per-attempt.toml");
+    let mut case: Case = toml::from_str(text).expect("a case");
+    assert_eq!(judge(&case).next, Next::RefundOne);
+    let caveat = "The provider cannot show a refund.";
+    for charge in case.charges.iter_mut().flatten() {
+        charge.refund_visibility = RefundVisibility::Hidden;
+        charge.caveats.push(caveat.to_owned());
+    }
+    let is = judge(&case);
+    assert_eq!(
+        (is.verdict, is.next, is.confidence),
+        (Verdict::ChargedTwice, Next::HandOver, Confidence::Medium)
+    );
+    assert!(!is.because.concat().contains("is not refunded"));
+    assert_eq!(is.because.iter().filter(|one| *one == caveat).count(), 1);
+}
+
+#[test]
+fn a_payment_that_gets_its_id_when_it_is_paid_stays_one_charge() {
+    let unpaid = found(600, vec![hit("pay_5521", Class::Pending)]);
+    let mut charge = hit("14836001", Class::Succeeded);
+    charge.aliases.push(ProviderRef::new("pay_5521"));
+    let paid = found(5, vec![charge]);
+    let mut case = Case::default();
+    for evidence in [&unpaid, &paid, &unpaid] {
+        case.add_evidence(evidence);
+    }
+    let classes: Vec<_> = case.charges.iter().flatten().map(|one| one.class).collect();
+    assert_eq!(classes, [Some(Class::Succeeded)]);
+}

@@ -1,0 +1,87 @@
+//! What `provider`, `doctor` and the configuration say about the built-in adapters.
+
+use provider::{BUILT_IN, built_in};
+
+use super::resume::shop;
+use crate::support::command::Place;
+
+#[test]
+fn every_adapter_is_listed_printed_and_in_the_manual() {
+    let place = Place::new();
+    let listed = place.run(&["provider", "list"]).said;
+    let manual = include_str!("../../docs/providers.md");
+    for (name, text) in BUILT_IN {
+        assert!(listed.contains(&format!("\n{name} ")), "{name}: {listed}");
+        assert_eq!(place.run(&["provider", "show", name]).said, *text);
+        let is_provider = !["generic", "lab"].contains(name);
+        assert!(
+            !is_provider || manual.contains(&format!("`{name}`")),
+            "{name}"
+        );
+    }
+    let unknown = place.run(&["provider", "show", "adyen"]);
+    assert_eq!(unknown.code, 3);
+    assert!(unknown.complained.contains("paypal, square"), "{unknown:?}");
+}
+
+#[test]
+fn init_knows_only_providers_that_have_an_adapter() {
+    for (name, _) in store::discover::KNOWN_PROVIDERS {
+        assert!(built_in(name).is_some(), "{name}");
+    }
+}
+
+#[test]
+fn mistakes_in_a_providers_section_say_what_to_do() {
+    for (section, advice) in [
+        ("[providers.adyen]", "events and settlement reports"),
+        (
+            "[providers.mollie]\nuser_env = 'USER_ID'",
+            "takes no second credential",
+        ),
+        (
+            "[providers.momo]\nreference = 'invoice'",
+            "one of: order_code, order",
+        ),
+        ("[providers.momo]\ntimeout = '0s'", "between 1 second"),
+        (
+            "[providers.square]\nlist_parameters = { _method = 'POST' }",
+            "may change the method",
+        ),
+    ] {
+        let ran = Place::new().file("unstuck.toml", section).run(&["doctor"]);
+        assert!(
+            ran.code == 3 && ran.complained.contains(advice),
+            "{section}: {ran:?}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn doctor_lists_every_request_and_warns_of_keys_that_can_refund() {
+    let (_shop, gateway, place) = Box::pin(shop()).await;
+    let said = place.run(&["doctor"]).said;
+    for line in [
+        "ok  provider vnpay: can send POST /merchant_webapi/api/transaction (status of {payment})",
+        " !  provider vnpay: VNPay has no read-only key",
+        "provider vnpay: mode not known; found 1 of 1 recent paid payments",
+        "ok  provider paypal: can send POST /v1/oauth2/token (login)",
+        "provider paypal: mode not known; found 1 of 1 recent paid payments",
+    ] {
+        assert!(said.contains(line), "{line} in\n{said}");
+    }
+    for request in gateway.take_requests() {
+        let words: Vec<&str> = request.split(' ').take(2).collect();
+        let route = words.join(" ").replace("CAPTURE1", "{provider_ref}");
+        let route = route.replace("ORDER1", "{provider_ref}");
+        assert!(
+            said.contains(&format!("can send {route}")),
+            "{route} in\n{said}"
+        );
+    }
+    let said = place.with("TERMINAL", "").run(&["doctor"]).said;
+    assert!(
+        said.contains("TERMINAL must hold the terminal code"),
+        "{said}"
+    );
+}
