@@ -1,6 +1,6 @@
-# The demo in about 75 seconds: a pod died after the provider had charged the customer, so the record is still processing.
+# The demo in about two minutes. First, a pod died after the provider had charged the customer, so the record is still processing.
 # The operator reads the alarm, tries to delete the record, looks it up, resumes it, and sees the counts fall.
-# Nothing is deleted and nobody is charged twice.
+# Then 400 payments are stuck, and one plan finishes them all. Nothing is deleted and nobody is charged twice.
 #
 # To play it with VHS, run `vhs demo.tape`. The deep tests play it against the real binary without VHS, and
 # `UNSTUCK_FILM=1 cargo test --features deep --test deep the_demo_tape` regenerates docs/demo.cast and the screenshots.
@@ -25,7 +25,7 @@ Sleep 1s
 # Skip ahead until the dead pod's records count as stuck.
 Hide
 Wait+Screen /2 Stuck 6/
-Wait+Screen /ask labpay about all 6/
+Wait+Screen /F +finish 5 of the 6/
 Show
 
 # The alarm says what happened, how much money is at risk, since when, and what to do next.
@@ -101,6 +101,44 @@ Enter
 Type "1"
 Wait+Screen /2 Stuck 5/
 Sleep 4s
+
+Type "q"
+Wait
+
+# A whole incident. The first screen asks the provider by itself.
+Type "unstuck demo flash-sale"
+Enter
+Wait+Screen /1 Overview/
+Hide
+Wait+Screen /2 Stuck 400/
+Wait+Screen /F +finish all 400/
+Show
+Sleep 6s
+
+# One plan, one reason and one phrase for all of them.
+Type "F"
+Wait+Screen /360 +mark as paid/
+Sleep 6s
+Screenshot docs/group.png
+Enter
+Wait+Screen /Reason for all payments/
+Sleep 500ms
+Type "pod died during the sale"
+Tab
+Type "INC-2"
+Sleep 1s
+Enter
+Wait+Screen /more to type/
+Sleep 2s
+Type "demo 400 EUR 53529.00"
+Wait+Screen /matches: Enter/
+Sleep 1s
+Enter
+Wait+Screen /400 +done/
+Sleep 4s
+Enter
+Wait+Screen /2 Stuck 0/
+Sleep 3s
 
 Type "q"
 Wait

@@ -19,6 +19,7 @@ pub mod provider;
 pub mod query_files;
 pub mod reconcile;
 pub mod replay;
+mod report;
 pub mod resume;
 pub mod settings;
 pub mod show;
@@ -81,6 +82,8 @@ pub enum Command {
     /// Look up stuck payments at the provider and plan how to finish them, or apply or approve such
     /// a plan
     Resume(resume::ResumeArgs),
+    /// Write the report of an incident as Markdown or JSON, and check whether it is closed
+    Report(report::ReportArgs),
     /// Find out whether a customer was charged twice and why, with the evidence and a reply to send
     Triage(TriageArgs),
     /// Open only the ticket screen, for support staff; it writes no files and changes no payments
@@ -273,6 +276,9 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         (Some(Command::Reconcile(args)), [one]) => Box::pin(reconcile::run(args, one, out)).await,
         (Some(Command::List(args)), [one]) => Box::pin(list::run(args, one, out)).await,
         (Some(Command::Resume(args)), [one]) => resume::run(args, one, variable, out).await,
+        (Some(Command::Report(args)), [one]) => {
+            Box::pin(report::run(args, one, variable, out)).await
+        }
         (Some(Command::Doctor), [one]) => Ok(Box::pin(doctor::run(one, variable, out)).await),
         (
             Some(

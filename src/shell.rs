@@ -9,11 +9,13 @@ pub mod export;
 #[cfg(debug_assertions)]
 mod fault;
 pub mod film;
+mod group;
 pub mod input;
 pub mod open;
 pub mod poll;
 pub mod refund_sheet;
 pub mod replay;
+pub mod report;
 pub mod run;
 pub mod signals;
 pub mod terminal;

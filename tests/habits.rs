@@ -536,3 +536,13 @@ fn look_ups_that_are_not_stored_are_kept_up_to_a_limit() {
     });
     assert!(world.session_evidence.len() == 1_000 && !world.session_evidence.contains_key(&id));
 }
+
+#[test]
+fn a_charge_whose_refunds_cannot_be_seen_always_needs_approval() {
+    let mut console = with("");
+    let LookupOutcome::Found { observed, .. } = &mut console.provider else {
+        panic!("a charge")
+    };
+    observed[0].details.refund_visibility = payments::evidence::RefundVisibility::Hidden;
+    console.keys("2l<Enter>ar").shows("cannot show whether");
+}

@@ -109,6 +109,8 @@ async fn without_schema_unstuck_the_console_only_reads_and_says_what_to_do() {
             "get_log",
             "get_chain",
             "get_outcome",
+            "get_applied",
+            "get_actions",
             "get_environment",
             "get_handed_over",
             "get_reports",

@@ -46,7 +46,7 @@ pub fn several(look: &str) -> Console {
         },
         Acting::On,
     );
-    console.keys("7/ord_88213<Enter>j");
+    console.keys("7/ord_88213<Enter><Down>");
     console
 }
 
@@ -116,7 +116,7 @@ fn verdict(console: &Console) -> Verdict {
 fn a_pasted_message_of_several_lines_is_one_question() {
     let mut console = with("dark", Desk::telling("twice"), Acting::On);
     console.keys("7");
-    shows(&console, "Paste what the customer gave you");
+    shows(&console, "Type or paste an order");
     console.send(Msg::Paste(
         "I was charged twice!\nOrder ord_88213\r\n\tThanks\u{1b}[2J".into(),
     ));
@@ -181,7 +181,7 @@ fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
         &console,
         "NOT KNOWN  the answer: the database no longer has any data",
     );
-    console.keys("<Esc>k<Enter>");
+    console.keys("<Esc><Up><Enter>");
     shows(&console, "ANSWER  Charged TWICE.");
     console.keys("<Esc>");
     assert_eq!(console.model.place, Place::Screen(ScreenId::TICKET));
@@ -523,4 +523,27 @@ fn what_support_types_is_not_in_a_film() {
     for name in ["Scully", "Mulder", "Skinner"] {
         assert!(!text.contains(name), "{name}: {text}");
     }
+}
+
+#[test]
+fn typing_on_the_ticket_screen_starts_the_search_with_its_first_letter() {
+    let mut console = with("dark", Desk::telling("twice"), Acting::On);
+    console.keys("7ord_88213").shows("FIND  ord_88213");
+    console.keys("<Enter>");
+    assert!(matches!(console.model.place, Place::Ticket(..)));
+}
+
+#[test]
+fn quitting_asks_first_while_a_file_is_being_prepared() {
+    let quits = |console: &Console| console.effects.iter().any(|effect| effect == "Quit");
+    let mut console = Console::showing(incident());
+    console.keys("eq").shows("still being prepared");
+    assert!(!quits(&console));
+    console.keys("q");
+    assert!(quits(&console));
+
+    let mut console = Console::showing(incident());
+    console.keys("e").send(Msg::Exported("Written.".to_owned()));
+    console.keys("q");
+    assert!(quits(&console));
 }

@@ -53,6 +53,8 @@ CREATE TABLE IF NOT EXISTS unstuck.approval_use (
   intent_id   bigint      NOT NULL
 );
 COMMENT ON TABLE unstuck.approval_use IS 'Approvals that have been used. Each can be used once. Append-only.';
+CREATE INDEX IF NOT EXISTS ix_approval_decision_at ON unstuck.approval_decision (at);
+CREATE INDEX IF NOT EXISTS ix_approval_use_at ON unstuck.approval_use (at);
 
 REVOKE ALL ON unstuck.approval_request, unstuck.approval_decision, unstuck.approval_use FROM PUBLIC;
 GRANT SELECT ON unstuck.approval_request, unstuck.approval_decision, unstuck.approval_use TO unstuck_reader;
@@ -247,7 +249,7 @@ BEGIN
     why := pg_catalog.format('Charge %s refers to %s, but this is payment %s of order %s. Escalate it.', ref, unstuck.service_owner(t, mine), t.payment_id, t.order_id);
   ELSIF moved > 1 OR unsure > 0 THEN
     why := pg_catalog.format('Besides the refunded charge, the provider reports %s more for this record. Escalate it.', moved + unsure - 1);
-  ELSIF (mine ->> 'live')::boolean = (place <> 'production') THEN
+  ELSIF (mine ->> 'live')::boolean = (place <> 'production') AND (place = 'production' OR t.live_in_staging IS NOT TRUE) THEN
     why := pg_catalog.format('The provider responded in the wrong mode (test or live) for a %s environment. Check the provider''s configuration.', place);
   ELSIF stored <> ALL (unstuck.refs(mine)) THEN
     why := pg_catalog.format('The record stores provider id %s, but the look-up found %s. Escalate it.', stored, ref);
@@ -289,7 +291,7 @@ BEGIN
     pg_catalog.count(*) FILTER (WHERE h.moves),
     pg_catalog.count(*) FILTER (WHERE NOT h.moves AND coalesce(h.one ->> 'class', '') NOT IN ('failed', 'authorised')),
     pg_catalog.count(*) FILTER (WHERE h.moves OR coalesce(h.one ->> 'class', '') <> 'failed'),
-    pg_catalog.count(*) FILTER (WHERE (h.one ->> 'live')::boolean = (place <> 'production'))
+    pg_catalog.count(*) FILTER (WHERE (h.one ->> 'live')::boolean = (place <> 'production') AND (place = 'production' OR t.live_in_staging IS NOT TRUE))
     INTO seen, moved, unsure, not_no, odd
     FROM (
       SELECT DISTINCT d.one, unstuck.moved(d.one) AS moves
@@ -359,6 +361,23 @@ BEGIN
 END
 $body$;
 
+-- Returns the time until which an approval can be used. The approvals of one plan, which have the
+-- same requester and reason, stay valid while others of that plan are being given or used. The
+-- time limit then applies to the start of a run, and not to each of its payments.
+CREATE OR REPLACE FUNCTION unstuck.approval_valid_until(r unstuck.approval_request, d unstuck.approval_decision)
+RETURNS timestamptz
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $body$
+  SELECT greatest(d.at, CASE WHEN r.reason LIKE '% [plan %]' THEN least(d.at + interval '1 second' * l.approval_wait_s, greatest(
+    (SELECT x.at FROM unstuck.approval_decision x JOIN unstuck.approval_request q ON q.id = x.request
+     WHERE x.at >= d.at AND x.verdict = 'approved' AND q.reason = r.reason AND q.session_role = r.session_role
+     ORDER BY x.at DESC LIMIT 1),
+    (SELECT x.at FROM unstuck.approval_use x JOIN unstuck.approval_request q ON q.id = x.request
+     WHERE x.at >= d.at AND NOT x.break_glass AND q.reason = r.reason AND q.session_role = r.session_role
+     ORDER BY x.at DESC LIMIT 1)
+  )) END) + interval '1 second' * l.act_window_s
+  FROM unstuck.limits l
+$body$;
+
 -- Checks the approval. One is always required for an action that may lead to a charge or that fails
 -- a payment without a failure from the provider. It is also required if a look-up is disputed, if
 -- settlement reports replaced the look-up, or if the charge names only the order, and in production
@@ -419,7 +438,7 @@ BEGIN
     IF d.verdict <> 'approved' THEN
       why := pg_catalog.format('Request %s was %s by %s. Make a new plan.', r.id, d.verdict, d.operator);
       RETURN;
-    ELSIF moment > d.at + interval '1 second' * l.act_window_s THEN
+    ELSIF moment > unstuck.approval_valid_until(r, d) THEN
       why := pg_catalog.format('%s''s approval was valid for %s s and has expired. Request approval again.', d.operator, l.act_window_s);
       RETURN;
     END IF;

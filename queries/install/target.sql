@@ -32,7 +32,8 @@ BEGIN
       changed_at      timestamptz,
       worker_life_s   bigint,        -- how long a worker may keep running after its lease expires
       workers_gone_at timestamptz,
-      content_version text           -- the version without row versions, as decisions from before schema version 3 store it
+      content_version text,          -- the version without row versions, as decisions from before schema version 3 store it
+      live_in_staging boolean        -- whether live charges count outside production
     );
   END IF;
 END

@@ -1,6 +1,9 @@
 -- Pending approval requests and those of the last day, newest first, each with the requester's
 -- complete plan.
--- $1 bigint: the row limit.
+-- $1 bigint: the row limit; $2, $3 text: only those of this scope and key, or NULL for all.
+-- $4 text: only those whose reason ends with this text, which names a plan, or NULL.
+-- The approvals of one plan stay valid while others of that plan are being given or used, as in
+-- unstuck.approval_valid_until.
 -- attempt: NULL if the schema does not count attempts (-1).
 -- state: waiting, approved (usable until act_until), refused, withdrawn, expired (no decision in
 -- time), lapsed (approved but not used in time) or used.
@@ -10,7 +13,7 @@ SELECT r.id, r.at, r.action, r.scope, r.key, r.order_id, r.amount, r.currency, l
   CASE
     WHEN u.request IS NOT NULL THEN 'used'
     WHEN d.verdict IN ('refused', 'withdrawn') THEN d.verdict
-    WHEN d.verdict = 'approved' AND d.at + interval '1 second' * l.act_window_s >= now() THEN 'approved'
+    WHEN d.verdict = 'approved' AND valid.until >= now() THEN 'approved'
     WHEN d.verdict = 'approved' THEN 'lapsed'
     WHEN r.expires_at < now() THEN 'expired'
     ELSE 'waiting'
@@ -19,13 +22,27 @@ SELECT r.id, r.at, r.action, r.scope, r.key, r.order_id, r.amount, r.currency, l
   d.session_role AS decided_session,
   d.at AS decided_at,
   left(d.reason, 4000) AS decided_reason,
-  CASE WHEN d.verdict = 'approved' THEN d.at + interval '1 second' * l.act_window_s END AS act_until,
+  CASE WHEN d.verdict = 'approved' THEN valid.until END AS act_until,
   CASE WHEN r.action = 'adopt' THEN r.at + interval '1 second' * l.break_glass_after_s END AS break_glass_from,
   CASE WHEN length(r.plan::text) > 1000000 THEN '{}'::jsonb ELSE r.plan END AS plan
 FROM unstuck.approval_request r
 JOIN unstuck.limits l ON l.one
 LEFT JOIN unstuck.approval_decision d ON d.request = r.id
 LEFT JOIN unstuck.approval_use u ON u.request = r.id
+LEFT JOIN LATERAL (
+  SELECT greatest(d.at, CASE WHEN r.reason LIKE '% [plan %]' THEN least(d.at + interval '1 second' * l.approval_wait_s, greatest(
+    (SELECT x.at FROM unstuck.approval_decision x JOIN unstuck.approval_request q ON q.id = x.request
+     WHERE x.at >= d.at AND x.verdict = 'approved' AND q.reason = r.reason AND q.session_role = r.session_role
+     ORDER BY x.at DESC LIMIT 1),
+    (SELECT x.at FROM unstuck.approval_use x JOIN unstuck.approval_request q ON q.id = x.request
+     WHERE x.at >= d.at AND NOT x.break_glass AND q.reason = r.reason AND q.session_role = r.session_role
+     ORDER BY x.at DESC LIMIT 1)
+  )) END) + interval '1 second' * l.act_window_s AS until
+  WHERE d.verdict = 'approved'
+  OFFSET 0
+) valid ON true
 WHERE r.at > now() - interval '1 day'
+  AND ($2::text IS NULL OR (r.scope = $2::text AND r.key = $3::text))
+  AND ($4::text IS NULL OR substring(r.reason FROM length(r.reason) - length($4::text) + 1) = $4::text)
 ORDER BY r.id DESC
 LIMIT $1::bigint

@@ -71,6 +71,11 @@ pub async fn run(
     let left = opened.map_err(|error| {
         Failure::not_known(format!("The terminal cannot be used: {error}. {way_out}"))
     })?;
+    for summary in left.iter().filter_map(|model| model.last_summary.as_ref()) {
+        out.error(&format!(
+            "The run ended with {summary} For details, run unstuck audit export."
+        ));
+    }
     for (id, request, outcome) in left.into_iter().filter_map(|model| model.last_outcome) {
         out.error(&format!(
             "{} of {id}: {}. For details, run unstuck audit export.",

@@ -1,7 +1,7 @@
 //! Command output: sanitised lines, exit codes, and the handling of a closed pipe.
 
 use std::fmt::{Display, Write as _};
-use std::io::{self, Write};
+use std::io::{self, IsTerminal as _, Write};
 
 use payments::text::safe_text;
 
@@ -91,6 +91,8 @@ pub struct Out<'w> {
     plain: &'w mut (dyn Write + Send),
     errors: &'w mut (dyn Write + Send),
     hearing: Hearing,
+    /// Whether the cursor is at the end of a progress line, which the next output replaces.
+    shows_progress: bool,
 }
 
 impl<'w> Out<'w> {
@@ -100,6 +102,7 @@ impl<'w> Out<'w> {
             plain,
             errors,
             hearing: Hearing::Listens,
+            shows_progress: false,
         }
     }
 
@@ -127,8 +130,27 @@ impl<'w> Out<'w> {
 
     /// Writes an error message line by line. A failed write is ignored.
     pub fn error(&mut self, text: &str) {
+        self.clear_progress();
         for line in text.lines() {
             let _: io::Result<()> = put(self.errors, &safe_text(line));
+        }
+    }
+
+    /// Writes a progress line to stderr. On a terminal it replaces the previous one.
+    pub fn progress(&mut self, text: &str) {
+        if !io::stderr().is_terminal() {
+            return self.error(text);
+        }
+        self.clear_progress();
+        let _: io::Result<()> =
+            write!(self.errors, "{}", safe_text(text)).and_then(|()| self.errors.flush());
+        self.shows_progress = true;
+    }
+
+    fn clear_progress(&mut self) {
+        if std::mem::take(&mut self.shows_progress) {
+            let _: io::Result<()> =
+                write!(self.errors, "\r\x1b[K").and_then(|()| self.errors.flush());
         }
     }
 
@@ -151,6 +173,7 @@ impl<'w> Out<'w> {
     }
 
     fn answer(&mut self, line: &str) {
+        self.clear_progress();
         match put(self.plain, line).map_err(|error| error.kind()) {
             Ok(()) => {}
             Err(io::ErrorKind::BrokenPipe) => self.hearing = Hearing::Left,

@@ -4,8 +4,11 @@ mod apply;
 mod approve;
 mod plan;
 mod plan_files;
+mod progress;
 mod report;
 mod watch;
+
+use std::sync::Arc;
 
 use clap::{ArgGroup, Args};
 
@@ -94,7 +97,7 @@ async fn open_session(
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> Result<Session, Failure> {
-    let store = connect::patient_store(settings)?;
+    let store = Arc::new(connect::patient_store(settings)?);
     let (providers, unusable) = connect::open_providers(settings, variable);
     let session = Session::connect(store, providers, settings.context()).await;
     let session = session.map_err(Failure::no_answer)?;

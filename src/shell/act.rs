@@ -9,20 +9,24 @@ use tokio::task::JoinSet;
 
 #[cfg(debug_assertions)]
 use super::fault::Fault;
-use super::{export, refund_sheet};
-use console::effect::{Effect, Run, TicketWish};
+use super::group::{GroupRun, StopSignal};
+use super::{export, refund_sheet, report};
+use console::effect::{Effect, GroupTask, Run, TicketWish};
 use console::msg::{Acted, GuardMsg, Msg, TicketMsg};
 use engine::clock;
 pub use engine::executor::EvidenceStorage;
 use engine::poller::StoreSlot;
+use engine::report::{Subject, gather};
 use engine::worker::{ActionReport, Worker};
 use guard::log::Outcome;
-use monitor::snapshot::Attention;
+use monitor::snapshot::{Attention, Snapshot};
 use payments::policy::Context;
+use payments::query::Window;
 use provider::HttpProvider;
 use triage::search_term::SearchTerm;
 
-const CRASHED: &str = "A background task crashed. For details, see the log file (--log FILE).";
+pub(super) const CRASHED: &str =
+    "A background task crashed. For details, see the log file (--log FILE).";
 
 /// Runs the effects of one console.
 pub struct EffectRunner {
@@ -31,6 +35,8 @@ pub struct EffectRunner {
     msgs: mpsc::Sender<Msg>,
     /// The tasks that write something. Quitting waits for these, but not for reads.
     writes: JoinSet<()>,
+    /// Stops the newest task for a group of payments.
+    stop: StopSignal,
 }
 
 impl EffectRunner {
@@ -46,6 +52,7 @@ impl EffectRunner {
             nudge,
             msgs,
             writes: JoinSet::new(),
+            stop: StopSignal::default(),
         }
     }
 
@@ -79,6 +86,11 @@ impl EffectRunner {
                     acted(run, Box::pin(worker.act_on_approval(*action)).await)
                 });
             }
+            Effect::Group(_, GroupTask::Stop) => self.stop.raise(),
+            Effect::Group(run, task) => self.start_group(run, task, keeping),
+            Effect::Report(range, snapshot) => self.spawn_read(async move {
+                Msg::Exported(Box::pin(write_report(&worker, range, &snapshot)).await)
+            }),
             Effect::ReadBack(run, intent) => self.spawn_read(async move {
                 let entry = worker.read_back(intent).await;
                 Msg::Guard(
@@ -113,6 +125,23 @@ impl EffectRunner {
         }
     }
 
+    fn start_group(&mut self, run: Run, task: GroupTask, storage: EvidenceStorage) {
+        std::mem::take(&mut self.stop).raise();
+        let changes = matches!(task, GroupTask::Apply(_) | GroupTask::Decide(_));
+        let group = GroupRun {
+            run,
+            stop: self.stop.clone(),
+            storage,
+            msgs: self.msgs.clone(),
+        };
+        let work = group.carry_out(self.worker.clone(), task);
+        if changes {
+            self.spawn_write(work);
+        } else {
+            self.spawn_read(work);
+        }
+    }
+
     /// Tells the store how closely it is watched, and polls at once when the operator returns to it.
     pub fn watch(&self, attention: Attention) {
         let store = self.worker.store();
@@ -136,6 +165,7 @@ impl EffectRunner {
 
     /// Waits for the writes that are still running, so that the outcome of every action is known.
     pub async fn finish(mut self) {
+        self.stop.raise();
         while self.writes.join_next().await.is_some() {}
     }
 
@@ -165,6 +195,19 @@ fn acted(run: Run, report: ActionReport) -> Msg {
     Msg::Guard(run, GuardMsg::Acted(Box::new(acted)))
 }
 
+async fn write_report(worker: &Worker, range: Window, snapshot: &Snapshot) -> String {
+    let gathered =
+        async { gather(&worker.session().await?, Subject::Period(range), snapshot).await };
+    match Box::pin(gathered).await {
+        Ok(made) => format!(
+            "{} {}",
+            report::sentence(&made),
+            export::write(report::files(&made)).await
+        ),
+        Err(error) => format!("The report was not written: {error}."),
+    }
+}
+
 async fn read_for_ticket(worker: Worker, request: TicketWish) -> Msg {
     match request {
         TicketWish::Find(question, term) => Msg::Ticket(TicketMsg::Found(
@@ -180,7 +223,7 @@ async fn read_for_ticket(worker: Worker, request: TicketWish) -> Msg {
             since,
             worker.others(cause, since).await,
         )),
-        TicketWish::Refunds(cause, since, asked) => Msg::Notice(
+        TicketWish::Refunds(cause, since, asked) => Msg::Exported(
             match Box::pin(worker.find_refunds(cause, since, &asked)).await {
                 Ok((found, reach)) => {
                     let written = export::write(refund_sheet::files(&found, clock::now())).await;

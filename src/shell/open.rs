@@ -12,6 +12,7 @@ use super::poll;
 use super::run::Session;
 use super::terminal::Screen;
 use console::fleet::Fleet;
+use console::world::team::Seat;
 use console::{Model, Msg, Setup};
 use engine::observer::Observer;
 use provider::HttpProvider;
@@ -62,6 +63,12 @@ pub async fn open(
                 .map(|model| model.world.attention)
                 .unwrap_or_default(),
         );
+        // Support asks about one customer, and in a drill the learner makes the look-ups.
+        let observer = if setup.team.seat == Seat::OnCall && setup.practice.lesson.is_none() {
+            observer.with_survey(providers.clone(), setup.context.clone())
+        } else {
+            observer
+        };
         let polling = poll::start(observer, setup.poll_every, msgs.clone());
         runners.push(EffectRunner::new(
             polling.store,

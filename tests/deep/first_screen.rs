@@ -28,7 +28,8 @@ struct Told {
     advice: &'static [&'static str],
 }
 
-const LOOK_UP: &[&str] = &["DO L ask"];
+const FINISH: &[&str] = &["charged but not recorded", "DO F finish"];
+const LOOK_UP: &[&str] = &["AT LABPAY", "DO "];
 const SEE_CONFLICTS: &[&str] = &["DO Tab 4"];
 const SEE_RULE: &[&str] = &["DO See rule", "in tab 5."];
 
@@ -36,8 +37,8 @@ const ALL: fn(&StuckRecord) -> bool = |_| true;
 const TWICE: fn(&StuckRecord) -> bool = |record| record.truth == Truth::ChargedTwice;
 
 #[rustfmt::skip]
-const TOLD: [Told; 13] = [
-    Told { incident: "oom-kill", counts: ALL, what: "payments stuck", why: "pod-b was killed: out of memory", advice: LOOK_UP },
+const TOLD: [Told; 14] = [
+    Told { incident: "oom-kill", counts: ALL, what: "payments stuck", why: "pod-b was killed: out of memory", advice: FINISH },
     Told { incident: "slow-provider", counts: ALL, what: "payments", why: "labpay responded late or not at all", advice: LOOK_UP },
     Told { incident: "cron-deletes-keys", counts: ALL, what: "payments have lost their records", why: "cron: remove keys", advice: SEE_RULE },
     Told { incident: "key-per-attempt", counts: ALL, what: "payments", why: "orders were sent with several keys", advice: LOOK_UP },
@@ -50,6 +51,7 @@ const TOLD: [Told; 13] = [
     Told { incident: "global-key", counts: ALL, what: "requests got", why: "another client's response", advice: SEE_RULE },
     Told { incident: "tight-fingerprint", counts: TWICE, what: "orders were paid more than once", why: "refused although", advice: SEE_RULE },
     Told { incident: "shipment-down", counts: ALL, what: "paid orders have stalled", why: "waiting at ship", advice: SEE_RULE },
+    Told { incident: "flash-sale", counts: ALL, what: "payments stuck", why: "pod-b was killed", advice: FINISH },
 ];
 
 fn flat(text: &str) -> String {

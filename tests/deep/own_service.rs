@@ -4,6 +4,7 @@
 //! known order. Time passes by moving the stored timestamps back.
 
 mod barrier;
+mod group;
 mod main_job;
 mod operator;
 mod payment_first;

@@ -278,7 +278,7 @@ fn the_demo_tape_is_valid_and_its_film_is_short() {
     };
     assert_eq!(output, "demo.gif");
     let length = length(&tape);
-    assert!((60..=85).contains(&length.as_secs()), "{length:?} of film");
+    assert!((60..=130).contains(&length.as_secs()), "{length:?} of film");
 }
 
 /// A screen without what a clock decides: times, ages, numbers that count what happened so far, and hashes over them.
@@ -382,6 +382,7 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
         "ok yes +CAPTURED",
         "ok yes +SUCCEEDED",
         "2 Stuck 5",
+        "400 +done",
     ] {
         assert!(
             waits.contains(&wanted),
@@ -397,7 +398,15 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
     });
     assert!(one.waits.len() >= 15 && one.waits.len() == two.waits.len());
     // The first screen is seen while the first answers still arrive.
-    for ((line, first), (_, second)) in one.waits.iter().zip(&two.waits).skip(1) {
+    // The second incident is left out, because the causes of its 400 payments depend on the machine's speed.
+    let first_incident = waits.iter().position(|wait| *wait == "2 Stuck 5").unwrap() + 1;
+    for ((line, first), (_, second)) in one
+        .waits
+        .iter()
+        .zip(&two.waits)
+        .take(first_incident)
+        .skip(1)
+    {
         let (first, second) = (timeless(first), timeless(second));
         let differing: Vec<(&str, &str)> = first
             .lines()

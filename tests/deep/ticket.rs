@@ -73,7 +73,7 @@ fn said(pty: &Pty, label: &str) -> String {
 #[track_caller]
 fn answer(pty: &mut Pty, what: &str) -> String {
     pty.press(Key::Char('7'));
-    step(pty, "Paste what the customer gave you, or press /");
+    step(pty, "Type or paste an order");
     pty.press(Key::Char('/'));
     step(pty, "Enter searches");
     pty.type_text(what);

@@ -162,15 +162,27 @@ const GROUPS: &[(&str, &[Limit])] = &[
                 "ERRORS",
             ),
             (
-                "Approval requests that one `resume --apply` makes.",
+                "Payments in one plan.",
                 Count,
-                "src/cli/resume/apply.rs",
-                "MOST_REQUESTS",
+                "crates/guard/src/saved_plan.rs",
+                "MOST_STEPS",
+            ),
+            (
+                "Payments in one batch of a plan.",
+                Count,
+                "crates/engine/src/group.rs",
+                "BATCH",
+            ),
+            (
+                "Actions that one incident report covers.",
+                Count,
+                "crates/store/src/history.rs",
+                "MOST_ACTIONS",
             ),
             (
                 "Wait for the rows to agree after `command` of `[finish]`.",
                 Time,
-                "src/cli/resume/apply.rs",
+                "crates/engine/src/group/applying.rs",
                 "WAIT_AFTER_COMMAND",
             ),
             (
@@ -477,7 +489,7 @@ fn provider_limits() -> String {
             number(limits.pages, Count),
         ),
         (
-            "Look-ups that start within one second.",
+            "Requests in one second, unless the adapter or `requests_per_second` sets another rate.",
             number(limits.per_second, Count),
         ),
     ];

@@ -170,6 +170,7 @@ async fn the_json_of_the_commands_has_the_documented_fields() {
     );
     printed.push(("resume", plan));
     printed.push(("resume --apply and --approve", service.json(&apply)));
+    printed.push(("report", service.json("report --json")));
     printed.push(("show", service.json("show acme k-106 --json")));
     let check = service.json("check --json");
     let providers = check[0]["live_reconciliation"].as_array().unwrap();

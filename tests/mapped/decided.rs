@@ -37,13 +37,17 @@ async fn installed_on(tables: &str, text: &str) -> (Ground, StoreOptions, Mappin
         "order_id =",
         "provider_key = 'idem'\nprovider = { value = 'lab' }\norder_id =",
     );
-    let (mut ground, store) = opened(tables, &text).await;
-    let role = store.connect().await.unwrap().role;
+    let (mut ground, store) = Box::pin(opened(tables, &text)).await;
+    let role = Box::pin(store.connect()).await.unwrap().role;
     let mapping = described(&text);
     let owner = StoreOptions::new(ground.database.admin_options());
     for _ in 0..2 {
-        let script = install::script(Some(&mapping), &owner).await.unwrap();
-        install::apply(&owner, &script, &demo()).await.unwrap();
+        let script = Box::pin(install::script(Some(&mapping), &owner))
+            .await
+            .unwrap();
+        Box::pin(install::apply(&owner, &script, &demo()))
+            .await
+            .unwrap();
     }
     ground
         .run(&format!(

@@ -67,14 +67,16 @@ impl Service {
 
     pub async fn mapped_as(text: &str) -> Self {
         let (mut ground, store) = Box::pin(opened(TABLES, text)).await;
-        let role = store.connect().await.unwrap().role;
+        let role = Box::pin(store.connect()).await.unwrap().role;
         let mut mapping = described(text);
         mapping.set_provider("lab");
         let owner = StoreOptions::new(ground.database.admin_options());
         let script = Box::pin(install::script(Some(&mapping), &owner))
             .await
             .unwrap();
-        install::apply(&owner, &script, &demo()).await.unwrap();
+        Box::pin(install::apply(&owner, &script, &demo()))
+            .await
+            .unwrap();
         let grant = format!("GRANT unstuck_operator TO {}", demo::sql::ident(&role));
         ground.run(&grant).await;
         let mut options = ground.options();

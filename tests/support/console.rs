@@ -322,7 +322,11 @@ impl Console {
         while !self.wished.is_empty() {
             for effect in std::mem::take(&mut self.wished) {
                 match effect {
-                    Effect::Act(..) | Effect::ApprovalAction(..) | Effect::Acknowledge(_) => {}
+                    Effect::Act(..)
+                    | Effect::ApprovalAction(..)
+                    | Effect::Acknowledge(_)
+                    | Effect::Group(..)
+                    | Effect::Report(..) => {}
                     Effect::Quit
                     | Effect::Redraw
                     | Effect::PollNow
@@ -461,6 +465,8 @@ impl Console {
             | Effect::Redraw
             | Effect::PollNow
             | Effect::Refused(_)
+            | Effect::Group(..)
+            | Effect::Report(..)
             | Effect::Acknowledge(_) => {}
         }
     }
@@ -591,6 +597,8 @@ fn name(effect: &Effect) -> String {
         Effect::Acknowledge(sent) => format!("Acknowledge({})", sent.order().key),
         Effect::Refused(event) => format!("Refused({})", event.what),
         Effect::Open(id) => format!("Open({id})"),
+        Effect::Group(run, task) => format!("Group({}, {task:?})", run.0),
+        Effect::Report(range, _) => format!("Report({range:?})"),
         Effect::Export(files) => format!("Export({})", files.len()),
         Effect::Quit
         | Effect::Redraw

@@ -63,15 +63,18 @@ impl Watch {
                 self.sessions.remove(&entry.pid);
             }
             if entry.application == self.application
-                && let Some(statement) = entry.statement()
+                && let Some(message) = entry.statement()
             {
-                self.judge(&entry, statement);
+                for statement in message.split(shapes::SEPARATOR) {
+                    self.judge(&entry, statement);
+                }
             }
         }
     }
 
     fn judge(&mut self, entry: &Entry, statement: &str) {
         self.statements += 1;
+        let statement = &*shapes::without_values(statement);
         let known = self.judged.get(statement).cloned();
         let shape = known.unwrap_or_else(|| shapes::shape(statement));
         self.judged.insert(statement.to_owned(), shape.clone());

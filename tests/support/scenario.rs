@@ -415,6 +415,7 @@ fn build_incident() -> Snapshot {
         .cloned()
         .collect();
     Snapshot {
+        survey: None,
         db_now: at,
         behind: Seconds(0),
         warnings: vec![],

@@ -17,6 +17,7 @@ use payments::time::Now;
 
 pub mod acknowledge;
 pub mod form;
+pub mod group;
 pub mod many;
 pub mod menu;
 pub mod no_delete;

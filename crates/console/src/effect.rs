@@ -1,8 +1,8 @@
 //! The side effects that the model requests. They are plain data, so tests can compare them.
 //!
-//! Exactly three effects can change anything. They carry an [`Armed`], an [`ApprovalAction`] or an
-//! [`Acknowledgement`], which only the guard's checks can create. All other effects read, copy or
-//! quit.
+//! An effect that changes a payment, an approval or a finding carries an [`Armed`], an
+//! [`ApprovalAction`], an [`Acknowledgement`], a [`Confirmed`] or a [`Ruling`], which only the
+//! guard's checks can create. All other effects read, look up, copy or quit.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +10,10 @@ use guard::acknowledgement::Acknowledgement;
 use guard::approval::ApprovalAction;
 use guard::log::RefusedEvent;
 use guard::plan::Armed;
+use guard::saved_plan::{Confirmed, PlanId, Ruling};
+use monitor::snapshot::Snapshot;
 use payments::ids::{LogId, RecordId};
+use payments::query::Window;
 use payments::time::Instant;
 use triage::search_term::SearchTerm;
 use triage::verdict::Cause;
@@ -44,8 +47,21 @@ pub enum TicketWish {
     /// Finds other cases with the same cause since a given time.
     Others(Cause, Instant),
     /// Looks up all those cases and writes the charges to refund to a file. The response is
-    /// `Msg::Notice`.
+    /// `Msg::Exported`.
     Refunds(Cause, Instant, RecordId),
+}
+
+/// Work on a group of payments. The responses are `GuardMsg::Group`.
+#[derive(Debug)]
+pub enum GroupTask {
+    /// Look up these records and make one plan for them.
+    Plan(Vec<RecordId>),
+    /// Read the approval requests of a plan.
+    Review(PlanId),
+    Apply(Box<Confirmed>),
+    Decide(Box<Ruling>),
+    /// End the running task after its current batch.
+    Stop,
 }
 
 /// A file to write to the current directory.
@@ -76,6 +92,9 @@ pub enum Effect {
     /// Make, decide or withdraw an approval request, and reread the record. The response is
     /// `GuardMsg::Acted`, without evidence.
     ApprovalAction(Run, Box<ApprovalAction>),
+    Group(Run, GroupTask),
+    /// Write the incident report for this time to files. The response is `Msg::Exported`.
+    Report(Window, Box<Snapshot>),
     /// Log that a finding is acknowledged. The response is `Msg::Notice`.
     Acknowledge(Box<Acknowledgement>),
     /// Read the outcome of an intent from the audit log. The response is `GuardMsg::ReadBack`.
@@ -92,11 +111,17 @@ pub enum Effect {
 }
 
 impl Effect {
-    /// Whether the effect can change anything outside the console, apart from logging a refusal.
+    /// Whether the effect can change anything outside the console, apart from logging a refusal
+    /// or storing the look-ups of a group's plan.
     pub fn changes_something(&self) -> bool {
         match self {
-            Self::Act(..) | Self::ApprovalAction(..) | Self::Acknowledge(_) => true,
-            Self::Quit
+            Self::Act(..)
+            | Self::ApprovalAction(..)
+            | Self::Acknowledge(_)
+            | Self::Group(_, GroupTask::Apply(_) | GroupTask::Decide(_)) => true,
+            Self::Group(_, GroupTask::Plan(_) | GroupTask::Review(_) | GroupTask::Stop)
+            | Self::Report(..)
+            | Self::Quit
             | Self::Redraw
             | Self::PollNow
             | Self::Open(_)

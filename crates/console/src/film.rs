@@ -118,6 +118,7 @@ impl MaskedConsole {
                     .hide(&free_text::of_said(text, real))
                     .into_owned(),
             ),
+            Msg::Exported(text) => Msg::Exported(self.masks.hide(text).into_owned()),
             Msg::Terminate => Msg::Terminate,
         })
     }

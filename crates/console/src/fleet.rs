@@ -165,6 +165,22 @@ impl Fleet {
         Vec::new()
     }
 
+    /// Quits, unless a console is still preparing a file. That console is then shown with a warning.
+    fn quit(&mut self, now: Now) -> Vec<Effect> {
+        let mut consoles = self.consoles.iter_mut().enumerate();
+        let Some((place, busy)) = consoles.find(|(_, one)| one.files_in_progress > 0) else {
+            return vec![Effect::Quit];
+        };
+        let effects = update(
+            busy,
+            Msg::Notice(crate::texts::STILL_WRITING.to_owned()),
+            now,
+        );
+        self.at = place;
+        self.show(Shown::One);
+        effects
+    }
+
     /// Handles a key on the summary page.
     fn press(&mut self, chord: Chord, now: Now) -> Vec<Effect> {
         let Some(console) = self.consoles.get(self.at) else {
@@ -179,9 +195,7 @@ impl Fleet {
                 self.at = moved(self.at, motion, 10, self.consoles.len() - 1);
                 return Vec::new();
             }
-            Some(Command::App(AppCommand::Quit | AppCommand::Interrupt)) => {
-                return vec![Effect::Quit];
-            }
+            Some(Command::App(AppCommand::Quit | AppCommand::Interrupt)) => return self.quit(now),
             Some(Command::App(AppCommand::Redraw)) => return vec![Effect::Redraw],
             Some(Command::App(AppCommand::Copy)) => {
                 return vec![Effect::Copy(page::text(&self.consoles, now))];

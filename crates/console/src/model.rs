@@ -71,6 +71,10 @@ pub struct Model {
     pub reading: Option<(RecordId, ApprovalId)>,
     /// An outcome that arrived while quitting. It is printed after the terminal is restored.
     pub last_outcome: Option<(RecordId, Request, Outcome)>,
+    /// The result of a group's run that ended while quitting. It is printed in the same way.
+    pub last_summary: Option<String>,
+    /// The number of refund sheets and reports that are being prepared.
+    pub files_in_progress: usize,
     pub drill: Option<Drill>,
 }
 
@@ -98,6 +102,8 @@ impl Model {
             last_ticket: String::new(),
             reading: None,
             last_outcome: None,
+            last_summary: None,
+            files_in_progress: 0,
         };
         // Open the box before the first key, because an id without its first letters may match
         // another customer.
@@ -140,6 +146,15 @@ impl Model {
             .iter()
             .find(|own| own.chord == chord && self.is_browsing());
         own.map_or(chord, |own| own.stands_for)
+    }
+
+    /// Whether a key is the first character of a search on the ticket screen. Digits switch tabs, where there are tabs.
+    pub fn starts_search(&self, chord: Chord, now: Now) -> bool {
+        let has_tabs = self.world.setup.team.seat == Seat::OnCall;
+        let is_text = |typed: char| {
+            typed.is_alphabetic() || typed == '#' || (typed.is_numeric() && !has_tabs)
+        };
+        chord.typed().is_some_and(is_text) && self.scopes(now).first() == Some(&Scope::Find)
     }
 
     /// Returns the active key scopes, innermost first.

@@ -6,6 +6,7 @@ use super::effect::{Question, Run};
 use crate::keys::key::Chord;
 use guard::log::{LogEntry, Outcome};
 use guard::record_facts::RecordFacts;
+use guard::saved_plan::{Progress, Review, SavedPlan, StepReport};
 use guard::server::ServerFacts;
 pub use monitor::snapshot::Polled;
 use monitor::store_error::StoreError;
@@ -49,6 +50,8 @@ pub enum Msg {
     Ticket(TicketMsg),
     /// A notice to show, such as a finished copy or a failed task.
     Notice(String),
+    /// A refund sheet or an incident report has been written, or has failed. The text says which.
+    Exported(String),
     /// The process was asked to end (SIGTERM, SIGHUP).
     Terminate,
 }
@@ -65,6 +68,22 @@ pub enum GuardMsg {
     Acted(Box<Acted>),
     /// The result of an intent whose outcome was not known.
     ReadBack(Result<Option<Box<LogEntry>>, StoreError>),
+    Group(GroupMsg),
+}
+
+/// A response for the dialog of a group of payments.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum GroupMsg {
+    /// A batch has ended. Planning has no results for its batches.
+    Batch(Progress, Vec<StepReport>),
+    /// The plan, and a sentence for each payment that could not be read or looked up.
+    Planned(Box<SavedPlan>, Vec<String>),
+    Requests(Review),
+    /// Every step has its result, or the run was stopped.
+    Ended,
+    /// The task ended early, for this reason.
+    Failed(String),
 }
 
 /// A response for the ticket screen.

@@ -6,6 +6,7 @@ use crate::notice::Notice;
 use crate::place::{Focus, Place, ScreenId};
 use guard::action::Request;
 use guard::plan::BulkRequest;
+use guard::saved_plan::PlanId;
 use payments::ids::{ApprovalId, RecordId, Target};
 use payments::time::Now;
 
@@ -45,6 +46,10 @@ pub enum Open {
     Menu(RecordId),
     Plan(Request, RecordId, Start),
     PlanMany(BulkRequest, Vec<Target>, Start),
+    /// One plan that finishes all of these records that can be finished.
+    Group(Vec<RecordId>),
+    /// The approval requests of a plan for many payments.
+    GroupApproval(PlanId),
     /// An approval request.
     Approval(RecordId, ApprovalId),
     NoDelete,

@@ -1,12 +1,15 @@
 //! Applies one message to the model and returns the effects. It uses no IO, clock or runtime.
 
+use crate::dialog::group::Group;
+use crate::dialog::plan::PlanDialog;
 use crate::dialog::steps::Wish;
 use crate::dialog::{Dialog, reader};
-use crate::effect::{Effect, Run};
+use crate::effect::{Effect, GroupTask, Run, TicketWish};
 use crate::model::{Leave, Model};
 use crate::msg::{GuardMsg, Msg, Read, TicketMsg};
 use crate::out::Out;
 use crate::place::{Place, ScreenId};
+use crate::texts::STILL_WRITING;
 use crate::world::Acting;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
@@ -21,8 +24,23 @@ mod polls;
 
 pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
     model.notice.take_if(|notice| !notice.is_current(now));
-    let out = take(model, msg, now);
+    let may_ask = matches!(msg, Msg::Key(_))
+        && model
+            .notice
+            .as_ref()
+            .is_none_or(|notice| notice.text != STILL_WRITING);
+    let mut out = take(model, msg, now);
+    if may_ask && model.files_in_progress > 0 && matches!(out.effects.as_slice(), [Effect::Quit]) {
+        out = Out::caution(STILL_WRITING, now);
+    }
     let effects = model.apply(out, now);
+    let writes_file = |effect: &&Effect| {
+        matches!(
+            effect,
+            Effect::Report(..) | Effect::Ticket(TicketWish::Refunds(..))
+        )
+    };
+    model.files_in_progress += effects.iter().filter(writes_file).count();
     if effects.iter().any(|effect| matches!(effect, Effect::Quit)) {
         model.leave = Leave::Now;
     }
@@ -79,6 +97,19 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
             model.screens.answer.on_others(cause, since, found);
         }
         Msg::Notice(text) => return Out::info(text, now),
+        Msg::Exported(text) => {
+            model.files_in_progress = model.files_in_progress.saturating_sub(1);
+            return Out::info(text, now);
+        }
+        Msg::Terminate if let Some(run) = model.plan().and_then(PlanDialog::running_group) => {
+            model.in_plan(|plan, _| plan.steps.wish = Wish::Stop);
+            model.leave = Leave::WhenSettled;
+            return Out::caution(
+                "Shutdown requested. Waiting for the results of the current batch first.",
+                now,
+            )
+            .and([Effect::Group(run, GroupTask::Stop)]);
+        }
         Msg::Terminate if model.plan().is_some_and(|plan| plan.sent().is_some()) => {
             model.in_plan(|plan, _| plan.steps.wish = Wish::Stop);
             model.leave = Leave::WhenSettled;
@@ -147,6 +178,20 @@ fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
         }
         _ => return Out::none(),
     };
+    if plan.running_group().is_some() {
+        plan.steps
+            .form
+            .words()
+            .ticket
+            .trim()
+            .clone_into(&mut model.last_ticket);
+        let out = plan.on_answer(&model.world, msg, now);
+        let leaves = model.leave == Leave::WhenSettled && plan.running_group().is_none();
+        if matches!(model.leave, Leave::WhenSettled | Leave::Now) {
+            model.last_summary = plan.group().map(Group::summary);
+        }
+        return out.and(leaves.then_some(Effect::Quit));
+    }
     let (GuardMsg::Acted(acted), Some(id)) = (&msg, plan.sent().cloned()) else {
         model.world.keep_from(&mut msg);
         return plan.on_answer(&model.world, msg, now);

@@ -92,7 +92,11 @@ pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
 
 /// Whether the footer shows a key. Keys that only work on other screens are hidden.
 fn is_offered(model: &Model, command: Command) -> bool {
-    let only_on: [(Command, &[ScreenId]); 4] = [
+    let only_on: [(Command, &[ScreenId]); 5] = [
+        (
+            Command::Row(RowCommand::FinishAll),
+            &[ScreenId::STUCK, ScreenId::UNKNOWN, ScreenId::OVERVIEW],
+        ),
         (
             Command::Row(RowCommand::Mark),
             &[ScreenId::STUCK, ScreenId::UNKNOWN],
@@ -118,6 +122,17 @@ fn is_offered(model: &Model, command: Command) -> bool {
             ) =>
         {
             true
+        }
+        // Letters start the search there.
+        Place::Screen(ScreenId::TICKET)
+            if matches!(
+                command,
+                Command::App(
+                    AppCommand::Quit | AppCommand::Pause | AppCommand::Copy | AppCommand::Sql
+                )
+            ) =>
+        {
+            model.is_browsing()
         }
         Place::Screen(here) => only_on
             .iter()

@@ -13,13 +13,15 @@ use crate::ui::Look;
 use guard::action::Request;
 use guard::plan::step_for;
 use guard::record_facts::RecordFacts;
+use guard::saved_plan::PlanId;
 use guard::server::ServerFacts;
 use monitor::alarm::{Assessment, Normals};
 use monitor::cause::Group;
 use monitor::snapshot::{Attention, Signal, Snapshot};
+use monitor::survey::{Split, Surveyed};
 use monitor::trend::History;
 use payments::evidence::Evidence;
-use payments::ids::{RecordId, Target};
+use payments::ids::{ApprovalId, RecordId, Target};
 use payments::policy::Context;
 use payments::record::Record;
 use payments::recovery::Step;
@@ -202,6 +204,37 @@ impl World {
             .unresolved(self.setup.context.policy.stuck_after)
     }
 
+    /// Returns what the provider last said about a record, in the background or after a look-up in this console.
+    pub fn surveyed(&self, record: &Record) -> Option<Surveyed> {
+        let background = self
+            .snapshot()
+            .and_then(|snapshot| snapshot.survey.as_ref()?.of(record).cloned());
+        let read = self
+            .records
+            .get(&record.id)
+            .filter(|facts| facts.detail.record.version == record.version);
+        let own = read.and_then(|facts| Surveyed::of(facts, &self.setup.context));
+        background
+            .into_iter()
+            .chain(own)
+            .max_by_key(|result| result.at)
+    }
+
+    /// Splits the waiting payments by what the provider says about them.
+    pub fn split(&self) -> Split {
+        let mut split = Split::default();
+        for record in self.waiting() {
+            split.add(record, self.surveyed(record).as_ref());
+        }
+        split
+    }
+
+    /// Returns the plan of an approval request that is one step of several.
+    pub fn group_of(&self, number: ApprovalId) -> Option<PlanId> {
+        let requests = self.snapshot()?.approvals.value()?;
+        monitor::approvals::group_of(requests.iter().find(|request| request.number == number)?)
+    }
+
     /// The records that wait for one reason.
     pub fn records_of(&self, why: &str) -> Vec<RecordId> {
         self.causes()
@@ -272,7 +305,7 @@ impl World {
                 .iter_mut()
                 .flatten()
                 .for_each(|facts| self.keep(facts)),
-            GuardMsg::ReadBack(_) => {}
+            GuardMsg::ReadBack(_) | GuardMsg::Group(_) => {}
         }
     }
 

@@ -7,6 +7,7 @@
 mod calm;
 mod cron_deletes_keys;
 mod ending;
+mod flash_sale;
 mod global_key;
 mod key_expired;
 mod key_per_attempt;
@@ -45,6 +46,7 @@ pub const ALL: &[&Incident] = &[
     &global_key::INCIDENT,
     &tight_fingerprint::INCIDENT,
     &shipment_down::INCIDENT,
+    &flash_sale::INCIDENT,
     &calm::INCIDENT,
 ];
 

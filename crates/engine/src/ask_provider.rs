@@ -4,11 +4,14 @@
 use super::calibration::calibrate;
 use super::clock;
 use monitor::store_error::StoreError;
-use payments::evidence::{Evidence, LookupOutcome};
+use payments::evidence::{Evidence, LookupOutcome, Observed};
 use payments::links::{LinkColumn, Links};
 use payments::query::Query;
 use provider::HttpProvider;
 use store::postgres::PgStore;
+
+/// The number of look-ups whose charges are checked against the database in one query.
+const ATTRIBUTED_AT_ONCE: usize = 100;
 
 /// Looks up several payments at the provider, and returns one result for each, in the same order. A
 /// list of charges that covers several payments is fetched only once.
@@ -26,14 +29,27 @@ pub async fn ask_provider(
             return queries.iter().map(failed).collect();
         }
     };
-    let answers = Box::pin(provider.lookup_many(&sent)).await;
-    let mut all = Vec::with_capacity(answers.len());
-    for ((query, sent), mut evidence) in queries.iter().zip(&sent).zip(answers) {
-        attribute(store, &links, query, sent, &mut evidence).await;
-        evidence.doubt_if_stored_id_is_unknown(query);
-        all.push(evidence.with_calibration(calibration.clone()));
+    let mut answers = Box::pin(provider.lookup_many(&sent)).await;
+    let is_translated = links.has(LinkColumn::OrderCode) || links.has(LinkColumn::Reference);
+    let is_doubtful = |query: &Query, evidence: &Evidence| {
+        let charges = evidence.charges();
+        !charges.is_empty()
+            && (is_translated || !charges.iter().all(|hit| hit.has_own_id_of(query)))
+    };
+    let mut doubtful = Vec::new();
+    for ((query, sent), evidence) in queries.iter().zip(&sent).zip(&mut answers) {
+        if is_doubtful(query, evidence) {
+            doubtful.push((query, sent, evidence));
+        }
     }
-    all
+    for some in doubtful.chunks_mut(ATTRIBUTED_AT_ONCE) {
+        attribute(store, &links, some).await;
+    }
+    let finish = |(query, mut evidence): (&Query, Evidence)| {
+        evidence.doubt_if_stored_id_is_unknown(query);
+        evidence.with_calibration(calibration.clone())
+    };
+    queries.iter().zip(answers).map(finish).collect()
 }
 
 /// Looks up one payment at the provider.
@@ -44,45 +60,50 @@ pub async fn ask_about(store: &PgStore, provider: &HttpProvider, query: &Query) 
 }
 
 /// Maps the order codes and references on the provider's charges to our own ids, and asks the
-/// database which payment owns each charge.
+/// database which payment owns each charge. Each look-up comes with its query in our own ids, and
+/// as it was sent.
 async fn attribute(
     store: &PgStore,
     links: &Links,
-    query: &Query,
-    sent: &Query,
-    evidence: &mut Evidence,
+    look_ups: &mut [(&Query, &Query, &mut Evidence)],
 ) {
-    let LookupOutcome::Found {
-        observed,
-        unanswered,
-        ..
-    } = &mut evidence.outcome
-    else {
-        return;
-    };
-    let is_translated = links.has(LinkColumn::OrderCode) || links.has(LinkColumn::Reference);
-    if !is_translated && observed.iter().all(|hit| hit.has_own_id_of(query)) {
-        return;
+    let mut charges: Vec<Observed> = Vec::new();
+    for (_, _, evidence) in &*look_ups {
+        charges.extend_from_slice(evidence.charges());
     }
-    let as_sent = observed.clone();
-    let named = store.attribute(observed, links).await;
-    // Ids that we sent for this payment belong to it, even if several rows share the same order
-    // code.
-    for (hit, before) in observed.iter_mut().zip(as_sent) {
-        if sent.order.is_some() && before.order == sent.order {
-            hit.order.clone_from(&query.order);
+    let named = store.attribute(&mut charges, links).await;
+    let mut charges = charges.into_iter();
+    let mut first = 0;
+    for (query, sent, evidence) in look_ups {
+        let LookupOutcome::Found {
+            observed,
+            unanswered,
+            ..
+        } = &mut evidence.outcome
+        else {
+            continue;
+        };
+        for (hit, mut attributed) in observed.iter_mut().zip(&mut charges) {
+            // Ids that we sent for this payment belong to it, even if several rows share the same order code.
+            if sent.order.is_some() && hit.order == sent.order {
+                attributed.order.clone_from(&query.order);
+            }
+            if sent.payment.is_some() && hit.reference == sent.payment {
+                attributed.reference.clone_from(&query.payment);
+            }
+            *hit = attributed;
         }
-        if sent.payment.is_some() && before.reference == sent.payment {
-            hit.reference.clone_from(&query.payment);
-        }
+        let own = first..first + observed.len();
+        first = own.end;
+        let named = match &named {
+            Ok(named) => named.get(own).unwrap_or_default(),
+            Err(error) => {
+                unanswered.get_or_insert(format!("the database could not be asked which payments these charges belong to: {error}"));
+                &[]
+            }
+        };
+        evidence.attribute(query, named);
     }
-    let named = named.unwrap_or_else(|error| {
-        unanswered.get_or_insert(format!(
-            "the database could not be asked which payments these charges belong to: {error}"
-        ));
-        Vec::new()
-    });
-    evidence.attribute(query, &named);
 }
 
 fn not_asked(provider: &HttpProvider, query: &Query, error: &StoreError) -> Evidence {

@@ -16,13 +16,13 @@ use tokio::sync::watch;
 use super::clock;
 use databases::{Databases, SlowDatabases};
 use feed::Published;
-pub use feed::{Feed, Subscription};
+pub use feed::{Feed, FeedWatcher, Subscription};
 use payments::ids::ProviderName;
 use payments::live::{Finding, FindingKey, Phase, Problem, Round, Scope, State, Step, Summary};
 use payments::policy::Policy;
 use payments::time::{self, Instant, Seconds};
 use provider::HttpProvider;
-use steps::Worker;
+use steps::{FIRST_STRETCH, LONGEST_STRETCH, Worker};
 use storage::Storage;
 use store::postgres::PgStore;
 
@@ -33,7 +33,7 @@ mod storage;
 
 /// The time limit of one reconciliation round. Work that has not started by then is left for the
 /// next round.
-const ROUND_TIME: Duration = Duration::from_secs(20);
+const ROUND_TIME: Duration = Duration::from_secs(45);
 
 /// The shorter reconciliation interval that the console uses while the provider has a charge newer
 /// than [`BUSY_FOR`].
@@ -154,10 +154,7 @@ impl Reconciler {
 
     async fn run(&mut self) {
         let stores: Vec<Arc<PgStore>> = self.databases.stores().cloned().collect();
-        let mut acknowledgements: Vec<_> = stores
-            .iter()
-            .map(|store| store.watch_acknowledgements())
-            .collect();
+        let mut writes: Vec<_> = stores.iter().map(|store| store.watch_writes()).collect();
         select_all(stores.iter().map(|store| Box::pin(store.answered()))).await;
         loop {
             self.update(clock::now().0).await;
@@ -167,9 +164,7 @@ impl Reconciler {
             let now = clock::now().0;
             let due = self.next_round(now).unwrap_or(now);
             let pause = time::age(now, due).clamp(SHORTEST_PAUSE, LONGEST_PAUSE);
-            let changed = acknowledgements
-                .iter_mut()
-                .map(|sent| Box::pin(sent.changed()));
+            let changed = writes.iter_mut().map(|sent| Box::pin(sent.changed()));
             clock::within(Duration::from_secs(pause.0), select_all(changed)).await;
         }
     }
@@ -222,33 +217,52 @@ impl Reconciler {
 
     async fn round(&mut self, now: Instant) {
         let elapsed = clock::stopwatch();
-        let mut round = Round::begin(&mut self.state, &self.scope, now);
-        let mut worker = Worker {
-            provider: &self.provider,
-            databases: &mut self.databases,
-            scope: &self.scope,
-            now,
-        };
+        let mut state = self.state.clone();
+        let scope = self.scope.clone();
+        let mut round = Round::begin(&mut state, &scope, now);
         let mut problem = None;
+        let mut stretch = FIRST_STRETCH;
         let mut has_listed = false;
         while problem.is_none()
             && !(has_listed && elapsed() >= ROUND_TIME)
             && let Some(step) = round.next_step()
         {
             let is_listing = matches!(step, Step::List(_));
-            // Save the progress, because a monitoring system may kill a long run.
             if is_listing && has_listed {
-                self.storage.save(worker.databases, round.state()).await;
+                stretch = stretch.saturating_mul(5).min(LONGEST_STRETCH);
+                // Save the progress, because a monitoring system may kill a long run.
+                self.storage.save(&self.databases, round.state()).await;
+                self.show_progress(round.state(), now).await;
             }
             has_listed |= is_listing;
-            problem = worker.run(step, &mut round).await.err();
+            problem = self.worker(now, stretch).run(step, &mut round).await.err();
         }
-        worker.judge(&mut round).await;
+        self.worker(now, stretch).judge(&mut round).await;
         round.finish(problem.or_else(|| self.databases.problem()));
+        self.state = state;
         self.read_acknowledgements().await;
         self.state
             .forget_acknowledged(&self.scope, &self.acknowledged, now);
         self.storage.save(&self.databases, &self.state).await;
+    }
+
+    fn worker(&mut self, now: Instant, stretch: usize) -> Worker<'_> {
+        Worker {
+            provider: &self.provider,
+            databases: &mut self.databases,
+            scope: &self.scope,
+            now,
+            stretch,
+        }
+    }
+
+    /// Publishes what a round has found so far, so that a console need not wait for the oldest charges.
+    async fn show_progress(&mut self, state: &State, now: Instant) {
+        if self.cadence == Cadence::Continuous && self.databases.problem().is_none() {
+            self.state = state.clone();
+            self.read_acknowledgements().await;
+            self.publish(now, Progress::Finished);
+        }
     }
 
     async fn read_acknowledgements(&mut self) {

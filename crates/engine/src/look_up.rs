@@ -1,7 +1,11 @@
 //! Looks up one payment at its provider, or in the loaded settlement reports if no API adapter is
 //! configured for that provider.
 
+mod many;
+
 use std::sync::Arc;
+
+pub use many::{LookedUp, look_up_many};
 
 use super::ask_provider::ask_about;
 use super::missed_event::add_missed_event;

@@ -5,10 +5,17 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use tokio::sync::watch;
+
+use super::live::FeedWatcher;
 use super::sources::Sources;
+use super::survey::SurveyFeed;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
+use monitor::survey::Survey;
 use payments::live::UnfinishedWindow;
+use payments::policy::Context;
+use provider::HttpProvider;
 use store::background::Background;
 use store::postgres::PgStore;
 
@@ -46,10 +53,27 @@ pub enum Stage {
 
 type PollResult = Result<Snapshot, StoreError>;
 
+/// Notices when a background source has a result that should be shown at once.
+pub(crate) struct Watcher {
+    live: FeedWatcher,
+    survey: Option<watch::Receiver<Arc<Survey>>>,
+}
+
+impl Watcher {
+    pub async fn changed(&mut self) {
+        let survey = async { self.survey.as_mut()?.changed().await.ok() };
+        tokio::select! {
+        () = self.live.changed() => {}
+        Some(()) = survey => {}
+        }
+    }
+}
+
 /// Takes snapshots of one database, and adds data from outside it, such as reconciliation results.
 pub struct Observer {
     store: Arc<PgStore>,
     sources: Sources,
+    survey: Option<SurveyFeed>,
     progress: Mutex<Option<(Stage, PollResult)>>,
 }
 
@@ -58,6 +82,7 @@ impl Observer {
         Self {
             store,
             sources,
+            survey: None,
             progress: Mutex::default(),
         }
     }
@@ -65,6 +90,26 @@ impl Observer {
     /// Creates an observer that reads only the database.
     pub fn without_sources(store: Arc<PgStore>) -> Self {
         Self::new(store, Sources::default())
+    }
+
+    /// Adds background look-ups of the open payments to the snapshots of a console.
+    #[must_use]
+    pub fn with_survey(mut self, providers: Vec<Arc<HttpProvider>>, context: Context) -> Self {
+        if !providers.is_empty() {
+            self.survey = Some(SurveyFeed::start(
+                Arc::clone(&self.store),
+                providers,
+                context,
+            ));
+        }
+        self
+    }
+
+    pub(crate) fn watcher(&self) -> Watcher {
+        Watcher {
+            live: self.sources.live.watcher(),
+            survey: self.survey.as_ref().map(SurveyFeed::watcher),
+        }
     }
 
     pub fn store(&self) -> &Arc<PgStore> {
@@ -79,6 +124,9 @@ impl Observer {
                 let mut snapshot = self.store.poll().await?;
                 self.sources
                     .add_to(&mut snapshot, UnfinishedWindow::HoldsSoFar);
+                if let Some(survey) = &self.survey {
+                    survey.add_to(&mut snapshot);
+                }
                 Ok(snapshot)
             }
             Depth::Reconciled => {

@@ -125,6 +125,7 @@ impl Poller {
             .as_ref()
             .map_or(0, |last| last.generation);
         let mut failures: usize = 0;
+        let mut sources = self.observer.watcher();
         while !self.results.is_closed() {
             generation = generation.saturating_add(1);
             let result = self.poll_once().await;
@@ -146,7 +147,13 @@ impl Poller {
                 next_try,
             }));
             self.poll_ended.notify_one();
-            clock::within(pause, self.nudge.notified()).await;
+            let woken = async {
+                tokio::select! {
+                    () = self.nudge.notified() => {}
+                    () = sources.changed(), if failures == 0 => {}
+                }
+            };
+            clock::within(pause, woken).await;
         }
     }
 

@@ -1,16 +1,16 @@
-//! Reads idempotency records and looks them up at the provider, for the non-interactive command
-//! `unstuck resume`.
+//! Reads records and looks them up at the provider, for plans that are made outside a dialog.
 
 use std::sync::Arc;
 
 use crate::clock;
 use crate::executor::{EvidenceStorage, Executor, stored_copy};
+use crate::look_up::{LookedUp, look_up_many};
 use crate::observer::{Depth, Observer};
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::plan::{Refused, Words, draw};
+use guard::plan::{Armed, Refused, Words, draw};
 use guard::record_facts::RecordFacts;
-use guard::saved_plan::Origin;
+use guard::saved_plan::{Origin, Status, StepResult};
 use guard::server::ServerFacts;
 use monitor::backlog::Backlog;
 use monitor::store_error::StoreError;
@@ -22,16 +22,19 @@ use payments::record::Record;
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
-/// The database, the providers and the operator of one run of `unstuck resume`.
+/// The number of look-ups that are stored in one round trip.
+const STORED_AT_ONCE: usize = 100;
+
+/// The database, the providers and the operator of a plan.
 pub struct Session {
     pub store: Arc<PgStore>,
     pub context: Context,
     pub server: ServerFacts,
-    providers: Vec<Arc<HttpProvider>>,
+    pub(crate) providers: Vec<Arc<HttpProvider>>,
 }
 
 /// An error that stopped the work on one record before anything was changed.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, Clone, thiserror::Error)]
 pub enum Stopped {
     #[error(transparent)]
     Refused(#[from] Refused),
@@ -45,20 +48,33 @@ pub enum Stopped {
     LookUp(String),
 }
 
+impl From<Stopped> for StepResult {
+    fn from(why: Stopped) -> Self {
+        let status = match why {
+            Stopped::Store(_) => Status::NotKnown,
+            Stopped::Refused(_) | Stopped::NoRecord(_) | Stopped::LookUp(_) => Status::Skipped,
+        };
+        Self::new(status, why.to_string())
+    }
+}
+
+/// A record as it was read after a look-up, and the result of that look-up.
+pub type Answered = Result<(RecordFacts, Evidence), Stopped>;
+
 impl Session {
     /// Connects to the database, and adds the database role to the operator's context.
     pub async fn connect(
-        store: PgStore,
+        store: Arc<PgStore>,
         providers: Vec<Arc<HttpProvider>>,
         context: Context,
     ) -> Result<Self, StoreError> {
-        let server = store.connect().await?;
+        let server = store.inspected().await?;
         let context = Context {
             role: server.role.clone(),
             ..context
         };
         Ok(Self {
-            store: Arc::new(store),
+            store,
             context,
             server,
             providers,
@@ -104,6 +120,88 @@ impl Session {
         facts.ok_or_else(|| Stopped::NoRecord(id.clone()))
     }
 
+    /// Reads several records, and returns them in the same order.
+    pub async fn read_many(&self, ids: &[RecordId]) -> Vec<Result<RecordFacts, Stopped>> {
+        match self.store.facts_of(ids).await {
+            Ok(all) => all
+                .into_iter()
+                .zip(ids)
+                .map(|(facts, id)| facts.ok_or_else(|| Stopped::NoRecord(id.clone())))
+                .collect(),
+            Err(error) => vec![Err(error.into()); ids.len()],
+        }
+    }
+
+    fn arm_look_up(&self, facts: &RecordFacts) -> Result<Armed, Refused> {
+        let now = clock::now();
+        let plan = draw(Request::LookUp, facts, &self.context, now)?;
+        plan.arm(facts, &Words::default(), &self.context, now)
+    }
+
+    /// Looks up several records together, and returns the results in the same order.
+    pub async fn look_up_many(
+        &self,
+        records: Vec<RecordFacts>,
+        storage: EvidenceStorage,
+    ) -> Vec<Answered> {
+        if let [only] = records.as_slice() {
+            return vec![Box::pin(self.look_up(only, storage)).await];
+        }
+        let looked_up = look_up_many(
+            &self.store,
+            &self.providers,
+            &self.context.operator,
+            records,
+        )
+        .await;
+        let answered = |LookedUp { facts, evidence }| {
+            Ok((
+                facts,
+                evidence.map_err(|why| Stopped::LookUp(format!("Nothing was sent: {why}")))?,
+            ))
+        };
+        let mut all: Vec<Answered> = looked_up.into_iter().map(answered).collect();
+        if storage == EvidenceStorage::Database {
+            for some in all.chunks_mut(STORED_AT_ONCE) {
+                self.store_look_ups(some).await;
+            }
+        }
+        all
+    }
+
+    /// Stores look-ups, and replaces each record by the one that is read afterwards.
+    async fn store_look_ups(&self, all: &mut [Answered]) {
+        let mut pending = Vec::new();
+        let mut armed = Vec::new();
+        for slot in all {
+            let Ok((facts, evidence)) = slot else {
+                continue;
+            };
+            match self.arm_look_up(facts) {
+                Ok(look_up) => {
+                    armed.push(look_up);
+                    pending.push((facts.detail.record.id.clone(), evidence.clone(), slot));
+                }
+                Err(refused) => *slot = Err(refused.into()),
+            }
+        }
+        if pending.is_empty() {
+            return;
+        }
+        let evidence = pending.iter().map(|(_, evidence, _)| evidence);
+        let look_ups: Vec<_> = armed.into_iter().zip(evidence).collect();
+        let stored = self.store.keep_many(look_ups).await;
+        let stored = stored.unwrap_or_else(|error| vec![Err(format!("{error}.")); pending.len()]);
+        let ids: Vec<RecordId> = pending.iter().map(|(id, ..)| id.clone()).collect();
+        let after = self.read_many(&ids).await;
+        for (((_, evidence, slot), stored), after) in pending.into_iter().zip(stored).zip(after) {
+            *slot = stored.map_err(Stopped::LookUp).and(after).map(|after| {
+                let evidence = stored_copy(&after, &evidence).unwrap_or(evidence);
+                (after, evidence)
+            });
+        }
+    }
+
     /// Looks a record up at its provider, with the same safety checks as in the console. Returns
     /// the record as reread afterwards, and the look-up result.
     pub async fn look_up(
@@ -111,9 +209,7 @@ impl Session {
         facts: &RecordFacts,
         storage: EvidenceStorage,
     ) -> Result<(RecordFacts, Evidence), Stopped> {
-        let now = clock::now();
-        let plan = draw(Request::LookUp, facts, &self.context, now)?;
-        let armed = plan.arm(facts, &Words::default(), &self.context, now)?;
+        let armed = self.arm_look_up(facts)?;
         let evidence = match self.executor().execute(armed, storage).await {
             (Outcome::Done { .. }, Some(evidence)) => evidence,
             (Outcome::Done { .. }, None) => {

@@ -9,6 +9,7 @@ use super::executor::{EvidenceStorage, Executed, Executor, not_sent, stored_copy
 use super::find_charge::find_for_ticket;
 use super::poller::StoreSlot;
 use super::refunds::{self, OtherCustomers};
+use super::session::Session;
 use guard::acknowledgement::Acknowledgement;
 use guard::approval::ApprovalAction;
 use guard::log::{LogEntry, Outcome, RefusedEvent};
@@ -76,6 +77,16 @@ impl Worker {
         store.ok_or_else(|| StoreError::Unreachable {
             why: "not connected yet".to_owned(),
         })
+    }
+
+    /// Returns a session for a plan or a report that covers many payments.
+    pub async fn session(&self) -> Result<Session, StoreError> {
+        Session::connect(
+            self.store()?,
+            self.providers.clone(),
+            Context::clone(&self.context),
+        )
+        .await
     }
 
     /// Reads a record with its payments, look-ups and history.

@@ -166,6 +166,7 @@ impl Plan {
             failure_reason,
             need: self.need.clone(),
             made_at: self.made_at,
+            group: None,
         }
     }
 

@@ -4,7 +4,12 @@
 //! only if a plan drawn from a new look-up has the same hash.
 
 mod completion;
+mod confirmed;
+mod progress;
 mod proposal;
+mod result;
+mod review;
+mod summary;
 
 use std::fmt;
 use std::str::FromStr;
@@ -18,7 +23,15 @@ use payments::policy::Context;
 use payments::time::{Instant, Now};
 
 pub use completion::Completion;
+pub use confirmed::{Confirmed, Next, Start};
+pub use progress::Progress;
 pub use proposal::{Proposal, restrict_to_batch};
+pub use result::{Status, StepReport, StepResult};
+pub use review::{Review, Ruling, Verdict};
+pub use summary::{Subtotal, Summary};
+
+/// The maximum number of steps in one plan.
+pub const MOST_STEPS: usize = 10_000;
 
 /// The version of the file format.
 const FORMAT: u64 = 1;
@@ -56,6 +69,17 @@ impl PlanId {
     /// Appends the id to the reason of an approval request, so that an approver finds the request in the database.
     pub fn tag(&self, reason: &str) -> String {
         format!("{} [plan {self}]", reason.trim())
+    }
+
+    /// Returns the plan that a reason names, if it was made by [`PlanId::tag`].
+    pub fn in_reason(reason: &str) -> Option<Self> {
+        let (_, id) = reason.strip_suffix(']')?.rsplit_once(" [plan ")?;
+        id.parse().ok()
+    }
+
+    /// Returns a reason without the plan id that [`PlanId::tag`] appended.
+    pub fn untagged<'r>(&self, reason: &'r str) -> &'r str {
+        reason.strip_suffix(&self.tag("")).unwrap_or(reason)
     }
 
     /// Whether `reason` was made by [`PlanId::tag`] with this id.
@@ -109,6 +133,9 @@ pub struct SavedStep {
     /// Covers the record's version, the change and what the provider reported.
     pub hash: PlanHash,
     pub promises: Vec<PlanLine>,
+    /// The database's time when the step was planned. An equal step from before belongs to another plan.
+    #[serde(default)]
+    pub planned_at: Instant,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -118,6 +145,8 @@ pub struct SavedPlan {
     made_at: Instant,
     expires_at: Instant,
     steps: Vec<SavedStep>,
+    #[serde(default)]
+    summary: Summary,
 }
 
 /// The reason why a file is not the requested plan.
@@ -138,8 +167,14 @@ struct Versioned {
 }
 
 impl SavedPlan {
-    pub fn new(origin: Origin, steps: Vec<SavedStep>, context: &Context, now: Now) -> Self {
+    /// Makes a plan of those proposals that can be carried out. The others are its exceptions.
+    pub fn new(origin: Origin, proposals: &[Proposal], context: &Context, now: Now) -> Self {
+        let steps = proposals
+            .iter()
+            .filter_map(|one| one.planned.clone())
+            .collect();
         Self {
+            summary: Summary::of(proposals),
             version: FORMAT,
             origin,
             made_at: now.0,
@@ -168,6 +203,10 @@ impl SavedPlan {
 
     pub fn steps(&self) -> &[SavedStep] {
         &self.steps
+    }
+
+    pub fn summary(&self) -> &Summary {
+        &self.summary
     }
 
     pub fn expires_at(&self) -> Instant {

@@ -1,8 +1,11 @@
 //! Finds and describes what is still pending in a snapshot: requests for approval, and operators'
 //! decisions that the payment service has yet to carry out.
 
+use std::collections::BTreeSet;
+
 use crate::snapshot::Snapshot;
 use guard::approval::{ApprovalRequest, ApprovalState, ResumeRequest};
+use guard::saved_plan::PlanId;
 use payments::policy::Context;
 use payments::time::{Instant, age, words};
 
@@ -17,12 +20,26 @@ pub fn waiting(snapshot: &Snapshot) -> Option<Vec<&ApprovalRequest>> {
     Some(waiting)
 }
 
+/// Returns the plan of a request that is one step of several.
+pub fn group_of(request: &ApprovalRequest) -> Option<PlanId> {
+    request.plan.as_ref()?.group.as_ref()?;
+    PlanId::in_reason(&request.reason)
+}
+
 /// Returns a sentence, without a full stop, that says how many planned changes are waiting for
 /// approval, and for how long.
 pub fn waiting_sentence(snapshot: &Snapshot, now: Instant) -> Option<String> {
     let waiting = waiting(snapshot)?;
     let oldest = waiting.iter().map(|request| request.at).min()?;
-    let count = match waiting.len() {
+    // The requests of one plan for many payments count once.
+    let plans: BTreeSet<String> = waiting
+        .iter()
+        .map(|request| match group_of(request) {
+            Some(plan) => plan.to_string(),
+            None => request.number.to_string(),
+        })
+        .collect();
+    let count = match plans.len() {
         1 => "1 plan is waiting".to_owned(),
         several => format!("{several} plans are waiting"),
     };
@@ -48,6 +65,16 @@ pub fn news(before: &Snapshot, after: &Snapshot, context: &Context) -> Option<St
         };
         request.is_of(context) && waited && is_reported
     });
+    if let Some(request) = answer
+        && let Some(plan) = group_of(request)
+    {
+        let next = if request.state == ApprovalState::Approved {
+            "Press F on tab 1 to carry it out."
+        } else {
+            "Talk to the approver, or make a new plan."
+        };
+        return Some(format!("Plan {plan}: {}. {next}", request.outcome_text()));
+    }
     if let Some(request) = answer {
         return Some(format!(
             "{} for {}: {}. {}",
@@ -62,6 +89,12 @@ pub fn news(before: &Snapshot, after: &Snapshot, context: &Context) -> Option<St
             && known(request).is_none()
             && !request.is_of(context)
     })?;
+    if let Some(plan) = group_of(asked) {
+        return Some(format!(
+            "{} asks for approval of plan {plan}, for many payments. See tab 8.",
+            asked.operator
+        ));
+    }
     Some(format!(
         "{} asks for approval: {} of {} ({}). See tab 8.",
         asked.operator, asked.action, asked.id, asked.number

@@ -81,15 +81,17 @@ impl Group {
 /// Returns the change events that may relate to an incident, without the routine runs of background
 /// jobs.
 pub fn relevant_changes(snapshot: &Snapshot) -> impl Iterator<Item = &ChangeEvent> {
-    let is_routine = |change: &ChangeEvent| {
-        ["recoverer", "sweeper"].contains(&change.kind.as_str()) && !is_off(change)
-    };
     snapshot
         .changes
         .value()
         .into_iter()
         .flatten()
-        .filter(move |change| !is_routine(change))
+        .filter(|change| !is_routine(change))
+}
+
+/// Whether a change event is a routine run of a background job.
+pub fn is_routine(change: &ChangeEvent) -> bool {
+    ["recoverer", "sweeper"].contains(&change.kind.as_str()) && !is_off(change)
 }
 
 /// Returns the change events that report the exit of a worker process.

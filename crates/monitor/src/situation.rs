@@ -1,10 +1,12 @@
 //! A snapshot together with the alarms and causes that follow from it.
 
+use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
 use crate::alarm::{self, Assessment, Normals};
 use crate::cause::{self, Group};
 use crate::snapshot::Snapshot;
+use payments::ids::RecordId;
 use payments::record::Record;
 use payments::time::Seconds;
 
@@ -18,6 +20,8 @@ pub struct Situation {
     assessment: OnceLock<Assessment>,
     unresolved: OnceLock<Vec<usize>>,
     causes: OnceLock<Arc<[Group]>>,
+    /// The position of each record in the two lists, counted through both.
+    positions: OnceLock<Arc<HashMap<RecordId, usize>>>,
 }
 
 impl Situation {
@@ -27,6 +31,7 @@ impl Situation {
             assessment: OnceLock::new(),
             unresolved: OnceLock::new(),
             causes: OnceLock::new(),
+            positions: OnceLock::new(),
         }
     }
 
@@ -37,12 +42,30 @@ impl Situation {
         if cause::has_same_causes(&self.snapshot, &next.snapshot) {
             next.unresolved = self.unresolved.clone();
             next.causes = self.causes.clone();
+            next.positions = self.positions.clone();
         }
         next
     }
 
     pub fn snapshot(&self) -> &Snapshot {
         &self.snapshot
+    }
+
+    /// Returns a record of the stuck or the unknown list.
+    pub fn record(&self, id: &RecordId) -> Option<&Record> {
+        let [stuck, unknown] = [&self.snapshot.stuck, &self.snapshot.unknown]
+            .map(|list| list.value().map_or(&[][..], Vec::as_slice));
+        let positions = self.positions.get_or_init(|| {
+            let mut positions = HashMap::new();
+            for (position, record) in stuck.iter().chain(unknown).enumerate() {
+                positions.entry(record.id.clone()).or_insert(position);
+            }
+            Arc::new(positions)
+        });
+        let position = *positions.get(id)?;
+        stuck
+            .get(position)
+            .or_else(|| unknown.get(position - stuck.len()))
     }
 
     /// Returns the alarms and the overall level.

@@ -155,7 +155,7 @@ pub struct Escalation {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cost {
     pub queries: u32,
-    /// The duration of the poll's transaction from BEGIN to COMMIT, in milliseconds.
+    /// The time that the database spent on the poll's queries, in milliseconds.
     pub millis: u64,
 }
 
@@ -225,6 +225,9 @@ pub struct Snapshot {
     /// violations in `rules`.
     #[serde(default)]
     pub live: Vec<Summary>,
+    /// The results of the console's background look-ups, or `None` if it makes none.
+    #[serde(default)]
+    pub survey: Option<Arc<crate::survey::Survey>>,
     pub stuck: Arc<Answer<Vec<Record>>>,
     /// The oldest unresolved payments.
     pub unknown: Arc<Answer<Vec<Record>>>,

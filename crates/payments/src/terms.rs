@@ -23,6 +23,8 @@ pub struct OperationTerms {
     /// The time after its lease in which a worker may still overwrite a resume. `None` if its last
     /// write is guarded.
     pub worker_life: Option<Seconds>,
+    #[serde(default, skip_serializing_if = "StagingCharges::is_test")]
+    pub staging_charges: StagingCharges,
     /// Other operations whose provider key was seen on a charge that seemed to be this one's.
     pub key_owners: Vec<KeyOwner>,
     /// The application's own step, where the mapping declares one.
@@ -115,6 +117,23 @@ pub enum Orders {
     PaidSeveralTimes,
 }
 
+/// The charges that can finish a payment outside production. Refusing live ones exposes a production
+/// database that was installed as another kind, and so needs fewer approvals.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum StagingCharges {
+    #[default]
+    Test,
+    /// The database is a copy of production, so its payments have live charges.
+    TestOrLive,
+}
+
+impl StagingCharges {
+    pub fn is_test(&self) -> bool {
+        *self == Self::Test
+    }
+}
+
 /// The point at which the service writes its payment row.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -151,6 +170,7 @@ impl Default for OperationTerms {
             orders: Orders::default(),
             payment_row: PaymentRow::default(),
             worker_life: None,
+            staging_charges: StagingCharges::Test,
             key_owners: Vec::new(),
             application: None,
             step_facts: StepFacts::default(),

@@ -63,6 +63,7 @@ pub struct Adapter {
     pub links: Links,
     /// The names of the objects that this shop stores or links through.
     pub used_objects: BTreeSet<String>,
+    pub capacity: super::pace::Capacity,
     /// The provider's notation for amounts.
     pub counting: Counting,
     /// The currency of a provider whose responses name none.

@@ -3,8 +3,11 @@
 mod follow;
 mod follow_up;
 mod listing;
+mod period;
+mod together;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant as Moment, timeout_at};
@@ -24,6 +27,7 @@ use super::conclude::{conclude, is_complete};
 use super::get_only::{Call, GetOnly, Limits};
 use super::json::{Json, Pointer};
 use super::object::ObjectRole;
+use super::pace::Paces;
 use super::page::Page;
 use super::read::{self, Charge};
 use super::requests::describe_status;
@@ -31,6 +35,8 @@ use super::template::{self, Id, NotAsked};
 use super::window::{Span, Spans};
 
 pub use listing::{Changes, ChargeList, Pages};
+pub use together::AT_ONCE;
+use together::{Lists, OnRateLimit};
 
 /// The result of one look-up.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -71,6 +77,8 @@ pub struct Listed {
     started_at: Instant,
     /// The page that is read next; `None` for the first.
     cursor: Option<String>,
+    /// The times of the oldest and the newest object that was read.
+    extent: Option<Window>,
 }
 
 impl Listed {
@@ -81,6 +89,7 @@ impl Listed {
             steps: Vec::new(),
             started_at: clock::now(),
             cursor,
+            extent: None,
         }
     }
 }
@@ -132,6 +141,7 @@ impl<'q> Wanted<'q> {
 struct Expectation<'l> {
     absent: &'l [NoSuchObject],
     support: Support,
+    consistency: Option<Consistency>,
     call: Call,
 }
 
@@ -140,6 +150,7 @@ impl<'l> From<&'l LookUp> for Expectation<'l> {
         Self {
             absent: &look_up.absent,
             support: look_up.support,
+            consistency: Some(look_up.consistency),
             call: Call::Get,
         }
     }
@@ -151,13 +162,20 @@ pub struct Asking<'a> {
     queries: &'a [Query],
     adapter: &'a Adapter,
     client: &'a GetOnly,
+    pace: &'a Paces,
+    on_rate_limit: OnRateLimit,
     limits: Limits,
-    spans: Spans,
+    spans: Arc<Spans>,
     deadline: Moment,
     /// The account that the next requests are for.
     pub account: Option<ProviderAccount>,
     /// The lists read so far, by account and request, so that each is read once.
-    lists: BTreeMap<(Option<ProviderAccount>, String), Listed>,
+    lists: Lists,
+    /// The lists that were read ahead for all records.
+    shared: Arc<Lists>,
+    /// The periods that were not listed to their end because ids had found every charge, by account
+    /// and start.
+    cut_short: BTreeSet<(Option<ProviderAccount>, Instant)>,
     /// The objects that a strongly consistent request returned, by their own ids.
     known: BTreeMap<ProviderRef, Charge>,
     /// The wrapper of each kind that was asked for, by the id of its charge.
@@ -194,6 +212,7 @@ impl<'a> Asking<'a> {
         queries: &'a [Query],
         adapter: &'a Adapter,
         client: &'a GetOnly,
+        pace: &'a Paces,
         limits: Limits,
     ) -> Self {
         let records = u32::try_from(queries.len()).unwrap_or(u32::MAX).max(1);
@@ -203,12 +222,16 @@ impl<'a> Asking<'a> {
             client,
             limits,
             queries,
-            spans: Spans::covering(queries, adapter.terms.settle),
+            pace,
+            on_rate_limit: OnRateLimit::Report,
+            spans: Arc::new(Spans::covering(queries, adapter.terms.settle)),
             deadline: now
                 .checked_add(limits.whole.saturating_mul(records))
                 .unwrap_or(now),
             account: None,
             lists: BTreeMap::new(),
+            shared: Arc::default(),
+            cut_short: BTreeSet::new(),
             known: BTreeMap::new(),
             wrappers: BTreeMap::new(),
         }
@@ -260,7 +283,15 @@ impl<'a> Asking<'a> {
                 Ok(list) if matches!(list.rest, Rest::Unsupported(_)) => {
                     (Vec::new(), list.rest.clone())
                 }
-                Ok(list) => (list.charges.clone(), list.rest.clone()),
+                Ok(list) => {
+                    let is_wanted = |charge: &&Charge| {
+                        look_up.matched.is_some() || charge.may_be_of(query, None)
+                    };
+                    (
+                        list.charges.iter().filter(is_wanted).cloned().collect(),
+                        list.rest.clone(),
+                    )
+                }
                 Err(why) => (Vec::new(), Rest::NotAsked(why)),
             },
         };
@@ -270,6 +301,7 @@ impl<'a> Asking<'a> {
         };
         for charge in charges {
             let worse = if charge.may_be_of(query, look_up.matched) {
+                let charge = self.refreshed(charge, look_up, query, trace).await;
                 match self.complete(charge, look_up, query, trace).await {
                     Ok(hit) => {
                         heard.hits.extend(hit);
@@ -374,17 +406,14 @@ impl<'a> Asking<'a> {
     ) -> Result<&Listed, NotAsked> {
         let span = self.spans.holding(query);
         let key = (self.account.clone(), self.target(look_up, query, span)?);
-        let mut list = Listed::from_page(None);
-        if !self.lists.contains_key(&key) {
-            let pages = match (look_up.matched, span) {
-                (None, Some(span)) => self.limits.pages.saturating_mul(span.records),
-                (Some(_), _) | (_, None) => self.limits.pages,
+        if self.listed(&key).is_none() {
+            let list = match (look_up.matched, span) {
+                (None, Some(span)) => Box::pin(self.read_period(look_up, span)).await,
+                (Some(_), _) | (_, None) => self.read_for(look_up, &key.1, query).await,
             };
-            let wanted = Wanted::of(look_up, query, span.map(|span| span.window));
-            let (Ok(rest) | Err(rest)) = self.read(look_up, &key.1, pages, wanted, &mut list).await;
-            list.rest = rest;
+            self.lists.insert(key.clone(), list);
         }
-        let list = self.lists.entry(key).or_insert(list);
+        let list = self.listed(&key).ok_or(NotAsked::NoTime)?;
         trace.started_at = trace.started_at.min(list.started_at);
         if !list
             .steps
@@ -467,6 +496,7 @@ impl<'a> Asking<'a> {
                 // Every wrapper is kept, because it may show that a charge is somebody else's.
                 let by_time = look_up.matched.is_none() && object.role == ObjectRole::Charge;
                 wanted.check(&charge)?;
+                list.extend_to(charge.created_at);
                 // A busy hour has thousands of unrelated charges, which are dropped. Without any
                 // query, all are kept.
                 if !by_time
@@ -517,9 +547,11 @@ impl<'a> Asking<'a> {
             }
             (_, None) => None,
         };
-        let sent = self.client.call(expected.call, target, account);
+        let sent = self.paced(expected.consistency, || {
+            self.client.call(expected.call, target, account)
+        });
         let reply = match timeout_at(self.deadline, sent).await {
-            Ok(reply) => reply.map_err(|why| why.to_string()),
+            Ok(reply) => reply,
             Err(_) => Err("timeout: the look-up as a whole took too long".to_owned()),
         };
         let reply = match reply {

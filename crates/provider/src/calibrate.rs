@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
+use futures_util::future::join_all;
 use payments::calibration::probe::{Answer, PaidRow, Probe, Subject, judge};
 use payments::calibration::{Calibration, CalibrationReport};
 use payments::evidence::{LookupOutcome, Mode};
@@ -87,13 +88,19 @@ impl HttpProvider {
         let turn = if rows.is_empty() {
             Ok(())
         } else {
-            self.take_turn().await
+            self.check_pause()
         };
+        let mut probing = Vec::new();
         for (nth, row) in rows.iter().enumerate() {
-            let probe = match &turn {
-                Ok(()) => self.probe(row, nth).await,
-                Err(why) => Probe::unanswered(row, why.clone()),
-            };
+            let turn = turn.clone();
+            probing.push(async move {
+                match turn {
+                    Ok(()) => self.probe(row, nth).await,
+                    Err(why) => Probe::unanswered(row, why),
+                }
+            });
+        }
+        for probe in join_all(probing).await {
             let is_unanswered = matches!(probe.answer, Answer::Unanswered(_));
             probes.push(probe);
             if is_unanswered {

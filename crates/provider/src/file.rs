@@ -4,6 +4,7 @@
 //! mistakes. An adapter with mistakes is never returned.
 
 mod auth;
+pub mod capacity;
 mod events;
 pub mod headers;
 mod look_up;
@@ -136,6 +137,10 @@ fn adapter(mut top: Section<'_>) -> Adapter {
         wrapper_fields: top.parsed_texts("wrapper_fields", Pointer::parse),
         links: Links::default(),
         used_objects: BTreeSet::new(),
+        capacity: top
+            .section("capacity")
+            .map(capacity::read)
+            .unwrap_or_default(),
         look_ups,
         sweep,
         changes,

@@ -30,7 +30,7 @@ pub struct Limits {
     pub body: usize,
     /// The maximum number of pages of one list, for each record that it covers.
     pub pages: usize,
-    /// The number of look-ups that may start within one second.
+    /// The number of requests that may start within one second, unless the adapter declares one.
     pub per_second: usize,
 }
 
@@ -41,7 +41,7 @@ impl Default for Limits {
             whole: Duration::from_mins(1),
             body: 4_194_304,
             pages: 50,
-            per_second: 2,
+            per_second: 10,
         }
     }
 }

@@ -5,6 +5,8 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use futures_util::stream::{self, StreamExt as _};
+
 use sha2::{Digest as _, Sha256};
 
 use payments::evidence::{Evidence, LookupOutcome, LookupStep, Mode};
@@ -14,13 +16,13 @@ use payments::query::{Query, Window};
 use payments::text::hex;
 use payments::time::Seconds;
 
-use super::adapter::Adapter;
+use super::adapter::{Adapter, Sorting};
 use super::address;
-use super::ask::{Asking, Changes, ChargeList, Pages, Rest, Trace};
+use super::ask::{AT_ONCE, Asking, Changes, ChargeList, Pages, Rest, Trace};
 use super::calibrate::Calibrations;
 use super::credentials::Credentials;
 use super::get_only::{GetOnly, Limits};
-use super::pace::{Pace, TooSoon};
+use super::pace::{Pace, Paces, TooSoon};
 
 /// The reason why a configured provider cannot be used. It never holds a secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -81,7 +83,7 @@ pub struct HttpProvider {
     fingerprint: String,
     pub(super) client: GetOnly,
     limits: Limits,
-    pace: Pace,
+    pace: Paces,
 }
 
 impl fmt::Debug for HttpProvider {
@@ -89,6 +91,16 @@ impl fmt::Debug for HttpProvider {
         f.debug_struct("HttpProvider")
             .field("name", &self.declared.name)
             .finish_non_exhaustive()
+    }
+}
+
+/// Returns the rate limits. Providers allow fewer requests in test mode.
+fn paces(adapter: &Adapter, mode: Option<Mode>, limits: Limits) -> Paces {
+    let share = if mode == Some(Mode::Test) { 2 } else { 1 };
+    let declared = adapter.capacity.requests_per_second;
+    Paces {
+        requests: Pace::new(declared.map_or(limits.per_second, |rate| rate / share)),
+        searches: adapter.capacity.searches_per_second.map(Pace::new),
     }
 }
 
@@ -135,6 +147,7 @@ impl HttpProvider {
         let fingerprint = hex(&Sha256::digest(identity));
         let client = GetOnly::new(base, adapter.headers.clone(), credentials, limits)
             .ok_or(OpenError::NoTls(name))?;
+        let pace = paces(&adapter, key_mode, limits);
         Ok(Self {
             calibrations: Mutex::new(Calibrations {
                 adapter: Arc::new(adapter.clone()),
@@ -145,7 +158,7 @@ impl HttpProvider {
             fingerprint,
             client,
             limits,
-            pace: Pace::new(limits.per_second),
+            pace,
         })
     }
 
@@ -159,11 +172,18 @@ impl HttpProvider {
     pub async fn lookup_many(&self, queries: &[Query]) -> Vec<Evidence> {
         let adapter = self.adapter();
         let mut asking = self.asking(queries, &adapter);
-        let mut all = Vec::with_capacity(queries.len());
-        for query in queries {
-            all.push(self.ask(query, &mut asking).await);
+        if let [only] = queries {
+            return vec![self.ask(only, &mut asking).await];
         }
-        all
+        if self.pace.requests.check().is_ok() {
+            Box::pin(asking.read_ahead()).await;
+        }
+        let mut look_ups = Vec::with_capacity(queries.len());
+        for query in queries {
+            let mut own = asking.fork(query.account.clone());
+            look_ups.push(async move { self.ask(query, &mut own).await });
+        }
+        stream::iter(look_ups).buffered(AT_ONCE).collect().await
     }
 
     /// A hash of the address, the headers, the declared links and the key. Saved state is valid only for the same one.
@@ -172,24 +192,25 @@ impl HttpProvider {
     }
 
     pub(super) fn asking<'a>(&'a self, queries: &'a [Query], adapter: &'a Adapter) -> Asking<'a> {
-        Asking::about(queries, adapter, &self.client, self.limits)
+        Asking::about(queries, adapter, &self.client, &self.pace, self.limits)
     }
 
-    pub(super) async fn take_turn(&self) -> Result<(), String> {
+    /// Fails during a pause that the provider asked for.
+    pub(super) fn check_pause(&self) -> Result<(), String> {
         let wait = |too_soon: TooSoon| {
             format!(
                 "the next request to the provider has to wait {} s",
                 too_soon.wait_s
             )
         };
-        self.pace.turn().await.map_err(wait)
+        self.pace.requests.check().map_err(wait)
     }
 
     /// Explains why a request had no usable response, and backs off if the provider asked for that.
     pub(super) fn explain(&self, rest: Rest) -> String {
         match rest {
             Rest::Silent { why, retry_after_s } => {
-                self.pace.quiet(retry_after_s.unwrap_or(0));
+                self.pace.requests.quiet(retry_after_s.unwrap_or(0));
                 why
             }
             Rest::Foreign => "the provider listed charges outside the requested period".to_owned(),
@@ -201,7 +222,7 @@ impl HttpProvider {
     }
 
     async fn ask(&self, query: &Query, asking: &mut Asking<'_>) -> Evidence {
-        let turn = self.pace.turn().await;
+        let turn = self.pace.requests.check();
         let mut trace = Trace::new();
         let outcome = if let Err(too_soon) = turn {
             let why = "not asked, because the provider asked for a pause or too many look-ups are \
@@ -227,7 +248,7 @@ impl HttpProvider {
                 .filter_map(|step| step.retry_after_s)
                 .max()
             {
-                self.pace.quiet(seconds);
+                self.pace.requests.quiet(seconds);
             }
             outcome
         };
@@ -247,14 +268,21 @@ impl HttpProvider {
         self.declared.by_time().is_some()
     }
 
+    /// Whether a part of a period can be listed without reading all newer charges first.
+    pub fn filters_by_time(&self) -> bool {
+        self.declared
+            .by_time()
+            .is_some_and(|list| list.sorting == Sorting::Filtered)
+    }
+
     /// Returns the next few pages of all charges made in a period.
     pub async fn charges_made(&self, list: ChargeList) -> Result<Pages, String> {
         let adapter = self.adapter();
         let look_up = adapter
             .by_time()
             .ok_or("the provider does not list charges by time")?;
-        self.take_turn().await?;
-        let pages = Box::pin(self.asking(&[], &adapter).pages(look_up, list)).await;
+        self.check_pause()?;
+        let pages = Box::pin(self.asking(&[], &adapter).fork(None).pages(look_up, list)).await;
         pages.map_err(|rest| self.explain(rest))
     }
 
@@ -269,7 +297,7 @@ impl HttpProvider {
         if adapter.changes.is_empty() {
             return Ok(Changes::default());
         }
-        self.take_turn().await?;
+        self.check_pause()?;
         let mut asking = self.asking(&[], &adapter);
         asking.account = account.cloned();
         let changes = asking.changes(window).await;

@@ -29,7 +29,7 @@ impl HttpProvider {
         id: &ProviderRef,
         account: Option<&ProviderAccount>,
     ) -> Result<Option<Inspected>, String> {
-        self.take_turn().await?;
+        self.check_pause()?;
         self.inspect_now(id, account, Wrappers::Used).await
     }
 

@@ -23,6 +23,8 @@ impl Adapter {
             self.read_list_parameters(parameters);
         }
         self.timeout = timeout(section).or(self.timeout);
+        let rate = super::file::capacity::count(section, "requests_per_second");
+        self.capacity.requests_per_second = rate.or(self.capacity.requests_per_second);
         let escalate_after = duration(section, "escalate_after");
         self.terms.escalate_after = escalate_after.or(self.terms.escalate_after);
         if let Some(more) = section.section("headers") {

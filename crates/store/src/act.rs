@@ -7,6 +7,7 @@
 
 pub(super) mod call;
 pub(super) mod cut_off;
+mod many;
 
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -41,22 +42,19 @@ impl PgStore {
 
     /// Asks for approval, answers, or takes back.
     pub async fn consent(&self, consent: ApprovalAction) -> Outcome {
-        let function = match consent.order().action {
-            "ask" => "do_ask",
-            "withdraw" => "do_withdraw",
-            "dispute" => "do_dispute",
-            _ => "do_decide",
-        };
-        self.carry_out(function, consent.order()).await
+        self.carry_out(function_of(&consent), consent.order()).await
     }
 
     /// Logs that an operator has acknowledged a finding.
     pub async fn acknowledge(&self, acknowledgement: Acknowledgement) -> Outcome {
-        let outcome = self
-            .carry_out("do_acknowledge", acknowledgement.order())
-            .await;
-        self.acknowledgements.send_replace(());
-        outcome
+        self.carry_out("do_acknowledge", acknowledgement.order())
+            .await
+    }
+
+    /// Tells the polls and live reconciliation that something may have changed.
+    fn note_write(&self) {
+        crate::locked(&self.books).has_written = true;
+        self.writes.send_replace(());
     }
 
     /// Writes the intent in a transaction of its own, then makes the call, which stores its outcome.
@@ -69,7 +67,7 @@ impl PgStore {
                 };
             }
         };
-        match begin(self, &mut line, order).await {
+        let outcome = match begin(self, &mut line, order).await {
             Ok(intent) => {
                 finish(
                     self,
@@ -84,7 +82,9 @@ impl PgStore {
                 .await
             }
             Err(outcome) => outcome,
-        }
+        };
+        self.note_write();
+        outcome
     }
 
     /// Writes the intent of a look-up, before the provider is asked.
@@ -197,6 +197,15 @@ impl PgStore {
     }
 }
 
+fn function_of(consent: &ApprovalAction) -> &'static str {
+    match consent.order().action {
+        "ask" => "do_ask",
+        "withdraw" => "do_withdraw",
+        "dispute" => "do_dispute",
+        _ => "do_decide",
+    }
+}
+
 /// A fresh connection, when anything may be changed here at all.
 pub(super) async fn ready(store: &PgStore) -> Result<Session, StoreError> {
     let bound = store.bound().await?;
@@ -210,8 +219,21 @@ pub(super) async fn ready(store: &PgStore) -> Result<Session, StoreError> {
 
 /// Appends the intent row. Whatever goes wrong here, nothing was changed: the call was not sent.
 async fn begin(store: &PgStore, line: &mut Session, order: &Command) -> Result<LogId, Outcome> {
+    intent_of(
+        store,
+        order,
+        call(store, line, "do_intent", json!(order)).await,
+    )
+}
+
+/// Returns the id of an intent, or the outcome of an action whose intent was not logged.
+fn intent_of(
+    store: &PgStore,
+    order: &Command,
+    answer: Result<Answered, Failed>,
+) -> Result<LogId, Outcome> {
     let refused = |why: String| Outcome::Refused { why };
-    match call(store, line, "do_intent", json!(order)).await {
+    match answer {
         Ok(Answered {
             word: Word::Done,
             log: Some(intent),
@@ -244,52 +266,80 @@ async fn finish(
     function: &str,
     order: &Follows<'_>,
 ) -> Outcome {
-    let (outcome, is_open) = match call(store, &mut line, function, json!(order)).await {
+    let answer = call(store, &mut line, function, json!(order)).await;
+    let (outcome, left) = outcome_of_call(store, order, answer);
+    match left {
+        // The connection is of no more use, and what it carried must not be cancelled.
+        IntentState::InDoubt => return outcome,
+        IntentState::Open => close(store, &mut line, order).await,
+        IntentState::Ended => {}
+    }
+    line.close().await;
+    outcome
+}
+
+/// The state in which a call has left its intent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum IntentState {
+    /// The call has logged its outcome.
+    Ended,
+    /// The call changed nothing and logged no outcome.
+    Open,
+    /// The connection was lost.
+    InDoubt,
+}
+
+fn outcome_of_call(
+    store: &PgStore,
+    order: &Follows<'_>,
+    answer: Result<Answered, Failed>,
+) -> (Outcome, IntentState) {
+    match answer {
         // What the function read back stays in the log: the console reads the record back on its own.
         Ok(Answered {
             word: Word::Done,
             why,
             log,
             ..
-        }) => (Outcome::Done { log, detail: why }, false),
+        }) => (Outcome::Done { log, detail: why }, IntentState::Ended),
         Ok(Answered {
             word: Word::Refused,
             why,
             ..
-        }) => (Outcome::Refused { why: sentence(why) }, false),
+        }) => (Outcome::Refused { why: sentence(why) }, IntentState::Ended),
         Ok(Answered {
             word: Word::Conflict,
             why,
             log,
             ..
-        }) => (Outcome::Conflict { why: sentence(why) }, log.is_none()),
+        }) => (
+            Outcome::Conflict { why: sentence(why) },
+            log.map_or(IntentState::Open, |_| IntentState::Ended),
+        ),
         Err(Failed::Conflict(why)) => (
             Outcome::Conflict {
                 why: format!("{why} Nothing was changed."),
             },
-            true,
+            IntentState::Open,
         ),
         Err(Failed::Nothing(why)) => (
             Outcome::Refused {
                 why: format!("{why} Nothing was changed."),
             },
-            true,
+            IntentState::Open,
         ),
-        // The line is of no more use, and what it carried must not be cancelled.
         Err(Failed::Lost(why)) => {
             store.note_cut_off(order.order);
             let why = format!("{why} The change may or may not have been made.");
-            return Outcome::Unknown {
-                why,
-                intent: Some(order.intent),
-            };
+            (
+                Outcome::Unknown {
+                    why,
+                    intent: Some(order.intent),
+                },
+                IntentState::InDoubt,
+            )
         }
-    };
-    if is_open {
-        close(store, &mut line, order).await;
     }
-    line.close().await;
-    outcome
 }
 
 /// Gives an intent its outcome "not done". When that fails it stays open, and is read back later.

@@ -10,7 +10,7 @@ use super::connect::{Asking, Bound, Standing};
 use super::poll::rates::{back_fill, give_up_back_fill, wants_back_fill};
 use super::poll::rules;
 use super::postgres::PgStore;
-use super::reading::{Plans, Reading, only};
+use super::reading::{Ahead, Plans, Reading, only};
 use super::{clock, locked};
 use monitor::snapshot::Attention;
 use monitor::store_error::StoreError;
@@ -68,7 +68,10 @@ impl PgStore {
         let age = clock().duration_since(looked);
         let due = match bound.standing {
             Standing::Whole => false,
-            Standing::Glanced => true,
+            Standing::Glanced => {
+                self.bound().await?;
+                return Ok(Background::Worked { rest: SHORT_REST });
+            }
             Standing::CutShort => age >= self.options.look_again,
             Standing::Unfit => age >= self.options.look_again.saturating_mul(6),
         };
@@ -91,7 +94,9 @@ impl PgStore {
         work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         if self.attention() != Attention::Distant {
-            return self.read(kept, Plans::Kept, time, what, work).await;
+            return self
+                .read(kept, Plans::Kept, time, what, Ahead::default(), work)
+                .await;
         }
         let lost = || {
             Err(StoreError::Unreachable {
@@ -149,10 +154,14 @@ impl PgStore {
         let at_once = AT_ONCE.saturating_sub(locked(&self.books).rules.spent);
         let work = async |reading: &mut Reading| {
             let began = clock();
+            let spent_before = reading.spent;
+            let mut failed_for = Duration::ZERO;
             let consoles: i64 = only(reading.own(CONSOLES, &[]).await?)?;
             while clock().duration_since(began) < at_once.clamp(SITTING, FIRST_SITTINGS) {
                 let Some((file, slice)) = next() else { break };
-                let (asked, now) = (clock(), reading.now);
+                let before = reading.spent;
+                let asked = clock();
+                let now = reading.now;
                 let found =
                     rules::ask(file, slice.stretch(), &self.options.policy.rules, reading).await;
                 reading.lost()?;
@@ -162,7 +171,12 @@ impl PgStore {
                         file.rule.id
                     )
                 });
-                let mut took = clock().duration_since(asked);
+                // The server's own time leaves out the network. A query that failed has none.
+                let mut took = match found {
+                    Ok(_) => reading.spent.saturating_sub(before),
+                    Err(_) => clock().duration_since(asked),
+                };
+                failed_for += if found.is_ok() { Duration::ZERO } else { took };
                 if found.is_ok() && bound.schema.is_distributed() {
                     took = took.div_f64(LONGER_ON_CITUS);
                 }
@@ -173,7 +187,7 @@ impl PgStore {
             }
             Ok((
                 u32::try_from(consoles).unwrap_or(u32::MAX),
-                clock().duration_since(began),
+                reading.spent.saturating_sub(spent_before) + failed_for,
             ))
         };
         let (consoles, took) = self

@@ -10,7 +10,7 @@ use super::known::Known;
 use super::poll::doubt;
 use super::postgres::PgStore;
 use super::question::Question;
-use super::reading::{Given, Reading};
+use super::reading::{Ahead, Given, Reading, Then};
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{ProviderName, RecordId};
@@ -47,8 +47,13 @@ impl PgStore {
             );
             Ok(case)
         };
+        let rows = bound.request(Question::Case, &self.known_of(id).operation(id, ROWS));
+        let ahead = Ahead::new(
+            rows.into_iter().chain([doubt::request(&bound)]),
+            Then::Continue,
+        );
         let mut case = self
-            .at_desk(self.options.read_within, "reading the case", work)
+            .at_desk_with(self.options.read_within, "reading the case", ahead, work)
             .await?;
         // What the service really does goes before what it promises.
         case.retention_s = case.retention_s.or(self.options.policy.rules.retention_s);
@@ -73,8 +78,9 @@ impl PgStore {
             )
             .await)
         };
+        let ahead = Ahead::new([doubt::request(&bound)], Then::Commit);
         let doubts = self
-            .at_desk(self.options.read_within, "checking the server", work)
+            .at_desk_with(self.options.read_within, "checking the server", ahead, work)
             .await?;
         if doubts.is_empty() {
             Ok(())
@@ -123,6 +129,10 @@ async fn read(asking: &mut Asking<'_>, id: &RecordId, known: &Known) -> Result<C
             keys.len()
         ));
     }
+    let bound = asking.bound;
+    let stored = |key| bound.request(Question::Evidence, &Given::record(key, EVIDENCE));
+    let requests: Vec<_> = keys.iter().take(KEYS).filter_map(stored).collect();
+    asking.prefetch(requests, Then::Commit).await;
     for key in keys.iter().take(KEYS) {
         // Without schema `unstuck` nobody stored any: the provider was not asked.
         let evidence: Vec<Evidence> = asking

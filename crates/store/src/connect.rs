@@ -14,7 +14,7 @@ use super::mapping::{self, Schema, WriteSupport};
 use super::options::StoreOptions;
 use super::profile::{Installed, NOT_INSTALLED, Profile};
 use super::question::Question;
-use super::reading::{Given, Reading, only};
+use super::reading::{self, Ahead, Given, Reading, Then, only};
 use super::rows::{Field, rows};
 use super::statement::Checked;
 use super::version::{self, SchemaVersion, UPGRADE};
@@ -55,6 +55,15 @@ pub(super) struct Asking<'a> {
 }
 
 impl Asking<'_> {
+    /// Sends these requests in one round trip. Each is still asked for where its result is needed.
+    pub(super) async fn prefetch(
+        &mut self,
+        requests: impl IntoIterator<Item = reading::Request>,
+        then: Then,
+    ) {
+        self.reading.prefetch(Ahead::new(requests, then)).await;
+    }
+
     pub(super) async fn ask<T: Field>(
         &mut self,
         question: Question,
@@ -122,6 +131,14 @@ struct Server {
 
 rows! { Server { version, database, role, standby, citus } }
 
+/// Returns the requests with which every inspection begins.
+pub(super) fn first_requests() -> Ahead {
+    Ahead::new(
+        [reading::Request::own(SERVER, &[]), version::first_request()],
+        Then::Continue,
+    )
+}
+
 /// Learns what the first poll needs, and nothing else.
 pub(super) async fn glance(
     options: &StoreOptions,
@@ -171,12 +188,13 @@ pub(super) async fn look_around(
     reading: &mut Reading,
 ) -> Result<Bound, StoreError> {
     let mut bound = glance(options, reading).await?;
+    bound.plan(options, reading).await;
+    bound.list_off();
+    reading.prefetch(bound.requests_about_rights()).await;
     let denied: Vec<String> = reading.own(DENIED, &[]).await?;
     if let Some(name) = reading.own(operator_role::QUERY, &[]).await?.pop() {
         bound.facts.operator_role = name;
     }
-    bound.plan(options, reading).await;
-    bound.list_off();
     let mut asking = Asking {
         bound: &bound,
         reading,
@@ -213,6 +231,28 @@ pub(super) async fn look_around(
 }
 
 impl Bound {
+    /// Returns the request for a query, or `None` if the query cannot run here.
+    pub(super) fn request(&self, question: Question, given: &[Given]) -> Option<reading::Request> {
+        let checked = self.profile.question(question).ok()?;
+        Some(reading::Request::rows(checked, given))
+    }
+
+    /// Returns the requests that decide whether changes are allowed.
+    fn requests_about_rights(&self) -> Ahead {
+        let mut requests = vec![
+            reading::Request::own(DENIED, &[]),
+            reading::Request::own(operator_role::QUERY, &[]),
+        ];
+        requests.extend(self.request(Question::Environment, &[]));
+        requests.extend(self.request(Question::Rights, &[]));
+        if self.version == SchemaVersion::Current {
+            requests.push(reading::Request::own(MAPPING, &[]));
+            let calls = calls::CALLS.iter().filter_map(|name| self.call(name).ok());
+            requests.extend(calls.map(|call| reading::Request::validity(&call)));
+        }
+        Ahead::new(requests, Then::Commit)
+    }
+
     pub(super) fn was_standby(&self) -> bool {
         self.server.standby
     }
@@ -261,6 +301,23 @@ impl Bound {
 
     /// Lets the server plan every query and rule. An error in one file affects only its own panel.
     async fn plan(&mut self, options: &StoreOptions, reading: &mut Reading) {
+        // Citus refuses some rules with NULL for their parameters, and runs them with values.
+        let given = if self.server.citus {
+            let now = Given::At(reading.now);
+            vec![now.clone(), now, Given::json(&options.policy.rules)]
+        } else {
+            Vec::new()
+        };
+        let queries = self.profile.questions.values().flatten();
+        let queries = queries.map(|checked| reading::Request::plan(checked, &[]));
+        let rules = self
+            .profile
+            .rules
+            .iter()
+            .filter(|file| file.unfit.is_none());
+        let rules = rules.map(|file| reading::Request::plan(&file.checked, &given));
+        let ahead = Ahead::new(queries.chain(rules), Then::Continue);
+        reading.prefetch(ahead).await;
         let sql = Arc::make_mut(&mut self.facts.sql);
         let is_older = matches!(self.version, SchemaVersion::Older(_));
         for (question, statement) in &mut self.profile.questions {
@@ -278,13 +335,6 @@ impl Bound {
                 }
             }
         }
-        // Citus refuses some rules with NULL for their parameters, and runs them with values.
-        let given = if self.server.citus {
-            let now = Given::At(reading.now);
-            vec![now.clone(), now, Given::json(&options.policy.rules)]
-        } else {
-            Vec::new()
-        };
         for file in &mut self.profile.rules {
             if file.unfit.is_some() {
                 continue;
@@ -374,7 +424,7 @@ impl Bound {
         for name in calls::CALLS {
             if let Ok(checked) = self.call(name) {
                 reading
-                    .describe(&checked)
+                    .validate(&checked)
                     .await
                     .map_err(|why| why.to_string())?;
             }

@@ -128,7 +128,13 @@ pub async fn script(
     };
     let mut reading = Reading::open(options, Plans::AsNeeded).await?;
     let schema = reading
-        .read(options, options.read_within, "install", work)
+        .read(
+            options,
+            options.read_within,
+            "install",
+            crate::connect::first_requests(),
+            work,
+        )
         .await;
     reading.close().await;
     Ok(script_of(&schema?))

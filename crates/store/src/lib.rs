@@ -1,8 +1,8 @@
 //! PostgreSQL access: mappings, the SQL gate, rows, polls and guarded functions.
 //!
-//! Text from a file reaches a server only as a [`statement::Checked`], and only through `vouched`
-//! and `scripted` below, which are the only places that tell sqlx to trust it. Every other
-//! statement is a literal.
+//! Text from a file reaches a server only as a [`statement::Checked`], and only through `vouched`,
+//! `batched` and `scripted` below, which are the only places that tell sqlx to trust it. Every
+//! other statement is a literal.
 
 use std::sync::Arc;
 
@@ -14,6 +14,7 @@ pub mod address;
 mod approvals;
 mod attribution;
 pub mod background;
+mod batch;
 pub mod calls;
 mod case;
 pub mod chain;
@@ -22,6 +23,7 @@ mod connect;
 pub mod discover;
 mod error;
 pub mod gate;
+mod history;
 pub mod indexes;
 pub mod install;
 pub mod installed;
@@ -54,7 +56,12 @@ fn scripted(script: &install::Script) -> SqlStr {
     trusted(script.text().into())
 }
 
-/// The choke point: only the two functions above call it, and each takes what passed the gate.
+/// Checked statements that were joined into one message.
+fn batched(batch: &batch::Batch) -> SqlStr {
+    trusted(batch.text().into())
+}
+
+/// Only the three functions above call this, and each takes text that passed the gate.
 fn trusted(text: Arc<str>) -> SqlStr {
     AssertSqlSafe(text).into_sql_str()
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use tokio::sync::watch;
 
 use super::act::call::{Answered, Word, call};
 use super::act::ready;
@@ -125,11 +124,6 @@ impl PgStore {
             Err(StoreError::CannotAnswer { .. }) => Ok(BTreeSet::new()),
             Err(error) => Err(error),
         }
-    }
-
-    /// Changes with each acknowledgement that is sent through this store.
-    pub fn watch_acknowledgements(&self) -> watch::Receiver<()> {
-        self.acknowledgements.subscribe()
     }
 
     /// Reads a stored state. One that this version cannot read counts as none.

@@ -28,6 +28,15 @@ pub enum Pooling {
     Transaction,
 }
 
+/// The kind of program that uses a store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Lifetime {
+    /// It runs for hours, and keeps few idle connections.
+    Console,
+    /// It ends soon, and opens as few connections as it can.
+    Command,
+}
+
 #[derive(Clone)]
 pub(super) enum Server {
     Address(Arc<Address>),
@@ -41,6 +50,7 @@ pub struct StoreOptions {
     pub(super) server: Server,
     /// What is known of a pooler before it is noticed.
     pub pooling: Pooling,
+    pub lifetime: Lifetime,
     /// The team's numbers; rules and signals are given them.
     pub policy: Policy,
     /// Where the configuration says we are; where the database disagrees nothing can be changed.
@@ -58,8 +68,10 @@ pub struct StoreOptions {
     pub audit_within: Duration,
     /// How long the console waits for a guarded call before it says Unknown. It never cancels one.
     pub act_within: Duration,
-    /// How many lines a list has at most.
+    /// The number of rows that a list has at first.
     pub page: i64,
+    /// The number of rows up to which the lists of records grow, if the database is quick enough.
+    pub longest_page: i64,
     /// How far back the first poll reads a table of responses, in whole minutes.
     pub rates_back: payments::time::Seconds,
     /// The time after which a finished audit is repeated when nothing was found.
@@ -96,6 +108,7 @@ impl StoreOptions {
         Self {
             server,
             pooling: Pooling::default(),
+            lifetime: Lifetime::Console,
             policy: Policy::default(),
             environment: None,
             mapping: None,
@@ -106,6 +119,7 @@ impl StoreOptions {
             audit_within: Duration::from_secs(30),
             act_within: Duration::from_secs(15),
             page: 200,
+            longest_page: 10_000,
             rates_back: crate::poll::rates::TAIL,
             audit_every: Duration::from_mins(10),
             look_again: Duration::from_secs(10),

@@ -5,28 +5,29 @@
 //! for the hour of requests before startup, which `background` reads.
 
 pub(super) mod doubt;
+mod lists;
 pub(super) mod rates;
 pub(super) mod rules;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::connect::Asking;
+use super::connect::{Asking, Bound};
 use super::options::StoreOptions;
 use super::question::Question;
-use super::reading::{Given, only};
+use super::reading::{Ahead, Given, Request, Then, only};
 use super::{clock, locked, rows};
 use guard::approval::MOST_DECISIONS;
 use monitor::backlog::MOST_ROWS;
-use monitor::snapshot::{Attention, Cost, Signal, SignalCount, Snapshot};
+use monitor::snapshot::{Attention, Cost, Snapshot};
 use monitor::store_error::StoreError;
-use payments::answer::Answer;
+
+use lists::{ListQuery, Lists};
 use payments::ids::ProviderName;
 use payments::live::OpenPayments;
-use payments::record::Record;
 use payments::settlement::Reconciliation;
 use payments::time::Seconds;
 use rates::RatesBook;
@@ -35,10 +36,8 @@ use rules::RuleBook;
 /// How often the slower panels are asked.
 const SLOW: Duration = Duration::from_secs(5);
 
-/// How often the lists of records are read while the signals stay the same; costly ones up to three times as seldom.
-const SAME_LISTS: Duration = Duration::from_secs(10);
-
-/// So much later both are read where nobody presses keys, and where nobody looks.
+/// The lists and the slower panels are read this much later if nobody presses keys, and if the
+/// database is not on the screen.
 const UNATTENDED: Duration = Duration::from_secs(5);
 const DISTANT: Duration = Duration::from_secs(50);
 
@@ -70,16 +69,6 @@ pub(super) struct PollState {
     lists: Option<Lists>,
 }
 
-/// The lists of records. What changes one of them changes a signal, but for rare exchanges.
-#[derive(Clone)]
-struct Lists {
-    due: Instant,
-    page: i64,
-    signals: Vec<SignalCount>,
-    stuck: Arc<Answer<Vec<Record>>>,
-    unknown: Arc<Answer<Vec<Record>>>,
-}
-
 /// What polls and the work beside them share.
 #[derive(Default)]
 pub(super) struct Books {
@@ -88,6 +77,8 @@ pub(super) struct Books {
     pub(super) attention: Attention,
     /// What each provider's live reconciliation knows about open payments.
     pub(super) compared: BTreeMap<ProviderName, OpenPayments>,
+    /// Whether a change was sent since the last poll, which then reads everything again.
+    pub(super) has_written: bool,
     server: doubt::Server,
 }
 
@@ -107,26 +98,63 @@ impl Books {
     }
 }
 
+/// The inputs of a poll that are known before its transaction starts.
+pub(super) struct Start {
+    listed: Rows,
+    open_payments: Option<OpenPayments>,
+    pulse: [Given; 3],
+}
+
+impl Start {
+    pub(super) fn new(options: &StoreOptions, books: &Mutex<Books>, listed: Rows) -> Self {
+        let open_payments = locked(books).open_payments();
+        let pulse = [
+            Given::int(options.policy.stuck_after.0),
+            Given::int(options.policy.rules.outbox_limit_s.unwrap_or(60)),
+            Given::json(&open_payments),
+        ];
+        Self {
+            listed,
+            open_payments,
+            pulse,
+        }
+    }
+
+    /// Returns the requests that every poll makes.
+    pub(super) fn requests(&self, bound: &Bound) -> Ahead {
+        let pulse = bound.request(Question::Pulse, &self.pulse);
+        Ahead::new(
+            [doubt::request(bound)].into_iter().chain(pulse),
+            Then::Continue,
+        )
+    }
+}
+
 /// Asks everything that is due, in the running transaction.
 pub(super) async fn poll(
     options: &StoreOptions,
     state: &mut PollState,
     books: &Mutex<Books>,
     asking: &mut Asking<'_>,
-    listed: Rows,
+    start: Start,
 ) -> Snapshot {
+    let Start {
+        listed,
+        open_payments,
+        pulse: given,
+    } = start;
     if listed == Rows::All {
         *state = PollState::default();
     }
-    let (began, db_now, profile) = (clock(), asking.reading.now, &asking.bound.profile);
+    if std::mem::take(&mut locked(books).has_written) {
+        state.slow = None;
+        state.lists.iter_mut().for_each(Lists::expire);
+    }
+    let spent_before = asking.reading.spent;
+    let db_now = asking.reading.now;
+    let profile = &asking.bound.profile;
     let doubt::Doubts { behind, mut doubts } = doubt::read(books, asking).await;
     doubts.extend(asking.bound.schema.mapping.doubts());
-    let open_payments = locked(books).open_payments();
-    let given = [
-        Given::int(options.policy.stuck_after.0),
-        Given::int(options.policy.rules.outbox_limit_s.unwrap_or(60)),
-        Given::json(&open_payments),
-    ];
     let lines = asking.ask(Question::Pulse, &given).await;
     let compared = lines.as_deref().ok().filter(|_| open_payments.is_some());
     let set_aside = compared.map(rows::set_aside);
@@ -136,24 +164,46 @@ pub(super) async fn poll(
         .ok()
         .and_then(|(_, at_risk)| at_risk.clone());
     let pulse = asking.answer(counted.map(|(pulse, _)| pulse));
-    let (later, page) = match locked(books).attention {
-        _ if listed == Rows::All => (Duration::ZERO, i64::try_from(MOST_ROWS).unwrap_or(i64::MAX)),
-        Attention::Close => (Duration::ZERO, options.page),
-        Attention::Unattended => (UNATTENDED, options.page),
-        Attention::Distant => (DISTANT, SHORT),
+    let attention = locked(books).attention;
+    let all_rows = i64::try_from(MOST_ROWS).unwrap_or(i64::MAX);
+    let (later, pages) = match attention {
+        _ if listed == Rows::All => (Duration::ZERO, all_rows..=all_rows),
+        Attention::Close => (Duration::ZERO, options.page..=options.longest_page),
+        Attention::Unattended => (UNATTENDED, options.page..=options.longest_page),
+        Attention::Distant => (DISTANT, SHORT..=SHORT),
     };
-    let last = state
+    let query = ListQuery::new(
+        options,
+        pages,
+        state.lists.as_ref(),
+        &pulse,
+        open_payments.as_ref(),
+    );
+    let current = state
         .lists
         .take()
-        .filter(|last| clock() < last.due + later && last.page == page);
-    let late = options.policy.stuck_after;
-    let lists = lists(asking, last, &pulse, late, page, open_payments.as_ref()).await;
+        .filter(|last| last.answers(&query, later));
+    let kept_slow = state.slow.take().filter(|(due, _)| clock() < *due + later);
+    let slow_queries = SlowQueries::new(options, listed, db_now);
+    let mut due = Vec::new();
+    if current.is_none() {
+        due.extend(query.requests(asking.bound));
+    }
+    due.extend(rates::next_request(asking.bound, books, options.rates_back));
+    if kept_slow.is_none() {
+        due.extend(slow_queries.requests(asking.bound));
+    }
+    asking.prefetch(due, Then::Continue).await;
+    let lists = match current {
+        Some(lists) => lists,
+        None => query.read(asking).await,
+    };
     let Lists { stuck, unknown, .. } = state.lists.insert(lists).clone();
     let rates = rates::tail(asking, books, options.rates_back).await;
     let rates = asking.answer(rates);
-    let (due, slow) = match state.slow.take().filter(|(due, _)| clock() < *due + later) {
+    let (due, slow) = match kept_slow {
         Some(known) => known,
-        None => (clock() + SLOW, slow_panels(asking, options, listed).await),
+        None => (clock() + SLOW, slow_queries.read(asking).await),
     };
     state.slow = Some((due, slow.clone()));
     rules::windows(&options.policy.rules, asking, books).await;
@@ -161,7 +211,8 @@ pub(super) async fn poll(
         locked(books)
             .rules
             .reports(&profile.rules, &profile.rules_off, &options.policy.rules);
-    let millis = u64::try_from(clock().duration_since(began).as_millis()).unwrap_or(u64::MAX);
+    let spent = asking.reading.spent.saturating_sub(spent_before);
+    let millis = u64::try_from(spent.as_millis()).unwrap_or(u64::MAX);
     let (cost, signals_off) = (
         Cost {
             queries: asking.reading.asked,
@@ -186,49 +237,6 @@ pub(super) async fn poll(
     }
 }
 
-/// Reads the lists when a signal changed, when the signals are not known, and when there are no `last` ones.
-async fn lists(
-    asking: &mut Asking<'_>,
-    last: Option<Lists>,
-    pulse: &Answer<Vec<SignalCount>>,
-    late: Seconds,
-    page: i64,
-    open_payments: Option<&OpenPayments>,
-) -> Lists {
-    // The oldest transaction is another one all the time.
-    let signals = pulse
-        .value()
-        .into_iter()
-        .flatten()
-        .filter(|one| one.signal != Signal::Xmin);
-    let signals: Vec<SignalCount> = signals.cloned().collect();
-    if let Some(last) = last.filter(|last| !signals.is_empty() && last.signals == signals) {
-        return last;
-    }
-    let began = clock();
-    let stuck = asking
-        .panel(Question::Stuck, &[Given::int(late.0), Given::Int(page)])
-        .await;
-    let given = [
-        Given::Int(page),
-        Given::int(late.0),
-        Given::json(&open_payments),
-    ];
-    let unknown = asking.panel(Question::Unknown, &given).await;
-    let rest = clock()
-        .duration_since(began)
-        .saturating_mul(1_000)
-        .clamp(SAME_LISTS, SAME_LISTS * 3);
-    let failed = stuck.unanswered().or(unknown.unanswered()).is_some();
-    Lists {
-        due: if failed { began } else { began + rest },
-        page,
-        signals,
-        stuck: stuck.into(),
-        unknown: unknown.into(),
-    }
-}
-
 /// The reports and what is open of them: known together or not at all.
 async fn reconciliation(
     asking: &mut Asking<'_>,
@@ -243,41 +251,73 @@ async fn reconciliation(
     Ok(Reconciliation { reports, breaks })
 }
 
-async fn slow_panels(asking: &mut Asking<'_>, options: &StoreOptions, listed: Rows) -> Snapshot {
-    let log_rows = match listed {
-        Rows::FirstPage => SHORT,
-        Rows::All => LONG_LOG,
-    };
-    let page = &[Given::Int(options.page)];
-    let (now, short) = (asking.reading.now, [Given::Int(SHORT)]);
-    let back = |length: Seconds| [Given::At(length.before(now)), Given::Int(SHORT)];
-    let recoverer = asking.ask(Question::Recoverer, &[]).await.and_then(only);
-    let reconciliation = reconciliation(asking, page).await;
-    Snapshot {
-        recoverer: asking.answer(recoverer),
-        reconciliation: asking.answer(reconciliation),
-        providers: asking
-            .panel(Question::Providers, &back(PROVIDERS_BACK))
-            .await,
-        offenders: asking
-            .panel(Question::Offenders, &back(OFFENDERS_BACK))
-            .await,
-        changes: asking.panel(Question::Changes, &back(CHANGES_BACK)).await,
-        log: asking.panel(Question::Log, &[Given::Int(log_rows)]).await,
-        approvals: asking.panel(Question::Approvals, &short).await,
-        resumes: asking
-            .panel(Question::Requests, &[Given::int(MOST_DECISIONS)])
-            .await,
-        handed_over: asking.panel(Question::HandedOver, page).await,
-        remarks: asking
-            .bound
-            .schema
-            .mapping
-            .guesses()
+/// The parameters of the panels that are read less often.
+struct SlowQueries {
+    page: [Given; 1],
+    providers: [Given; 2],
+    offenders: [Given; 2],
+    changes: [Given; 2],
+    log: [Given; 1],
+    approvals: [Given; 1],
+    decisions: [Given; 1],
+}
+
+impl SlowQueries {
+    fn new(options: &StoreOptions, listed: Rows, now: payments::time::Instant) -> Self {
+        let back = |length: Seconds| [Given::At(length.before(now)), Given::Int(SHORT)];
+        let log_rows = match listed {
+            Rows::FirstPage => SHORT,
+            Rows::All => LONG_LOG,
+        };
+        Self {
+            page: [Given::Int(options.page)],
+            providers: back(PROVIDERS_BACK),
+            offenders: back(OFFENDERS_BACK),
+            changes: back(CHANGES_BACK),
+            log: [Given::Int(log_rows)],
+            approvals: [Given::Int(SHORT)],
+            decisions: [Given::int(MOST_DECISIONS)],
+        }
+    }
+
+    fn requests(&self, bound: &Bound) -> Vec<Request> {
+        let queries: [(Question, &[Given]); 9] = [
+            (Question::Recoverer, &[]),
+            (Question::Reports, &self.page),
+            (Question::Providers, &self.providers),
+            (Question::Offenders, &self.offenders),
+            (Question::Changes, &self.changes),
+            (Question::Log, &self.log),
+            (Question::Approvals, &self.approvals),
+            (Question::Requests, &self.decisions),
+            (Question::HandedOver, &self.page),
+        ];
+        queries
             .into_iter()
-            .chain(asking.bound.version.mismatch())
-            .chain(asking.bound.profile.replacement_warnings())
-            .collect(),
-        ..Snapshot::default()
+            .filter_map(|(question, given)| bound.request(question, given))
+            .collect()
+    }
+
+    async fn read(&self, asking: &mut Asking<'_>) -> Snapshot {
+        let recoverer = asking.ask(Question::Recoverer, &[]).await.and_then(only);
+        let reconciliation = reconciliation(asking, &self.page).await;
+        let guesses = asking.bound.schema.mapping.guesses();
+        Snapshot {
+            recoverer: asking.answer(recoverer),
+            reconciliation: asking.answer(reconciliation),
+            providers: asking.panel(Question::Providers, &self.providers).await,
+            offenders: asking.panel(Question::Offenders, &self.offenders).await,
+            changes: asking.panel(Question::Changes, &self.changes).await,
+            log: asking.panel(Question::Log, &self.log).await,
+            approvals: asking.panel(Question::Approvals, &self.approvals).await,
+            resumes: asking.panel(Question::Requests, &self.decisions).await,
+            handed_over: asking.panel(Question::HandedOver, &self.page).await,
+            remarks: guesses
+                .into_iter()
+                .chain(asking.bound.version.mismatch())
+                .chain(asking.bound.profile.replacement_warnings())
+                .collect(),
+            ..Snapshot::default()
+        }
     }
 }

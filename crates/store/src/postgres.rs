@@ -13,10 +13,10 @@ use tokio::time::Instant;
 use super::act::cut_off::CutOff;
 use super::connect::{self, Asking, Bound, Standing};
 use super::known::KnownOperations;
-use super::options::StoreOptions;
+use super::options::{Lifetime, StoreOptions};
 use super::poll::{self, Books, PollState};
 use super::question::Question;
-use super::reading::{Fit, Given, Plans, Reading};
+use super::reading::{Ahead, Fit, Given, Plans, Reading, Request, Then};
 use super::rows::Field;
 use super::{clock, locked};
 use guard::server::ServerFacts;
@@ -30,8 +30,10 @@ pub struct PgStore {
     pub(super) cut_off: std::sync::Mutex<VecDeque<CutOff>>,
     pub(super) beside: Mutex<Option<Reading>>,
     pub(super) operations: std::sync::Mutex<KnownOperations>,
-    /// Signals each acknowledgement that was sent from here.
-    pub(super) acknowledgements: watch::Sender<()>,
+    /// Signals each change or acknowledgement that was sent from here.
+    pub(super) writes: watch::Sender<()>,
+    /// Held during an inspection, so that tasks which need one at the same time share it.
+    inspecting: Mutex<()>,
     /// How the last poll ended.
     polls: watch::Sender<Option<Result<(), StoreError>>>,
     bound: std::sync::Mutex<Option<Known>>,
@@ -64,7 +66,8 @@ impl PgStore {
             cut_off: std::sync::Mutex::default(),
             beside: Mutex::default(),
             operations: std::sync::Mutex::default(),
-            acknowledgements: watch::Sender::default(),
+            writes: watch::Sender::default(),
+            inspecting: Mutex::default(),
             polls: watch::Sender::default(),
             bound: std::sync::Mutex::default(),
             polling: Mutex::default(),
@@ -78,6 +81,11 @@ impl PgStore {
     /// The connection or the login fails, or the tables have no mapping.
     pub async fn connect(&self) -> Result<ServerFacts, StoreError> {
         Ok(self.look_around().await?.facts.clone())
+    }
+
+    /// Returns the facts of the last inspection, and inspects the database if there was none.
+    pub async fn inspected(&self) -> Result<ServerFacts, StoreError> {
+        Ok(self.bound().await?.facts.clone())
     }
 
     /// What was learned on the last connect; `None` before the first.
@@ -110,9 +118,17 @@ impl PgStore {
                 Plans::AsNeeded,
                 time,
                 "inspecting the database",
+                connect::first_requests(),
                 look,
             )
             .await;
+        // A command goes on to read at once, so it keeps the connection.
+        if self.options.lifetime == Lifetime::Command
+            && let Ok(mut desk) = self.desk.try_lock()
+            && desk.is_none()
+        {
+            *desk = line.take();
+        }
         if let Some(line) = line {
             line.close().await;
         }
@@ -138,9 +154,17 @@ impl PgStore {
 
     /// What is known, or else is learned now.
     pub(super) async fn bound(&self) -> Result<Arc<Bound>, StoreError> {
-        match self.known() {
-            Some((_, bound)) if bound.standing != Standing::Glanced => Ok(bound),
-            Some(_) | None => self.look_around().await,
+        let inspected = || {
+            let (_, bound) = self.known()?;
+            (bound.standing != Standing::Glanced).then_some(bound)
+        };
+        if let Some(bound) = inspected() {
+            return Ok(bound);
+        }
+        let _inspecting = self.inspecting.lock().await;
+        match inspected() {
+            Some(bound) => Ok(bound),
+            None => Box::pin(self.look_around()).await,
         }
     }
 
@@ -156,6 +180,7 @@ impl PgStore {
                 &self.options,
                 self.options.connect_within,
                 "inspecting the database",
+                connect::first_requests(),
                 look,
             )
             .await?,
@@ -228,8 +253,10 @@ impl PgStore {
         if let Some(known) = locked(&self.bound).as_mut() {
             known.used = true;
         }
+        let start = poll::Start::new(&self.options, &self.books, rows);
+        let ahead = start.requests(&bound);
         let work = async |reading: &mut Reading| {
-            Ok(poll::poll(
+            Ok(Box::pin(poll::poll(
                 &self.options,
                 &mut state,
                 &self.books,
@@ -237,15 +264,17 @@ impl PgStore {
                     bound: &bound,
                     reading,
                 },
-                rows,
-            )
+                start,
+            ))
             .await)
         };
         let timeout = match rows {
             poll::Rows::FirstPage => self.options.poll_within,
             poll::Rows::All => self.options.audit_within,
         };
-        let polled = line.read(&self.options, timeout, "polling", work).await;
+        let polled = line
+            .read(&self.options, timeout, "polling", ahead, work)
+            .await;
         *polling = self.kept(line).map(|line| (line, state));
         polled
     }
@@ -257,6 +286,7 @@ impl PgStore {
         plans: Plans,
         time: Duration,
         what: &str,
+        ahead: Ahead,
         work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         let opened = if let Some(line) = kept.take() {
@@ -266,7 +296,7 @@ impl PgStore {
         };
         match opened {
             Ok(mut line) => {
-                let read = line.read(&self.options, time, what, work).await;
+                let read = line.read(&self.options, time, what, ahead, work).await;
                 *kept = self.kept(line);
                 read
             }
@@ -287,24 +317,47 @@ impl PgStore {
     ) -> Option<Result<T, StoreError>> {
         let mut polling = self.polling.lock().await;
         let (mut line, state) = polling.take()?;
-        let read = line.read(&self.options, time, what, work).await;
+        let read = line
+            .read(&self.options, time, what, Ahead::default(), work)
+            .await;
         *polling = self.kept(line).map(|line| (line, state));
         Some(read)
     }
 
-    /// Reads for a person. A connection that died while nobody looked is replaced first.
+    /// Reads for a person.
     pub(super) async fn at_desk<T>(
         &self,
         time: Duration,
         what: &str,
         work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
+        self.at_desk_with(time, what, Ahead::default(), work).await
+    }
+
+    /// Reads for a person, and sends `ahead` with the start of the transaction. A connection that
+    /// has died since its last use is replaced.
+    pub(super) async fn at_desk_with<T>(
+        &self,
+        time: Duration,
+        what: &str,
+        ahead: Ahead,
+        work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
         let mut desk = self.desk.lock().await;
-        if let Some(mut line) = desk.take() {
-            *desk = line.is_alive().await.then_some(line);
+        if let Some(mut line) = desk.take()
+            && line.is_alive().await
+        {
+            match line.begin(&self.options, time, what, &ahead).await {
+                Ok(()) => {
+                    let read = line.finish(&self.options, what, work).await;
+                    *desk = self.kept(line);
+                    return read;
+                }
+                Err(StoreError::Unreachable { .. }) => {}
+                Err(why) => return Err(why),
+            }
         }
-        self.read(&mut desk, Plans::AsNeeded, time, what, work)
-            .await
+        Box::pin(self.read(&mut desk, Plans::AsNeeded, time, what, ahead, work)).await
     }
 
     /// Runs one interactive query. Returns its rows and the database's time.
@@ -315,14 +368,20 @@ impl PgStore {
     ) -> Result<Rows<T>, StoreError> {
         let bound = self.bound().await?;
         let checked = bound.profile.question(question)?;
-        let time = if question == Question::Chain {
+        let time = if question.is_long() {
             self.options.audit_within
         } else {
             self.options.read_within
         };
-        let ask =
-            async |reading: &mut Reading| Ok((reading.ask(checked, given).await?, reading.now));
-        self.at_desk(time, question.word(), ask).await
+        let request = Request::rows(checked, given);
+        let ahead = Ahead::new([request.clone()], Then::Commit);
+        let ask = async |reading: &mut Reading| Ok((reading.fetch(&request).await?, reading.now));
+        self.at_desk_with(time, question.word(), ahead, ask).await
+    }
+
+    /// Changes whenever a change or an acknowledgement is sent through this store.
+    pub fn watch_writes(&self) -> watch::Receiver<()> {
+        self.writes.subscribe()
     }
 }
 

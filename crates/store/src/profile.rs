@@ -15,7 +15,7 @@ use monitor::store_error::StoreError;
 use payments::application::Application;
 use payments::policy::RulePolicy;
 use payments::rule::Rule;
-use payments::terms::{DirectWrites, Orders, PaymentRow, RecordWrite};
+use payments::terms::{DirectWrites, Orders, PaymentRow, RecordWrite, StagingCharges};
 use payments::time::Seconds;
 use triage::case::OrderPaid;
 
@@ -102,6 +102,7 @@ pub(super) struct WriteTerms {
     pub orders: Orders,
     pub payment_row: PaymentRow,
     pub worker_life: Option<Seconds>,
+    pub staging_charges: StagingCharges,
 }
 
 #[derive(Debug, Clone)]

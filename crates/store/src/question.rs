@@ -63,6 +63,10 @@ pub enum Question {
     /// The action log whole, as its hash chain is over it.
     Chain,
     Outcome,
+    /// What earlier runs of a plan have done.
+    Applied,
+    /// The actions of a time or a ticket, for an incident report.
+    Actions,
     /// Where we are, as the database knows it.
     Environment,
     /// Rights beyond what the console needs.
@@ -92,6 +96,14 @@ impl Question {
         }
     }
 
+    /// Whether it may return so many rows that it gets the time of an audit.
+    pub(super) fn is_long(self) -> bool {
+        matches!(
+            self,
+            Self::Chain | Self::Applied | Self::Actions | Self::Approvals
+        )
+    }
+
     /// How much of schema `unstuck` it reads.
     pub(super) fn needs(self) -> Installed {
         if matches!(self, Self::Requests | Self::Acknowledged | Self::LiveState) {
@@ -102,7 +114,12 @@ impl Question {
             Installed::Log
         } else if matches!(
             self,
-            Self::Log | Self::Chain | Self::Outcome | Self::Environment
+            Self::Log
+                | Self::Chain
+                | Self::Outcome
+                | Self::Applied
+                | Self::Actions
+                | Self::Environment
         ) {
             Installed::LogOnly
         } else {

@@ -5,12 +5,15 @@
 //! writable. A failed query ends the transaction, and the next query starts a new one, so only the
 //! failed result is NOT KNOWN.
 
-use std::collections::BTreeMap;
+mod prefetch;
+mod request;
+mod script;
+
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use chrono::DateTime;
-use serde::Serialize;
-use serde_json::value::RawValue;
+use sqlx::postgres::PgRow;
 use sqlx::{Column as _, Connection as _, Executor as _, Row as _, Statement as _, TypeInfo as _};
 use tokio::time::Instant;
 
@@ -23,7 +26,10 @@ use super::statement::Checked;
 use super::{clock, operator_role, vouched};
 use monitor::store_error::StoreError;
 use payments::fault::step;
-use payments::ids::RecordId;
+use prefetch::Fetched;
+use request::Wanted;
+pub(super) use request::{Ahead, Given, Request, Then};
+use script::Prepared;
 
 const BEGIN: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 
@@ -53,36 +59,6 @@ const LOCKER: &str = include_str!("locker.sql");
 
 const CANCEL: &str = "SELECT pg_catalog.pg_cancel_backend($1)";
 
-#[derive(Debug, Clone)]
-pub(super) enum Given {
-    Int(i64),
-    Text(String),
-    Texts(Vec<String>),
-    Null,
-    At(payments::time::Instant),
-    Json(Box<RawValue>),
-}
-
-impl Given {
-    pub(super) fn int(number: impl TryInto<i64>) -> Self {
-        Self::Int(number.try_into().unwrap_or(i64::MAX))
-    }
-
-    /// Written at once: a tree of JSON takes ten times the memory of its text.
-    pub(super) fn json(value: &impl Serialize) -> Self {
-        serde_json::value::to_raw_value(value).map_or(Self::Null, Self::Json)
-    }
-
-    /// A record, and how many rows about it at most.
-    pub(super) fn record(id: &RecordId, most: i64) -> [Self; 3] {
-        [
-            Self::Text(id.scope.as_str().to_owned()),
-            Self::Text(id.key.as_str().to_owned()),
-            Self::Int(most),
-        ]
-    }
-}
-
 /// The columns of an answer, by name, each with PostgreSQL's word for its type.
 pub(super) type Columns = BTreeMap<String, String>;
 
@@ -102,11 +78,10 @@ pub(super) enum Plans {
     AsNeeded,
 }
 
-/// Whether a statement stays prepared, at some kilobytes on both sides.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Asked {
-    Often,
-    Once,
+enum Transaction {
+    None,
+    Open,
 }
 
 /// Opens a connection of the console.
@@ -118,8 +93,15 @@ pub(super) async fn open(options: &StoreOptions) -> Result<Session, StoreError> 
     Ok(session)
 }
 
+/// The time after the deadline at which we stop waiting. The server's own timeout comes first, so
+/// ours is for a server that does not answer at all.
+const GRACE: Duration = Duration::from_millis(500);
+
 /// How much longer than the time that is left the server may take, before it is told anew.
 const SLACK: Duration = Duration::from_millis(300);
+
+/// The time after its last use for which a connection is assumed to be alive.
+const TRUSTED_FOR: Duration = Duration::from_secs(2);
 
 /// A connection that only reads, and its running transaction.
 pub(super) struct Reading {
@@ -134,8 +116,17 @@ pub(super) struct Reading {
     /// How many statements were sent.
     pub(super) asked: u32,
     pub(super) fit: Fit,
+    /// The time that the queries took whose results were returned so far. Where the server measured
+    /// it, it excludes the network.
+    pub(super) spent: Duration,
     plans: Plans,
     lost: Option<StoreError>,
+    transaction: Transaction,
+    prepared: Prepared,
+    /// The results that were fetched ahead and not asked for yet.
+    fetched: VecDeque<Fetched>,
+    /// The end of the last transaction.
+    used_at: Instant,
 }
 
 impl Reading {
@@ -157,13 +148,21 @@ impl Reading {
             now,
             asked: 0,
             fit: Fit::Fine,
+            spent: Duration::ZERO,
             plans,
             lost: None,
+            transaction: Transaction::None,
+            prepared: Prepared::default(),
+            fetched: VecDeque::new(),
+            used_at: clock(),
         })
     }
 
-    /// Whether the server still answers.
+    /// Whether the server still answers. A connection that was used a moment ago is not tested.
     pub(super) async fn is_alive(&mut self) -> bool {
+        if clock().duration_since(self.used_at) < TRUSTED_FOR {
+            return true;
+        }
         let asking = self.session.connection.execute("SELECT 1");
         matches!(
             step(
@@ -180,38 +179,78 @@ impl Reading {
         self.session.close().await;
     }
 
-    /// Runs `work` in one read-only transaction within `time`. When the server stops answering, its
-    /// statement is cancelled beside and the connection counts as lost.
+    /// Runs `work` in one read-only transaction within `time`. The requests in `ahead` are sent with
+    /// the start of the transaction.
     pub(super) async fn read<T>(
         &mut self,
         options: &StoreOptions,
         time: Duration,
         what: &str,
+        ahead: Ahead,
         work: impl AsyncFnOnce(&mut Self) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        (self.deadline, self.asked, self.fit) = (clock() + time, 0, Fit::Fine);
-        // The server's own limit comes first; ours is for a server that does not answer at all.
-        let patience = self.deadline + Duration::from_millis(500);
-        let working = async {
-            self.start()
-                .await
-                .map_err(|error| self.lose(&error, what))?;
-            let result = work(self).await;
-            self.lost()?;
-            let ended = step("end", "reading", self.session.connection.execute("COMMIT")).await;
-            self.session.connection.shrink_buffers();
-            ended.map_err(|error| self.lose(&error, what)).and(result)
+        self.begin(options, time, what, &ahead).await?;
+        self.finish(options, what, work).await
+    }
+
+    /// Starts a transaction that has to end within `time`.
+    pub(super) async fn begin(
+        &mut self,
+        options: &StoreOptions,
+        time: Duration,
+        what: &str,
+        ahead: &Ahead,
+    ) -> Result<(), StoreError> {
+        self.deadline = clock() + time;
+        self.asked = 0;
+        self.fit = Fit::Fine;
+        self.pid = self.pid.filter(|_| self.keeps_statements());
+        let patience = self.deadline + GRACE;
+        let ahead = Ahead::new(ahead.requests.iter().cloned(), ahead.then);
+        let starting = async {
+            self.prefetch(ahead).await;
+            if self.fetched.is_empty() {
+                self.start(what).await?;
+            }
+            self.lost()
         };
-        if let Ok(result) = tokio::time::timeout_at(patience, working).await {
-            return result;
+        match tokio::time::timeout_at(patience, starting).await {
+            Ok(started) => started,
+            Err(_) => Err(self.give_up(options, what).await),
         }
+    }
+
+    /// Runs `work` in the transaction that was begun, and ends it.
+    pub(super) async fn finish<T>(
+        &mut self,
+        options: &StoreOptions,
+        what: &str,
+        work: impl AsyncFnOnce(&mut Self) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
+        let patience = self.deadline + GRACE;
+        let working = async {
+            let result = work(self).await;
+            self.fetched.clear();
+            self.lost()?;
+            if std::mem::replace(&mut self.transaction, Transaction::None) == Transaction::Open {
+                let ended = step("end", "reading", self.session.connection.execute("COMMIT")).await;
+                ended.map_err(|error| self.lose(&error, what))?;
+            }
+            self.session.connection.shrink_buffers();
+            self.used_at = clock();
+            result
+        };
+        match tokio::time::timeout_at(patience, working).await {
+            Ok(result) => result,
+            Err(_) => Err(self.give_up(options, what).await),
+        }
+    }
+
+    /// Cancels the statement of a server that has stopped answering, and marks the connection as lost.
+    async fn give_up(&mut self, options: &StoreOptions, what: &str) -> StoreError {
         self.stop(options).await;
-        Err(self
-            .lost
-            .insert(StoreError::TimedOut {
-                what: format!("{what}: the server did not respond"),
-            })
-            .clone())
+        let what = format!("{what}: the server did not respond");
+        self.lost.insert(StoreError::TimedOut { what }).clone()
     }
 
     /// Stops what the server still does for us, from a second connection.
@@ -242,29 +281,64 @@ impl Reading {
         );
     }
 
-    /// Starts the transaction. One statement gets two thirds of the time, so that a slow one leaves some to the others.
-    async fn start(&mut self) -> Result<(), sqlx::Error> {
-        self.pid = None;
-        step("begin", "reading", self.session.connection.execute(BEGIN)).await?;
+    /// Returns the first statement of a transaction. One statement gets two thirds of the time, so that
+    /// a slow one leaves some to the others.
+    fn settings(&mut self) -> Request {
         self.limit = left(self.deadline).mul_f64(2.0 / 3.0);
         let plans = if self.plans == Plans::Kept {
             "force_generic_plan"
         } else {
             "auto"
         };
-        let first = sqlx::query(FIRST)
-            .persistent(self.keeps_statements())
-            .bind(limit(self.limit))
-            .bind(plans);
-        let row = step(
-            "first",
-            "reading",
-            first.fetch_one(&mut self.session.connection),
+        Request::own(
+            FIRST,
+            &[
+                Given::Text(limit(self.limit)),
+                Given::Text(plans.to_owned()),
+            ],
         )
-        .await?;
+    }
+
+    fn take_settings(&mut self, row: Option<&PgRow>) -> Result<(), sqlx::Error> {
+        let row = row.ok_or(sqlx::Error::RowNotFound)?;
         self.asked = self.asked.saturating_add(1);
-        (self.pid, self.now) = (row.try_get("pid")?, row.try_get("now")?);
+        self.pid = row.try_get("pid")?;
+        self.now = row.try_get("now")?;
         Ok(())
+    }
+
+    /// Starts a transaction, unless one is open.
+    async fn start(&mut self, what: &str) -> Result<(), StoreError> {
+        self.lost()?;
+        if self.transaction == Transaction::Open {
+            return Ok(());
+        }
+        if self.keeps_statements() {
+            self.send_some(&mut VecDeque::new(), Then::Continue).await;
+            return self.lost();
+        }
+        self.start_alone(what).await
+    }
+
+    /// Starts a transaction without a batch.
+    async fn start_alone(&mut self, what: &str) -> Result<(), StoreError> {
+        self.pid = None;
+        let starting = async {
+            step("begin", "reading", self.session.connection.execute(BEGIN)).await?;
+            self.transaction = Transaction::Open;
+            let settings = self.settings();
+            let rows = self.send_alone(&settings.checked, &settings).await?;
+            self.take_settings(rows.first())
+        };
+        starting.await.map_err(|error| self.lose(&error, what))
+    }
+
+    /// Ends a transaction that a failure has broken.
+    async fn roll_back(&mut self, what: &str) {
+        self.transaction = Transaction::None;
+        if let Err(error) = step("undo", what, self.session.connection.execute("ROLLBACK")).await {
+            self.lose(&error, what);
+        }
     }
 
     fn keeps_statements(&self) -> bool {
@@ -284,39 +358,70 @@ impl Reading {
         checked: &Checked,
         given: &[Given],
     ) -> Result<Vec<T>, StoreError> {
-        self.fetch(checked, given, Asked::Often).await
+        self.fetch(&Request::rows(checked, given)).await
     }
 
-    async fn fetch<T: Field>(
+    /// Returns the rows of a request, and sends it unless it was sent ahead.
+    pub(super) async fn fetch<T: Field>(
+        &mut self,
+        request: &Request,
+    ) -> Result<Vec<T>, StoreError> {
+        let rows = match self.take_fetched(request) {
+            Some(rows) => rows?,
+            None => self.send(request).await?,
+        };
+        let what = request.checked.file();
+        rows.iter()
+            .map(|row| Reader::new(what, row).nth(0))
+            .collect()
+    }
+
+    async fn send(&mut self, request: &Request) -> Result<Vec<PgRow>, StoreError> {
+        self.prefetch(Ahead::new([request.clone()], Then::Continue))
+            .await;
+        if let Some(rows) = self.take_fetched(request) {
+            return rows;
+        }
+        let checked = match request.wanted {
+            Wanted::Rows => request.checked.clone(),
+            Wanted::Plan => request.checked.explained(),
+            Wanted::Validity => return self.describe(&request.checked).await.map(|_| Vec::new()),
+        };
+        self.ready(checked.file()).await?;
+        self.asked = self.asked.saturating_add(1);
+        let began = clock();
+        let rows = self.send_alone(&checked, request).await;
+        self.spent = self.spent.saturating_add(clock().duration_since(began));
+        match rows {
+            Ok(rows) => Ok(rows),
+            Err(error) => Err(self.undo(&error, &checked).await),
+        }
+    }
+
+    /// Sends one statement with bound parameters, which takes two round trips unless it is prepared.
+    async fn send_alone(
         &mut self,
         checked: &Checked,
-        given: &[Given],
-        how: Asked,
-    ) -> Result<Vec<T>, StoreError> {
-        let what = checked.file();
+        request: &Request,
+    ) -> Result<Vec<PgRow>, sqlx::Error> {
         let mut query = sqlx::query(vouched(checked))
-            .persistent(how == Asked::Often && self.keeps_statements());
-        for nth in 0..usize::from(checked.parameters()) {
-            query = match given.get(nth) {
-                Some(Given::Int(number)) => query.bind(number),
-                Some(Given::Text(text)) => query.bind(text),
-                Some(Given::Texts(texts)) => query.bind(texts),
-                Some(Given::At(instant)) => query.bind(instant),
-                Some(Given::Json(document)) => query.bind(sqlx::types::Json(document)),
-                Some(Given::Null) | None => query.bind(None::<String>),
+            .persistent(request.wanted == Wanted::Rows && self.keeps_statements());
+        for given in &request.given {
+            query = match given {
+                Given::Int(number) => query.bind(number),
+                Given::Text(text) => query.bind(text),
+                Given::Texts(texts) => query.bind(texts),
+                Given::At(instant) => query.bind(instant),
+                Given::Json(document) => query.bind(sqlx::types::Json(document)),
+                Given::Null => query.bind(None::<String>),
             };
         }
-        self.ready(what).await?;
-        self.asked = self.asked.saturating_add(1);
-        match step("ask", what, query.fetch_all(&mut self.session.connection)).await {
-            Ok(rows) => {
-                let mut read = Vec::with_capacity(rows.len());
-                rows.iter()
-                    .try_for_each(|row| Reader::new(what, row).nth(0).map(|one| read.push(one)))
-                    .and(Ok(read))
-            }
-            Err(error) => Err(self.undo(&error, checked).await),
-        }
+        step(
+            "ask",
+            checked.file(),
+            query.fetch_all(&mut self.session.connection),
+        )
+        .await
     }
 
     /// Asks the server about itself, with a statement that is a literal of ours.
@@ -325,11 +430,7 @@ impl Reading {
         sql: &'static str,
         given: &[Given],
     ) -> Result<Vec<T>, StoreError> {
-        self.ask(
-            &Checked::written("the catalogue", sql.to_owned(), sql),
-            given,
-        )
-        .await
+        self.fetch(&Request::own(sql, given)).await
     }
 
     /// Lets the server plan a query, which resolves every name in it and checks our privileges on
@@ -344,7 +445,16 @@ impl Reading {
         checked: &Checked,
         given: &[Given],
     ) -> Result<Vec<String>, StoreError> {
-        self.fetch(&checked.explained(), given, Asked::Once).await
+        self.fetch(&Request::plan(checked, given)).await
+    }
+
+    /// Checks that the server accepts a statement, without running it.
+    pub(super) async fn validate(&mut self, checked: &Checked) -> Result<(), StoreError> {
+        let request = Request::validity(checked);
+        match self.take_fetched(&request) {
+            Some(rows) => rows.map(drop),
+            None => self.send(&request).await.map(drop),
+        }
     }
 
     /// Returns the server's description of a prepared query.
@@ -396,6 +506,7 @@ impl Reading {
                 what: format!("{what}: the timeout was reached before the query could be sent"),
             });
         }
+        self.start(what).await?;
         if self.limit > left.saturating_add(SLACK) {
             let time = sqlx::query(TIME_LEFT)
                 .persistent(self.keeps_statements())
@@ -407,7 +518,7 @@ impl Reading {
         Ok(())
     }
 
-    /// Ends the transaction that a failure broke, and starts the next one.
+    /// Ends the transaction that a failure broke, and explains the failure.
     async fn undo(&mut self, error: &sqlx::Error, checked: &Checked) -> StoreError {
         let what = checked.file();
         if is_lost(error) && !is_about_another_server(error) {
@@ -416,27 +527,30 @@ impl Reading {
         if does_not_fit(error) {
             self.fit = Fit::InDoubt;
         }
-        let again = async {
-            step("undo", what, self.session.connection.execute("ROLLBACK")).await?;
-            self.start().await?;
-            if sqlstate(error).as_deref() != Some("55P03") {
-                return Ok(None::<String>);
-            }
-            let locker = sqlx::query_scalar(LOCKER)
-                .persistent(false)
-                .bind(checked.sql());
-            step(
-                "ask",
-                "the locks",
-                locker.fetch_optional(&mut self.session.connection),
-            )
-            .await
-        };
-        match again.await {
+        self.roll_back(what).await;
+        if let Err(lost) = self.lost() {
+            return lost;
+        }
+        if sqlstate(error).as_deref() != Some("55P03") {
+            return Box::pin(self.advise_grant(meaning(error, what))).await;
+        }
+        if let Err(lost) = self.start_alone(what).await {
+            return lost;
+        }
+        let locker = sqlx::query_scalar::<_, String>(LOCKER)
+            .persistent(false)
+            .bind(checked.sql());
+        match step(
+            "ask",
+            "the locks",
+            locker.fetch_optional(&mut self.session.connection),
+        )
+        .await
+        {
             Ok(Some(who)) => StoreError::TimedOut {
                 what: format!("{what}: another session holds a lock on the table {who}"),
             },
-            Ok(None) => Box::pin(self.advise_grant(meaning(error, what))).await,
+            Ok(None) => meaning(error, what),
             Err(error) => self.lose(&error, what),
         }
     }
@@ -445,8 +559,12 @@ impl Reading {
     async fn advise_grant(&mut self, error: StoreError) -> StoreError {
         let mut name: Option<String> = None;
         if matches!(error, StoreError::Denied { .. }) {
+            if let Err(lost) = self.start_alone("the catalogue").await {
+                return lost;
+            }
             let query = sqlx::query_scalar(operator_role::QUERY).persistent(false);
-            match query.fetch_optional(&mut self.session.connection).await {
+            let asked = query.fetch_optional(&mut self.session.connection);
+            match step("ask", "the catalogue", asked).await {
                 Ok(found) => name = found,
                 Err(error) => return self.lose(&error, "the catalogue"),
             }

@@ -1,12 +1,14 @@
 //! Reads all current facts about one operation.
 
-use super::connect::Asking;
+use std::time::Duration;
+
+use super::connect::{Asking, Bound};
 use super::known::Known;
 use super::mapping::Relation;
 use super::postgres::PgStore;
 use super::profile::{Effects, Profile};
 use super::question::Question;
-use super::reading::{Given, Reading};
+use super::reading::{Ahead, Given, Reading, Request, Then};
 use super::rows::{Field, Reader};
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::record_facts::RecordFacts;
@@ -24,8 +26,14 @@ const EVIDENCE: i64 = 50;
 /// How many lines of a timeline are read, the latest.
 const TIMELINE: i64 = 500;
 
-/// How many requests for approval are read, the latest of all records, and how many decisions of this one.
+/// The number of a record's requests for approval, and of its decisions, that are read.
 const APPROVALS: i64 = 200;
+
+/// The number of records that are read in one transaction.
+const RECORDS_AT_ONCE: usize = 100;
+
+/// The time that each record of a set adds to the timeout of its transaction.
+const TIME_PER_RECORD: Duration = Duration::from_millis(250);
 
 /// A row of `get_record`, before the mapping's terms are applied to it.
 struct RecordRow {
@@ -112,6 +120,7 @@ impl RecordRow {
             orders: terms.orders,
             payment_row: terms.payment_row,
             worker_life: terms.worker_life,
+            staging_charges: terms.staging_charges,
             key_owners: Vec::new(),
             application: profile.application.clone().map(Box::new),
             step_facts: self.step_facts,
@@ -124,63 +133,121 @@ impl RecordRow {
 }
 
 impl PgStore {
-    /// Re-reads one record whole. `None`: there is no such record.
+    /// Reads one record in full. Returns `None` if there is no such record.
     pub async fn record_facts(&self, id: &RecordId) -> Result<Option<RecordFacts>, StoreError> {
-        let bound = self.bound().await?;
-        let work = async |reading: &mut Reading| {
-            self.read_facts(
-                &mut Asking {
-                    bound: &bound,
-                    reading,
-                },
-                id,
-            )
-            .await
-        };
-        self.at_desk(self.options.read_within, "reading the record", work)
-            .await
+        Ok(self
+            .facts_of(std::slice::from_ref(id))
+            .await?
+            .pop()
+            .flatten())
     }
 
-    async fn read_facts(
+    /// Reads several records in full, and returns them in the same order. A hundred records take one
+    /// round trip.
+    pub async fn facts_of(&self, ids: &[RecordId]) -> Result<Vec<Option<RecordFacts>>, StoreError> {
+        let bound = self.bound().await?;
+        let mut all = Vec::with_capacity(ids.len());
+        for ids in ids.chunks(RECORDS_AT_ONCE) {
+            let mut facts = self.read_together(&bound, ids).await?;
+            // A stored look-up may name the order, which changes what is read about its record.
+            let mut has_learned = false;
+            for one in facts.iter().flatten() {
+                has_learned |= one
+                    .evidence
+                    .first()
+                    .is_some_and(|newest| self.learn_from(&one.detail, newest));
+            }
+            if has_learned {
+                facts = self.read_together(&bound, ids).await?;
+            }
+            all.append(&mut facts);
+        }
+        Ok(all)
+    }
+
+    async fn read_together(
+        &self,
+        bound: &Bound,
+        ids: &[RecordId],
+    ) -> Result<Vec<Option<RecordFacts>>, StoreError> {
+        let wanted: Vec<Wanted<'_>> = ids
+            .iter()
+            .map(|id| Wanted {
+                id,
+                known: self.known_of(id),
+            })
+            .collect();
+        let mut requests = Vec::from_iter(bound.request(Question::Environment, &[]));
+        for one in &wanted {
+            requests.extend(one.requests(bound));
+        }
+        let is_complete = wanted.iter().all(|one| one.known.strange_keys.is_empty());
+        let then = if is_complete {
+            Then::Commit
+        } else {
+            Then::Continue
+        };
+        let work = async |reading: &mut Reading| {
+            let asking = &mut Asking { bound, reading };
+            let mut places: Vec<Environment> = asking.any(Question::Environment, &[]).await?;
+            let environment = places.pop().map(|place| place.name);
+            let mut all = Vec::with_capacity(wanted.len());
+            for one in &wanted {
+                all.push(one.read(asking, environment.clone()).await?);
+            }
+            Ok(all)
+        };
+        let others = u32::try_from(ids.len().saturating_sub(1)).unwrap_or(u32::MAX);
+        let time = self.options.read_within + TIME_PER_RECORD * others;
+        self.at_desk_with(time, "reading the record", Ahead::new(requests, then), work)
+            .await
+    }
+}
+
+/// A record to read, and what look-ups have revealed about it.
+struct Wanted<'i> {
+    id: &'i RecordId,
+    known: Known,
+}
+
+impl Wanted<'_> {
+    fn history(&self) -> [Given; 3] {
+        let [scope, key, most] = Given::record(self.id, APPROVALS);
+        [most, scope, key]
+    }
+
+    fn requests(&self, bound: &Bound) -> impl Iterator<Item = Request> {
+        let [scope, key, _, order] = self.known.operation(self.id, 1);
+        [
+            bound.request(Question::Record, &[scope, key, order]),
+            bound.request(Question::Evidence, &Given::record(self.id, EVIDENCE)),
+            bound.request(Question::Approvals, &self.history()),
+            bound.request(Question::Requests, &self.history()),
+            bound.request(Question::Timeline, &self.known.operation(self.id, TIMELINE)),
+        ]
+        .into_iter()
+        .flatten()
+    }
+
+    async fn read(
         &self,
         asking: &mut Asking<'_>,
-        id: &RecordId,
+        environment: Option<String>,
     ) -> Result<Option<RecordFacts>, StoreError> {
-        let Some(mut detail) = read_detail(asking, id, &self.known_of(id)).await? else {
+        let Some(detail) = read_detail(asking, self.id, &self.known).await? else {
             return Ok(None);
         };
         // Evidence that cannot be read is not "no evidence": that would let a plan go on without it.
         let evidence: Vec<Evidence> = asking
-            .any(Question::Evidence, &Given::record(id, EVIDENCE))
+            .any(Question::Evidence, &Given::record(self.id, EVIDENCE))
             .await?;
-        if evidence
-            .first()
-            .is_some_and(|newest| self.learn_from(&detail, newest))
-        {
-            detail = read_detail(asking, id, &self.known_of(id))
-                .await?
-                .unwrap_or(detail);
-        }
-        let environment = asking
-            .any(Question::Environment, &[])
-            .await?
-            .pop()
-            .map(|place: Environment| place.name);
-        let mut approvals: Vec<ApprovalRequest> = readable(
-            asking
-                .any(Question::Approvals, &[Given::Int(APPROVALS)])
-                .await,
-        )?;
-        approvals.retain(|request| request.id == *id);
-        let [scope, key, most] = Given::record(id, APPROVALS);
+        let approvals: Vec<ApprovalRequest> =
+            readable(asking.any(Question::Approvals, &self.history()).await)?;
         let resumes: Vec<ResumeRequest> =
-            readable(asking.any(Question::Requests, &[most, scope, key]).await)?;
+            readable(asking.any(Question::Requests, &self.history()).await)?;
         let at = asking.reading.now;
         let timeline = asking
-            .panel(
-                Question::Timeline,
-                &self.known_of(id).operation(id, TIMELINE),
-            )
+            .panel(Question::Timeline, &self.known.operation(self.id, TIMELINE))
             .await;
         Ok(Some(RecordFacts {
             detail,

@@ -8,6 +8,7 @@ mod column;
 mod detail;
 mod lists;
 mod reader;
+mod text;
 
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::chain::ChainRow;

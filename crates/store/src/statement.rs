@@ -9,6 +9,8 @@ pub struct Checked {
     file: String,
     pub(super) sql: Arc<str>,
     parameters: u16,
+    /// Whether it may share a message with other statements.
+    pub(super) is_batchable: bool,
 }
 
 impl Checked {
@@ -20,6 +22,7 @@ impl Checked {
             .unwrap_or(0);
         Self {
             file: file.to_owned(),
+            is_batchable: crate::batch::batchable(&sql).is_some(),
             sql: sql.into(),
             parameters,
         }
@@ -29,6 +32,7 @@ impl Checked {
     pub(super) fn replaced(&self, file: &str, sql: &str) -> Self {
         Self {
             file: file.to_owned(),
+            is_batchable: crate::batch::batchable(sql).is_some(),
             sql: sql.into(),
             parameters: self.parameters,
         }

@@ -1,7 +1,7 @@
 //! Reads the version of schema `unstuck` in a database.
 
 use super::profile::Installed;
-use super::reading::{Reading, only};
+use super::reading::{Reading, Request, only};
 use super::rows::rows;
 use monitor::store_error::StoreError;
 
@@ -37,6 +37,10 @@ struct Traces {
 }
 
 rows! { Traces { is_installed, has_target, has_reports, has_number, may_read_number } }
+
+pub(crate) fn first_request() -> Request {
+    Request::own(TRACES, &[])
+}
 
 /// Returns the version, and how much of the schema the queries can read.
 pub(crate) async fn read(reading: &mut Reading) -> Result<(SchemaVersion, Installed), StoreError> {

@@ -25,6 +25,6 @@ SELECT l.scope, l.key, l.status, l.record_order, l.provider_ref, l.provider_key,
   l.amount, upper(l.currency), l.own_provider, l.own_ref,
   l.record_state, EXISTS (SELECT 1 FROM own_payments), {has payments.last}, {has payments.order_id or idempotency_keys.order_id}, {has payments.once},
   l.changed_at, {worker life}::bigint, greatest(l.lease_until, l.changed_at) + interval '1 second' * {worker life},
-  encode(sha256(convert_to(l.content, 'UTF8')), 'hex')
+  encode(sha256(convert_to(l.content, 'UTF8')), 'hex'), {live in staging}
 FROM line l
 LIMIT 1

@@ -43,7 +43,7 @@ fn feature_of_query(query: &str) -> Option<&'static str> {
         "get_live_state" => "the saved state of live reconciliation",
         "get_acknowledged" => "acknowledged findings",
         "get_changes" => "the list of recent changes",
-        "get_log" | "get_chain" | "get_outcome" => "the audit log",
+        "get_log" | "get_chain" | "get_outcome" | "get_applied" | "get_actions" => "the audit log",
         "get_environment" => "the installed environment name",
         "get_rights" => "the check of the role's privileges",
         "get_handed_over" => "escalations",

@@ -80,9 +80,8 @@ impl<'a> Setup<'a> {
         let mut answers = is_asking.then_some(Answers { input: &mut input });
         self.add_provider(&mut text, answers.as_mut(), out)?;
         let mode = self.add_links(&preset, &mut text, out).await?;
-        let next_step = self
-            .add_environment(&mut text, &schema, mode, answers.as_mut(), out)
-            .await?;
+        let next_step =
+            Box::pin(self.add_environment(&mut text, &schema, mode, answers.as_mut(), out)).await?;
         self.save(&text, next_step, out).await?;
         Ok(Outcome::Written)
     }

@@ -5,16 +5,17 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::ResumeArgs;
-use super::report::{Results, Status, StepResult};
+use super::progress::{self, FEW};
+use super::report::{self, Results};
 use crate::cli::out::{CommandResult, Failure, Out};
 use crate::cli::settings::Settings;
 use console::world::Acting;
-use engine::executor::EvidenceStorage;
-use engine::session::{Session, Stopped};
-use guard::approval::{self, ApprovalRequest, ApprovalState};
-use guard::plan::{Refused, Words};
-use guard::plan_line::{PlanLine, ReadBack};
-use guard::saved_plan::PlanId;
+use engine::group::Approving;
+use engine::session::Session;
+use guard::approval::ApprovalRequest;
+use guard::plan::Words;
+use guard::plan_line::PlanLine;
+use guard::saved_plan::{PlanId, Review, StepReport, Verdict};
 use payments::ids::ApprovalId;
 use store::address::Variable;
 
@@ -51,11 +52,22 @@ impl fmt::Display for Requests {
 }
 
 impl Requests {
-    fn includes(&self, request: &ApprovalRequest) -> bool {
-        match self {
-            Self::OfPlan(id) => id.is_tag_of(&request.reason),
-            Self::One(number) => request.number == *number,
+    async fn read(&self, session: &Session) -> Result<Review, Failure> {
+        let requests = match self {
+            Self::OfPlan(id) => session.store.requests_of_plan(id).await?,
+            Self::One(number) => {
+                let mut all = session.store.approval_requests().await?;
+                all.retain(|request| request.number == *number);
+                all
+            }
+        };
+        if requests.is_empty() {
+            return Err(Failure::finding(format!(
+                "No approval request from the last day matches {self}. The plan's author must first run unstuck resume --apply, which creates the requests."
+            )));
         }
+        Review::new(requests)
+            .map_err(|refused| Failure::finding(format!("Nothing was approved. {refused}")))
     }
 }
 
@@ -70,67 +82,71 @@ pub async fn run(
     if let Some(why) = &session.server.read_only {
         return Err(Failure::finding(format!("Nothing was approved. {why}")));
     }
-    let mut requests = session.store.approval_requests().await?;
-    requests.retain(|request| named.includes(request));
-    requests.reverse();
-    check_one_asker(named, &requests)?;
-    let reason = args.reason.as_deref().unwrap_or_default();
-    let mut results = Results::new(args.json);
-    for request in &requests {
-        let mut result = match request.state {
-            ApprovalState::Waiting if settings.acting == Acting::On => {
-                let result = Box::pin(approve(request, reason, &session)).await;
-                result.unwrap_or_else(|stopped| StepResult::stopped(&stopped))
-            }
-            ApprovalState::Waiting => {
-                results.advise("Nothing was approved. To approve, add --act.".to_owned());
-                StepResult::new(Status::AwaitingApproval, request.outcome_text())
-            }
-            ApprovalState::Approved | ApprovalState::Used => {
-                StepResult::new(Status::Approved, request.outcome_text()).repeated()
-            }
-            ApprovalState::Refused
-            | ApprovalState::Withdrawn
-            | ApprovalState::Expired
-            | ApprovalState::Lapsed => StepResult::new(Status::Skipped, request.outcome_text()),
-        };
-        result.detail = format!("{}\n{}", describe(request), result.detail);
-        let result = result.of_request(request.number);
-        results.push(&request.id, &request.action, result, out);
+    let review = named.read(&session).await?;
+    let requests = review.requests.clone();
+    let mut results = Results::new(args.json, requests.len());
+    results.add_review(&review);
+    if !args.json && review.stated().is_some() {
+        if let Some(first) = requests.first().filter(|_| requests.len() > FEW) {
+            out.line(&requester(first));
+        }
+        report::print_review(&review, out);
+    }
+    let mut requests_left = requests.iter();
+    let mut push = |mut report: StepReport, results: &mut Results, out: &mut Out<'_>| {
+        if let Some(request) = requests_left.next() {
+            report.result.detail = format!("{}\n{}", describe(request), report.result.detail);
+        }
+        results.push(report, out);
+    };
+    if settings.acting == Acting::Off {
+        if review.waiting().next().is_some() {
+            results.advise("Nothing was approved. To approve, add --act.".to_owned());
+        }
+        for request in &requests {
+            let report = StepReport {
+                id: request.id.clone(),
+                step: request.action.clone(),
+                result: Approving::standing(request),
+            };
+            push(report, &mut results, out);
+        }
+        return Ok(results.finish(&named.to_string(), out));
+    }
+    // The id that the approver typed takes the place of the phrase.
+    let words = Words {
+        reason: args.reason.clone().unwrap_or_default(),
+        phrase: review.phrase(&session.context).shown().to_owned(),
+        ..Words::default()
+    };
+    let ruling = review
+        .decide(Verdict::Approve, &words, &session.context)
+        .map_err(|refused| Failure::finding(refused.to_string()))?;
+    let mut run = Approving::new(&session, &ruling);
+    let mut advance = progress::bar("Approving", requests.len(), out);
+    while let Some(batch) = Box::pin(run.next_batch()).await {
+        let count = batch.len();
+        for report in batch {
+            push(report, &mut results, out);
+        }
+        advance(count, out);
     }
     Ok(results.finish(&named.to_string(), out))
 }
 
-/// Fails unless there are requests, and all come from one database user. Anybody could quote a
-/// plan's id in a reason.
-fn check_one_asker(named: &Requests, requests: &[ApprovalRequest]) -> Result<(), Failure> {
-    let Some(first) = requests.first() else {
-        return Err(Failure::finding(format!(
-            "No approval request from the last day matches {named}. The plan's author must \
-             first run unstuck resume --apply, which creates the requests."
-        )));
-    };
-    let stranger = requests
-        .iter()
-        .find(|request| request.session_user != first.session_user);
-    stranger.map_or(Ok(()), |other| {
-        Err(Failure::finding(format!(
-            "Nothing was approved: {} and {} both name plan {named}, but come from different \
-             database users. Approve each request by its own id.",
-            first.number, other.number
-        )))
-    })
-}
-
-/// Describes who requested which change, and why.
-fn describe(request: &ApprovalRequest) -> String {
-    let mut lines = vec![format!(
+fn requester(request: &ApprovalRequest) -> String {
+    format!(
         "{} by {}, ticket {}: {}",
         request.number,
         request.operator,
         request.ticket.as_deref().unwrap_or("none"),
         request.reason.replace('\n', " ")
-    )];
+    )
+}
+
+/// Describes who requested which change, and why.
+fn describe(request: &ApprovalRequest) -> String {
+    let mut lines = vec![requester(request)];
     let order = request.order.as_ref().map(|order| format!("order {order}"));
     let money = request.money.as_ref().map(ToString::to_string);
     let promises = request.plan.iter().flat_map(|plan| &plan.promises);
@@ -141,47 +157,4 @@ fn describe(request: &ApprovalRequest) -> String {
         .collect();
     lines.push(facts.join("; "));
     lines.join("\n")
-}
-
-/// Approves one request based on the approver's own look-up, and verifies that the approval was
-/// stored.
-async fn approve(
-    request: &ApprovalRequest,
-    reason: &str,
-    session: &Session,
-) -> Result<StepResult, Stopped> {
-    let context = &session.context;
-    if request.operator == context.operator || request.session_user == context.role {
-        let way_out = "Ask an approver, who must connect as a different database user.";
-        return Err(Refused::new("You cannot approve your own plan.", way_out).into());
-    }
-    // The requester may have named the order. It is shown with the request, so the approval covers
-    // it too.
-    if let Some(order) = &request.order {
-        session.store.name_order(&request.id, order.clone());
-    }
-    let before = session.read(&request.id).await?;
-    let (facts, _) = session.look_up(&before, EvidenceStorage::Database).await?;
-    // The id that the approver typed takes the place of the phrase.
-    let phrase = approval::approvable(request, &facts, context)?;
-    let words = Words {
-        reason: reason.to_owned(),
-        phrase: phrase.shown().to_owned(),
-        ..Words::default()
-    };
-    let action = approval::approve(request, &facts, &words, context)?;
-    if let Some(failed) = StepResult::unless_done(session.store.consent(action).await) {
-        return Ok(failed);
-    }
-    let answered = PlanLine::Answered {
-        request: request.number,
-        state: ApprovalState::Approved,
-    };
-    Ok(
-        match answered.read_back(&session.read(&request.id).await?) {
-            ReadBack::Yes(detail) => StepResult::new(Status::Approved, detail),
-            ReadBack::No(detail) => StepResult::new(Status::Contradicted, detail),
-            ReadBack::NotKnown(detail) => StepResult::new(Status::NotKnown, detail),
-        },
-    )
 }

@@ -5,16 +5,17 @@ use std::collections::BTreeSet;
 use super::ResumeArgs;
 use super::plan_files::PlanFiles;
 use super::report::{self, Saved, Watched};
-use super::watch;
+use super::{progress, watch};
 use crate::cli::list::check_complete;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::settings::Settings;
 use console::world::Acting;
 use engine::clock;
 use engine::executor::EvidenceStorage;
+use engine::group::Planning;
 use engine::session::{Session, Stopped};
 use guard::record_facts::RecordFacts;
-use guard::saved_plan::{Proposal, SavedPlan, restrict_to_batch};
+use guard::saved_plan::{Proposal, SavedPlan};
 use payments::answer::Answer;
 use payments::application::Agreement;
 use payments::evidence::LookupOutcome;
@@ -25,9 +26,6 @@ use triage::search_term::SearchTerm;
 
 /// The word that replaces the scope when a payment is named by its id.
 const PAYMENT: &str = "payment";
-
-/// Progress is reported on stderr after this many records.
-const PROGRESS_EVERY: usize = 50;
 
 pub async fn run(
     args: &ResumeArgs,
@@ -103,18 +101,14 @@ fn save(
     session: &Session,
     variable: Variable<'_>,
 ) -> Result<Saved, Failure> {
-    let steps: Vec<_> = proposals
-        .iter()
-        .filter_map(|proposal| proposal.planned.clone())
-        .collect();
-    if steps.is_empty() {
+    if proposals.iter().all(|proposal| proposal.planned.is_none()) {
         return Ok(Saved::Nothing);
     }
     if let Some(why) = session.why_no_resume() {
         return Ok(Saved::Impossible(why.clone()));
     }
     let now = clock::now();
-    let plan = SavedPlan::new(session.origin(), steps, &session.context, now);
+    let plan = SavedPlan::new(session.origin(), proposals, &session.context, now);
     Ok(Saved::Plan {
         id: PlanFiles::locate(variable)?.save(&plan, now)?,
         expires_at: plan.expires_at(),
@@ -203,17 +197,13 @@ impl Planner<'_> {
 
     async fn plan_all(&mut self, out: &mut Out<'_>) -> Result<Vec<Proposal>, Failure> {
         let ids = self.backlog().await?;
-        let mut proposals = Vec::new();
-        for (done, id) in ids.iter().enumerate() {
-            if done > 0 && done % PROGRESS_EVERY == 0 {
-                out.error(&format!("Looked up {done} of {} records.", ids.len()));
-            }
-            match self.propose(id).await {
-                Ok(proposal) => proposals.push(proposal),
-                Err(why) => self.gaps.push(format!("{id} was left out. {why}")),
-            }
+        let mut planning = Planning::new(self.session, &ids, self.keeping);
+        let mut advance = progress::bar("Looking up", ids.len(), out);
+        while let Some(count) = Box::pin(planning.next_batch()).await {
+            advance(count, out);
         }
-        restrict_to_batch(&mut proposals);
+        let (proposals, gaps) = planning.finish();
+        self.gaps.extend(gaps);
         Ok(proposals)
     }
 

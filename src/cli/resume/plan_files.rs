@@ -1,14 +1,13 @@
-//! Keeps plans in the user's state directory, each with a journal of the steps that were carried out.
+//! Keeps plans in the user's state directory.
 
-use std::collections::BTreeSet;
-use std::fs::{self, DirBuilder, OpenOptions};
-use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::fs::{self, DirBuilder};
+use std::io;
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use crate::shell::export::write_new;
 use guard::saved_plan::{PlanFileError, PlanId, SavedPlan};
-use payments::ids::PlanHash;
+
 use payments::time::{self, Now, Seconds};
 use store::address::Variable;
 
@@ -67,28 +66,8 @@ impl PlanFiles {
         SavedPlan::decode(id, &text).map_err(|why| FilesError::Unusable(path, why))
     }
 
-    /// Returns the hashes of the steps that earlier runs of this plan carried out.
-    pub fn applied(&self, id: &PlanId) -> Result<BTreeSet<PlanHash>, FilesError> {
-        let text = read_if_present(&self.journal_path(id))?.unwrap_or_default();
-        Ok(text.lines().map(PlanHash::new).collect())
-    }
-
-    pub fn mark_applied(&self, id: &PlanId, step: &PlanHash) -> Result<(), FilesError> {
-        let path = self.journal_path(id);
-        let mut options = OpenOptions::new();
-        options.append(true).create(true).mode(0o600);
-        options
-            .open(&path)
-            .and_then(|mut file| file.write_all(format!("{step}\n").as_bytes()))
-            .map_err(|error| FilesError::Io(path, error))
-    }
-
     fn plan_path(&self, id: &PlanId) -> PathBuf {
         self.0.join(format!("{id}.json"))
-    }
-
-    fn journal_path(&self, id: &PlanId) -> PathBuf {
-        self.0.join(format!("{id}.applied"))
     }
 
     /// Removes the files of plans that ended long ago. A file that cannot be removed does no harm.

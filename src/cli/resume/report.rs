@@ -4,15 +4,16 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+use super::progress::FEW;
 use crate::cli::out::{ExitCode, Out};
 use crate::cli::settings::Settings;
-use engine::session::Stopped;
+use crate::shell::report::money_json;
 use guard::approval::Need;
-use guard::log::Outcome;
-use guard::saved_plan::{Completion, PlanId, Proposal};
+use guard::saved_plan::{
+    PlanId, Proposal, Review, Status, StepReport, StepResult, Subtotal, Summary,
+};
 use payments::application::{Agreement, Instruction};
-use payments::ids::{ApprovalId, RecordId};
-use payments::money::Totals;
+use payments::ids::RecordId;
 use payments::text::glyphs::Charset;
 use payments::text::safe_value;
 use payments::text::wide::wrap;
@@ -50,6 +51,7 @@ pub fn plan_json(proposals: &[Proposal], saved: &Saved, watched: &Watched) -> Va
         Saved::Nothing => (None, None, None),
         Saved::Impossible(why) => (None, None, Some(why)),
     };
+    let summary = Summary::of(proposals);
     let step = |proposal: &Proposal| {
         let record = &proposal.record;
         let money = record.money.as_ref();
@@ -74,8 +76,15 @@ pub fn plan_json(proposals: &[Proposal], saved: &Saved, watched: &Watched) -> Va
         "plan": id,
         "expires_at": expires_at,
         "why_no_plan": why_no_plan,
-        "steps": proposals.iter().map(step).collect::<Vec<_>>(),
+        "totals": totals_json(&summary.planned),
+    "exceptions": totals_json(&summary.exceptions),
+    "steps": proposals.iter().map(step).collect::<Vec<_>>(),
     })
+}
+
+fn totals_json(subtotals: &[Subtotal]) -> Value {
+    let subtotal = |one: &Subtotal| json!({ "step": one.step, "count": one.count, "money": money_json(&one.money) });
+    subtotals.iter().map(subtotal).collect()
 }
 
 fn instruction_json(instruction: &Instruction) -> Value {
@@ -117,7 +126,8 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
         out.line("There is nothing to resume.");
         return;
     }
-    for proposal in proposals {
+    let is_large = proposals.len() > FEW;
+    for proposal in proposals.iter().filter(|_| !is_large) {
         let record = &proposal.record;
         let mut head = vec![format!("{:<9}", proposal.step), record.id.to_string()];
         head.extend(record.money.as_ref().map(ToString::to_string));
@@ -136,8 +146,16 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
             print_indented(&format!("Needs approval. {why}"), out);
         }
     }
+    let summary = Summary::of(proposals);
+    if is_large {
+        out.line(&format!(
+            "{} payments were looked up. Add --json to list each one.",
+            proposals.len()
+        ));
+        print_exceptions(&summary, out);
+    }
     out.line("");
-    if proposals.iter().any(|proposal| proposal.step == ADOPT) {
+    if !is_large && proposals.iter().any(|proposal| proposal.step == ADOPT) {
         out.line(ADOPT_EXPLAINED);
     }
     match saved {
@@ -157,7 +175,20 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
         }
         Saved::Plan { id, expires_at } => {
             out.line(&format!("Plan {id} for {}:", settings.name()));
-            print_totals(proposals, out);
+            print_totals(&summary.planned, out);
+            if is_large {
+                if let Some(command) = &summary.command {
+                    out.line(&format!(
+                        "Your command runs for each payment, starting with: {command}"
+                    ));
+                }
+                if summary.needing_approval > 0 {
+                    out.line(&format!(
+                        "{} of them need approval, which is given once for all.",
+                        summary.needing_approval
+                    ));
+                }
+            }
             let until = time::clock(*expires_at);
             out.line(&format!(
                 "No payment was changed. To apply the plan, run this before {until}:"
@@ -169,168 +200,78 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
     }
 }
 
-/// Prints the number and the sum of the planned steps of each kind.
-fn print_totals(proposals: &[Proposal], out: &mut Out<'_>) {
-    let mut kinds: BTreeMap<&str, (usize, Totals)> = BTreeMap::new();
-    for proposal in proposals.iter().filter(|one| one.planned.is_some()) {
-        let (count, totals) = kinds.entry(proposal.step).or_default();
-        *count += 1;
-        if let Some(money) = &proposal.record.money {
-            totals.add(money);
-        }
-    }
-    for (step, (count, totals)) in kinds {
-        let sums: Vec<String> = totals.iter().map(|sum| sum.to_string()).collect();
-        out.line(format!("  {count} {step}  {}", sums.join(", ")).trim_end());
+fn print_totals(subtotals: &[Subtotal], out: &mut Out<'_>) {
+    for subtotal in subtotals {
+        out.line(subtotal.row().trim_end());
     }
 }
 
-/// How one step of `--apply` or `--approve` ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Status {
-    Done,
-    WaitingForService,
-    Approved,
-    AwaitingApproval,
-    /// Nothing was changed, because the row changed or the guard refused.
-    Skipped,
-    /// The team's command was not started, failed or timed out.
-    CommandFailed,
-    /// The database reported the change as done, but the rows say something else.
-    Contradicted,
-    NotKnown,
-    NotAttempted,
-}
-
-impl Status {
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Done => "done",
-            Self::WaitingForService => "waiting_for_service",
-            Self::Approved => "approved",
-            Self::AwaitingApproval => "awaiting_approval",
-            Self::Skipped => "skipped",
-            Self::CommandFailed => "command_failed",
-            Self::Contradicted => "contradicted",
-            Self::NotKnown => "not_known",
-            Self::NotAttempted => "not_attempted",
-        }
+fn print_exceptions(summary: &Summary, out: &mut Out<'_>) {
+    if !summary.exceptions.is_empty() {
+        out.line("Not part of the plan:");
     }
-
-    fn label(self) -> &'static str {
-        match self {
-            Self::WaitingForService => "waiting for your service",
-            Self::AwaitingApproval => "awaiting approval",
-            Self::CommandFailed => "COMMAND FAILED",
-            Self::Contradicted => "CONTRADICTED",
-            Self::NotKnown => "NOT KNOWN",
-            Self::NotAttempted => "not attempted",
-            Self::Done | Self::Approved | Self::Skipped => self.as_str(),
-        }
-    }
-
-    fn exit_code(self) -> ExitCode {
-        match self {
-            Self::Done | Self::WaitingForService | Self::Approved => ExitCode::Ok,
-            Self::AwaitingApproval
-            | Self::Skipped
-            | Self::CommandFailed
-            | Self::Contradicted
-            | Self::NotAttempted => ExitCode::Finding,
-            Self::NotKnown => ExitCode::NotKnown,
+    for subtotal in &summary.exceptions {
+        out.line(subtotal.row().trim_end());
+        for example in &subtotal.examples {
+            print_indented(example, out);
         }
     }
 }
 
-pub struct StepResult {
-    pub status: Status,
-    pub detail: String,
-    request: Option<ApprovalId>,
+/// Prints what an approver decides on, and the totals and exceptions that the plan's author saw.
+pub fn print_review(review: &Review, out: &mut Out<'_>) {
+    if let Some(stated) = review.stated() {
+        out.line("The whole plan, as its author saw it:");
+        print_totals(&stated.planned, out);
+        print_exceptions(stated, out);
+    }
+    if review.waiting().next().is_some() {
+        out.line("Waiting for approval:");
+        print_totals(&review.subtotals(), out);
+    }
+    if let Some(command) = review.command() {
+        out.line(&format!(
+            "A command runs for each payment, starting with: {command}"
+        ));
+    }
+    out.line("");
 }
 
-impl StepResult {
-    pub fn new(status: Status, detail: impl Into<String>) -> Self {
-        Self {
-            status,
-            detail: detail.into(),
-            request: None,
+fn exit_code(status: Status) -> ExitCode {
+    match status {
+        Status::Done | Status::WaitingForService | Status::Approved | Status::Refused => {
+            ExitCode::Ok
         }
-    }
-
-    pub fn stopped(why: &Stopped) -> Self {
-        let status = match why {
-            Stopped::Store(_) => Status::NotKnown,
-            Stopped::Refused(_) | Stopped::NoRecord(_) | Stopped::LookUp(_) => Status::Skipped,
-        };
-        Self::new(status, why.to_string())
-    }
-
-    /// Returns the result for a call that the database did not report as done.
-    pub fn unless_done(outcome: Outcome) -> Option<Self> {
-        match outcome {
-            Outcome::Done { .. } => None,
-            Outcome::Refused { why } | Outcome::Conflict { why } => {
-                Some(Self::new(Status::Skipped, why))
-            }
-            Outcome::Unknown { why, .. } => Some(Self::new(
-                Status::NotKnown,
-                format!("{why} To find the outcome, run unstuck audit read-back."),
-            )),
-        }
-    }
-
-    /// Marks the result as that of an earlier run.
-    #[must_use]
-    pub fn repeated(self) -> Self {
-        Self {
-            detail: format!("This was done before and is not repeated. {}", self.detail),
-            ..self
-        }
-    }
-
-    #[must_use]
-    pub fn of_request(self, request: ApprovalId) -> Self {
-        Self {
-            request: Some(request),
-            ..self
-        }
-    }
-}
-
-impl From<Completion> for StepResult {
-    fn from(completion: Completion) -> Self {
-        let reported = "The database reported the change as done, but";
-        match completion {
-            Completion::Done(rows) => Self::new(Status::Done, format!("Verified: {rows}.")),
-            Completion::WaitingForService(detail) => Self::new(Status::WaitingForService, detail),
-            Completion::CommandFailed(detail) => Self::new(Status::CommandFailed, detail),
-            Completion::Contradicted(rows) => Self::new(
-                Status::Contradicted,
-                format!("{reported} the rows show otherwise: {rows}."),
-            ),
-            Completion::NotKnown(why) => Self::new(
-                Status::NotKnown,
-                format!("{reported} it could not be verified: {why}"),
-            ),
-        }
+        Status::AwaitingApproval
+        | Status::Skipped
+        | Status::CommandFailed
+        | Status::Contradicted
+        | Status::NotAttempted => ExitCode::Finding,
+        Status::NotKnown => ExitCode::NotKnown,
     }
 }
 
 /// Collects the results of a run. Text is printed as each step ends, and JSON when the run does.
 pub struct Results {
     json: Option<Vec<Value>>,
+    /// The totals and exceptions that an approver is shown.
+    review: Option<Value>,
+    /// The number of steps. In a large run, the text shows only those that need attention.
+    all: usize,
     counts: BTreeMap<Status, usize>,
     advice: Option<String>,
     /// Whether `--watch` has waited for the steps that were left to the service.
     has_watched: bool,
-    /// Whether a step is named [`ADOPT`], so that the text has to explain the name.
+    /// Whether a printed step is named [`ADOPT`], so that the text has to explain the name.
     has_adopt: bool,
 }
 
 impl Results {
-    pub fn new(json: bool) -> Self {
+    pub fn new(json: bool, all: usize) -> Self {
         Self {
             json: json.then(Vec::new),
+            review: None,
+            all,
             counts: BTreeMap::new(),
             advice: None,
             has_watched: false,
@@ -338,24 +279,40 @@ impl Results {
         }
     }
 
-    pub fn push(&mut self, id: &RecordId, step: &str, result: StepResult, out: &mut Out<'_>) {
-        let StepResult {
-            status,
-            detail,
-            request,
-        } = result;
-        *self.counts.entry(status).or_default() += 1;
-        self.has_adopt |= step == ADOPT;
+    pub fn add_review(&mut self, review: &Review) {
+        let stated = review.stated().cloned().unwrap_or_default();
+        self.review = Some(
+            json!({ "waiting": totals_json(&review.subtotals()), "totals": totals_json(&stated.planned), "exceptions": totals_json(&stated.exceptions) }),
+        );
+    }
+
+    pub fn push(&mut self, report: StepReport, out: &mut Out<'_>) {
+        let StepReport {
+            id,
+            step,
+            result:
+                StepResult {
+                    status,
+                    detail,
+                    request,
+                },
+        } = report;
+        let count = self.counts.entry(status).or_default();
+        *count += 1;
         if let Some(steps) = &mut self.json {
             steps.push(json!({
-                "scope": id.scope,
-                "key": id.key,
-                "step": step,
-                "result": status.as_str(),
-                "request": request.map(|number| number.to_string()),
-                "detail": detail,
+            "scope": id.scope,
+            "key": id.key,
+            "step": step,
+            "result": status.as_str(),
+            "request": request.map(|number| number.to_string()),
+            "detail": detail,
             }));
-        } else {
+        } else if self.all <= FEW
+            || status.needs_attention()
+            || (status == Status::NotAttempted && *count == 1)
+        {
+            self.has_adopt |= step == ADOPT;
             out.line(&format!("{step:<9}  {id}  {}", status.label()));
             for line in detail.lines() {
                 print_indented(line, out);
@@ -371,29 +328,16 @@ impl Results {
     }
 
     /// Replaces the result of a step that was waiting for the service.
-    pub fn replace_waiting(
-        &mut self,
-        id: &RecordId,
-        step: &str,
-        result: StepResult,
-        out: &mut Out<'_>,
-    ) {
+    pub fn replace_waiting(&mut self, report: StepReport, out: &mut Out<'_>) {
         if let Some(count) = self.counts.get_mut(&Status::WaitingForService) {
             *count = count.saturating_sub(1);
         }
         self.counts.retain(|_, count| *count > 0);
         if let Some(steps) = &mut self.json {
-            let (scope, key) = (json!(id.scope), json!(id.key));
+            let (scope, key) = (json!(report.id.scope), json!(report.id.key));
             steps.retain(|old| old.get("scope") != Some(&scope) || old.get("key") != Some(&key));
         }
-        self.push(id, step, result, out);
-    }
-
-    /// Whether a step ended in a way that a person must look at before any other step runs.
-    pub fn must_stop(&self) -> bool {
-        self.counts.contains_key(&Status::Contradicted)
-            || self.counts.contains_key(&Status::CommandFailed)
-            || self.counts.contains_key(&Status::NotKnown)
+        self.push(report, out);
     }
 
     /// Sets what the reader should do next.
@@ -403,7 +347,7 @@ impl Results {
 
     pub fn finish(self, plan: &str, out: &mut Out<'_>) -> ExitCode {
         if let Some(steps) = self.json {
-            out.json(&json!({ "plan": plan, "steps": steps, "next": self.advice }));
+            out.json(&json!({ "plan": plan, "steps": steps, "next": self.advice, "review": self.review }));
         } else {
             let counts: Vec<String> = self
                 .counts
@@ -421,7 +365,7 @@ impl Results {
             if *status == Status::WaitingForService && self.has_watched {
                 ExitCode::Finding
             } else {
-                status.exit_code()
+                exit_code(*status)
             }
         });
         codes

@@ -20,12 +20,18 @@ pub async fn until(
     is_over: impl Fn(&RecordFacts) -> bool,
 ) {
     let elapsed = clock::stopwatch();
-    for id in ids {
-        while elapsed() < Duration::from_secs(limit.0)
-            && !session.read(id).await.is_ok_and(|facts| is_over(&facts))
-        {
-            clock::pause(READ_EVERY).await;
+    let mut open: Vec<RecordId> = ids.iter().copied().cloned().collect();
+    while elapsed() < Duration::from_secs(limit.0) {
+        let mut read = session.read_many(&open).await.into_iter();
+        open.retain(|_| {
+            !read
+                .next()
+                .is_some_and(|facts| facts.is_ok_and(|facts| is_over(&facts)))
+        });
+        if open.is_empty() {
+            return;
         }
+        clock::pause(READ_EVERY).await;
     }
 }
 

@@ -22,7 +22,7 @@ use payments::rates::Rates;
 use payments::time::Seconds;
 use provider::{Adapter, HttpProvider, Limits, OpenError};
 use store::address::Variable;
-use store::options::{Pooling, StoreOptions};
+use store::options::{Lifetime, Pooling, StoreOptions};
 use store::postgres::PgStore;
 
 /// Returns a store for these settings. It has not connected yet.
@@ -54,6 +54,7 @@ pub fn patient_store(settings: &Settings) -> Result<PgStore, SettingsError> {
     let mut options = store_options(&patient)?;
     // There is no later poll to fill in the five minutes that `check` reports on.
     options.rates_back = Rates::WINDOW;
+    options.lifetime = Lifetime::Command;
     Ok(PgStore::new(options))
 }
 

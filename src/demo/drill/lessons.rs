@@ -170,6 +170,15 @@ const PLANS: &[Row] = &[
              no progress for too long.",
         )],
     ),
+    (
+        "flash-sale",
+        ScreenId::OVERVIEW,
+        Job::Finish,
+        &[(
+            "I5",
+            "This rule is violated when somebody deletes the stuck records to unblock them.",
+        )],
+    ),
     ("calm", ScreenId::OVERVIEW, Job::Understand, &[]),
 ];
 

@@ -24,6 +24,8 @@ const WAY: &[&str] = &[
     "crates/store/src/postgres.rs",
     "crates/store/src/reading.rs",
     "crates/provider/src/ask.rs",
+    "crates/store/src/reading/",
+    "crates/store/src/batch.rs",
     "crates/provider/src/ask/",
     "crates/provider/src/calibrate.rs",
     "crates/provider/src/inspect.rs",
@@ -35,6 +37,56 @@ const WAY: &[&str] = &[
 
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
+    (
+        "crates/store/src/batch.rs",
+        "next",
+        "inside `receiving`, which is one step",
+    ),
+    (
+        "crates/store/src/reading.rs",
+        "pin",
+        "a box around a call that leads on",
+    ),
+    (
+        "crates/provider/src/ask.rs",
+        "pin",
+        "a box around a call that leads on",
+    ),
+    (
+        "crates/store/src/postgres.rs",
+        "pin",
+        "a box around a call that leads on",
+    ),
+    (
+        "crates/provider/src/ask/period.rs",
+        "join",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/provider/src/ask/period.rs",
+        "join_all",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/provider/src/ask/period.rs",
+        "collect",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/provider/src/ask/together.rs",
+        "collect",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/provider/src/calibrate.rs",
+        "join_all",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/provider/src/http.rs",
+        "collect",
+        "runs calls that lead on at the same time",
+    ),
     (
         "crates/engine/src/worker.rs",
         "spawn",
@@ -84,11 +136,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "crates/store/src/postgres.rs",
         "lock",
         "a lock of this process",
-    ),
-    (
-        "crates/store/src/postgres.rs",
-        "poll",
-        "a poll is no action",
     ),
     (
         "crates/store/src/postgres.rs",

@@ -18,7 +18,7 @@ use crate::support::pty::{Ended, Pty};
 const READING: Duration = Duration::from_millis(700);
 
 #[track_caller]
-fn read_step(console: &mut Pty, pattern: &str) {
+pub fn read_step(console: &mut Pty, pattern: &str) {
     console.wait_for(pattern);
     thread::sleep(READING);
 }

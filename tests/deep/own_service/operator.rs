@@ -96,6 +96,23 @@ impl Operator {
         self.start_apply(plan).await.unwrap()
     }
 
+    pub fn command(&self, arguments: &[&str]) -> std::process::Command {
+        let mut command = self.place.command(arguments);
+        command.envs(self.variables.clone());
+        command
+    }
+
+    pub async fn run(&self, arguments: &[&str]) -> Ran {
+        let mut command = self.command(arguments);
+        spawn_blocking(move || Ran::from(command.output().unwrap()))
+            .await
+            .unwrap()
+    }
+
+    pub fn folder(&self) -> &std::path::Path {
+        self.place.path()
+    }
+
     fn resume(&self, arguments: &[&str]) -> JoinHandle<Report> {
         let mut command = self.place.command(&["resume", "--json"]);
         command.args(arguments).envs(self.variables.clone());

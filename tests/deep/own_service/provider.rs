@@ -50,6 +50,7 @@ struct Account {
     /// The key of every request to charge, including those that were replayed.
     requests: Vec<String>,
     declines_next: bool,
+    is_live: bool,
     /// Look-ups of this key pass the barrier.
     watched_key: Option<String>,
 }
@@ -76,6 +77,10 @@ impl Provider {
         let url = format!("http://{}", listener.local_addr().unwrap());
         tokio::spawn(async move { axum::serve(listener, app).await.unwrap() });
         Self { url, shared }
+    }
+
+    pub fn go_live(&self) {
+        self.shared.account.lock().unwrap().is_live = true;
     }
 
     pub fn decline_next(&self) {
@@ -136,7 +141,7 @@ async fn create_charge(
         idempotency_key: request.idempotency_key,
         order_id: request.order_id,
         currency: "EUR".to_owned(),
-        live: false,
+        live: account.is_live,
         created_at: wall_clock(),
     };
     account.charges.push(charge.clone());

@@ -55,6 +55,9 @@ impl Shop {
         let logs = tempfile::tempdir().unwrap();
         let access_log = logs.path().join("access.log");
         let provider = Provider::start().await;
+        if configuration.contains("[environments.production]") {
+            provider.go_live();
+        }
         let service =
             Service::start(schema, database.admin_options(), &provider.url, &access_log).await;
         for number in 1..=3 {
@@ -93,7 +96,11 @@ impl Shop {
 
     /// Creates an operator, and checks that the database refuses the operator's own writes.
     pub async fn operator(&mut self, name: &str) -> Operator {
-        let login = self.create_login(name, "unstuck_operator").await;
+        self.member(name, "unstuck_operator").await
+    }
+
+    pub async fn member(&mut self, name: &str, role: &str) -> Operator {
+        let login = self.create_login(name, role).await;
         let mut connection = login.connect().await.unwrap();
         for table in [self.schema.record_table(), "payments"] {
             let update = format!("UPDATE {table} SET status = 'x'");
@@ -254,14 +261,12 @@ async fn install(database: &LabDatabase, configuration: &str) -> String {
         .file("unstuck.toml", configuration)
         .with("UNSTUCK_DATABASE_URL", url.as_str())
         .with("UNSTUCK_INSTALL_DATABASE_URL", url.as_str());
-    let arguments = [
-        "install",
-        "--apply",
-        "--kind",
-        "staging",
-        "--environment",
-        "staging",
-    ];
+    let kind = if configuration.contains("[environments.production]") {
+        "production"
+    } else {
+        "staging"
+    };
+    let arguments = ["install", "--apply", "--kind", kind, "--environment", kind];
     let ran = spawn_blocking(move || place.run(&arguments)).await.unwrap();
     assert_eq!(ran.code, 0, "{ran:?}");
     let advice = Regex::new(r"GRANT unstuck_operator(\w*)").unwrap();

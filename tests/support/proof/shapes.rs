@@ -1,5 +1,6 @@
 //! The shapes a statement of the console may have. Everything else is not allowed, whatever it does.
 
+use std::borrow::Cow;
 use std::sync::LazyLock;
 
 use regex::Regex;
@@ -35,6 +36,7 @@ const OWN_READS: &[&str] = &[
     "SELECT (pg_catalog.count(*) + 1) / 2 AS consoles FROM pg_catalog.pg_stat_activity WHERE application_name = 'unstuck' AND datname = pg_catalog.current_database()",
     "SELECT pg_catalog.set_config('search_path', 'pg_catalog', true)",
     "SELECT pg_catalog.set_config('statement_timeout', $1, true)",
+    "SELECT t.spent, pg_catalog.set_config('statement_timeout', greatest(1, least($1, $2 - t.spent / 1000))::text, true) FROM (SELECT (extract(epoch FROM pg_catalog.clock_timestamp() - pg_catalog.statement_timestamp()) * 1000000)::bigint AS spent) t",
     "SELECT pg_catalog.current_setting('server_version') AS version, pg_catalog.current_database()::text AS database, session_user::text AS role, pg_catalog.pg_is_in_recovery() AS standby, EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus') AS citus",
     "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, (SELECT pg_catalog.string_agg(n.name, ', ' ORDER BY n.name) FROM pg_catalog.unnest($1) AS n (name) JOIN pg_catalog.pg_class c ON c.oid = pg_catalog.to_regclass(n.name) WHERE c.relkind IN ('r', 'p') AND pg_catalog.row_security_active(c.oid)) AS hidden",
     "SELECT c.relname::text AS name FROM pg_catalog.pg_class c WHERE c.relkind IN ('i', 'I') AND c.relname = ANY ($1)",
@@ -196,8 +198,52 @@ static QUOTED: LazyLock<Regex> = LazyLock::new(|| {
     .expect("a pattern")
 });
 
+/// What stands between the statements of one message.
+pub const SEPARATOR: &str = "\n;\n";
+
+/// Text in hexadecimal, which is how a message of several statements carries it.
+static TEXT: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"pg_catalog\.convert_from\(pg_catalog\.decode\('[0-9a-f]*', 'hex'\), 'UTF8'\)")
+        .expect("a pattern")
+});
+
+static PREPARE: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"(?s)^PREPARE unstuck_[0-9]+(?: \([a-z\[\], ]+\))? AS (.*)$").expect("a pattern")
+});
+
+/// Runs or drops a prepared statement. Its arguments can only be text, numbers, times and arrays.
+static EXECUTE: LazyLock<Regex> = LazyLock::new(|| {
+    let value =
+        r"(?:\$1(?:::jsonb)?|NULL|'[-+:. 0-9]+(?: BC)?'|ARRAY\[(?:\$1(?:, )?)*\]::text\[\])";
+    Regex::new(&format!(r"^(?:DEALLOCATE unstuck_[0-9]+|(?:EXPLAIN )?EXECUTE unstuck_[0-9]+(?: \({value}(?:, {value})*\))?)$")).expect("a pattern")
+});
+
+/// Replaces each text value by `$1`, so that a statement reads the same in a batch as alone.
+pub fn without_values(statement: &str) -> Cow<'_, str> {
+    TEXT.replace_all(statement, "$$1")
+}
+
+/// The words of a query without its comment lines, which a batch leaves out.
+fn words_of(sql: &str) -> impl Iterator<Item = &str> {
+    sql.lines()
+        .filter(|line| !line.trim_start().starts_with("--"))
+        .flat_map(str::split_whitespace)
+}
+
 /// The shape of a statement, or why it has none.
 pub fn shape(statement: &str) -> Result<Shape, String> {
+    if EXECUTE.is_match(statement) {
+        return Ok(Shape::Read);
+    }
+    if let Some(prepared) = PREPARE.captures(statement) {
+        return match shape(&prepared[1])? {
+            // A guarded call is prepared to see that it exists. As a read, it could only run read-only.
+            Shape::Read | Shape::Call(_) => Ok(Shape::Read),
+            Shape::Anywhere if !prepared[1].contains("pg_cancel_backend") => Ok(Shape::Read),
+            other @ (Shape::Control(_) | Shape::Anywhere) => Err(format!("a prepared {other:?}")),
+        };
+    }
+
     let words: Vec<&str> = statement.split_whitespace().collect();
     let line = words.join(" ");
     match line.as_str() {
@@ -213,7 +259,7 @@ pub fn shape(statement: &str) -> Result<Shape, String> {
     }
     let ours = OWN_FILES
         .iter()
-        .any(|file| file.split_whitespace().eq(words.iter().copied()));
+        .any(|file| words_of(file).eq(words_of(statement)));
     if ours
         || OWN_READS.contains(&line.as_str())
         || ORIGINS.is_match(&line)
@@ -266,6 +312,10 @@ fn only_reads_and_guarded_calls_have_a_shape() {
         "SELECT d.outcome, d.why, d.log_id, d.version, d.read_back FROM unstuck.do_remove($1::jsonb) AS d",
         "SELECT unstuck.do_adopt($1)",
         "BEGIN READ WRITE",
+        "PREPARE unstuck_1 AS DELETE FROM payments",
+        "PREPARE unstuck_1 (jsonb) AS SELECT unstuck.do_remove($1)",
+        "EXECUTE unstuck_1 (pg_terminate_backend(1))",
+        "EXECUTE unstuck_1 ('user text')",
         "SET ROLE unstuck_definer",
         "SELECT pg_catalog.set_config('transaction_read_only', 'off', true)",
     ] {

@@ -6,10 +6,11 @@
 use ratatui::layout::Rect;
 
 use super::form::FieldName;
+use super::group::Group;
 use super::many::Many;
 use super::one::One;
 use super::steps::{Finished, Phase, Steps, Wish, plan_again};
-use crate::effect::Effect;
+use crate::effect::{Effect, Run};
 use crate::keys::keymap::{AppCommand, Command, GuardCommand, RowCommand, Scope};
 use crate::list::moved;
 use crate::msg::{GuardMsg, Read};
@@ -38,18 +39,21 @@ pub struct PlanDialog {
 pub enum Subject {
     One(Box<One>),
     Many(Box<Many>),
+    Group(Box<Group>),
 }
 
 impl PlanDialog {
     pub fn scope(&self) -> Scope {
         match (&self.steps.phase, &self.subject) {
             (Phase::Plan, Subject::One(one)) if one.answers.is_some() => Scope::Asked,
+            (Phase::Plan, Subject::Group(group)) if group.is_review() => Scope::Asked,
             (Phase::Plan, _) => Scope::Plan,
             (Phase::Send, _) => Scope::Send,
             (Phase::Reason, _) if self.steps.focus() == Some(FieldName::Remark) => Scope::Answer,
             (Phase::Reason, _) => Scope::Reason,
             (Phase::Phrase, _) => Scope::Phrase,
             (Phase::Acting, _) if self.steps.wish == Wish::Leave => Scope::Leaving,
+            (Phase::Acting, Subject::Group(_)) => Scope::Batches,
             (Phase::Pausing | Phase::Checking | Phase::Acting, Subject::Many(_)) => Scope::Running,
             (Phase::Preparing | Phase::Pausing | Phase::Checking | Phase::Acting, _) => {
                 Scope::Waiting
@@ -66,12 +70,28 @@ impl PlanDialog {
         }
     }
 
+    pub fn group(&self) -> Option<&Group> {
+        if let Subject::Group(group) = &self.subject {
+            Some(group)
+        } else {
+            None
+        }
+    }
+
+    /// Returns the run of a group whose batches are being sent.
+    pub fn running_group(&self) -> Option<Run> {
+        self.group()
+            .filter(|_| self.steps.phase == Phase::Acting)
+            .map(|_| self.steps.run)
+    }
+
     /// The plans that are not confirmed yet.
     pub fn plans(&self) -> &[Plan] {
         match &self.subject {
             _ if !self.steps.is_open() => &[],
             Subject::One(one) => one.plan.as_slice(),
             Subject::Many(many) => many.plans(),
+            Subject::Group(_) => &[],
         }
     }
 
@@ -80,6 +100,7 @@ impl PlanDialog {
         match &self.subject {
             Subject::One(one) => one.phrase(),
             Subject::Many(many) => Some(many.plan.as_ref()?.phrase()),
+            Subject::Group(group) => group.phrase(),
         }
     }
 
@@ -89,6 +110,7 @@ impl PlanDialog {
             _ if self.steps.phase != Phase::Acting => None,
             Subject::One(one) => Some(&one.id),
             Subject::Many(many) => many.current().map(|entry| &entry.id),
+            Subject::Group(_) => None,
         }
     }
 
@@ -98,6 +120,7 @@ impl PlanDialog {
         let changes = match &self.subject {
             Subject::One(one) => one.writes(&self.steps),
             Subject::Many(many) => !many.entries.is_empty(),
+            Subject::Group(group) => group.phrase().is_some(),
         };
         is_planned && changes && self.steps.request != Request::LookUp
     }
@@ -112,6 +135,7 @@ impl PlanDialog {
                 .iter_mut()
                 .rev()
                 .find_map(|entry| entry.end.as_mut()?.as_mut().ok()),
+            Subject::Group(_) => None,
         };
         last.filter(|finished| matches!(finished.outcome, Outcome::Unknown { .. }))
     }
@@ -120,6 +144,7 @@ impl PlanDialog {
         let own = match &mut self.subject {
             Subject::One(one) => one.on_command(&mut self.steps, world, command, now),
             Subject::Many(many) => many.on_command(&mut self.steps, world, command, now),
+            Subject::Group(group) => group.on_command(&mut self.steps, world, command, now),
         };
         if let Some(out) = own {
             return out;
@@ -181,6 +206,7 @@ impl PlanDialog {
             _ if !goes_on => Out::none(),
             Subject::One(one) => one.next(&mut self.steps, world, now),
             Subject::Many(many) => many.next(&mut self.steps, world, now),
+            Subject::Group(group) => group.next(&mut self.steps, world, now),
         }
     }
 
@@ -226,6 +252,7 @@ impl PlanDialog {
             (GuardMsg::Acted(acted), Phase::Acting, Subject::Many(many)) => {
                 many.acted(steps, world, *acted, now)
             }
+            (GuardMsg::Group(msg), _, Subject::Group(group)) => group.on_answer(steps, world, msg),
             (GuardMsg::ReadBack(read), ..) => {
                 if let Some(finished) = self.unknown() {
                     finished.log = Some(match read {
@@ -248,7 +275,9 @@ impl PlanDialog {
         let over = self
             .one()
             .and_then(|one| one.second.over(world.picture.db_now(now)));
-        if self.plans().iter().any(|plan| now.0 > plan.expires_at()) {
+        let is_group_expired =
+            self.steps.is_open() && self.group().is_some_and(|group| group.is_expired(now));
+        if is_group_expired || self.plans().iter().any(|plan| now.0 > plan.expires_at()) {
             self.steps.refuse(plan_again(guard::plan::EXPIRED));
         } else if let Some(why) = over.filter(|_| self.steps.is_open()) {
             self.steps.refuse(Refused::new(
@@ -262,7 +291,7 @@ impl PlanDialog {
     pub fn on_wake(&mut self, world: &World, now: Now) -> Out {
         self.expire(world, now);
         match &mut self.subject {
-            Subject::One(_) => Out::none(),
+            Subject::One(_) | Subject::Group(_) => Out::none(),
             Subject::Many(many) => many.tick(&mut self.steps, world, now),
         }
     }
@@ -293,6 +322,7 @@ impl PlanDialog {
             }
             (None, Subject::One(one)) => one.on_poll(&mut self.steps, world, now),
             (None, Subject::Many(many)) => many.on_poll(&mut self.steps, world, now),
+            (None, Subject::Group(_)) => Out::none(),
         }
     }
 
@@ -318,6 +348,7 @@ impl PlanDialog {
         lines.extend(match &self.subject {
             Subject::One(one) => one.page(&self.steps, world, width, now),
             Subject::Many(many) => many.page(&self.steps, world, width, now),
+            Subject::Group(group) => group.page(&self.steps, world, now),
         });
         lines
     }
@@ -326,6 +357,7 @@ impl PlanDialog {
         let (title, frame, names) = match &self.subject {
             Subject::One(one) => one.outline(world, self.steps.request),
             Subject::Many(many) => many.outline(),
+            Subject::Group(group) => group.outline(),
         };
         let loud = if frame == Role::Dialog {
             Role::Heading

@@ -6,10 +6,11 @@ use std::borrow::Cow;
 use super::typed::stand_in;
 use crate::dialog::form::FieldName;
 use crate::model::Model;
-use crate::msg::GuardMsg;
+use crate::msg::{GroupMsg, GuardMsg};
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
 use guard::record_facts::RecordFacts;
+use guard::saved_plan::{PlanId, Status};
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 
@@ -59,7 +60,20 @@ pub(super) fn of_heard(heard: &mut GuardMsg) {
             }
         }
         GuardMsg::ReadBack(Ok(Some(entry))) => of_entry(entry),
-        GuardMsg::Prepared(Ok(None) | Err(_))
+        GuardMsg::Group(GroupMsg::Requests(review)) => {
+            review.requests.iter_mut().for_each(of_approval);
+        }
+        // The result of a refused request quotes the approver's reason.
+        GuardMsg::Group(GroupMsg::Batch(_, reports)) => {
+            for report in reports
+                .iter_mut()
+                .filter(|report| report.result.status == Status::Skipped)
+            {
+                hide(&mut report.result.detail);
+            }
+        }
+        GuardMsg::Group(GroupMsg::Planned(..) | GroupMsg::Ended | GroupMsg::Failed(_))
+        | GuardMsg::Prepared(Ok(None) | Err(_))
         | GuardMsg::Checked(Ok(None) | Err(_))
         | GuardMsg::ReadBack(Ok(None) | Err(_)) => {}
     }
@@ -90,7 +104,11 @@ fn of_entry(entry: &mut LogEntry) {
 }
 
 fn of_approval(request: &mut ApprovalRequest) {
-    hide(&mut request.reason);
+    // The plan's id is kept, because it decides which dialog the request opens.
+    request.reason = match PlanId::in_reason(&request.reason) {
+        Some(plan) => plan.tag(&stand_in(plan.untagged(&request.reason))),
+        None => stand_in(&request.reason),
+    };
     hide_some(&mut request.decided_reason);
 }
 

@@ -33,6 +33,7 @@ pub(super) fn key(real: &Model, masked: &Model, chord: Chord, now: Now) -> Chord
         }
     };
     match field(real) {
+        InField::Box if real.starts_search(chord, now) => Chord::char('x'),
         // An unbound letter may have been meant for another window.
         InField::None | InField::Box => kept(
             keymap::lookup(&real.scopes(now), real.shipped(chord)).is_some(),

@@ -52,6 +52,8 @@ pub enum Scope {
     Waiting,
     /// The marked records are being processed one by one.
     Running,
+    /// A plan for many payments is being carried out or approved.
+    Batches,
     /// The guard: reading the result.
     Result,
     /// The guard: acknowledging a finding.
@@ -102,6 +104,7 @@ impl Scope {
             Self::Phrase => "Action: type to confirm",
             Self::Waiting => "Action: waiting",
             Self::Running => "Marked records, one by one",
+            Self::Batches => "A plan for many payments, while it runs",
             Self::Result => "Action: result",
             Self::Acknowledge => "Acknowledging a finding",
             Self::NoDelete => "After trying to delete",

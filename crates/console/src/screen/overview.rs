@@ -3,17 +3,21 @@
 //! ```text
 //!  !! 6 PAYMENTS STUCK   Customers may have been charged.
 //!     EUR 362.80 · JPY 25,200      since 06:02:19Z (37 s)      6 of them in the last minute
+//!  AT LABPAY
+//!    4 charged but not recorded   EUR 362.80
+//!    2 declined                   JPY 25,200
 //!  WHY
 //!  > 6 payments   pod-b was killed after calling labpay
-//!  DO   L  ask labpay about all 6
+//!  DO   F  finish all 6
 //! ```
 
 use ratatui::layout::Rect;
 
+use crate::effect::Effect;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{ListState, Reading};
-use crate::out::{Go, Out};
+use crate::out::{Go, Open, Out};
 use crate::place::Focus;
 use crate::place::ScreenId;
 use crate::tab::{Name, Screen};
@@ -24,7 +28,8 @@ use crate::world::World;
 use crate::world::picture::Freshness;
 use axis::Axis;
 use monitor::alarm::Level;
-use payments::time::Now;
+use payments::query::Window;
+use payments::time::{Now, Seconds};
 
 mod axis;
 mod charts;
@@ -108,6 +113,14 @@ impl Screen for State {
                 waiting if waiting.is_empty() => Out::info("No payment needs a look-up.", now),
                 waiting => Out::look_up(world.to_look_up(waiting.into_iter())),
             },
+            (RowCommand::FinishAll, _) => Open::Group(
+                world
+                    .waiting()
+                    .into_iter()
+                    .map(|record| record.id.clone())
+                    .collect(),
+            )
+            .into(),
             _ => return None,
         })
     }
@@ -210,6 +223,24 @@ pub fn sentence(world: &World, now: Now) -> String {
         .filter(|row| !row.is_empty())
         .collect();
     words.join("\n")
+}
+
+/// Requests the incident report for the last day, or from the oldest payment that still waits.
+pub fn report(world: &World, now: Now) -> Out {
+    let Some(snapshot) = world.snapshot() else {
+        return Out::info("There is no data to report on yet.", now);
+    };
+    let to = world.db_now(now);
+    let waiting = world.waiting().into_iter().map(|record| record.created_at);
+    let from = waiting.fold(Seconds(86_400).before(to), Ord::min);
+    Out::info(
+        "Writing the incident report. Each affected payment is looked up first.",
+        now,
+    )
+    .and([Effect::Report(
+        Window { from, to },
+        Box::new(snapshot.clone()),
+    )])
 }
 
 pub fn level_role(level: Level) -> Role {

@@ -17,7 +17,7 @@ use super::record;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{ListState, Reading};
-use crate::out::{MarkChange, Out};
+use crate::out::{MarkChange, Open, Out};
 use crate::place::Focus;
 use crate::place::ScreenId;
 use crate::sheet::Sheet;
@@ -233,6 +233,7 @@ impl Screen for State {
                     ..Out::none()
                 });
             }
+            RowCommand::FinishAll => return Some(Open::Group(self.list.order().to_vec()).into()),
             RowCommand::LookUpAll => {
                 return Some(Out::look_up(world.to_look_up(
                     self.list.order().iter().filter_map(|id| world.record(id)),

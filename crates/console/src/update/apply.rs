@@ -1,6 +1,7 @@
 //! Applies the requests of screens and dialogs: navigation with its history, and opening dialogs.
 
 use crate::dialog::Dialog;
+use crate::dialog::group::Group;
 use crate::dialog::many::Many;
 use crate::dialog::menu::Menu;
 use crate::dialog::no_delete::Card;
@@ -8,7 +9,7 @@ use crate::dialog::one::One;
 use crate::dialog::plan::{PlanDialog, Subject};
 use crate::dialog::reader::Reader;
 use crate::dialog::steps::Steps;
-use crate::effect::{Effect, TicketWish};
+use crate::effect::{Effect, GroupTask, Run, TicketWish};
 use crate::keys::field::Field;
 use crate::list::Reading;
 use crate::model::{LineInput, Model, Typing};
@@ -19,6 +20,7 @@ use crate::world::World;
 use crate::world::team::Seat;
 use guard::action::Request;
 use guard::plan::BulkRequest;
+use guard::saved_plan::PlanId;
 use payments::ids::RecordId;
 use payments::time::Now;
 
@@ -194,7 +196,7 @@ impl Model {
                     request,
                     start,
                     Subject::One(Box::new(One::new(id.clone(), None))),
-                    id,
+                    |run| Effect::Prepare(run, id),
                 );
             }
             Open::PlanMany(many, targets, start) => {
@@ -212,14 +214,21 @@ impl Model {
                         many.request(),
                         start,
                         Subject::Many(Box::new(Many::new(many, targets))),
-                        first,
+                        |run| Effect::Prepare(run, first),
                     ),
                 };
+            }
+            Open::Group(ids) => return self.plan_group(ids, now),
+            Open::GroupApproval(plan) => return self.review_group(plan),
+            Open::Approval(_, number) if let Some(plan) = self.world.group_of(number) => {
+                return self.review_group(plan);
             }
             Open::Approval(id, number) => {
                 self.reading = Some((id.clone(), number));
                 let subject = Subject::One(Box::new(One::new(id.clone(), Some(number))));
-                return self.start_plan(Request::Resume, Start::Confirmed, subject, id);
+                return self.start_plan(Request::Resume, Start::Confirmed, subject, |run| {
+                    Effect::Prepare(run, id)
+                });
             }
             // Show the whole card the first time, and later one line. A press while that line is
             // shown opens the card.
@@ -239,20 +248,40 @@ impl Model {
         Out::none()
     }
 
-    /// Opens the plan dialog and reads its first record. Sends nothing.
+    fn plan_group(&mut self, ids: Vec<RecordId>, now: Now) -> Out {
+        if let Some(why) = self.world.why_no_plan(Request::Resume, now) {
+            return Out::caution(why, now);
+        }
+        if ids.is_empty() {
+            return Out::info("There are no payments to finish here.", now).closing();
+        }
+        let subject = Subject::Group(Box::new(Group::planning(ids.clone())));
+        self.start_plan(Request::Resume, Start::Confirmed, subject, |run| {
+            Effect::Group(run, GroupTask::Plan(ids))
+        })
+    }
+
+    fn review_group(&mut self, plan: PlanId) -> Out {
+        let subject = Subject::Group(Box::new(Group::reviewing(plan.clone())));
+        self.start_plan(Request::Resume, Start::Confirmed, subject, |run| {
+            Effect::Group(run, GroupTask::Review(plan))
+        })
+    }
+
+    /// Opens the plan dialog and starts its first read. It changes no payment.
     fn start_plan(
         &mut self,
         request: Request,
         start: Start,
         subject: Subject,
-        first: RecordId,
+        first: impl FnOnce(Run) -> Effect,
     ) -> Out {
         // Remove the "Nothing was sent" notice, which would be misleading below the next plan.
         self.notice
             .take_if(|said| said.text.starts_with("Cancelled"));
         let steps = Steps::new(self.last_run.advance(), request, start, &self.last_ticket);
         self.dialog = Some(Dialog::Plan(Box::new(PlanDialog { steps, subject })));
-        Effect::Prepare(self.last_run, first).into()
+        first(self.last_run).into()
     }
 
     pub(super) fn show_no_delete(&mut self) {

@@ -19,6 +19,9 @@ use guard::action::Request;
 use payments::time::Now;
 
 pub fn press(model: &mut Model, chord: Chord, now: Now) -> Out {
+    if model.starts_search(chord, now) {
+        model.open_find_box();
+    }
     let (scopes, chord) = (model.scopes(now), model.shipped(chord));
     let is_typing = scopes.iter().any(|scope| scope.takes_text());
     match model.input.judge(chord, now) {
@@ -120,6 +123,9 @@ fn rows(model: &mut Model, asked: RowCommand, now: Now) -> Out {
         RowCommand::LookUpAll => {
             "The L key looks up all payments on tab 1, 2 or 3. Go to one of those tabs first."
         }
+        RowCommand::FinishAll => {
+            "The F key finishes all payments on tab 1, 2 or 3. Go to one of those tabs first."
+        }
         RowCommand::Sort | RowCommand::Reverse => "This screen cannot be sorted.",
         RowCommand::Mark | RowCommand::Unmark => "Records can be marked only on tabs 2 and 3.",
         RowCommand::Only => "This screen has no groups. Tabs 2, 3 and 6 do.",
@@ -177,6 +183,9 @@ fn ticket(model: &mut Model, asked: TicketCommand, now: Now) -> Out {
                 now,
             ),
         },
+        (TicketCommand::Export, Place::Screen(ScreenId::OVERVIEW)) => {
+            overview::report(&model.world, now)
+        }
         (TicketCommand::Export, Place::Screen(id)) => {
             match model
                 .screens

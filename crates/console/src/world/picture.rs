@@ -193,12 +193,7 @@ impl LatestPoll {
 
     /// A record of the lists, by id.
     pub fn record(&self, id: &RecordId) -> Option<&Record> {
-        let snapshot = self.snapshot()?;
-        [&snapshot.stuck, &snapshot.unknown]
-            .into_iter()
-            .filter_map(|answer| answer.value())
-            .flatten()
-            .find(|record| &record.id == id)
+        self.shown.as_ref()?.situation.record(id)
     }
 
     /// Returns the reason why actions are not possible on this data, if there is one.

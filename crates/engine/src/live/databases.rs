@@ -25,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The maximum number of charges in one SQL statement. A larger batch would use megabytes of memory
 /// and could time out.
-const CHARGES_AT_ONCE: usize = 500;
+const CHARGES_AT_ONCE: usize = 600;
 
 /// The largest accepted difference between the local clock and the database's clock. Charges are
 /// selected by local time, while rows are dated by the database.

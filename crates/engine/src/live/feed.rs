@@ -1,5 +1,8 @@
 //! Delivers the results of live reconciliation to each database's snapshots.
 
+use std::future::pending;
+
+use futures_util::future::select_all;
 use tokio::sync::watch;
 
 use monitor::snapshot::Snapshot;
@@ -33,7 +36,45 @@ pub struct Feed {
     pub left_out: Vec<Summary>,
 }
 
+/// Notices changes of the results that are worth a new snapshot.
+#[derive(Debug)]
+pub struct FeedWatcher {
+    subscriptions: Vec<Subscription>,
+    seen: Vec<Option<(Status, usize)>>,
+}
+
+impl FeedWatcher {
+    /// Waits until a provider's status or its number of findings has changed.
+    pub async fn changed(&mut self) {
+        loop {
+            let outline = |one: &mut Subscription| {
+                let published = one.published.borrow_and_update();
+                let summary = published.summaries.get(one.database)?;
+                Some((summary.status.clone(), summary.findings.len()))
+            };
+            let now: Vec<_> = self.subscriptions.iter_mut().map(outline).collect();
+            if std::mem::replace(&mut self.seen, now) != self.seen {
+                return;
+            }
+            let mut changes = Vec::new();
+            for one in &mut self.subscriptions {
+                changes.push(Box::pin(one.published.changed()));
+            }
+            if changes.is_empty() || select_all(changes).await.0.is_err() {
+                pending::<()>().await;
+            }
+        }
+    }
+}
+
 impl Feed {
+    pub fn watcher(&self) -> FeedWatcher {
+        FeedWatcher {
+            subscriptions: self.subscriptions.clone(),
+            seen: vec![None; self.subscriptions.len()],
+        }
+    }
+
     /// Waits until each provider has reported a first result or a failure for this database.
     pub async fn wait_for_first(&self) {
         for mut one in self.subscriptions.iter().cloned() {

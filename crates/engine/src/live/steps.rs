@@ -1,21 +1,37 @@
 //! Performs the IO of each step of a reconciliation round, and passes the result back to the round.
 
 use std::collections::BTreeSet;
+use std::pin::pin;
 use std::sync::Arc;
+
+use futures_util::stream::{self, StreamExt as _};
+use tokio::sync::mpsc;
 
 use super::databases::{Databases, matches_with_clock_check};
 use crate::calibration::calibrate;
 use payments::calibration::Calibration;
 use payments::evidence::Observed;
-use payments::live::{ChargeId, ListedCharge, PaymentRow, Problem, Round, Scope, Step, Stretch};
+use payments::ids::ProviderAccount;
+use payments::live::{
+    ChargeId, ListedCharge, PaymentRow, Problem, Purpose, Round, Scope, Step, Stretch,
+};
 use payments::query::Window;
 use payments::time::Instant;
-use provider::{ChargeList, HttpProvider};
+use provider::{ChargeList, HttpProvider, Pages};
 use store::postgres::PgStore;
+
+/// The number of paid rows in the first step of a round, which is small so that its result comes soon.
+pub const FIRST_STRETCH: usize = 500;
 
 /// The maximum number of paid rows that are compared in one step. This limits memory use, and how
 /// much work is lost if the program is interrupted.
-const ROWS_PER_STRETCH: usize = 500;
+pub const LONGEST_STRETCH: usize = 10_000;
+
+/// A step is listed in time slices of about this many paid rows, which is six pages.
+const ROWS_PER_SLICE: usize = 570;
+
+/// The number of slices that are listed at the same time.
+const SLICES_AT_ONCE: usize = 9;
 
 /// The maximum number of pages of charges that are fetched for one time window. A longer list
 /// counts as a failure.
@@ -27,6 +43,8 @@ pub struct Worker<'w> {
     pub databases: &'w mut Databases,
     pub scope: &'w Scope,
     pub now: Instant,
+    /// The number of paid rows that a listing step covers.
+    pub stretch: usize,
 }
 
 impl Worker<'_> {
@@ -79,27 +97,33 @@ impl Worker<'_> {
 
     async fn list(&mut self, wanted: Stretch, round: &mut Round<'_>) -> Result<(), Problem> {
         let (window, mut paid) = self.newest_part(wanted.window).await;
+        let slices = if self.provider.filters_by_time() {
+            slices(window, &paid)
+        } else {
+            vec![window]
+        };
         for account in round.state().accounts(self.scope) {
-            let mut rest = Some(ChargeList::from(window).in_account(account.clone()));
-            let mut requests = 0;
-            while let Some(list) = rest.filter(|_| self.databases.any_responding()) {
-                if requests >= MOST_PAGES {
-                    return Err(failed(format!(
-                        "the provider's list of charges has more than {requests} pages"
-                    )));
+            let (pages, mut listed) = mpsc::channel(2);
+            let listing = list_slices(self.provider, &slices, account.as_ref(), pages);
+            let comparing = async {
+                while self.databases.any_responding()
+                    && let Some(pages) = listed.recv().await
+                {
+                    self.compare(
+                        pages.map_err(failed)?,
+                        account.as_ref(),
+                        wanted.purpose,
+                        round,
+                    )
+                    .await?;
                 }
-                let pages = self.provider.charges_made(list).await.map_err(failed)?;
-                rest = pages.rest;
-                requests += pages.requests.max(1);
-                round.count_list_requests(pages.requests, wanted.purpose);
-                let listed = pages.charges.into_iter().zip(pages.fields);
-                let mut page: Vec<ListedCharge> = listed
-                    .map(|(charge, fields)| ListedCharge { charge, fields })
-                    .collect();
-                round.add_aliases(&mut page);
-                let charges: Vec<Observed> = page.iter().map(|one| one.charge.clone()).collect();
-                let rows = self.databases.matches(self.provider, &charges).await;
-                round.take_page(page, account.as_ref(), wanted.purpose, &rows)?;
+                Ok::<(), Problem>(())
+            };
+            // The provider is asked for more pages while the database answers about the last ones.
+            let mut comparing = pin!(comparing);
+            tokio::select! {
+            compared = &mut comparing => compared?,
+            () = listing => comparing.await?,
             }
         }
         self.databases.check_visibility().await;
@@ -110,17 +134,45 @@ impl Worker<'_> {
         Ok(())
     }
 
+    async fn compare(
+        &mut self,
+        pages: Pages,
+        account: Option<&ProviderAccount>,
+        purpose: Purpose,
+        round: &mut Round<'_>,
+    ) -> Result<(), Problem> {
+        round.count_list_requests(pages.requests, purpose);
+        let listed = pages.charges.into_iter().zip(pages.fields);
+        let mut page: Vec<ListedCharge> = listed
+            .map(|(charge, fields)| ListedCharge { charge, fields })
+            .collect();
+        round.add_aliases(&mut page);
+        let charges: Vec<Observed> = page.iter().map(|one| one.charge.clone()).collect();
+        let rows = self.databases.matches(self.provider, &charges).await;
+        round.take_page(page, account, purpose, &rows)
+    }
+
     /// Shortens a time window to its newest part that is small enough for one step. Returns the
     /// shortened window, and each database's paid rows within it.
     async fn newest_part(&mut self, mut window: Window) -> (Window, Vec<Option<Vec<PaymentRow>>>) {
+        let most = self.stretch;
         let newest = self
             .databases
-            .ask(|store| async move { store.newest_paid_rows(window, ROWS_PER_STRETCH).await });
-        let newest = newest.await;
-        let cut_at = |rows: &Vec<PaymentRow>| Some(rows.get(ROWS_PER_STRETCH - 1)?.created_at);
+            .ask(|store| async move { store.newest_paid_rows(window, most).await });
+        let mut newest = newest.await;
+        let cut_at = |rows: &Vec<PaymentRow>| Some(rows.get(most - 1)?.created_at);
         let Some(from) = newest.iter().flatten().filter_map(cut_at).max() else {
             return (window, newest);
         };
+        // The rows after that time are all at hand, so the step can begin with the oldest of them.
+        let times = newest.iter().flatten().flatten().map(|row| row.created_at);
+        if let Some(next) = times.filter(|at| *at > from).min() {
+            window.from = window.from.max(next);
+            for rows in newest.iter_mut().flatten() {
+                rows.retain(|row| row.created_at >= next);
+            }
+            return (window, newest);
+        }
         window.from = window.from.max(from);
         // Further rows can have the same time as the last one.
         let all = |store: Arc<_>| async move { PgStore::paid_rows(&store, window).await };
@@ -157,6 +209,72 @@ impl Worker<'_> {
         let charges = round.state().charges();
         let rows = self.databases.matches(self.provider, &charges).await;
         round.judge(&rows, self.now);
+    }
+}
+
+/// Cuts a window into slices with about the same number of paid rows, newest first.
+fn slices(window: Window, paid: &[Option<Vec<PaymentRow>>]) -> Vec<Window> {
+    let rows = paid.iter().flatten().flatten();
+    let mut times: Vec<Instant> = rows.map(|row| row.created_at).collect();
+    times.sort_unstable_by(|one, other| other.cmp(one));
+    let mut slices = Vec::new();
+    let mut to = window.to;
+    for from in times.into_iter().step_by(ROWS_PER_SLICE).skip(1) {
+        if window.from < from && from < to {
+            slices.push(Window { from, to });
+            to = from;
+        }
+    }
+    slices.push(Window {
+        from: window.from,
+        to,
+    });
+    slices
+}
+
+/// Lists the slices, several at a time, and sends each group of pages or the reason why there is none.
+async fn list_slices(
+    provider: &HttpProvider,
+    slices: &[Window],
+    account: Option<&ProviderAccount>,
+    pages: mpsc::Sender<Result<Pages, String>>,
+) {
+    let mut lists = Vec::new();
+    for window in slices {
+        lists.push(list_slice(
+            provider,
+            ChargeList::from(*window).in_account(account.cloned()),
+            &pages,
+        ));
+    }
+    stream::iter(lists)
+        .buffer_unordered(SLICES_AT_ONCE)
+        .collect::<()>()
+        .await;
+}
+
+async fn list_slice(
+    provider: &HttpProvider,
+    list: ChargeList,
+    sink: &mpsc::Sender<Result<Pages, String>>,
+) {
+    let mut rest = Some(list);
+    let mut requests = 0;
+    while let Some(list) = rest.take() {
+        let mut pages = if requests < MOST_PAGES {
+            provider.charges_made(list).await
+        } else {
+            Err(format!(
+                "the provider's list of charges has more than {requests} pages"
+            ))
+        };
+        if let Ok(pages) = &mut pages {
+            rest = pages.rest.take();
+            requests += pages.requests.max(1);
+        }
+        if sink.send(pages).await.is_err() {
+            return;
+        }
     }
 }
 

@@ -4,6 +4,7 @@
 use super::request::{ApprovalRequest, ApprovalState, ResumeRequest};
 use crate::plan::{Command, Phrase, Refused, Words, change_for};
 use crate::record_facts::RecordFacts;
+use crate::saved_plan::Summary;
 use payments::environment::Environment;
 use payments::ids::{EvidenceId, Holder, RecordId};
 use payments::policy::Context;
@@ -19,6 +20,14 @@ impl ApprovalAction {
     /// Only the guard's own checks call this.
     pub(crate) fn new(order: Command) -> Self {
         Self { order }
+    }
+
+    /// Adds the totals of the whole plan to a request for approval.
+    pub(crate) fn of_group(mut self, summary: &Summary) -> Self {
+        if let Some(plan) = &mut self.order.plan {
+            plan.group = Some(summary.clone());
+        }
+        self
     }
 
     /// Returns the arguments of the database function.

@@ -52,6 +52,9 @@ pub fn approval_needed(
         SecondPerson::ByRisk if adopts_charge_of_the_order(change, facts) => {
             always("This uses a charge that names the order but not this payment")
         }
+        SecondPerson::ByRisk if adopts_charge_that_may_be_refunded(change, facts) => {
+            always("The provider cannot show whether this charge was refunded")
+        }
         SecondPerson::Always(why) => always(why),
         SecondPerson::ByRisk if facts.evidence.iter().any(|one| one.disputed.is_some()) => {
             always("This payment has a disputed look-up")
@@ -98,6 +101,17 @@ fn adopts_charge_of_the_order(change: &Change, facts: &RecordFacts) -> bool {
     charges.any(|hit| hit.is(provider_ref) && hit.owner(&facts.detail) == ChargeOwner::ThisOrder)
 }
 
+fn adopts_charge_that_may_be_refunded(change: &Change, facts: &RecordFacts) -> bool {
+    let Change::Adopt { provider_ref, .. } = change else {
+        return false;
+    };
+    let mut charges = facts
+        .newest_evidence()
+        .into_iter()
+        .flat_map(Evidence::charges);
+    charges.any(|hit| hit.is(provider_ref) && !hit.details.refund_visibility.is_shown())
+}
+
 /// The complete plan, as it is stored for the approver.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredPlan {
@@ -119,6 +133,10 @@ pub struct StoredPlan {
     pub need: Need,
     /// The time of the plan, by the requester's clock.
     pub made_at: Instant,
+    /// The totals and exceptions of the whole plan, if this is one step of several. No hash covers
+    /// them, so they are only the requester's statement.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<crate::saved_plan::Summary>,
 }
 
 /// The state of an approval request.

@@ -268,15 +268,20 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
     // The database rejects the wrong mode whatever the policy says, so refuse before the operator
     // types the phrase.
     let other_mode = if context.environment.kind == EnvironmentKind::Production {
-        Mode::Test
+        Some(Mode::Test)
     } else {
-        Mode::Live
+        dossier
+            .detail
+            .terms
+            .staging_charges
+            .is_test()
+            .then_some(Mode::Live)
     };
     match step_for(dossier, context, holder, dossier.at).step {
         Step::Adopt { charge }
         | Step::FinishAsFailed { charge, .. }
         | Step::FinishAsReversed { charge }
-            if charge.mode == Some(other_mode) =>
+            if other_mode.is_some() && charge.mode == other_mode =>
         {
             let why = format!(
                 "The provider responded in the wrong mode (test or live) for {}.",
@@ -285,7 +290,7 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
             Err(Refused::new(
                 why,
                 "Production needs a live key, and other environments need a test key. Check \
-                 the API key and `kind`.",
+                 the API key and `kind`. For a copy of production, see staging_charges in [finish].",
             ))
         }
         Step::Adopt { charge } => {

@@ -32,7 +32,7 @@ impl Phrase {
 
     /// Returns the phrase for a batch: the environment, the number of records and the total of each
     /// currency.
-    pub(super) fn of_bulk(environment: &Environment, count: usize, totals: &Totals) -> Self {
+    pub(crate) fn of_bulk(environment: &Environment, count: usize, totals: &Totals) -> Self {
         let mut words = vec![typeable(&environment.name), count.to_string()];
         words.extend(
             totals
@@ -41,6 +41,18 @@ impl Phrase {
         );
         words.retain(|word| !word.is_empty());
         Self(words.join(" "))
+    }
+
+    /// Returns the approver's phrase for a batch.
+    pub(crate) fn of_bulk_approval(
+        environment: &Environment,
+        count: usize,
+        totals: &Totals,
+    ) -> Self {
+        Self(format!(
+            "approve {}",
+            Self::of_bulk(environment, count, totals).0
+        ))
     }
 
     /// Returns the approver's phrase. Its prefix keeps it different from the requester's.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::SavedStep;
+use super::{MOST_STEPS, SavedStep};
 use crate::action::{Change, Request};
 use crate::approval::Need;
 use crate::plan::{Plan, draw, step_of};
@@ -15,7 +15,7 @@ use payments::policy::Context;
 use payments::record::Record;
 use payments::recovery::Step;
 use payments::terms::Finisher;
-use payments::time::{self, Now};
+use payments::time::{self, Instant, Now};
 
 /// The id given to a look-up that is not stored. A plan's hash does not cover it, and no row has it.
 const NOT_STORED: EvidenceId = EvidenceId(i64::MAX);
@@ -74,7 +74,7 @@ impl Proposal {
                 return Self {
                     instruction: facts.instruction(&next),
                     awaits_payment,
-                    ..Self::of_plan(&plan)
+                    ..Self::of_plan(&plan, facts.at)
                 };
             }
             Err(refused) => refused,
@@ -152,7 +152,7 @@ impl Proposal {
         }
     }
 
-    fn of_plan(plan: &Plan) -> Self {
+    fn of_plan(plan: &Plan, planned_at: Instant) -> Self {
         let record = plan.record();
         let change = plan.change();
         let promises: Vec<String> = plan.promises().iter().map(PlanLine::asked).collect();
@@ -180,6 +180,7 @@ impl Proposal {
                 named_order: None,
                 hash: plan.hash().clone(),
                 promises: plan.promises().to_vec(),
+                planned_at,
             }),
             batch,
         }
@@ -209,7 +210,7 @@ pub fn restrict_to_batch(proposals: &mut [Proposal]) {
             *charges.entry(charge.clone()).or_default() += 1;
         }
     }
-    for proposal in proposals {
+    for proposal in &mut *proposals {
         let shared_order = proposal
             .adopts_for()
             .filter(|order| orders.get(*order) > Some(&1));
@@ -222,9 +223,15 @@ pub fn restrict_to_batch(proposals: &mut [Proposal]) {
         } else if let Some(charge) = shared_charge {
             proposal.refuse(&format!("Another record also uses charge {charge}."));
         } else if proposal.batch == Batch::Alone && proposal.planned.take().is_some() {
-            "--all only marks payments as paid or as failed. Plan this step separately with \
+            "A plan for many payments only marks them as paid or as failed. Plan this step separately with \
              unstuck resume SCOPE KEY"
                 .clone_into(&mut proposal.why);
         }
+    }
+    let planned = proposals.iter_mut().filter(|one| one.planned.is_some());
+    for proposal in planned.skip(MOST_STEPS) {
+        proposal.planned = None;
+        proposal.why =
+            format!("A plan has at most {MOST_STEPS} steps. Plan again when it is done.");
     }
 }

@@ -18,10 +18,18 @@ use crate::time::{Instant, Seconds};
 /// A charge can appear in a list late, and clocks differ, so the newest minutes are listed again.
 pub(super) const OVERLAP: Seconds = Seconds(600);
 
+/// The shorter overlap of a shop whose window takes more than [`BUSY_PASS`] requests. Ten minutes
+/// of its charges would be hundreds of pages in every round.
+const BUSY_OVERLAP: Seconds = Seconds(120);
+const BUSY_PASS: usize = 300;
+
 /// How often the whole window is listed again. One that takes no more requests than its newest minutes would, for each
 /// account, is listed whole in every round.
 const PASS_EVERY: Seconds = Seconds(3_600);
 const CHEAP_PASS: usize = 2;
+
+/// A long pass is repeated so seldom that its requests are this many seconds apart on average.
+const SECONDS_PER_REQUEST: u64 = 2;
 
 /// How often refunds and disputes are listed where every round sees those of the window anyway.
 const OLD_CHANGES_EVERY: Seconds = Seconds(3_600);
@@ -97,9 +105,12 @@ pub struct Round<'r> {
     needs_judging: bool,
     /// Set when a database did not answer. Listing more would not advance the position.
     is_stalled: bool,
+    /// Whether the whole window had been listed before this round, and is not listed again in it.
+    is_pass_over: bool,
     listed: Coverage,
-    /// The paid rows that a charge of this round has matched.
-    matched: BTreeSet<(usize, PaymentId)>,
+    /// The paid rows that a charge of this round has matched, with their times. A row is forgotten
+    /// once its time has been compared.
+    matched: BTreeMap<(usize, PaymentId), Instant>,
     /// Paid rows that store the id of a declined attempt. A later attempt with the same id may have succeeded.
     doubted: Vec<(usize, PaymentRow)>,
     /// Charges that seem to pay a row that stores no id. A second one for the same purchase makes both a finding.
@@ -122,14 +133,22 @@ impl<'r> Round<'r> {
             to: last,
         };
         let is_over = pass.covered.newest_gap(window).is_none();
-        let is_due = pass.requests <= cheap || PASS_EVERY.after(pass.started_at) <= now;
+        let requests = u64::try_from(pass.requests).unwrap_or(u64::MAX);
+        let every = PASS_EVERY.max(Seconds(requests.saturating_mul(SECONDS_PER_REQUEST)));
+        let is_due = pass.requests <= cheap || every.after(pass.started_at) <= now;
+        let overlap = if pass.requests > BUSY_PASS {
+            BUSY_OVERLAP
+        } else {
+            OVERLAP
+        };
+        let is_pass_over = is_over && !is_due;
         if (is_over && is_due) || state.covered.newest().is_none() {
             *pass = Pass {
                 started_at: now,
                 ..Pass::default()
             };
         }
-        pass.covered.clip(coverage::until(OVERLAP.before(last)));
+        pass.covered.clip(coverage::until(overlap.before(last)));
         state.round_at = Some(now);
         state.requests = 0;
         if state.phase == Phase::NotStarted {
@@ -144,8 +163,9 @@ impl<'r> Round<'r> {
             stage: Stage::Calibration,
             needs_judging: false,
             is_stalled: false,
+            is_pass_over,
             listed: Coverage::default(),
-            matched: BTreeSet::new(),
+            matched: BTreeMap::new(),
             doubted: Vec::new(),
             assumed: BTreeMap::new(),
             watched,
@@ -164,7 +184,8 @@ impl<'r> Round<'r> {
     /// Counts the requests of a list of charges.
     pub fn count_list_requests(&mut self, requests: usize, purpose: Purpose) {
         self.count_requests(requests);
-        if purpose == Purpose::Compare {
+        // The requests for new charges would make the pass seem longer with every round.
+        if purpose == Purpose::Compare && !self.is_pass_over {
             self.state.pass.requests = self.state.pass.requests.saturating_add(requests);
         }
     }
@@ -327,7 +348,7 @@ impl<'r> Round<'r> {
         let best = owned.best;
         if best.tie == Tie::Stored && best.row.was_paid() {
             let row = (owned.purchase.database(), best.row.payment.clone());
-            self.matched.insert(row);
+            self.matched.insert(row, best.row.created_at);
         }
         let is_settled = owned.agrees_with(&charge)
             && !self.watched.contains(&owned.purchase)
@@ -421,7 +442,7 @@ impl<'r> Round<'r> {
             let is_settled = |class: Class| {
                 class.moved_money() || (row.state == RowState::Refunded && class == Class::Failed)
             };
-            if !self.matched.contains(&(database, row.payment))
+            if !self.matched.contains_key(&(database, row.payment))
                 && !self.recent_class(&id).is_some_and(is_settled)
                 && !self.is_tracked(&id)
             {
@@ -433,6 +454,9 @@ impl<'r> Round<'r> {
             self.is_stalled = true;
             return;
         }
+        // Later stretches are older, and a row is made shortly before its charge.
+        let compared = OVERLAP.after(stretch.window.from);
+        self.matched.retain(|_, created_at| *created_at < compared);
         self.listed.add(stretch.window);
         self.state.covered.add(stretch.window);
         self.state.pass.covered.add(stretch.window);

@@ -27,7 +27,7 @@ use crate::time::{Instant, Seconds};
 const VERSION: u32 = 1;
 
 /// With more charges than this that disagree or are not final, no more are listed.
-pub(super) const MOST_TRACKED: usize = 10_000;
+pub(super) const MOST_TRACKED: usize = 20_000;
 
 /// A run from cron is never exactly on time, and must not miss its turn by a second.
 const EARLY: Seconds = Seconds(15);

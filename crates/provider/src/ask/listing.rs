@@ -14,7 +14,7 @@ use super::super::read::Charge;
 use super::{Asking, Listed, Rest, Wanted};
 
 /// The number of pages of a [`ChargeList`] that are in memory at once.
-const PAGES_AT_ONCE: usize = 3;
+const PAGES_AT_ONCE: usize = 6;
 
 /// Up to this many charges are asked about their wrappers one by one. For more, listing the wrappers is cheaper.
 const FEW_CHARGES: usize = 2;

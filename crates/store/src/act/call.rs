@@ -5,6 +5,7 @@ use sqlx::postgres::PgRow;
 use sqlx::{Executor, PgConnection};
 
 use crate::address::Session;
+use crate::batch::{Batch, Response, text_literal};
 use crate::error::{is_lost, meaning, sqlstate};
 use crate::options::Pooling;
 use crate::postgres::PgStore;
@@ -14,6 +15,9 @@ use crate::vouched;
 use monitor::store_error::StoreError;
 use payments::fault::step;
 use payments::ids::LogId;
+
+/// A batch of calls may take this many times as long as one call.
+const BATCH_PATIENCE: u32 = 4;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Word {
@@ -31,7 +35,7 @@ pub(crate) struct Answered {
 }
 
 /// Why there is no answer. Sentences.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) enum Failed {
     /// The server reported an error, or the call was not sent: nothing changed.
     Nothing(String),
@@ -54,6 +58,15 @@ pub(crate) async fn call(
     function: &str,
     order: Value,
 ) -> Result<Answered, Failed> {
+    let checked = statement(store, function).await?;
+    let sending = send(&mut line.connection, &checked, order, line.pooling);
+    let rows = tokio::time::timeout(store.options.act_within, sending)
+        .await
+        .map_err(|_| late(function))??;
+    answer_in(function, &rows)
+}
+
+async fn statement(store: &PgStore, function: &str) -> Result<Checked, Failed> {
     let bound = store
         .bound()
         .await
@@ -63,21 +76,103 @@ pub(crate) async fn call(
         .read_only
         .clone()
         .map_or_else(|| bound.call(function), Err);
-    let checked = checked.map_err(Failed::Nothing)?;
-    let sending = send(&mut line.connection, &checked, order, line.pooling);
-    let late = |_| {
-        Failed::Lost(format!(
-            "The database did not respond to {function} in time."
-        ))
-    };
-    let rows = tokio::time::timeout(store.options.act_within, sending)
-        .await
-        .map_err(late)??;
-    // An answer that cannot be read was still an answer of a call that ran.
+    checked.map_err(Failed::Nothing)
+}
+
+fn late(function: &str) -> Failed {
+    Failed::Lost(format!(
+        "The database did not respond to {function} in time."
+    ))
+}
+
+/// Reads the response of a call. One that cannot be read still belongs to a call that ran.
+fn answer_in(function: &str, rows: &[PgRow]) -> Result<Answered, Failed> {
     let row = rows
         .first()
         .ok_or_else(|| Failed::Lost(format!("The function {function} returned no row.")))?;
-    answered(checked.file(), row).map_err(|why| Failed::Lost(format!("{why}.")))
+    answered(function, row).map_err(|why| Failed::Lost(format!("{why}.")))
+}
+
+/// Makes several calls in one round trip, each in its own transaction, and returns their responses
+/// in the same order. After a call that fails, the others are not made.
+pub(crate) async fn call_many(
+    store: &PgStore,
+    line: &mut Session,
+    calls: Vec<(String, Value)>,
+) -> Vec<Result<Answered, Failed>> {
+    let count = calls.len();
+    let mut answers = Vec::with_capacity(count);
+    if line.pooling == Pooling::Transaction {
+        for (function, order) in calls {
+            let answer = call(store, line, &function, order).await;
+            let has_failed = answer.is_err();
+            answers.push(answer);
+            if has_failed {
+                break;
+            }
+        }
+    } else if count > 0 {
+        answers = send_together(store, line, &calls).await;
+    }
+    let not_sent = || {
+        Err(Failed::Nothing(
+            "An earlier call of the same batch failed.".to_owned(),
+        ))
+    };
+    answers.resize_with(count, not_sent);
+    answers
+}
+
+async fn send_together(
+    store: &PgStore,
+    line: &mut Session,
+    calls: &[(String, Value)],
+) -> Vec<Result<Answered, Failed>> {
+    let for_all = |failed: &Failed| {
+        calls
+            .iter()
+            .map(|_| Err(failed.clone()))
+            .collect::<Vec<_>>()
+    };
+    let mut batch = Batch::default();
+    for (function, order) in calls {
+        let checked = match statement(store, function).await {
+            Ok(checked) => checked,
+            Err(failed) => return for_all(&failed),
+        };
+        batch.push("BEGIN");
+        batch.push(
+            &checked
+                .sql()
+                .replace("$1", &text_literal(&order.to_string())),
+        );
+        batch.push("COMMIT");
+    }
+    let about = calls.first().map_or("", |(function, _)| function);
+    let sending = batch.send(&mut line.connection, "call", about);
+    let Ok(Response { results, error }) =
+        tokio::time::timeout(store.options.act_within * BATCH_PATIENCE, sending).await
+    else {
+        return for_all(&late(about));
+    };
+    // A call counts only if its COMMIT was confirmed.
+    let (committed, _) = results.as_chunks::<3>();
+    let mut answers: Vec<_> = calls
+        .iter()
+        .zip(committed)
+        .map(|((function, _), [_, rows, _])| answer_in(function, rows))
+        .collect();
+    match error.map(|error| failure(&error, about)) {
+        None => {}
+        // The server may have gone on with any number of the calls.
+        Some(lost @ Failed::Lost(_)) => answers.resize_with(calls.len(), || Err(lost.clone())),
+        Some(failed) => {
+            answers.push(Err(failed));
+            // If this fails, so does the next call on this connection.
+            let _ = step("end", about, line.connection.execute("ROLLBACK")).await;
+        }
+    }
+    answers
 }
 
 async fn send(

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use secrecy::ExposeSecret as _;
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
-use sqlx::{Connection as _, Executor as _, PgConnection, Row as _};
+use sqlx::{ConnectOptions as _, Connection as _, Executor as _, PgConnection, Row as _};
 use tokio::task::JoinHandle;
 
 use super::encryption::SslMode;
@@ -231,6 +231,8 @@ fn usual(options: PgConnectOptions, application: &str) -> PgConnectOptions {
         .application_name(application)
         .statement_cache_capacity(200)
         .extra_float_digits(None)
+        // A batch contains its values, which must not reach the log file.
+        .disable_statement_logging()
 }
 
 /// Opens a session with options that somebody else made.

@@ -14,6 +14,7 @@ use super::schema::column_sql;
 use super::sql::literal;
 use super::{Mapping, Placed, Relation, Source};
 use payments::application::Application;
+use payments::terms::StagingCharges;
 use payments::time::Seconds;
 
 pub(super) use check::check;
@@ -27,6 +28,7 @@ pub(super) const STEP_COLUMNS: &str = "step_columns";
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finish {
     pub late_worker: LateWorker,
+    pub staging_charges: StagingCharges,
     pub steps: BTreeMap<Step, Writes>,
     /// The application's own step, which takes the place of `adopt`.
     pub application: Option<Application>,

@@ -122,6 +122,7 @@ fn write_terms(schema: &Schema) -> WriteTerms {
             .filter(|_| !finish::statements(schema, Step::Hold).is_empty()),
         orders,
         payment_row: finish::payment_row(schema),
+        staging_charges: schema.staging_charges(),
         worker_life: Some(Seconds(schema.worker_life())).filter(|life| life.0 > 0),
     }
 }

@@ -143,6 +143,9 @@ impl<'s> Templates<'s> {
 
     /// What stands for a placeholder; `None` for braces that belong to the SQL.
     fn expression(&self, place: &str) -> Option<String> {
+        if place == "live in staging" {
+            return Some((!self.schema.staging_charges().is_test()).to_string());
+        }
         if place == "worker life" {
             return Some(self.schema.worker_life().to_string());
         }
@@ -274,6 +277,13 @@ impl Schema {
             .table(Relation::Payments)
             .is_some_and(Table::has_unfinished_state)
             || finish::inserts_payment_by_name(&self.mapping)
+    }
+
+    pub(super) fn staging_charges(&self) -> payments::terms::StagingCharges {
+        let finish = self.mapping.finish.as_ref();
+        finish
+            .map(|finish| finish.staging_charges)
+            .unwrap_or_default()
     }
 
     /// How many seconds after its lease a worker may still write without noticing a resume.

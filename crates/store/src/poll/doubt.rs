@@ -6,10 +6,10 @@
 use std::sync::Mutex;
 
 use super::Books;
-use crate::connect::Asking;
+use crate::connect::{Asking, Bound};
 use crate::locked;
 use crate::question::Question;
-use crate::reading::{Fit, Given, only};
+use crate::reading::{Fit, Given, Request, only};
 use crate::rows::rows;
 use monitor::snapshot::DataWarning;
 use monitor::store_error::StoreError;
@@ -93,6 +93,11 @@ struct Look {
 
 rows! { Look { now, standby, up_to_date, replayed_at, hidden } }
 
+/// Returns the request for the server's state.
+pub(crate) fn request(bound: &Bound) -> Request {
+    Request::own(SERVER, &[Given::Texts(bound.profile.tables.clone())])
+}
+
 /// Queries the server's state. A failure of that query is a data warning too.
 pub(super) async fn read(books: &Mutex<Books>, asking: &mut Asking<'_>) -> Doubts {
     notice_jump(&mut locked(books), asking.reading.now);
@@ -135,21 +140,13 @@ async fn ask(
     asking: &mut Asking<'_>,
     judge: impl Fn(&Look) -> Doubts,
 ) -> Doubts {
-    let tables = [Given::Texts(asking.bound.profile.tables.clone())];
-    let mut seen = asking
-        .reading
-        .own::<Look>(SERVER, &tables)
-        .await
-        .and_then(only);
+    let request = request(asking.bound);
+    let mut seen = asking.reading.fetch::<Look>(&request).await.and_then(only);
     if matches!(&seen, Ok(one) if one.standby && !one.up_to_date)
         && locked(books).server.up_to_date.is_none()
     {
         // What was just received is replayed a moment later: one look alone cannot tell that from a delay.
-        seen = asking
-            .reading
-            .own::<Look>(SERVER, &tables)
-            .await
-            .and_then(only);
+        seen = asking.reading.fetch::<Look>(&request).await.and_then(only);
     }
     match seen {
         Ok(seen) => judge(&seen),

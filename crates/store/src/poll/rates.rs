@@ -9,9 +9,10 @@ use chrono::DateTime;
 use std::sync::Mutex;
 
 use super::{Asking, Books};
+use crate::connect::Bound;
 use crate::locked;
 use crate::question::Question;
-use crate::reading::{Given, only};
+use crate::reading::{Given, Request, only};
 use crate::rows::RatesLine;
 use monitor::store_error::StoreError;
 use payments::rates::Rates;
@@ -92,6 +93,17 @@ impl RatesBook {
         } else {
             self.back_fill = BackFill::At { after: next, from };
         }
+    }
+}
+
+/// Returns the first request that [`tail`] will make.
+pub(crate) fn next_request(bound: &Bound, books: &Mutex<Books>, back: Seconds) -> Option<Request> {
+    match locked(books).rates.tail {
+        Some(tail) => bound.request(
+            Question::Rates,
+            &[Given::Int(tail.after), Given::Int(SLICE)],
+        ),
+        None => bound.request(Question::RatesStart, &[Given::int(back.0 / 60)]),
     }
 }
 

@@ -12,10 +12,10 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use super::{Asking, Books};
+use crate::locked;
 use crate::options::StoreOptions;
 use crate::profile::{Coverage, RuleFile};
-use crate::reading::{Given, Reading};
-use crate::{clock, locked};
+use crate::reading::{Given, Reading, Request, Then};
 use entry::Entry;
 pub(crate) use entry::{Slice, Stretch};
 use monitor::snapshot::Attention;
@@ -197,59 +197,82 @@ pub(crate) async fn ask(
     policy: &RulePolicy,
     reading: &mut Reading,
 ) -> Result<Vec<Breach>, StoreError> {
+    reading.fetch(&request(file, stretch, policy)).await
+}
+
+fn request(file: &RuleFile, stretch: Stretch, policy: &RulePolicy) -> Request {
     let given = [
         Given::At(stretch.since),
         Given::At(stretch.until),
         Given::json(policy),
     ];
-    reading.ask(&file.checked, &given).await
+    Request::rows(&file.checked, &given)
 }
 
-/// The index that proves a rule, if there is one.
-async fn proven(file: &RuleFile, reading: &mut Reading) -> Option<String> {
+/// Returns the request for the unique index that would prove a rule.
+fn proof_request(file: &RuleFile) -> Option<Request> {
     let proof = file.proof.clone()?;
     let given = [
         Given::Text(proof.table),
         Given::Texts(proof.columns),
         Given::Text(proof.only),
     ];
-    reading.own(PROOF, &given).await.ok()?.pop()
+    Some(Request::own(PROOF, &given))
 }
 
+/// The index that proves a rule, if there is one.
+async fn proven(file: &RuleFile, reading: &mut Reading) -> Option<String> {
+    reading.fetch(&proof_request(file)?).await.ok()?.pop()
+}
+
+/// Checks the rules that are due against the newest rows. It is the last part of a poll.
 pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books: &Mutex<Books>) {
     let now = asking.reading.now;
     let until = Seconds(policy.grace_s.unwrap_or(0)).before(now);
-    {
+    let due: Vec<(&RuleFile, Stretch)> = {
         let Books {
             rules: book,
             attention,
             ..
         } = &mut *locked(books);
         book.tick(*attention, now);
-    }
-    for file in &asking.bound.profile.rules {
-        let id = &file.rule.id;
-        let due = {
-            let Books {
-                rules: book,
-                attention,
-                ..
-            } = &*locked(books);
-            (unanswerable(file, policy).is_none() && book.due(file, *attention, now))
-                .then(|| book.window(id, until))
-        };
-        let Some(stretch) = due else { continue };
-        let began = clock();
+        let rules = asking.bound.profile.rules.iter();
+        rules
+            .filter(|file| unanswerable(file, policy).is_none() && book.due(file, *attention, now))
+            .map(|file| (file, book.window(&file.rule.id, until)))
+            .collect()
+    };
+    let proofs: Vec<Request> = due
+        .iter()
+        .filter_map(|(file, _)| proof_request(file))
+        .collect();
+    asking.prefetch(proofs, Then::Continue).await;
+    let mut checks = Vec::new();
+    let mut requests = Vec::new();
+    for (file, stretch) in due {
+        let before = asking.reading.spent;
         let index = proven(file, asking.reading).await;
+        requests.extend(index.is_none().then(|| request(file, stretch, policy)));
+        checks.push((
+            file,
+            stretch,
+            index,
+            asking.reading.spent.saturating_sub(before),
+        ));
+    }
+    asking.prefetch(requests, Then::Commit).await;
+    for (file, stretch, index, proof_took) in checks {
+        let before = asking.reading.spent;
         let found = match index {
             Some(_) => Ok(Vec::new()),
             None => ask(file, stretch, policy, asking.reading).await,
         };
+        let took = proof_took + asking.reading.spent.saturating_sub(before);
         let mut books = locked(books);
         let entry = books.rules.entry(file);
         let rest = found
             .as_ref()
-            .map_or(0, |_| began.elapsed().saturating_mul(10_000).as_secs());
+            .map_or(0, |_| took.saturating_mul(10_000).as_secs());
         entry.tried = Some((now, Seconds(rest).min(LONGEST_REST)));
         let found = found.map_err(|why| why.to_string());
         match file.coverage {

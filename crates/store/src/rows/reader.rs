@@ -1,10 +1,11 @@
 //! One row, read column by column.
 
 use chrono::DateTime;
-use sqlx::postgres::{PgRow, Postgres};
+use sqlx::postgres::{PgRow, PgValueFormat, Postgres};
 use sqlx::{Column, Decode, Row, Type as SqlType, TypeInfo, ValueRef};
 
 use super::column::Field;
+use super::text;
 use monitor::store_error::StoreError;
 use payments::money::Money;
 use payments::time::Instant;
@@ -107,12 +108,18 @@ impl<'r> Reader<'r> {
         if !value.type_info().name().eq_ignore_ascii_case(EXPECTED) {
             return Err(self.wrong(column, EXPECTED, self.found(column)));
         }
-        let bytes = value
-            .as_bytes()
-            .ok()
-            .and_then(|bytes| <[u8; 8]>::try_from(bytes).ok());
-        match bytes.map(i64::from_be_bytes) {
-            Some(micros) => Ok(Some(instant_of(micros))),
+        let instant = match value.format() {
+            PgValueFormat::Text => value.as_str().ok().and_then(text::instant),
+            PgValueFormat::Binary => {
+                let bytes = value
+                    .as_bytes()
+                    .ok()
+                    .and_then(|bytes| bytes.try_into().ok());
+                bytes.map(i64::from_be_bytes).map(instant_of)
+            }
+        };
+        match instant {
+            Some(instant) => Ok(Some(instant)),
             None => Err(self.wrong(column, EXPECTED, "a time that cannot be read")),
         }
     }
@@ -161,7 +168,10 @@ impl<'r> Reader<'r> {
             .row
             .try_get_raw(column)
             .map_err(|_| self.wrong(column, "numeric", "absent"))?;
-        Ok(value.as_bytes().ok().and_then(numeric_of))
+        Ok(match value.format() {
+            PgValueFormat::Text => value.as_str().ok().and_then(text::numeric),
+            PgValueFormat::Binary => value.as_bytes().ok().and_then(numeric_of),
+        })
     }
 }
 

@@ -109,6 +109,11 @@ pub(super) fn keys() -> Vec<Key> {
              operator.",
         ),
         key(
+            "capacity",
+            Table(capacity()),
+            "How fast the provider may be asked, and how it searches for several payments at once.",
+        ),
+        key(
             "error_code",
             Pointer,
             "The provider's own error code, which is shown with its message.",
@@ -671,6 +676,50 @@ fn look_up() -> Vec<Key> {
             Table(paging()),
             "How the next page of a list is requested. Without it, a list is not known to \
              be complete.",
+        ),
+    ]
+}
+
+fn capacity() -> Vec<Key> {
+    let count = || Shape::Integer;
+    let any_of = vec![
+        key(
+            "parameter",
+            Text,
+            "The query parameter of a search whose values are joined.",
+        )
+        .required(),
+        key(
+            "separator",
+            Text,
+            "The text between two values, such as ` OR `.",
+        )
+        .required(),
+        key(
+            "most",
+            count(),
+            "The number of values that one search may have.",
+        )
+        .required(),
+    ];
+    vec![
+        key(
+            "requests_per_second",
+            count(),
+            "The most requests in one second. A key in test mode gets half of it. Leave room for \
+ your service, which shares the provider's limit.",
+        )
+        .default(10),
+        key(
+            "searches_per_second",
+            count(),
+            "A lower rate for look-ups with `consistency = \"search\"`.",
+        ),
+        key(
+            "any_of",
+            Table(any_of),
+            "Lets one search cover several payments. A payment for which it finds nothing is \
+ searched for again alone.",
         ),
     ]
 }

@@ -208,6 +208,12 @@ fn provider() -> Vec<Key> {
         )
         .default_is("the adapter's"),
         key(
+            "requests_per_second",
+            Integer,
+            "The most requests to the provider in one second. A key in test mode gets half of it.",
+        )
+        .default_is("the adapter's"),
+        key(
             "escalate_after",
             Duration,
             "How long after the last possible attempt a charge that is not final is escalated. \

@@ -88,7 +88,8 @@ fn finish() -> Vec<Key> {
             "How long a worker may still write after its lease expired. A resume waits this \
              long.",
         ),
-        key(
+        key("staging_charges", Shape::choice(&["test", "test_or_live"]), "The charges that can finish a payment outside production. Allow live ones only for a copy of the production database.").default("test"),
+key(
             "event",
             Text,
             "The type of the provider's event that makes your application record a payment. \

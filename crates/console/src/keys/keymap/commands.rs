@@ -44,6 +44,8 @@ pub enum RowCommand {
     LookUp,
     /// Ask the provider about all records that are shown.
     LookUpAll,
+    /// Make one plan for all records that are shown.
+    FinishAll,
 }
 
 /// A command for the console as a whole.

@@ -9,7 +9,7 @@ pub fn verdict(triage: &Triage) -> (Role, String, &'static str) {
         Verdict::ChargedOnce => (
             Role::Good,
             "Charged ONCE.",
-            "One charge succeeded and is not refunded.",
+            "One charge succeeded, and no refund is shown.",
         ),
         Verdict::ChargedTwice => {
             let said = match triage.charges.len() {

@@ -81,9 +81,6 @@ fn waiting(world: &World, snapshot: &Snapshot, axis: Axis, width: usize, rows: u
         })
         .flatten();
     let mut values = axis.began(&records, read_to, width * 2);
-    if let (Some(last), true) = (values.last_mut(), read_to.is_some()) {
-        *last = Some(all);
-    }
     let known = snapshot.stuck.value().is_some() || snapshot.unknown.value().is_some();
     if !known {
         values.fill(None);

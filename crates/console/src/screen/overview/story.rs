@@ -11,12 +11,15 @@ use monitor::approvals::waiting_sentence;
 use monitor::cause::{self, Group};
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use monitor::store_error::StoreError;
+use monitor::survey::{Split, Standing};
 use monitor::trend::History;
 use payments::live::{SetAside, is_live_rule};
-use payments::money::Count;
+
 use payments::rule::{RuleReport, RuleState, Severity};
 use payments::text::glyphs::Charset;
 use payments::time::{self, Instant, Now, Seconds, age, clock, spoken};
+
+mod waiting;
 
 /// The maximum number of causes shown.
 const CAUSES: usize = 3;
@@ -86,6 +89,7 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
     };
     let at = world.db_now(now);
     let old = instead(world, snapshot, now);
+    let split = world.split();
     let mut story = Story {
         rows: Vec::new(),
         width,
@@ -101,6 +105,7 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
                 trend(world, first, at).filter(|_| old.is_none()),
             );
             if assessment.waiting.is_some() {
+                story.split(world, snapshot, &split);
                 story.why(world, snapshot, at);
             } else if !first.is_waiting_for_service() {
                 story.before(first, snapshot);
@@ -109,7 +114,9 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
     }
     match (old, assessment.shown().first()) {
         (Some(old), _) => story.labelled("DO", Line::plain(old), None),
-        (None, Some(first)) if assessment.waiting.is_some() => story.ask(world, snapshot, first),
+        (None, Some(first)) if assessment.waiting.is_some() => {
+            story.next_step(world, snapshot, first, &split);
+        }
         (None, Some(first)) => story.labelled(
             "DO",
             Line::plain(first.next.clone()),
@@ -129,10 +136,10 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
     if provider_rules(snapshot).all(|report| report.breaches().is_empty()) {
         story.others(assessment);
         if old.is_none() {
-            story.provider(world, snapshot, at);
+            story.provider(world, snapshot, &split, at);
         }
     } else {
-        story.provider(world, snapshot, at);
+        story.provider(world, snapshot, &split, at);
         story.others(assessment);
     }
     let set_aside = snapshot.set_aside.as_ref().and_then(SetAside::sentence);
@@ -399,53 +406,6 @@ impl Story {
         );
     }
 
-    /// Adds the next step for waiting payments, which is to ask the provider.
-    fn ask(&mut self, world: &World, snapshot: &Snapshot, first: &Alarm) {
-        let waiting = world.waiting();
-        if waiting.is_empty() || world.setup.context.terms.is_empty() {
-            self.labelled("DO", Line::plain(first.next.clone()), None);
-            return;
-        }
-        let mut providers: Vec<&str> = waiting
-            .iter()
-            .filter_map(|record| Some(record.provider.as_ref()?.as_str()))
-            .collect();
-        providers.sort_unstable();
-        providers.dedup();
-        let whom = match providers.as_slice() {
-            [one] => one,
-            [] | [..] => "the providers",
-        };
-        let counted = snapshot
-            .at_risk
-            .as_ref()
-            .and_then(|all| all.count)
-            .map_or(0, Count::least);
-        let whom_about = match waiting.len() {
-            listed if usize::try_from(counted).is_ok_and(|all| all > listed) => {
-                format!("ask {whom} about the {listed} oldest payments")
-            }
-            1 => format!("ask {whom} about this payment"),
-            all => format!("ask {whom} about all {all}"),
-        };
-        let line = Line::new(Role::Key, "L").then(format!("  {whom_about}"));
-        self.labelled(
-            "DO",
-            line.and(Role::Dim, " (read-only, charges nothing)"),
-            None,
-        );
-        if let Some(off) = cause::recoverer_switched_off(snapshot) {
-            let who = off.who.as_deref().unwrap_or("its owner");
-            self.labelled(
-                "",
-                Line::plain(format!(
-                    "then ask {who} whether the recoverer can run again"
-                )),
-                None,
-            );
-        }
-    }
-
     /// The team's runbooks for the alarms, the worst first.
     fn runbooks(&mut self, world: &World, assessment: &Assessment) {
         let mut texts: Vec<&String> = assessment
@@ -459,7 +419,7 @@ impl Story {
         }
     }
 
-    fn provider(&mut self, world: &World, snapshot: &Snapshot, at: Instant) {
+    fn provider(&mut self, world: &World, snapshot: &Snapshot, split: &Split, at: Instant) {
         let mut reports = provider_rules(snapshot).peekable();
         if reports.peek().is_none() {
             return;
@@ -509,7 +469,12 @@ impl Story {
                 RuleState::Holds { .. } | RuleState::Off { .. } => {}
             }
         }
-        if agrees {
+        if agrees && split.shares.contains_key(&Standing::Charged) {
+            self.push(
+                Line::plain("   apart from the open payments above, the charges match"),
+                None,
+            );
+        } else if agrees {
             let acknowledged = match snapshot.live.iter().map(|one| one.acknowledged).sum() {
                 0_usize => String::new(),
                 count => format!(", except for {count} acknowledged"),

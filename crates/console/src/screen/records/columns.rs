@@ -148,6 +148,13 @@ fn next_of(world: &World, record: &Record, now: Now) -> Span {
     if let Some(handed) = handed::next_word(world, &record.id, now) {
         return handed;
     }
+    let has_look_up = world
+        .records
+        .get(&record.id)
+        .is_some_and(|facts| !facts.evidence.is_empty());
+    if !has_look_up && let Some(surveyed) = world.surveyed(record) {
+        return plain(&surveyed.next);
+    }
     match world.step(&record.id, now) {
         Some(step) => plain(&next_word(&step)),
         None if record.lease.is_live(world.db_now(now)) => plain(&"wait"),

@@ -563,11 +563,12 @@ async fn a_list_is_read_to_its_end_or_proves_nothing() {
                 .count(),
         )
     };
+    // Eight more requests try to read the period in slices, which this mock does not filter by.
     let (evidence, pages) = ask(many(100)).await;
-    assert_eq!(pages, 50);
+    assert_eq!(pages, 50 + 8);
     absent(&evidence, Absence::Consistent);
     let (evidence, pages) = ask(many(101)).await;
-    assert_eq!(pages, 50);
+    assert_eq!(pages, 50 + 8);
     assert!(absent(&evidence, Absence::MayHaveMissed).contains("none on the first 50 pages"));
     let mut last = many(99);
     last.push(intent("a", "succeeded"));

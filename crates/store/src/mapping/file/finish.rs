@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use declared::Section;
+use payments::terms::StagingCharges;
 use strum::VariantArray as _;
 use toml::de::DeValue;
 
@@ -37,6 +38,11 @@ pub(super) fn read(mapping: &Mapping, mut section: Section<'_>) -> Finish {
         }
     });
     let life = section.length("worker_life").map(toml::Spanned::into_inner);
+    let staging_charges = section.parsed("staging_charges", |word| match word {
+        "test" => Ok(StagingCharges::Test),
+        "test_or_live" => Ok(StagingCharges::TestOrLive),
+        _ => Err("must be \"test\" or \"test_or_live\"".to_owned()),
+    });
     let application = super::application::read(&mut section);
     let steps: BTreeMap<Step, Writes> = Step::VARIANTS
         .iter()
@@ -59,6 +65,9 @@ pub(super) fn read(mapping: &Mapping, mut section: Section<'_>) -> Finish {
     section.close();
     Finish {
         late_worker: life.map_or(LateWorker::Guarded, LateWorker::LivesFor),
+        staging_charges: staging_charges
+            .map(toml::Spanned::into_inner)
+            .unwrap_or_default(),
         steps,
         application,
     }

@@ -1,0 +1,345 @@
+//! Carries out a confirmed plan: a canary first, and then batches.
+//!
+//! Each payment is read, looked up at the provider, planned again, changed under its own lock and
+//! read back. A payment that has changed is skipped. A result that contradicts the plan ends the run
+//! after its batch. The audit log says what an earlier run has done, so nothing is done twice.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use guard::log::Outcome;
+use guard::plan::{Armed, promised_command};
+use guard::record_facts::RecordFacts;
+use guard::saved_plan::{
+    Completion, Confirmed, Next, SavedStep, Start, Status, StepReport, StepResult,
+};
+use monitor::store_error::StoreError;
+use payments::evidence::LookupOutcome;
+use payments::ids::{LogId, PlanHash, RecordId};
+
+use super::BATCH;
+use crate::clock;
+use crate::executor::EvidenceStorage;
+use crate::session::{Session, Stopped};
+
+/// The size of the batch that contains the canary.
+const FIRST_BATCH: usize = 10;
+
+/// The seconds for which a step waits after its command, which may only have asked for a webhook.
+const WAIT_AFTER_COMMAND: usize = 10;
+
+const STOPPED: &str = "An earlier step did not end as planned, so the run stopped.";
+const PROVIDER_IS_DOWN: &str =
+    "The provider did not answer about any payment of a batch, so the run stopped.";
+
+/// The progress of a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    /// No change has been verified yet, so the next one is sent alone.
+    Canary,
+    Batches,
+    Halted(&'static str),
+}
+
+pub struct Applying<'a> {
+    session: &'a Session,
+    plan: &'a Confirmed,
+    /// The steps that have no result yet.
+    rest: &'a [SavedStep],
+    /// The steps that earlier runs carried out.
+    applied: BTreeSet<PlanHash>,
+    stage: Stage,
+}
+
+/// A step of the current batch, and its result once it has one.
+struct Slot<'a> {
+    step: &'a SavedStep,
+    result: Option<StepResult>,
+}
+
+impl<'a> Applying<'a> {
+    pub async fn start(session: &'a Session, plan: &'a Confirmed) -> Result<Self, StoreError> {
+        let applied = session.store.applied(plan.steps()).await?;
+        Ok(Self {
+            session,
+            plan,
+            rest: plan.steps(),
+            applied,
+            stage: Stage::Canary,
+        })
+    }
+
+    /// Ends the run. The next batch reports all remaining steps as not attempted.
+    pub fn halt(&mut self, why: &'static str) {
+        if !matches!(self.stage, Stage::Halted(_)) {
+            self.stage = Stage::Halted(why);
+        }
+    }
+
+    /// Carries out the next steps and returns their results, or `None` if none were left.
+    pub async fn next_batch(&mut self) -> Option<Vec<StepReport>> {
+        let first = self.rest.first()?;
+        let size = match self.stage {
+            Stage::Halted(_) => self.rest.len(),
+            // A command can take long, and the look-ups of a batch would grow old meanwhile.
+            _ if promised_command(&first.promises).is_some() => 1,
+            Stage::Canary if self.rest.len() == self.plan.steps().len() => FIRST_BATCH,
+            Stage::Canary | Stage::Batches => BATCH,
+        };
+        let (steps, rest) = self.rest.split_at(size.min(self.rest.len()));
+        self.rest = rest;
+        let mut slots: Vec<Slot<'a>> = steps
+            .iter()
+            .map(|step| Slot { step, result: None })
+            .collect();
+        if !matches!(self.stage, Stage::Halted(_)) {
+            Box::pin(self.run(&mut slots)).await;
+        }
+        if slots
+            .iter()
+            .flat_map(|slot| &slot.result)
+            .any(|result| result.status.stops_the_run())
+        {
+            self.halt(STOPPED);
+        }
+        let why = if let Stage::Halted(why) = self.stage {
+            why
+        } else {
+            STOPPED
+        };
+        let report = |Slot { step, result }: Slot<'_>| StepReport {
+            id: step.id.clone(),
+            step: step.step.clone(),
+            result: result.unwrap_or_else(|| StepResult::new(Status::NotAttempted, why)),
+        };
+        Some(slots.into_iter().map(report).collect())
+    }
+
+    /// Reads the records of steps again, such as those that waited for the service.
+    pub async fn read_back(&self, steps: &[&SavedStep]) -> Vec<StepReport> {
+        let ids: Vec<RecordId> = steps.iter().map(|step| step.id.clone()).collect();
+        let read = self.session.read_many(&ids).await;
+        let report = |(step, after): (&&SavedStep, _)| StepReport {
+            id: step.id.clone(),
+            step: step.step.clone(),
+            result: completion(step, after),
+        };
+        steps.iter().zip(read).map(report).collect()
+    }
+
+    fn start_kind(&self) -> Start {
+        if self.applied.is_empty() {
+            Start::First
+        } else {
+            Start::Continued
+        }
+    }
+
+    async fn run(&mut self, slots: &mut [Slot<'a>]) {
+        let (due, records) = self.precheck(slots).await;
+        let answers = self
+            .session
+            .look_up_many(records, EvidenceStorage::Database)
+            .await;
+        let is_unreachable = |answer: &crate::session::Answered| matches!(answer, Ok((_, evidence)) if matches!(evidence.outcome, LookupOutcome::Unreachable { .. }));
+        if answers.len() >= FIRST_BATCH && answers.iter().all(is_unreachable) {
+            self.halt(PROVIDER_IS_DOWN);
+        }
+        let mut changes = Vec::new();
+        let mut asking = Vec::new();
+        let mut requests = Vec::new();
+        for (slot, answer) in due.into_iter().zip(answers) {
+            let next = answer.and_then(|(facts, _)| {
+                Ok(self.plan.next(
+                    slot.step,
+                    &facts,
+                    self.start_kind(),
+                    &self.session.context,
+                    clock::now(),
+                )?)
+            });
+            match next {
+                Ok(Next::Act(armed)) => changes.push((slot, *armed)),
+                Ok(Next::RequestApproval(request)) => {
+                    asking.push(slot);
+                    requests.push(*request);
+                }
+                Ok(Next::AwaitApproval(request)) => {
+                    slot.result = Some(StepResult::awaiting(&request));
+                }
+                Err(why) => slot.result = Some(why.into()),
+            }
+        }
+        let outcomes = self.session.store.consent_to_many(requests).await;
+        self.verify(asking, outcomes, stored_request).await;
+        self.change(changes).await;
+    }
+
+    /// Reads the records, and gives a result to the steps that need no look-up. Returns the others.
+    async fn precheck<'s>(
+        &self,
+        slots: &'s mut [Slot<'a>],
+    ) -> (Vec<&'s mut Slot<'a>>, Vec<RecordFacts>) {
+        let mut ids = Vec::new();
+        for Slot { step, .. } in &*slots {
+            if let Some(order) = &step.named_order {
+                self.session.store.name_order(&step.id, order.clone());
+            }
+            ids.push(step.id.clone());
+        }
+        let mut due = Vec::new();
+        let mut records = Vec::new();
+        for (slot, read) in slots.iter_mut().zip(self.session.read_many(&ids).await) {
+            if self.applied.contains(&slot.step.hash) {
+                slot.result = Some(completion(slot.step, read).repeated());
+                continue;
+            }
+            let checked = read.and_then(|facts| {
+                let waiting = self.plan.precheck(
+                    slot.step,
+                    &facts,
+                    self.start_kind(),
+                    &self.session.context,
+                )?;
+                Ok((waiting.map(StepResult::awaiting), facts))
+            });
+            match checked {
+                Ok((None, facts)) => {
+                    due.push(slot);
+                    records.push(facts);
+                }
+                Ok((awaiting, _)) => slot.result = awaiting,
+                Err(why) => slot.result = Some(why.into()),
+            }
+        }
+        (due, records)
+    }
+
+    async fn change(&mut self, changes: Vec<(&mut Slot<'a>, Armed)>) {
+        let mut slots = Vec::new();
+        let mut together = Vec::new();
+        for (slot, armed) in changes {
+            let is_plain = promised_command(&slot.step.promises).is_none();
+            match self.stage {
+                Stage::Halted(_) => return,
+                Stage::Batches if is_plain => {
+                    slots.push(slot);
+                    together.push(armed);
+                }
+                Stage::Canary | Stage::Batches => {
+                    let result = Box::pin(self.change_alone(slot.step, armed)).await;
+                    if result.status.stops_the_run() {
+                        self.halt(STOPPED);
+                    } else if result.status != Status::Skipped {
+                        self.stage = Stage::Batches;
+                    }
+                    slot.result = Some(result);
+                }
+            }
+        }
+        let outcomes = self.session.store.act_on_many(together).await;
+        self.verify(slots, outcomes, completion).await;
+    }
+
+    /// Makes one change after one more check with the provider, and reads it back.
+    async fn change_alone(&self, step: &SavedStep, armed: Armed) -> StepResult {
+        let (outcome, _) = self
+            .session
+            .executor()
+            .execute(armed, EvidenceStorage::Database)
+            .await;
+        if let Some(failed) = StepResult::unless_done(self.settled(outcome).await) {
+            return failed;
+        }
+        let mut result = completion(step, self.session.read(&step.id).await);
+        let waits = promised_command(&step.promises).map_or(0, |_| WAIT_AFTER_COMMAND);
+        for _ in 0..waits {
+            if result.status != Status::WaitingForService {
+                break;
+            }
+            clock::pause(Duration::from_secs(1)).await;
+            result = completion(step, self.session.read(&step.id).await);
+        }
+        result
+    }
+
+    /// Reads back the records of the calls that the database reported as done.
+    async fn verify(
+        &self,
+        slots: Vec<&mut Slot<'a>>,
+        outcomes: Vec<Outcome>,
+        judge: fn(&SavedStep, Result<RecordFacts, Stopped>) -> StepResult,
+    ) {
+        let mut done = Vec::new();
+        let mut is_reachable = true;
+        for (slot, mut outcome) in slots.into_iter().zip(outcomes) {
+            if is_reachable {
+                outcome = self.settled(outcome).await;
+                is_reachable = !matches!(outcome, Outcome::Unknown { .. });
+            }
+            slot.result = StepResult::unless_done(outcome);
+            if slot.result.is_none() {
+                done.push(slot);
+            }
+        }
+        let ids: Vec<RecordId> = done.iter().map(|slot| slot.step.id.clone()).collect();
+        for (slot, after) in done.into_iter().zip(self.session.read_many(&ids).await) {
+            slot.result = Some(judge(slot.step, after));
+        }
+    }
+
+    /// Finds out what became of a call whose response was lost. The call is never repeated.
+    async fn settled(&self, outcome: Outcome) -> Outcome {
+        if let Outcome::Unknown {
+            intent: Some(intent),
+            ..
+        } = outcome
+            && let Some(logged) = self.outcome_in_log(intent).await
+        {
+            return logged;
+        }
+        outcome
+    }
+
+    async fn outcome_in_log(&self, intent: LogId) -> Option<Outcome> {
+        let entry = self.session.store.read_back(intent).await.ok()??;
+        Some(if entry.result.as_deref() == Some("done") {
+            Outcome::Done {
+                log: Some(entry.id),
+                detail: entry.detail,
+            }
+        } else {
+            let why = format!(
+                "The connection was lost, and audit log entry {} shows that nothing was changed.",
+                entry.id
+            );
+            Outcome::Refused { why }
+        })
+    }
+}
+
+fn completion(step: &SavedStep, after: Result<RecordFacts, Stopped>) -> StepResult {
+    let completion = match after {
+        Ok(after) => Completion::of(&step.promises, &after),
+        Err(why) => Completion::NotKnown(why.to_string()),
+    };
+    completion.into()
+}
+
+fn stored_request(step: &SavedStep, after: Result<RecordFacts, Stopped>) -> StepResult {
+    let after = match after {
+        Ok(after) => after,
+        Err(why) => return why.into(),
+    };
+    let own = after
+        .approvals
+        .iter()
+        .filter(|request| request.plan_hash == step.hash);
+    match own.max_by_key(|request| request.number) {
+        Some(request) => StepResult::awaiting(request),
+        None => StepResult::new(
+            Status::NotKnown,
+            "The approval request was sent, but could not be found in the database afterwards.",
+        ),
+    }
+}

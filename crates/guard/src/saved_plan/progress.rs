@@ -1,0 +1,82 @@
+//! How far the work on a group of payments has got.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use payments::time::{self, Seconds};
+
+/// The number of characters in the bar.
+const BAR: usize = 24;
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Progress {
+    pub done: usize,
+    pub all: usize,
+    /// The estimated time until the end, once there is a measurement.
+    pub left: Option<Seconds>,
+}
+
+impl Progress {
+    pub fn start(all: usize) -> Self {
+        Self {
+            done: 0,
+            all,
+            left: None,
+        }
+    }
+
+    /// Counts a batch, and estimates the time left from the speed of that batch.
+    pub fn advance(&mut self, count: usize, took: std::time::Duration) {
+        self.done = self.done.saturating_add(count).min(self.all);
+        let [rest, count] =
+            [self.all - self.done, count].map(|n| u32::try_from(n).unwrap_or(u32::MAX));
+        let left = took.saturating_mul(rest).checked_div(count);
+        self.left = left
+            .filter(|_| rest > 0)
+            .map(|left| Seconds(left.as_secs().max(1)));
+    }
+}
+
+impl fmt::Display for Progress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let filled = (self.done.saturating_mul(BAR))
+            .checked_div(self.all)
+            .unwrap_or(BAR);
+        write!(
+            f,
+            "[{:.<BAR$}] {} of {}",
+            "#".repeat(filled.min(BAR)),
+            self.done,
+            self.all
+        )?;
+        match self.left {
+            Some(left) => write!(f, ", about {} left", time::words(left)),
+            None => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn the_time_left_follows_the_last_batch() {
+        let mut progress = Progress::start(400);
+        progress.advance(100, Duration::from_secs(10));
+        assert_eq!(progress.left, Some(Seconds(30)));
+        assert!(
+            progress
+                .to_string()
+                .starts_with("[######..................] 100 of 400, about")
+        );
+        progress.advance(300, Duration::from_secs(10));
+        assert_eq!(
+            progress.to_string(),
+            "[########################] 400 of 400"
+        );
+    }
+}

@@ -1,0 +1,142 @@
+//! The requests for approval of one plan, which an approver decides together.
+
+use serde::{Deserialize, Serialize};
+
+use super::summary::{Subtotal, Summary, total};
+use crate::approval::{self, ApprovalAction, ApprovalRequest, ApprovalState};
+use crate::plan::{Phrase, Refused, Words};
+use crate::record_facts::RecordFacts;
+use payments::policy::Context;
+
+/// Requests that all come from one database user, oldest first.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Review {
+    pub requests: Vec<ApprovalRequest>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    Approve,
+    Refuse,
+}
+
+/// An approver's decision on the requests that were shown. Only [`Review::decide`] makes one.
+#[derive(Debug)]
+pub struct Ruling {
+    review: Review,
+    verdict: Verdict,
+    reason: String,
+}
+
+impl Review {
+    /// Fails unless all requests come from one database user, because anybody could quote a plan's
+    /// id in a reason.
+    pub fn new(requests: Vec<ApprovalRequest>) -> Result<Self, Refused> {
+        if let Some(first) = requests.first()
+            && let Some(other) = requests
+                .iter()
+                .find(|one| one.session_user != first.session_user)
+        {
+            return Err(Refused::new(
+                format!(
+                    "{} and {} name the same plan, but come from different database users.",
+                    first.number, other.number
+                ),
+                "Approve each request by its own id, with unstuck resume --approve ID.",
+            ));
+        }
+        Ok(Self { requests })
+    }
+
+    pub fn waiting(&self) -> impl Iterator<Item = &ApprovalRequest> {
+        self.requests
+            .iter()
+            .filter(|request| request.state == ApprovalState::Waiting)
+    }
+
+    /// Returns the totals of the waiting requests, from the amounts that the database stored with them.
+    pub fn subtotals(&self) -> Vec<Subtotal> {
+        let mut subtotals = Vec::new();
+        for request in self.waiting() {
+            Subtotal::add(&mut subtotals, &request.action, request.money.as_ref());
+        }
+        subtotals
+    }
+
+    /// Returns the totals and exceptions that the requester saw.
+    pub fn stated(&self) -> Option<&Summary> {
+        self.requests.first()?.plan.as_ref()?.group.as_ref()
+    }
+
+    /// Returns the first command that a waiting request would run.
+    pub fn command(&self) -> Option<String> {
+        let mut plans = self.waiting().filter_map(|request| request.plan.as_ref());
+        plans
+            .find_map(|plan| crate::plan::promised_command(&plan.promises))
+            .map(ToString::to_string)
+    }
+
+    pub fn phrase(&self, context: &Context) -> Phrase {
+        let (count, money) = total(&self.subtotals());
+        Phrase::of_bulk_approval(&context.environment, count, &money)
+    }
+
+    /// Decides all waiting requests. Approving needs the phrase.
+    pub fn decide(
+        self,
+        verdict: Verdict,
+        words: &Words,
+        context: &Context,
+    ) -> Result<Ruling, Refused> {
+        if verdict == Verdict::Approve && !self.phrase(context).is(&words.phrase) {
+            return Err(Refused::new(
+                "The confirmation phrase does not match.",
+                "Nothing was sent. Type the phrase exactly as shown.",
+            ));
+        }
+        Ok(Ruling {
+            review: self,
+            verdict,
+            reason: words.reason.clone(),
+        })
+    }
+}
+
+impl Ruling {
+    pub fn requests(&self) -> &[ApprovalRequest] {
+        &self.review.requests
+    }
+
+    pub fn verdict(&self) -> Verdict {
+        self.verdict
+    }
+
+    /// Fails if the approver made the request. This is checked before the provider is asked.
+    pub fn precheck(request: &ApprovalRequest, context: &Context) -> Result<(), Refused> {
+        if request.operator == context.operator || request.session_user == context.role {
+            let way_out = "Ask an approver, who must connect as a different database user.";
+            return Err(Refused::new("You cannot approve your own plan.", way_out));
+        }
+        Ok(())
+    }
+
+    /// Returns the decision on one request. For an approval, `facts` must hold the approver's own look-up.
+    pub fn action(
+        &self,
+        request: &ApprovalRequest,
+        facts: &RecordFacts,
+        context: &Context,
+    ) -> Result<ApprovalAction, Refused> {
+        if self.verdict == Verdict::Refuse {
+            return approval::refuse(request, &self.reason, context, facts.at);
+        }
+        // The confirmation of all requests takes the place of this request's phrase.
+        let phrase = approval::approvable(request, facts, context)?;
+        let words = Words {
+            reason: self.reason.clone(),
+            phrase: phrase.shown().to_owned(),
+            ..Words::default()
+        };
+        approval::approve(request, facts, &words, context)
+    }
+}

@@ -1,0 +1,172 @@
+//! What the provider says about each open payment, and the split of an incident that follows from it.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use guard::action::next_word;
+use guard::plan::step_of;
+use guard::record_facts::RecordFacts;
+use payments::evidence::{Absence, ChargeOwner, Class, LookupOutcome, Observed};
+use payments::ids::{RecordId, Version};
+use payments::money::Totals;
+use payments::policy::Context;
+use payments::record::Record;
+use payments::recovery::Step;
+use payments::time::Instant;
+
+/// The state of an open payment's money at the provider.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Standing {
+    /// The provider has the money, and our database does not show it.
+    Charged,
+    Declined,
+    /// The customer began to pay and has not finished.
+    Abandoned,
+    /// A look-up that cannot miss a charge has found none.
+    NoCharge,
+    /// The provider did not answer, the charge is not final, or it may not be this payment's.
+    NotKnown,
+}
+
+impl Standing {
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Charged => "charged but not recorded",
+            Self::Declined => "declined",
+            Self::Abandoned => "abandoned",
+            Self::NoCharge => "no charge found",
+            Self::NotKnown => "not known",
+        }
+    }
+
+    /// Classifies a payment by its newest look-up. Returns `None` if it has none.
+    pub fn of(facts: &RecordFacts) -> Option<Self> {
+        let evidence = facts.newest_evidence()?;
+        let is_complete = match &evidence.outcome {
+            _ if evidence.disputed.is_some() => return Some(Self::NotKnown),
+            LookupOutcome::NotFound {
+                absence: Absence::Consistent,
+                ..
+            } => return Some(Self::NoCharge),
+            LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => {
+                return Some(Self::NotKnown);
+            }
+            LookupOutcome::Found { unanswered, .. } => unanswered.is_none(),
+        };
+        let detail = &facts.detail;
+        let is_own = |charge: &Observed| {
+            let owner = charge.owner(detail);
+            owner == ChargeOwner::ThisPayment
+                || (owner == ChargeOwner::ThisOrder && charge.names_only_the_order(detail))
+        };
+        let charges = evidence.deciding_charges();
+        let has_own = |class| {
+            charges
+                .iter()
+                .any(|charge| charge.class == class && is_own(charge))
+        };
+        let is_unpaid = |charge: &&Observed| matches!(charge.class, Class::Failed | Class::Open);
+        Some(if has_own(Class::Succeeded) {
+            Self::Charged
+        } else if !is_complete || !charges.iter().all(is_unpaid) {
+            Self::NotKnown
+        } else if has_own(Class::Open) {
+            Self::Abandoned
+        } else if has_own(Class::Failed) {
+            Self::Declined
+        } else {
+            Self::NotKnown
+        })
+    }
+}
+
+/// The result of looking up one version of a payment.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Surveyed {
+    pub id: RecordId,
+    pub version: Version,
+    pub at: Instant,
+    pub standing: Standing,
+    /// The short name of its next step.
+    pub next: String,
+    /// Whether a plan for many payments can mark it as paid or as failed.
+    pub is_finishable: bool,
+}
+
+impl Surveyed {
+    /// Describes a record by its newest look-up. Returns `None` if it has none.
+    pub fn of(facts: &RecordFacts, context: &Context) -> Option<Self> {
+        let step = step_of(facts, context).step;
+        let record = &facts.detail.record;
+        let is_final = matches!(step, Step::Adopt { .. } | Step::FinishAsFailed { .. });
+        Some(Self {
+            id: record.id.clone(),
+            version: record.version.clone(),
+            at: facts.newest_evidence()?.started_at,
+            standing: Standing::of(facts)?,
+            next: next_word(&step).to_owned(),
+            is_finishable: is_final && facts.handed_back().is_none(),
+        })
+    }
+}
+
+/// The background look-ups of the open payments.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Survey {
+    /// The results, sorted by id.
+    results: Vec<Surveyed>,
+}
+
+impl Survey {
+    pub fn new(mut results: Vec<Surveyed>) -> Self {
+        results.sort_by(|one, other| one.id.cmp(&other.id));
+        Self { results }
+    }
+
+    /// Returns the result for a record, unless the record has changed since.
+    pub fn of(&self, record: &Record) -> Option<&Surveyed> {
+        let position = self.results.binary_search_by(|one| one.id.cmp(&record.id));
+        let found = self.results.get(position.ok()?)?;
+        (found.version == record.version).then_some(found)
+    }
+}
+
+/// A number of payments and their money.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Share {
+    pub count: usize,
+    pub money: Totals,
+}
+
+impl Share {
+    pub fn add(&mut self, record: &Record) {
+        self.count += 1;
+        if let Some(money) = &record.money {
+            self.money.add(money);
+        }
+    }
+}
+
+/// The open payments, by what the provider says about them.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Split {
+    pub shares: BTreeMap<Standing, Share>,
+    /// The number of payments that have not been looked up yet.
+    pub unasked: usize,
+    /// The number of payments that one plan can finish.
+    pub finishable: usize,
+}
+
+impl Split {
+    pub fn add(&mut self, record: &Record, result: Option<&Surveyed>) {
+        match result {
+            Some(result) => {
+                self.shares.entry(result.standing).or_default().add(record);
+                self.finishable += usize::from(result.is_finishable);
+            }
+            None => self.unasked += 1,
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! Runs the guarded calls of many records in a few round trips.
+//!
+//! Each record gets the same log rows, locks and checks as when it is sent alone, in transactions
+//! of its own. Only the messages are shared.
+
+use guard::action::Change;
+use guard::approval::ApprovalAction;
+use guard::log::Outcome;
+use guard::plan::{Armed, Command};
+use monitor::store_error::StoreError;
+use payments::evidence::Evidence;
+use payments::ids::LogId;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::call::{Answered, Failed, Word, call_many};
+use super::{
+    Follows, IntentState, close, function_of, intent_of, outcome_of_call, ready, sentence, stored,
+};
+use crate::postgres::PgStore;
+
+/// A look-up that is stored without an intent. It is logged as one event.
+#[derive(Serialize)]
+struct LookUp<'a> {
+    evidence: Value,
+    #[serde(flatten)]
+    order: &'a Command,
+}
+
+impl PgStore {
+    /// Marks payments as paid or as failed, and returns the outcomes in the same order.
+    pub async fn act_on_many(&self, all: Vec<Armed>) -> Vec<Outcome> {
+        let is_allowed =
+            |armed: &Armed| matches!(armed.change(), Change::Adopt { .. } | Change::Fail { .. });
+        if !all.iter().all(is_allowed) {
+            let why = "A batch can only mark payments as paid or as failed. Nothing was sent.";
+            return vec![
+                Outcome::Refused {
+                    why: why.to_owned()
+                };
+                all.len()
+            ];
+        }
+        let calls = all
+            .iter()
+            .map(|armed| (format!("do_{}", armed.change().word()), armed.order()));
+        self.carry_out_many(calls.collect()).await
+    }
+
+    /// Makes or decides several requests for approval, and returns the outcomes in the same order.
+    pub async fn consent_to_many(&self, all: Vec<ApprovalAction>) -> Vec<Outcome> {
+        let calls = all
+            .iter()
+            .map(|one| (function_of(one).to_owned(), one.order()));
+        self.carry_out_many(calls.collect()).await
+    }
+
+    /// Stores the results of look-ups. Returns for each whether it was stored, or why not.
+    pub async fn keep_many(
+        &self,
+        all: Vec<(Armed, &Evidence)>,
+    ) -> Result<Vec<Result<(), String>>, StoreError> {
+        let mut line = ready(self).await?;
+        let calls = all.iter().map(|(armed, evidence)| {
+            let look_up = LookUp {
+                evidence: stored(evidence),
+                order: armed.order(),
+            };
+            ("do_evidence".to_owned(), json!(look_up))
+        });
+        let answers = call_many(self, &mut line, calls.collect()).await;
+        line.close().await;
+        let result = |answer| match answer {
+            Ok(Answered {
+                word: Word::Done, ..
+            }) => Ok(()),
+            Ok(Answered { why, .. }) => Err(sentence(why)),
+            Err(Failed::Nothing(why) | Failed::Conflict(why) | Failed::Lost(why)) => Err(why),
+        };
+        Ok(answers.into_iter().map(result).collect())
+    }
+
+    /// Closes intents as "not done", unless they have an outcome by now.
+    pub(crate) async fn close_intents(&self, intents: &[LogId]) -> Result<(), StoreError> {
+        let mut line = ready(self).await?;
+        let reason = "checked afterwards: the change did not reach the database";
+        let calls = intents.iter().map(|intent| {
+            (
+                "do_close".to_owned(),
+                json!({ "intent": intent, "reason": reason }),
+            )
+        });
+        let answers = call_many(self, &mut line, calls.collect()).await;
+        line.close().await;
+        answers
+            .into_iter()
+            .try_for_each(|answer| Ok(answer.map(drop)?))
+    }
+
+    /// Logs all intents, and then makes the calls whose intent was logged.
+    async fn carry_out_many(&self, calls: Vec<(String, &Command)>) -> Vec<Outcome> {
+        if calls.is_empty() {
+            return Vec::new();
+        }
+        let mut line = match ready(self).await {
+            Ok(line) => line,
+            Err(why) => {
+                return vec![
+                    Outcome::Refused {
+                        why: format!("{why}. Nothing was sent.")
+                    };
+                    calls.len()
+                ];
+            }
+        };
+        let intents = calls
+            .iter()
+            .map(|(_, order)| ("do_intent".to_owned(), json!(order)));
+        let logged = call_many(self, &mut line, intents.collect()).await;
+        let mut begun = Vec::new();
+        let mut changes = Vec::new();
+        for ((function, order), answer) in calls.into_iter().zip(logged) {
+            let follows = intent_of(self, order, answer).map(|intent| Follows {
+                intent,
+                evidence: None,
+                order,
+            });
+            changes.extend(
+                follows
+                    .iter()
+                    .map(|follows| (function.clone(), json!(follows))),
+            );
+            begun.push(follows);
+        }
+        let mut answers = call_many(self, &mut line, changes).await.into_iter();
+        let mut outcomes = Vec::with_capacity(begun.len());
+        let mut open = Vec::new();
+        let mut is_lost = false;
+        for follows in begun {
+            outcomes.push(match follows {
+                Ok(follows) => {
+                    let missing = || Err(Failed::Lost("The database sent no response.".to_owned()));
+                    let answer = answers.next().unwrap_or_else(missing);
+                    let (outcome, state) = outcome_of_call(self, &follows, answer);
+                    is_lost |= state == IntentState::InDoubt;
+                    open.extend((state == IntentState::Open).then_some(follows));
+                    outcome
+                }
+                Err(outcome) => outcome,
+            });
+        }
+        self.note_write();
+        if is_lost {
+            for follows in &open {
+                self.note_cut_off(follows.order);
+            }
+        } else {
+            for follows in &open {
+                close(self, &mut line, follows).await;
+            }
+            line.close().await;
+        }
+        outcomes
+    }
+}

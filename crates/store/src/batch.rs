@@ -1,0 +1,161 @@
+//! Joins several statements into one message, so that they cost one round trip.
+//!
+//! Such a message has no bound parameters. Text is therefore sent in hexadecimal and decoded by
+//! the server, so that no character of a value is ever read as SQL.
+
+use chrono::Datelike as _;
+use futures_util::StreamExt as _;
+use payments::fault::step;
+use payments::text::hex;
+use payments::time::Instant;
+use sqlx::postgres::PgRow;
+use sqlx::{Either, Executor as _, PgConnection};
+
+use crate::reading::Given;
+
+/// The separator has a line of its own, so that a trailing comment cannot hide it.
+const SEPARATOR: &str = "\n;\n";
+
+/// The text of one message. The server runs its statements in order, and stops at the first error.
+#[derive(Debug, Default)]
+pub(crate) struct Batch {
+    text: String,
+}
+
+/// The rows of each statement that completed, and the error of the one after them.
+pub(crate) struct Response {
+    pub results: Vec<Vec<PgRow>>,
+    pub error: Option<sqlx::Error>,
+}
+
+impl Batch {
+    pub fn push(&mut self, statement: &str) {
+        if !self.text.is_empty() {
+            self.text.push_str(SEPARATOR);
+        }
+        self.text.push_str(statement);
+    }
+
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// Sends the message. `kind` and `about` name the step for fault injection.
+    pub async fn send(
+        &self,
+        connection: &mut PgConnection,
+        kind: &'static str,
+        about: &str,
+    ) -> Response {
+        let receiving = async {
+            let mut received = connection.fetch_many(crate::batched(self));
+            let mut results = Vec::new();
+            let mut rows = Vec::new();
+            while let Some(item) = received.next().await {
+                match item {
+                    Ok(Either::Left(_)) => results.push(std::mem::take(&mut rows)),
+                    Ok(Either::Right(row)) => rows.push(row),
+                    Err(error) => {
+                        let error = Some(error);
+                        return Response { results, error };
+                    }
+                }
+            }
+            let error = None;
+            Response { results, error }
+        };
+        step(kind, about, receiving).await
+    }
+}
+
+/// Returns a query without its comment lines, or `None` if it must not be part of a batch.
+///
+/// A query with a semicolon is sent alone, with the protocol that refuses a second statement. The
+/// only semicolons of a batch are therefore our separators, whatever a mapping contains.
+pub(crate) fn batchable(sql: &str) -> Option<String> {
+    let mut text = String::with_capacity(sql.len());
+    let mut is_quoted = false;
+    for line in sql.split_inclusive('\n') {
+        if is_quoted || !line.trim_start().starts_with("--") {
+            is_quoted ^= line.matches('\'').count() % 2 == 1;
+            text.push_str(line);
+        }
+    }
+    let start = text.trim_start();
+    let is_query = start.starts_with("SELECT") || start.starts_with("WITH");
+    (is_query && !text.contains([';', '\0'])).then_some(text)
+}
+
+/// Returns an expression whose value is this text.
+pub(crate) fn text_literal(text: &str) -> String {
+    format!(
+        "pg_catalog.convert_from(pg_catalog.decode('{}', 'hex'), 'UTF8')",
+        hex(text.as_bytes())
+    )
+}
+
+fn time_literal(at: Instant) -> String {
+    let (is_common_era, year) = at.year_ce();
+    let era = if is_common_era { "" } else { " BC" };
+    let rest = at.format("%m-%d %H:%M:%S%.6f");
+    format!("'{year:04}-{rest}+00{era}'")
+}
+
+impl Given {
+    pub(crate) fn type_name(&self) -> &'static str {
+        match self {
+            Self::Int(_) => "bigint",
+            Self::Text(_) | Self::Null => "text",
+            Self::Texts(_) => "text[]",
+            Self::At(_) => "timestamptz",
+            Self::Json(_) => "jsonb",
+        }
+    }
+
+    /// Returns the value as an argument of `EXECUTE`.
+    pub(crate) fn literal(&self) -> String {
+        match self {
+            Self::Int(number) => format!("'{number}'"),
+            Self::Text(text) => text_literal(text),
+            Self::Texts(texts) => {
+                let items: Vec<String> = texts.iter().map(|text| text_literal(text)).collect();
+                format!("ARRAY[{}]::text[]", items.join(", "))
+            }
+            Self::Null => "NULL".to_owned(),
+            Self::At(at) => time_literal(*at),
+            Self::Json(document) => format!("{}::jsonb", text_literal(document.get())),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_is_sent_in_hexadecimal() {
+        assert_eq!(
+            Given::Text("';\\é".to_owned()).literal(),
+            "pg_catalog.convert_from(pg_catalog.decode('273b5cc3a9', 'hex'), 'UTF8')"
+        );
+    }
+
+    #[test]
+    fn times_keep_their_microseconds_and_their_era() {
+        let at = |micros| time_literal(Instant::from_timestamp_micros(micros).unwrap());
+        assert_eq!(at(1_500_001), "'1970-01-01 00:00:01.500001+00'");
+        assert_eq!(
+            at(-62_167_219_200_000_000),
+            "'0001-01-01 00:00:00.000000+00 BC'"
+        );
+    }
+
+    #[test]
+    fn only_a_query_without_a_semicolon_joins_a_batch() {
+        let kept = batchable("-- a; b's\nSELECT '\n-- text'\n");
+        assert_eq!(kept.as_deref(), Some("SELECT '\n-- text'\n"));
+        for alone in ["SELECT ';'", "SELECT 1; COMMIT", "SET LOCAL jit = off"] {
+            assert_eq!(batchable(alone), None, "{alone}");
+        }
+    }
+}

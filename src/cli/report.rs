@@ -1,0 +1,89 @@
+//! `unstuck report`: prints the report of an incident, and says by its exit code whether it is closed.
+
+use std::sync::Arc;
+
+use clap::Args;
+
+use super::args::values::{Since, since};
+use super::out::{CommandResult, ExitCode, Failure, Out};
+use super::settings::{Settings, connect};
+use crate::shell::report;
+use engine::live::Cadence;
+use engine::observer::Depth;
+use engine::report::{DEFAULT_PERIOD, Subject, gather};
+use engine::session::Session;
+use payments::query::Window;
+use payments::time;
+use store::address::Variable;
+
+#[derive(Debug, Clone, PartialEq, Eq, Args)]
+#[command(
+    after_help = "Every affected payment is read again and looked up at the provider. Nothing is changed or stored.\n\nExit codes:\n  0  the incident is closed\n  1  something is still open\n  3  the report could not be made"
+)]
+pub struct ReportArgs {
+    /// The start of the incident, as a time or as a duration before now [default: 24h]
+    #[arg(long, value_name = "TIME", value_parser = since)]
+    pub since: Option<Since>,
+    /// The end of the incident, as a time or as a duration before now [default: now]
+    #[arg(long, value_name = "TIME", value_parser = since)]
+    pub until: Option<Since>,
+    /// Report on the payments that were acted on under this ticket, and on those of the same time that are still open
+    #[arg(long, value_name = "TICKET", conflicts_with_all = ["since", "until"])]
+    pub ticket: Option<String>,
+    /// Print one JSON object instead of Markdown
+    #[arg(long)]
+    pub json: bool,
+}
+
+pub async fn run(
+    args: &ReportArgs,
+    settings: &Settings,
+    variable: Variable<'_>,
+    out: &mut Out<'_>,
+) -> CommandResult {
+    let all = std::slice::from_ref(settings);
+    let (mut consoles, unusable) =
+        connect::consoles(all, connect::patient_store, Cadence::Once, variable);
+    let console = consoles
+        .pop()
+        .ok_or_else(|| Failure::no_answer("no database is selected"))??;
+    for why in unusable {
+        out.error(&why);
+    }
+    let store = Arc::clone(console.observer.store());
+    let session = Session::connect(store, console.providers, console.setup.context).await;
+    let session = session.map_err(Failure::no_answer)?;
+    let snapshot = Box::pin(console.observer.observe(Depth::Reconciled)).await;
+    let snapshot = snapshot.map_err(Failure::no_answer)?;
+    let subject = match &args.ticket {
+        Some(ticket) => Subject::Ticket(ticket.trim().to_owned()),
+        None => Subject::Period(period(args, snapshot.db_now)?),
+    };
+    let report = Box::pin(gather(&session, subject, &snapshot)).await;
+    let report = report.map_err(Failure::no_answer)?;
+    if args.json {
+        out.json(&report::json(&report));
+    } else {
+        out.block(&report::markdown(&report));
+    }
+    Ok(if report.is_closed() {
+        ExitCode::Ok
+    } else {
+        ExitCode::Finding
+    })
+}
+
+fn period(args: &ReportArgs, now: time::Instant) -> Result<Window, Failure> {
+    let to = args.until.map_or(now, |until| until.from(now));
+    let from = args
+        .since
+        .map_or(DEFAULT_PERIOD.before(to), |since| since.from(now));
+    if from >= to {
+        return Err(Failure::not_known(format!(
+            "The start ({}) is not before the end ({}). Correct --since or --until.",
+            time::stamp(from),
+            time::stamp(to)
+        )));
+    }
+    Ok(Window { from, to })
+}

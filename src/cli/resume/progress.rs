@@ -1,0 +1,35 @@
+//! Shows a progress bar on stderr while a large group of payments is processed.
+
+use std::time::Duration;
+
+use crate::cli::out::Out;
+use engine::clock;
+use guard::saved_plan::Progress;
+
+/// Up to this many payments are each printed, and need no progress bar.
+pub const FEW: usize = 25;
+
+/// Returns a function to call after each batch, with the number of payments in it.
+pub fn bar(
+    doing: &'static str,
+    all: usize,
+    out: &mut Out<'_>,
+) -> impl FnMut(usize, &mut Out<'_>) + use<> {
+    let mut progress = Progress::start(all);
+    let elapsed = clock::stopwatch();
+    let mut before = Duration::ZERO;
+    let show = move |progress: Progress, out: &mut Out<'_>| {
+        if all > FEW {
+            out.progress(&format!("{doing} {progress}"));
+        }
+    };
+    show(progress, out);
+    move |count, out| {
+        let now = elapsed();
+        progress.advance(
+            count,
+            now.saturating_sub(std::mem::replace(&mut before, now)),
+        );
+        show(progress, out);
+    }
+}
