@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::json;
 
+use payments::evidence::Mode;
 use provider::{BUILT_IN, HttpProvider, built_in, read_adapter};
 
 use super::{SECRET, look_up, open, payment, serve};
@@ -122,5 +123,14 @@ fn the_built_in_adapters_post_five_requests_and_a_file_cannot_add_one() {
             mistakes.iter().any(|one| one.what.contains(mistake)),
             "{mistakes:?}"
         );
+    }
+}
+
+#[test]
+fn both_sandboxes_of_airwallex_are_in_test_mode() {
+    let addresses = built_in("airwallex").unwrap().mode_addresses;
+    for host in ["api-demo", "api.sandbox"] {
+        let sandbox = (Mode::Test, format!("https://{host}.airwallex.com"));
+        assert!(addresses.contains(&sandbox), "{host}");
     }
 }

@@ -247,7 +247,8 @@ async fn paystack_fees_are_left_out_and_a_stored_reference_is_no_id() {
             server
                 .seen()
                 .iter()
-                .all(|seen| seen.target.starts_with("/transaction/verify/"))
+                .all(|seen| seen.target.starts_with("/transaction/verify/")
+                    || seen.target == "/dispute?transaction=9")
         );
     }
 }
