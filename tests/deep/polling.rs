@@ -50,9 +50,14 @@ async fn a_statement_the_server_does_not_stop_is_cancelled_from_beside() {
         "{found:?}"
     );
     let busy = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'unstuck' AND state = 'active'";
-    while ground.number(busy).await > 0 {
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    let cancelled = async {
+        while ground.number(busy).await > 0 {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::time::timeout(crate::support::PATIENCE, cancelled)
+        .await
+        .expect("the statement is cancelled");
 }
 
 #[tokio::test]

@@ -204,7 +204,7 @@ impl Reading {
         self.deadline = clock() + time;
         self.asked = 0;
         self.fit = Fit::Fine;
-        self.pid = self.pid.filter(|_| self.keeps_statements());
+        self.pid = self.keeps_statements().then_some(self.session.pid);
         let patience = self.deadline + GRACE;
         let ahead = Ahead::new(ahead.requests.iter().cloned(), ahead.then);
         let starting = async {

@@ -426,13 +426,11 @@ impl Rounds {
 /// A moment without which an await was not wrapped, if one is missing.
 fn missing(action: Action, points: &[Point]) -> Option<String> {
     let function = action.function();
-    let sent = ["connect", "do_intent", function]
+    let sent = ["connect", "do_intent", function, "get_environment.sql"]
         .into_iter()
         .chain((action == Action::LookUp).then_some("GET head"));
     let sent = sent.flat_map(|name| ["before", "under-way", "after"].map(|moment| (moment, name)));
-    let said = ["close", "end reading"]
-        .into_iter()
-        .flat_map(|name| ["before", "after"].map(|moment| (moment, name)));
+    let said = ["before", "after"].map(|moment| (moment, "close"));
     sent.chain(said)
         .find(|(moment, name)| {
             !points

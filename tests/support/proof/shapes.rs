@@ -58,7 +58,7 @@ const OWN_FILES: &[&str] = &[
 /// Outside a transaction: is anybody there; who are you; stop my own statement.
 const OWN_ANYWHERE: &[&str] = &[
     "SELECT 1",
-    "SELECT pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.current_setting('transaction_read_only') = 'on' AS read_only, EXISTS (SELECT 1 FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client') AS direct",
+    "SELECT pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.current_setting('transaction_read_only') = 'on' AS read_only, EXISTS (SELECT 1 FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client') AS direct, pg_catalog.pg_backend_pid() AS pid",
     "SELECT pg_catalog.pg_cancel_backend($1)",
     // Not the console: PgBouncer, as it gives the server connection to the other client of `deep::pooler`.
     "SET application_name='theirs';",
@@ -131,6 +131,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "has_schema_privilege",
     "has_sequence_privilege",
     "has_table_privilege",
+    "hashtext",
     "having",
     "in",
     "interval",

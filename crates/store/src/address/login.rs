@@ -22,7 +22,8 @@ use payments::fault::step;
 /// our start-up message itself says `client`: a pooler sets the name afterwards, or not at all.
 const GREETING: &str = "SELECT pg_catalog.pg_is_in_recovery() AS standby, \
     pg_catalog.current_setting('transaction_read_only') = 'on' AS read_only, \
-    EXISTS (SELECT 1 FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client') AS direct";
+    EXISTS (SELECT 1 FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client') AS direct, \
+    pg_catalog.pg_backend_pid() AS pid";
 
 /// An open connection and what is known about it.
 pub(crate) struct Session {
@@ -30,6 +31,8 @@ pub(crate) struct Session {
     pub(crate) pooling: Pooling,
     /// Who we are there, unless a pooler changes it.
     pub(crate) role: String,
+    /// The server process, unless a pooler changes it. It is needed to cancel the first statement.
+    pub(crate) pid: i32,
     /// The task that carries an encrypted connection.
     carrying: Option<JoinHandle<()>>,
     standby: bool,
@@ -262,6 +265,7 @@ async fn greet(
             Pooling::Transaction
         },
         role: options.get_username().to_owned(),
+        pid: row.try_get("pid")?,
         standby: flag("standby")?,
         read_only: flag("read_only")?,
         connection,
