@@ -80,6 +80,7 @@ pub async fn run(
         vec![(Search::AnyCharge, all)]
     };
     let mut found = Found::Nothing;
+    let gap = std::sync::OnceLock::new();
     for (search, places) in passes {
         let ask = async |settings: &Settings| match Box::pin(gather::gather(
             args, what, search, settings, variable,
@@ -87,6 +88,11 @@ pub async fn run(
         .await
         {
             Err(Refused::Nothing(_)) => Found::Nothing,
+            // The exact id is not here, so the search goes on elsewhere.
+            Err(incomplete @ Refused::NoExactMatch(_)) => {
+                gap.get_or_init(|| incomplete);
+                Found::Nothing
+            }
             Err(Refused::NotKnown(why)) => Found::NotKnown(why),
             found => Found::Here(found),
         };
@@ -102,7 +108,9 @@ pub async fn run(
             at_best,
             silent,
         }) => found.map(|found| (found, settings, at_best, silent)),
-        Found::Nothing => Err(Refused::Nothing(what.to_owned())),
+        Found::Nothing => Err(gap
+            .into_inner()
+            .unwrap_or_else(|| Refused::Nothing(what.to_owned()))),
         Found::NotKnown(why) => Err(Refused::NotKnown(why)),
     };
     let (gathered, settings, at_best, silent) = found.map_err(|refused| {

@@ -49,11 +49,7 @@ impl PgStore {
         if !all.is_empty() || !id.contains(char::is_alphabetic) || id.contains('@') {
             return Ok(all);
         }
-        match self.by_hint(id).await {
-            // Without an index on the time this reads the whole table. The search goes on without it.
-            Err(StoreError::TimedOut { .. }) => Ok(Vec::new()),
-            other => other,
-        }
+        self.by_hint(id).await
     }
 
     async fn by_amount(&self, paid: &Paid) -> Result<Vec<Candidate>, StoreError> {

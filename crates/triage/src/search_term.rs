@@ -115,6 +115,10 @@ pub struct SearchTerms {
     words: Vec<Word>,
     /// The word that is being looked for.
     current: Option<Word>,
+    /// The id whose other spellings are being looked for.
+    respelling: Option<String>,
+    /// An id whose other spellings could not be looked for in time.
+    skipped: Option<String>,
 }
 
 impl SearchTerms {
@@ -146,6 +150,8 @@ impl SearchTerms {
             dated,
             words,
             current: None,
+            respelling: None,
+            skipped: None,
             given: Some(given),
         }
     }
@@ -211,7 +217,30 @@ impl SearchTerms {
             SearchTerm::Respelled(id) => word(id).map(Word::respelled),
             SearchTerm::Hint(_) | SearchTerm::Paid(_) => None,
         };
+        self.respelling = match &term {
+            SearchTerm::Respelled(id) => Some(id.clone()),
+            SearchTerm::Id(_) | SearchTerm::Hint(_) | SearchTerm::Paid(_) => None,
+        };
         Some(term)
+    }
+
+    /// Records that the current term has timed out, and returns whether the search can go on. It
+    /// can after a search in any letter case, which may have to read a whole table.
+    pub fn skip_after_timeout(&mut self) -> bool {
+        let Some(id) = self.respelling.take() else {
+            return false;
+        };
+        self.skipped = Some(id);
+        true
+    }
+
+    /// Explains why a search without results may have missed something.
+    pub fn gap(&self) -> Option<String> {
+        let id = self.skipped.as_ref()?;
+        Some(format!(
+            "nothing matches exactly, and the search for {id:?} in another letter case timed out. \
+             Type it as it is stored, or create the indexes that unstuck doctor suggests."
+        ))
     }
 }
 

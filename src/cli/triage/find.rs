@@ -16,6 +16,8 @@ const MOST_ORDERS: usize = 10;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Refused {
     Nothing(String),
+    /// Nothing matches as it was typed, and other spellings could not be searched for.
+    NoExactMatch(String),
     /// Several records match, so the user must choose.
     Several(Vec<Candidate>),
     /// The search could not be completed.
@@ -40,7 +42,7 @@ impl Refused {
                     candidates.len()
                 )
             }
-            Self::NotKnown(why) => format!("NOT KNOWN: {why}"),
+            Self::NoExactMatch(why) | Self::NotKnown(why) => format!("NOT KNOWN: {why}"),
         }
     }
 
@@ -48,7 +50,7 @@ impl Refused {
     pub(super) fn candidates(&self) -> &[Candidate] {
         match self {
             Self::Several(candidates) => candidates,
-            Self::Nothing(_) | Self::NotKnown(_) => &[],
+            Self::Nothing(_) | Self::NoExactMatch(_) | Self::NotKnown(_) => &[],
         }
     }
 
@@ -69,7 +71,7 @@ impl Refused {
         }
         match self {
             Self::Nothing(_) | Self::Several(_) => Failure::finding(told.join("\n")),
-            Self::NotKnown(_) => Failure::not_known(told.join("\n")),
+            Self::NoExactMatch(_) | Self::NotKnown(_) => Failure::not_known(told.join("\n")),
         }
     }
 }
@@ -106,8 +108,7 @@ pub(super) async fn find(
     what: &str,
     scope: Option<&str>,
 ) -> Result<Vec<RecordId>, Refused> {
-    let not_known = |error: StoreError| Refused::NotKnown(error.to_string());
-    let (mut candidates, read) = candidates(store, what, scope).await.map_err(not_known)?;
+    let (mut candidates, read) = candidates(store, what, scope).await?;
     // A key with its scope is how a candidate is chosen. As a number, it may also be another row's order or customer.
     let has_that_key = |one: &Candidate| one.id.key.as_str() == what;
     if scope.is_some() && candidates.iter().any(has_that_key) {
@@ -127,12 +128,16 @@ async fn candidates(
     store: &PgStore,
     what: &str,
     scope: Option<&str>,
-) -> Result<(Vec<Candidate>, Read), StoreError> {
+) -> Result<(Vec<Candidate>, Read), Refused> {
     let mut trail = SearchTerms::from_text(what, clock::now().0);
     let mut found: Vec<Candidate> = Vec::new();
     let mut read = Read::Whole;
     while let Some(clue) = trail.next(found.len()) {
-        let page = trail.check(store.find(&clue).await?);
+        let page = match store.find(&clue).await {
+            Ok(page) => trail.check(page),
+            Err(StoreError::TimedOut { .. }) if trail.skip_after_timeout() => continue,
+            Err(error) => return Err(Refused::NotKnown(error.to_string())),
+        };
         if page.len() >= MOST_CANDIDATES {
             read = Read::Cut;
         }
@@ -144,7 +149,10 @@ async fn candidates(
             }
         }
     }
-    Ok((found, read))
+    match trail.gap() {
+        Some(gap) if found.is_empty() => Err(Refused::NoExactMatch(gap)),
+        Some(_) | None => Ok((found, read)),
+    }
 }
 
 /// Chooses among the rows that a provider's charge leads to.

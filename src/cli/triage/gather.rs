@@ -79,8 +79,12 @@ pub(super) async fn gather(
     let scope = args.scope.as_deref();
     let context = settings.context();
     let (ids, charge) = match find(&store, what, scope).await {
-        Err(Refused::Nothing(_)) if asks && search != Search::Database => {
-            let found = provider_id::find(&store, &providers, what).await?;
+        Err(no_match @ (Refused::Nothing(_) | Refused::NoExactMatch(_)))
+            if asks && search != Search::Database =>
+        {
+            let found = provider_id::find(&store, &providers, what)
+                .await?
+                .ok_or(no_match)?;
             if found.candidates.is_empty() && search == Search::AnyCharge {
                 let case = provider_id::case_without_rows(&found, what);
                 let name = found.charge.provider_ref.as_str();

@@ -15,14 +15,14 @@ pub(super) async fn find(
     store: &PgStore,
     providers: &[Arc<HttpProvider>],
     what: &str,
-) -> Result<FoundCharge, Refused> {
+) -> Result<Option<FoundCharge>, Refused> {
     for id in provider_ids_in(what) {
         let found = Box::pin(find_charge(store, providers, &id)).await;
         if let Some(found) = found.map_err(|error| Refused::NotKnown(error.to_string()))? {
-            return Ok(found);
+            return Ok(Some(found));
         }
     }
-    Err(Refused::Nothing(what.to_owned()))
+    Ok(None)
 }
 
 /// The charge as a row of a case.

@@ -82,6 +82,11 @@ impl State {
                 let all = [before.clone(), self.terms.check(found)].concat();
                 return self.look_on(all);
             }
+            (Finding::Asked(before), Err(StoreError::TimedOut { .. }))
+                if self.terms.skip_after_timeout() =>
+            {
+                return self.look_on(before.clone());
+            }
             (_, Err(why)) => self.finding = Finding::Failed(why.to_string()),
             (_, Ok(_)) => {}
         }
@@ -93,6 +98,10 @@ impl State {
         if let Some(term) = self.terms.next(found.len()) {
             self.finding = Finding::Asked(found);
             return Effect::Ticket(TicketWish::Find(self.question, term)).into();
+        }
+        if let Some(gap) = self.terms.gap().filter(|_| found.is_empty()) {
+            self.finding = Finding::Failed(gap);
+            return Out::none();
         }
         let mut seen = std::collections::BTreeSet::new();
         self.list.sync(

@@ -424,3 +424,17 @@ fn other_spellings_are_tried_only_after_the_exact_one_found_nothing() {
     assert_eq!(terms.next(0), Some(SearchTerm::Id("Ord_7".to_owned())));
     assert_eq!(terms.next(1), None);
 }
+
+#[test]
+fn only_a_search_in_another_letter_case_may_time_out_and_it_leaves_a_gap() {
+    let mut terms = SearchTerms::from_text("Ord_7", "2026-12-01T05:00:00Z".parse().unwrap());
+    assert_eq!(terms.next(0), Some(SearchTerm::Id("Ord_7".to_owned())));
+    assert!(!terms.skip_after_timeout());
+    assert_eq!(terms.gap(), None);
+    assert_eq!(
+        terms.next(0),
+        Some(SearchTerm::Respelled("Ord_7".to_owned()))
+    );
+    assert!(terms.skip_after_timeout());
+    assert!(terms.gap().unwrap().contains("Ord_7"));
+}
