@@ -37,7 +37,7 @@ pub enum BadAmount {
     )]
     Date(String),
     #[error(
-        "the amount {0:?} is in scientific notation, which drops digits. Load the provider's \
+        "the amount {0:?} is in scientific notation, and may have been rounded. Load the provider's \
          original file"
     )]
     Exponent(String),
@@ -105,6 +105,9 @@ pub fn decimal(text: &str, currency: &str, decimals: Decimals) -> Result<Money, 
     let exponent = code
         .exponent()
         .ok_or_else(|| BadAmount::Currency(currency.to_owned()))?;
+    if let Some(minor) = exact_scientific(text, exponent) {
+        return Ok(Money::new(minor, currency));
+    }
     let written = Written::parse(text)
         .filter(|written| written.may_be_in(&code))
         .ok_or_else(|| explain(text, &code))?;
@@ -127,6 +130,22 @@ pub fn decimal(text: &str, currency: &str, decimals: Decimals) -> Result<Money, 
     let minus = if written.is_negative { "-" } else { "" };
     Money::from_whole_text(&[minus, &number].concat(), currency)
         .ok_or_else(|| BadAmount::DoesNotFit(text.to_owned(), code))
+}
+
+/// Returns the minor units of an amount such as `1.205E+01`, if its digits reach the last decimal of
+/// the currency. With fewer digits, a spreadsheet may have rounded it.
+fn exact_scientific(text: &str, decimals: u32) -> Option<i64> {
+    let (mantissa, power) = text.trim().split_once(['e', 'E'])?;
+    let (whole, fraction) = mantissa.split_once(['.', ','])?;
+    if !matches!(whole.trim_start_matches('-').as_bytes(), [b'0'..=b'9']) {
+        return None;
+    }
+    let digits: i64 = [whole, fraction].concat().parse().ok()?;
+    let written = u32::try_from(fraction.len())
+        .ok()?
+        .checked_sub_signed(power.parse().ok()?)?;
+    let surplus = 10_i64.checked_pow(written.checked_sub(decimals)?)?;
+    (digits % surplus == 0).then_some(digits / surplus)
 }
 
 /// Reads an amount in minor units.

@@ -33,6 +33,10 @@ fn amounts_are_read_exactly_or_not_at_all() {
         ("1.250", "KWD", 1_250),
         ("12,5", "EUR", 1_250),
         ("0.07", "usd", 7),
+        ("1.205E+01", "EUR", 1_205),
+        ("-7,2500E+00", "EUR", -725),
+        ("5.0e-1", "EUR", 50),
+        ("1.28000E+05", "VND", 128_000),
         ("1'000.00", "CHF", 100_000),
     ] {
         let read = decimal(text, currency, Decimals::CommaSeparated);
@@ -44,6 +48,8 @@ fn amounts_are_read_exactly_or_not_at_all() {
         ("12.05.2026", "EUR", "into a date"),
         ("12-May", "EUR", "into a date"),
         ("1.2E+05", "EUR", "scientific"),
+        ("1.21E+01", "EUR", "scientific"),
+        ("1.2055E+01", "EUR", "scientific"),
         ("$5.00", "EUR", "not an amount"),
         ("1,23.00", "EUR", "not an amount"),
         ("12 05", "EUR", "not an amount"),
