@@ -21,6 +21,7 @@ use super::policy::{Policy, ProviderTerms};
 use super::record::{RecordDetail, RecordStatus};
 use super::time::{self, Instant, Seconds};
 
+pub use charge_match::given_back_whole;
 pub use not_found::{NotFound, not_found};
 pub use overdue::unprovable_absence;
 

@@ -13,6 +13,8 @@ use super::conclude::Part;
 pub struct Caveats {
     /// A sentence that is shown with every successful charge.
     pub paid: Option<String>,
+    /// A sentence that is shown with a refund or chargeback whose amount was not read.
+    pub returned: Option<String>,
     /// A sentence that is shown when nothing is found.
     pub not_found: Option<String>,
     pub refunds: RefundVisibility,
@@ -34,6 +36,9 @@ pub fn apply(
                 hit.details.caveats.extend(adapter.caveats.paid.clone());
                 hit.details.refund_visibility = adapter.caveats.refunds;
             }
+            for hit in observed.iter_mut().filter(|hit| lacks_returned_amount(hit)) {
+                hit.details.caveats.extend(adapter.caveats.returned.clone());
+            }
             let Some(delay) = adapter.decline_final_after else {
                 return outcome;
             };
@@ -52,6 +57,11 @@ pub fn apply(
         LookupOutcome::Unreachable { .. } => {}
     }
     outcome
+}
+
+fn lacks_returned_amount(hit: &Observed) -> bool {
+    hit.class == Class::ChargedBack
+        || (hit.class == Class::Reversed && hit.money.refunded.is_none())
 }
 
 /// The time of a charge, or of our request where the provider gives none.

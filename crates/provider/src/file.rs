@@ -255,6 +255,7 @@ fn caveats(mut section: Section<'_>) -> Caveats {
     ];
     let caveats = Caveats {
         paid: optional_text(&mut section, "paid"),
+        returned: optional_text(&mut section, "returned"),
         not_found: optional_text(&mut section, "not_found"),
         refunds: value(&mut section, "refunds", |word| one_of(word, &REFUNDS)),
     };

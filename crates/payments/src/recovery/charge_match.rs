@@ -88,8 +88,16 @@ impl Case<'_> {
                 hit.money()
             ));
         }
-        if hit.money.refunded.is_some_and(|back| back != 0) {
-            return refuse(format!("{name} was refunded in part."));
+        if let Some(back) = hit.money.refunded.filter(|back| *back != 0) {
+            return refuse(if back < ours.minor {
+                format!("{name} was refunded in part.")
+            } else {
+                format!(
+                    "{name} ({}) has refunds of {}.",
+                    hit.raw,
+                    Money::new(back, &hit.money.currency)
+                )
+            });
         }
         match hit.money.captured {
             Some(captured) if hit.class == Class::Succeeded && captured != ours.minor => {
@@ -104,11 +112,14 @@ impl Case<'_> {
     }
 }
 
-/// Whether a charge was refunded in full.
-pub(super) fn given_back_whole(hit: &Observed) -> bool {
+/// Whether a charge was refunded in full. One without a refunded amount counts as that, unless its
+/// adapter has added a caveat.
+pub fn given_back_whole(hit: &Observed) -> bool {
     hit.class == Class::Reversed
         && hit
             .money
             .refunded
-            .is_none_or(|back| back >= hit.money.captured.unwrap_or(hit.money.amount))
+            .map_or(hit.details.caveats.is_empty(), |back| {
+                back >= hit.money.captured.unwrap_or(hit.money.amount)
+            })
 }

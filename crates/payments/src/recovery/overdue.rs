@@ -10,6 +10,25 @@ const DASHBOARD: &str = "Check the payment in the provider's dashboard, and esca
 /// The rows that wait for a charge to become final.
 const NOT_FINAL: [u8; 3] = [9, 12, 13];
 
+/// The rows that wait for a refund, and the row that waits for the provider to respond.
+const REFUNDING: [u8; 2] = [4, 7];
+const UNREACHABLE: u8 = 6;
+
+/// Says when to give up a wait whose start is not known, so that no date can be named.
+fn undated_limit(row: u8) -> Option<&'static str> {
+    if REFUNDING.contains(&row) {
+        Some(
+            "If the refund was requested more than 14 days ago, check it in the provider's dashboard and escalate it.",
+        )
+    } else if row == UNREACHABLE {
+        Some(
+            "If this lasts for 15 minutes, check the payment in the provider's dashboard and escalate it.",
+        )
+    } else {
+        None
+    }
+}
+
 /// Explains why an empty look-up will never become proof. Returns `None` while a charge may still
 /// appear, and if the look-up could not have missed one.
 pub fn unprovable_absence(
@@ -63,6 +82,9 @@ impl Case<'_> {
                 date(settled)
             );
             return Decision::wait(decision.row, why, *look_again);
+        }
+        if let Some(limit) = undated_limit(decision.row) {
+            return Decision::wait(decision.row, format!("{why} {limit}"), *look_again);
         }
         if !NOT_FINAL.contains(&decision.row) {
             return decision;

@@ -105,3 +105,21 @@ fn waiting_ends_when_time_cannot_help() {
         );
     }
 }
+
+#[test]
+fn a_wait_for_a_refund_or_for_the_provider_says_when_to_escalate() {
+    let refunding = step(found(5, vec![hit("ch_1", Class::Refunding)]), 60, Some(600));
+    assert!(
+        refunding.starts_with("7 wait") && refunding.contains("more than 14 days ago"),
+        "{refunding}"
+    );
+    let outcome = LookupOutcome::Unreachable {
+        why: "HTTP 503".to_owned(),
+        retry_after_s: None,
+    };
+    let unreachable = step(asked(5, outcome), 60, Some(600));
+    assert!(
+        unreachable.starts_with("6 wait") && unreachable.contains("lasts for 15 minutes"),
+        "{unreachable}"
+    );
+}

@@ -1,6 +1,7 @@
 //! Adds to a verdict what its provider cannot show.
 
 use super::books::Purchase;
+use super::charge_state::ChargeState;
 use super::conclude::One;
 use super::next::Need;
 use super::{Confidence, Verdict};
@@ -8,7 +9,26 @@ use payments::evidence::Class;
 
 pub(super) fn weigh(purchase: &Purchase<'_>, one: &mut One) {
     let charges = || purchase.standing().filter_map(|placed| placed.seen.charge);
-    for caveat in charges().flat_map(|charge| &charge.caveats) {
+    let returned = || {
+        let all = purchase.charges.iter().map(|placed| &placed.seen);
+        all.filter(|seen| {
+            matches!(
+                seen.state,
+                ChargeState::GivenBack | ChargeState::ChargedBack
+            )
+        })
+        .filter_map(|seen| seen.charge)
+        .filter(|charge| charge.class != Some(Class::Succeeded) && !charge.caveats.is_empty())
+    };
+    // The merchant may still have a part of such a charge.
+    if returned().next().is_some() {
+        one.at_most(Confidence::Medium);
+        one.needs.insert(Need::Person);
+    }
+    for caveat in charges()
+        .chain(returned())
+        .flat_map(|charge| &charge.caveats)
+    {
         if !one.because.contains(caveat) {
             one.because.push(caveat.clone());
         }

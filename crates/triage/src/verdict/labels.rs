@@ -12,10 +12,10 @@ const NAMED: usize = 12;
 /// Describes a charge, its state, and the payment or key that it belongs to.
 pub(super) fn charge(one: &Placed<'_>) -> String {
     let seen = &one.seen;
-    let amount = match (seen.kept, seen.currency) {
-        (Some(kept), Some(currency)) => {
-            Amount::new(kept.saturating_add(seen.returned), currency).to_string()
-        }
+    // A charge that has captured nothing is described by the amount that it asks for.
+    let captured = seen.kept.map(|kept| kept.saturating_add(seen.returned));
+    let amount = match (captured.filter(|captured| *captured != 0), seen.currency) {
+        (Some(captured), Some(currency)) => Amount::new(captured, currency).to_string(),
         (None, _) | (_, None) => money(seen.charge.and_then(|row| row.amount), seen.currency)
             .map_or_else(
                 || "an unknown amount".to_owned(),

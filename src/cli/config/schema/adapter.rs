@@ -266,6 +266,12 @@ fn limits() -> Vec<Key> {
             "A sentence that is added to every answer with a successful charge.",
         ),
         key(
+            "returned",
+            Text,
+            "A sentence that is added to a chargeback, and to a refund without an amount. Set it if \
+             these may be partial. The answer then has at most MEDIUM confidence.",
+        ),
+        key(
             "not_found",
             Text,
             "A sentence that is added when nothing is found.",

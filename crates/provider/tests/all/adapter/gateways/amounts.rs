@@ -69,3 +69,28 @@ async fn a_response_that_leaves_open_what_was_taken_is_not_judged() {
         assert_eq!(found(&evidence)[0].class, Class::Unrecognised, "{name}");
     }
 }
+
+#[tokio::test]
+async fn a_refund_that_may_be_partial_does_not_count_as_a_full_one() {
+    let usd = |amount: i64| json!({"amount": amount, "currency": "USD"});
+    let reversed = json!({"id": "9", "reference": "pay_1", "status": "reversed", "amount": 2000, "currency": "NGN"});
+    let tipped = json!({"id": "9", "status": "COMPLETED", "amount_money": usd(2000), "tip_money": usd(300), "refunded_money": usd(2000)});
+    for (name, body, class) in [
+        (
+            "paystack",
+            json!({"status": true, "data": reversed}),
+            Class::Reversed,
+        ),
+        ("square", json!({"payment": tipped}), Class::Unrecognised),
+    ] {
+        let evidence = look_up(
+            name,
+            &payment(Some("9")),
+            &[("?", 200, json!({})), ("/", 200, body)],
+        )
+        .await;
+        let charge = &found(&evidence)[0];
+        assert_eq!(charge.class, class, "{name}");
+        assert!(!payments::recovery::given_back_whole(charge), "{name}");
+    }
+}
