@@ -454,3 +454,34 @@ async fn a_distant_database_reads_its_past_on_the_connection_of_its_polls() {
         .await
         .expect("one connection");
 }
+
+#[tokio::test]
+async fn an_idle_console_sees_each_change_of_the_counts_in_its_next_poll() {
+    let mut ground = Ground::new(Tables::Installed).await;
+    let mut options = ground.options();
+    options.poll_within = Duration::from_mins(1);
+    let idle = PgStore::new(options.clone());
+    idle.set_attention(Attention::Unattended);
+    let watched = PgStore::new(options);
+    let counts = async |store: &PgStore| {
+        let snapshot = store.poll().await.unwrap();
+        let mut signals = snapshot.signals.value().unwrap().clone();
+        signals.retain(|one| one.signal != Signal::Xmin);
+        (signals, snapshot.stuck.value().unwrap().len())
+    };
+    counts(&idle).await;
+    for change in [
+        "UPDATE payments SET amount = 4300 WHERE id = 'P-102'",
+        "UPDATE payments SET status = 'unknown' WHERE id = 'P-106'",
+        "UPDATE idempotency_keys SET locked_until = now() + interval '1 h' WHERE key = 'k-106'",
+        "UPDATE payments SET status = 'failed' WHERE id = 'P-102'",
+        "UPDATE outbox SET published_at = NULL, created_at = now() - interval '1 h'",
+        "UPDATE webhook_events SET applied_at = NULL, received_at = now() - interval '1 h'",
+    ] {
+        let before = counts(&idle).await;
+        ground.run(change).await;
+        let after = counts(&idle).await;
+        assert_ne!(after, before, "{change}");
+        assert_eq!(after, counts(&watched).await, "{change}");
+    }
+}

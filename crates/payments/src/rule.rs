@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ids::{Key, OrderId, PaymentId, Scope};
 use super::money::{Money, Totals};
+use super::record::Record;
 use super::time::{Instant, Seconds};
 
 /// The maximum number of violations that are read for one rule, as limited by its query. There may
@@ -57,6 +58,19 @@ pub struct Breach {
     pub money: Option<Money>,
     pub at: Option<Instant>,
     pub detail: String,
+}
+
+impl Breach {
+    /// Whether the violation names this record, its payment or its order.
+    pub fn names(&self, record: &Record) -> bool {
+        let is_in_scope = self
+            .scope
+            .as_ref()
+            .is_none_or(|scope| *scope == record.id.scope);
+        (is_in_scope && self.key.as_ref() == Some(&record.id.key))
+            || (self.payment.is_some() && self.payment == record.payment)
+            || (self.order.is_some() && self.order == record.order)
+    }
 }
 
 /// The range of rows in which a rule has no violations.
@@ -124,11 +138,12 @@ impl RuleReport {
         }
     }
 
-    /// Returns the number of violations that were read, such as `3` or `200+`.
+    /// Returns the number of violations that were read, such as `3` or `200+`. Only a query stops at
+    /// that limit; the findings of live reconciliation are complete.
     pub fn count(&self) -> String {
         match self.breaches().len() {
-            MOST_BREACHES.. => format!("{MOST_BREACHES}+"),
-            fewer => fewer.to_string(),
+            MOST_BREACHES => format!("{MOST_BREACHES}+"),
+            all => all.to_string(),
         }
     }
 

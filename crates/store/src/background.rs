@@ -180,10 +180,9 @@ impl PgStore {
                 if found.is_ok() && bound.schema.is_distributed() {
                     took = took.div_f64(LONGER_ON_CITUS);
                 }
-                locked(&self.books)
-                    .rules
-                    .entry(file)
-                    .sliced(slice, found, now, took);
+                let book = &mut locked(&self.books).rules;
+                book.count_slice(file, took);
+                book.entry(file).sliced(slice, found, now, took);
             }
             Ok((
                 u32::try_from(consoles).unwrap_or(u32::MAX),

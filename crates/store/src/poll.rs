@@ -4,6 +4,7 @@
 //! the rest every few seconds, and rules when they are due. A poll never waits for a full audit or
 //! for the hour of requests before startup, which `background` reads.
 
+mod counts;
 pub(super) mod doubt;
 mod lists;
 pub(super) mod rates;
@@ -25,6 +26,7 @@ use monitor::backlog::MOST_ROWS;
 use monitor::snapshot::{Attention, Cost, Snapshot};
 use monitor::store_error::StoreError;
 
+use counts::{CountQuery, Counts};
 use lists::{ListQuery, Lists};
 use payments::ids::ProviderName;
 use payments::live::OpenPayments;
@@ -66,6 +68,7 @@ pub(super) enum Rows {
 pub(super) struct PollState {
     /// The panels that are asked less often, as the last poll that asked them saw them.
     slow: Option<(Instant, Snapshot)>,
+    counts: Option<Counts>,
     lists: Option<Lists>,
 }
 
@@ -102,29 +105,36 @@ impl Books {
 pub(super) struct Start {
     listed: Rows,
     open_payments: Option<OpenPayments>,
-    pulse: [Given; 3],
+    counting: CountQuery,
 }
 
 impl Start {
-    pub(super) fn new(options: &StoreOptions, books: &Mutex<Books>, listed: Rows) -> Self {
-        let open_payments = locked(books).open_payments();
-        let pulse = [
-            Given::int(options.policy.stuck_after.0),
-            Given::int(options.policy.rules.outbox_limit_s.unwrap_or(60)),
-            Given::json(&open_payments),
-        ];
+    pub(super) fn new(
+        options: &StoreOptions,
+        state: &PollState,
+        books: &Mutex<Books>,
+        listed: Rows,
+    ) -> Self {
+        let books = locked(books);
+        let open_payments = books.open_payments();
+        let counting = CountQuery::new(
+            options,
+            books.attention,
+            state.counts.as_ref(),
+            open_payments.as_ref(),
+        );
         Self {
             listed,
             open_payments,
-            pulse,
+            counting,
         }
     }
 
     /// Returns the requests that every poll makes.
     pub(super) fn requests(&self, bound: &Bound) -> Ahead {
-        let pulse = bound.request(Question::Pulse, &self.pulse);
+        let counts = self.counting.first_request(bound);
         Ahead::new(
-            [doubt::request(bound)].into_iter().chain(pulse),
+            [doubt::request(bound)].into_iter().chain(counts),
             Then::Continue,
         )
     }
@@ -141,13 +151,14 @@ pub(super) async fn poll(
     let Start {
         listed,
         open_payments,
-        pulse: given,
+        counting,
     } = start;
     if listed == Rows::All {
         *state = PollState::default();
     }
     if std::mem::take(&mut locked(books).has_written) {
         state.slow = None;
+        state.counts = None;
         state.lists.iter_mut().for_each(Lists::expire);
     }
     let spent_before = asking.reading.spent;
@@ -155,7 +166,9 @@ pub(super) async fn poll(
     let profile = &asking.bound.profile;
     let doubt::Doubts { behind, mut doubts } = doubt::read(books, asking).await;
     doubts.extend(asking.bound.schema.mapping.doubts());
-    let lines = asking.ask(Question::Pulse, &given).await;
+    let counts = counting.read(asking, state.counts.take()).await;
+    state.counts = counts.as_ref().ok().cloned();
+    let lines = counts.map(|counts| counts.lines);
     let compared = lines.as_deref().ok().filter(|_| open_payments.is_some());
     let set_aside = compared.map(rows::set_aside);
     let counted = lines.map(|lines| rows::pulses(&lines));
@@ -177,6 +190,10 @@ pub(super) async fn poll(
         pages,
         state.lists.as_ref(),
         &pulse,
+        state
+            .counts
+            .as_ref()
+            .and_then(|counts| counts.checksum.clone()),
         open_payments.as_ref(),
     );
     let current = state

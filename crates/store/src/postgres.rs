@@ -253,7 +253,7 @@ impl PgStore {
         if let Some(known) = locked(&self.bound).as_mut() {
             known.used = true;
         }
-        let start = poll::Start::new(&self.options, &self.books, rows);
+        let start = poll::Start::new(&self.options, &state, &self.books, rows);
         let ahead = start.requests(&bound);
         let work = async |reading: &mut Reading| {
             Ok(Box::pin(poll::poll(

@@ -13,6 +13,8 @@ use triage::verdict::Cause;
 pub enum Question {
     /// One line per signal and currency.
     Pulse,
+    /// A checksum of the rows that the signals count.
+    Checksum,
     Stuck,
     /// The oldest unresolved payments.
     Unknown,

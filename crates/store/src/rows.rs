@@ -27,7 +27,7 @@ use triage::candidates::Candidate;
 use triage::others::Other;
 
 pub(super) use column::Field;
-pub(super) use lists::{RatesLine, pulses, set_aside};
+pub(super) use lists::{Line, RatesLine, pulses, set_aside};
 pub(super) use reader::Reader;
 
 /// Says how a row is read: each field from the column of its name, or of the name beside it.

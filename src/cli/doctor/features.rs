@@ -18,7 +18,7 @@ pub fn describe(name: &str) -> String {
 
 fn feature_of_query(query: &str) -> Option<&'static str> {
     Some(match query {
-        "get_pulse" => "signal counts",
+        "get_pulse" | "get_checksum" => "signal counts",
         "get_stuck" => "the list of stuck records",
         "get_unknown" => "the list of payments with unknown outcome",
         "get_rates" | "get_rates_start" => "the rates of HTTP 409 and 422",

@@ -23,6 +23,9 @@ use crate::reading::{Given, Request};
 /// times as long.
 const SAME_LISTS: Duration = Duration::from_secs(10);
 
+/// The interval between two reads while the checksum of the counted rows stays the same too.
+pub(super) const LONGEST_REUSE: Duration = Duration::from_mins(3);
+
 /// Lists beyond the first page are not read again for this many times their query time, even if a
 /// count changes.
 const LONG_LISTS_REST: u32 = 50;
@@ -42,6 +45,8 @@ pub(super) struct Lists {
     /// The row limit for the next read.
     next_page: i64,
     signals: Vec<SignalCount>,
+    checksum: Option<String>,
+    read_at: Instant,
 }
 
 impl Lists {
@@ -55,8 +60,13 @@ impl Lists {
     pub fn answers(&self, query: &ListQuery, later: Duration) -> bool {
         let now = clock();
         let is_unchanged = !query.signals.is_empty() && self.signals == query.signals;
+        let is_confirmed = query.checksum.is_some()
+            && self.checksum == query.checksum
+            && now < self.read_at + LONGEST_REUSE;
         self.page == query.page
-            && self.due.is_some_and(|due| now < due + later)
+            && self
+                .due
+                .is_some_and(|due| is_confirmed || now < due + later)
             && (is_unchanged || now < self.earliest)
     }
 }
@@ -66,6 +76,7 @@ pub(super) struct ListQuery {
     pages: RangeInclusive<i64>,
     allowed: Duration,
     signals: Vec<SignalCount>,
+    checksum: Option<String>,
     stuck: [Given; 2],
     unknown: [Given; 3],
 }
@@ -76,6 +87,7 @@ impl ListQuery {
         pages: RangeInclusive<i64>,
         last: Option<&Lists>,
         pulse: &Answer<Vec<SignalCount>>,
+        checksum: Option<String>,
         open_payments: Option<&OpenPayments>,
     ) -> Self {
         let wanted = last.map_or(0, |last| last.next_page);
@@ -89,6 +101,7 @@ impl ListQuery {
             pages,
             allowed: options.poll_within / SHARE_OF_POLL,
             signals: signals.cloned().collect(),
+            checksum,
             stuck: [late.clone(), Given::Int(page)],
             unknown: [Given::Int(page), late, Given::json(&open_payments)],
         }
@@ -131,6 +144,8 @@ impl ListQuery {
             page: self.page,
             next_page,
             signals: self.signals,
+            checksum: self.checksum,
+            read_at: now,
         }
     }
 }

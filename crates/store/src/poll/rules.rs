@@ -6,6 +6,7 @@
 //! the rule NOT KNOWN.
 
 mod entry;
+mod one_record;
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -38,6 +39,13 @@ const LONGEST_REST: Seconds = Seconds(40);
 /// A row is committed a moment after the time it carries, so each window begins inside the last.
 const OVERLAP: Seconds = Seconds(3);
 
+/// While nobody uses the console, checking old rows a second time is followed by a rest that is this
+/// many times as long. That is 0.03 % of one core.
+const REPEAT_REST: u32 = 3_000;
+
+/// The rest that may be owed before repeated checks pause. A small database never owes this much.
+const REPEAT_CREDIT: Duration = Duration::from_mins(15);
+
 const PROOF: &str = include_str!("rules/proof.sql");
 
 /// What is known about every rule, by id.
@@ -49,6 +57,9 @@ pub(crate) struct RuleBook {
     now: Instant,
     /// How long the past was read on this connection.
     pub(crate) spent: Duration,
+    attention: Attention,
+    /// The rest that is still owed for repeated checks of old rows.
+    owed_rest: Duration,
 }
 
 impl RuleBook {
@@ -97,11 +108,15 @@ impl RuleBook {
         rules: &'a [RuleFile],
         options: &StoreOptions,
     ) -> Option<(&'a RuleFile, Slice)> {
+        let may_repeat = self.owed_rest < REPEAT_CREDIT;
         rules
             .iter()
             .filter(|file| file.unfit.is_none() && file.coverage == Coverage::Window)
             .filter_map(|file| {
-                let entry = self.entries.get(&file.rule.id)?;
+                let entry = self
+                    .entries
+                    .get(&file.rule.id)
+                    .filter(|entry| may_repeat || !entry.is_repeating())?;
                 Some((
                     entry.place(),
                     file,
@@ -110,6 +125,15 @@ impl RuleBook {
             })
             .min_by_key(|(turns, _, _)| *turns)
             .map(|(_, file, slice)| (file, slice))
+    }
+
+    /// Counts the time of a slice against the budget for repeated checks.
+    pub(crate) fn count_slice(&mut self, file: &RuleFile, took: Duration) {
+        if self.attention != Attention::Close && self.entry(file).is_repeating() {
+            self.owed_rest = self
+                .owed_rest
+                .saturating_add(took.saturating_mul(REPEAT_REST));
+        }
     }
 
     pub(crate) fn entry(&mut self, file: &RuleFile) -> &mut Entry {
@@ -125,10 +149,19 @@ impl RuleBook {
     /// Moves the time that slices go by. That of a distant database moves in steps, so that one sitting takes all that
     /// is due.
     fn tick(&mut self, attention: Attention, now: Instant) {
+        self.attention = attention;
+        if attention == Attention::Close {
+            self.owed_rest = Duration::ZERO;
+        }
         if self.began.is_none()
             || attention != Attention::Distant
             || LONGEST_REST.after(self.now) <= now
         {
+            let passed = now
+                .signed_duration_since(self.now)
+                .to_std()
+                .unwrap_or_default();
+            self.owed_rest = self.owed_rest.saturating_sub(passed);
             self.now = now;
         }
         self.began.get_or_insert(now);
@@ -359,6 +392,32 @@ mod tests {
         book.begin_again();
         book.tick(Distant, at(-900));
         assert_eq!(book.now, at(-900), "after a jump of the clock");
+    }
+
+    #[test]
+    fn an_idle_console_rations_repeated_checks_but_not_the_first_pass() {
+        let rules: Vec<_> = reference().into_iter().take(1).collect();
+        let options = StoreOptions::new(PgConnectOptions::new_without_pgpass());
+        let mut book = RuleBook::default();
+        let first = book.window(&rules[0].rule.id, at(0));
+        book.entry(&rules[0]).window(first, Ok(Vec::new()), at(0));
+        let mut slices_at = |attention, second| {
+            let took = Duration::from_millis(20);
+            let mut slices = 0;
+            book.tick(attention, at(second));
+            while let Some((file, slice)) = book.next_slice(&rules, &options) {
+                book.count_slice(file, took);
+                book.entry(file)
+                    .sliced(slice, Ok(Vec::new()), at(second), took);
+                slices += 1;
+            }
+            slices
+        };
+        let pass = slices_at(Attention::Unattended, 0);
+        assert!(pass > 30, "{pass}");
+        assert_eq!(slices_at(Attention::Unattended, 600), 15);
+        assert_eq!(slices_at(Attention::Unattended, 660), 1);
+        assert_eq!(slices_at(Close, 661), pass - 16);
     }
 
     #[test]

@@ -103,6 +103,11 @@ impl Entry {
         };
     }
 
+    /// Whether all rows have been checked once, and no failed slice leaves the result in doubt.
+    pub(super) fn is_repeating(&self) -> bool {
+        self.passed_at.is_some() && self.slice_failed.is_none()
+    }
+
     /// Its place in the queue for slices. A rule that has passed everything waits for those that have not.
     pub(super) fn place(&self) -> (bool, u64) {
         (

@@ -1,0 +1,69 @@
+//! Checks the rules against one record, so that a run can see what its first change has caused.
+
+use monitor::store_error::StoreError;
+use payments::record::Record;
+use payments::rule::{Breach, Rule};
+use payments::time::{Instant, Seconds};
+
+use super::{Stretch, request, unanswerable};
+use crate::postgres::PgStore;
+use crate::reading::{Ahead, Reading, Request, Then};
+
+/// The rows of one operation are written within about this time of each other.
+const MARGIN: Seconds = Seconds(2);
+
+impl PgStore {
+    /// Checks the rows that were written around `times`, and returns each rule with its violations
+    /// that name this record. A rule that could not be checked is left out.
+    pub async fn check_rules_for(
+        &self,
+        record: &Record,
+        times: &[Instant],
+    ) -> Result<Vec<(Rule, Vec<Breach>)>, StoreError> {
+        let bound = self.bound().await?;
+        let policy = &self.options.policy.rules;
+        let mut checks: Vec<(&Rule, Vec<Request>)> = Vec::new();
+        for file in bound
+            .profile
+            .rules
+            .iter()
+            .filter(|file| unanswerable(file, policy).is_none())
+        {
+            let around = |at: &Instant| {
+                let stretch = Stretch {
+                    since: MARGIN.before(*at),
+                    until: MARGIN.after(*at),
+                };
+                request(file, stretch, policy)
+            };
+            let mut requests: Vec<Request> = times.iter().map(around).collect();
+            requests.dedup();
+            checks.push((&file.rule, requests));
+        }
+        let requests: Vec<Request> = checks
+            .iter()
+            .flat_map(|(_, requests)| requests.clone())
+            .collect();
+        let work = async |reading: &mut Reading| {
+            let mut results = Vec::new();
+            for (rule, requests) in checks {
+                if let Ok(mut violations) = fetch_all(reading, &requests).await {
+                    violations.retain(|violation| violation.names(record));
+                    results.push((rule.clone(), violations));
+                }
+            }
+            Ok(results)
+        };
+        let ahead = Ahead::new(requests, Then::Commit);
+        self.at_desk_with(self.options.read_within, "checking the rules", ahead, work)
+            .await
+    }
+}
+
+async fn fetch_all(reading: &mut Reading, requests: &[Request]) -> Result<Vec<Breach>, StoreError> {
+    let mut all = Vec::new();
+    for request in requests {
+        all.extend(reading.fetch::<Breach>(request).await?);
+    }
+    Ok(all)
+}
