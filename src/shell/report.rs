@@ -246,7 +246,7 @@ pub fn json(report: &Report) -> Value {
 fn table(page: &mut Page, title: &str, heads: &[&'static str], rows: Vec<Vec<String>>) {
     page.section(title);
     if rows.is_empty() {
-        page.text("None.");
+        page.text("None found.");
     } else {
         page.table(heads, rows);
     }

@@ -65,7 +65,7 @@ fn sentence_says_where_to_go(pty: &mut Pty) -> char {
     read(pty, r"!! (\d+ PAYMENTS STUCK)");
     read(pty, r"((?:EUR|JPY|KWD) [\d.,]+)");
     read(pty, r"since (\d\d:\d\d:\d\dZ)");
-    read(pty, r"DO +(F  finish \d of the 6)");
+    pty.wait_for(r"DO +F  finish \d of the 6");
     '2'
 }
 

@@ -6,6 +6,7 @@
 
 mod applying;
 mod approving;
+mod canary;
 mod planning;
 
 pub use applying::Applying;

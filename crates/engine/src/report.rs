@@ -107,6 +107,11 @@ pub async fn gather(
     Box::pin(examine(session, &others, &mut report)).await?;
     report.payments.sort_by_key(|one| one.record.created_at);
     report.changes = changes_before(session, snapshot, &report).await;
+    if let Some(why) = snapshot.changes.why_not() {
+        report
+            .limits
+            .push(format!("Deploys and other changes are not listed: {why}"));
+    }
     if let Err(doubt) = session.store.sees_all_rows().await {
         report.problems.push(doubt.to_string());
     }

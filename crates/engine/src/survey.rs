@@ -168,8 +168,12 @@ impl Surveyor {
                 OPEN_WAIT
             };
             let wait = Seconds(age.0 / 10).clamp(least, LONGEST_WAIT);
-            self.known
-                .insert(target.id.clone(), (result, wait.after(now)));
+            // Only the first look-up is repeated early, because some declines never become final.
+            let settles_at = result
+                .settles_at
+                .filter(|_| !self.known.contains_key(&target.id));
+            let due = settles_at.into_iter().fold(wait.after(now), Instant::min);
+            self.known.insert(target.id.clone(), (result, due));
         }
         let all = self.known.values().map(|(result, _)| result.clone());
         self.published
@@ -186,5 +190,6 @@ fn not_known(target: &Target, at: Instant) -> Surveyed {
         standing: Standing::NotKnown,
         next: "lookup".to_owned(),
         is_finishable: false,
+        settles_at: None,
     }
 }

@@ -200,6 +200,15 @@ pub enum SecondPerson {
 }
 
 impl Change {
+    /// Whether a plan for many payments may make this change. Each of these records a charge that
+    /// the provider has shown, and none can lead to a new one.
+    pub fn can_be_batched(&self) -> bool {
+        matches!(
+            self,
+            Self::Adopt { .. } | Self::Fail { .. } | Self::Reverse { .. }
+        )
+    }
+
     pub fn word(&self) -> &'static str {
         self.into()
     }

@@ -39,6 +39,8 @@ impl Outcome {
             Self::Paid => "paid",
             Self::NotPaid => "not_paid",
             Self::Open(Standing::Charged) => "open_charged",
+            Self::Open(Standing::ChargedAgain) => "open_charged_again",
+            Self::Open(Standing::Refunded) => "open_refunded",
             Self::Open(Standing::Declined) => "open_declined",
             Self::Open(Standing::Abandoned) => "open_abandoned",
             Self::Open(Standing::NoCharge) => "open_no_charge",

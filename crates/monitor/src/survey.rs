@@ -10,17 +10,23 @@ use guard::record_facts::RecordFacts;
 use payments::evidence::{Absence, ChargeOwner, Class, LookupOutcome, Observed};
 use payments::ids::{RecordId, Version};
 use payments::money::Totals;
+use payments::payment::PaymentStatus;
 use payments::policy::Context;
 use payments::record::Record;
-use payments::recovery::Step;
+use payments::recovery::{Step, given_back_whole};
+use payments::terms::Orders;
 use payments::time::Instant;
 
 /// The state of an open payment's money at the provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Standing {
+    /// The provider has the money, and our database shows the order as paid by another charge.
+    ChargedAgain,
     /// The provider has the money, and our database does not show it.
     Charged,
+    /// The charge was refunded in full.
+    Refunded,
     Declined,
     /// The customer began to pay and has not finished.
     Abandoned,
@@ -34,6 +40,8 @@ impl Standing {
     pub fn label(self) -> &'static str {
         match self {
             Self::Charged => "charged but not recorded",
+            Self::ChargedAgain => "charged on a paid order",
+            Self::Refunded => "charged, then refunded",
             Self::Declined => "declined",
             Self::Abandoned => "abandoned",
             Self::NoCharge => "no charge found",
@@ -68,8 +76,19 @@ impl Standing {
                 .any(|charge| charge.class == class && is_own(charge))
         };
         let is_unpaid = |charge: &&Observed| matches!(charge.class, Class::Failed | Class::Open);
-        Some(if has_own(Class::Succeeded) {
+        let own = || charges.iter().filter(|charge| is_own(charge));
+        let is_paid_otherwise = detail.terms.orders != Orders::PaidSeveralTimes
+            && detail.siblings.iter().any(|other| {
+                other.status == PaymentStatus::Succeeded && other.provider_ref.is_some()
+            });
+        let is_refunded =
+            own().all(|charge| charge.class == Class::Failed || given_back_whole(charge));
+        Some(if has_own(Class::Succeeded) && is_paid_otherwise {
+            Self::ChargedAgain
+        } else if has_own(Class::Succeeded) {
             Self::Charged
+        } else if is_complete && has_own(Class::Reversed) && is_refunded {
+            Self::Refunded
         } else if !is_complete || !charges.iter().all(is_unpaid) {
             Self::NotKnown
         } else if has_own(Class::Open) {
@@ -91,8 +110,10 @@ pub struct Surveyed {
     pub standing: Standing,
     /// The short name of its next step.
     pub next: String,
-    /// Whether a plan for many payments can mark it as paid or as failed.
+    /// Whether a plan for many payments can finish it.
     pub is_finishable: bool,
+    /// The time from which a declined payment may be marked as failed, if it has to wait for that.
+    pub settles_at: Option<Instant>,
 }
 
 impl Surveyed {
@@ -100,12 +121,24 @@ impl Surveyed {
     pub fn of(facts: &RecordFacts, context: &Context) -> Option<Self> {
         let step = step_of(facts, context).step;
         let record = &facts.detail.record;
-        let is_final = matches!(step, Step::Adopt { .. } | Step::FinishAsFailed { .. });
+        let is_final = matches!(
+            step,
+            Step::Adopt { .. } | Step::FinishAsFailed { .. } | Step::FinishAsReversed { .. }
+        );
+        let standing = Standing::of(facts)?;
+        let settles_at = if let Step::Wait { look_again, .. } = step
+            && standing == Standing::Declined
+        {
+            Some(look_again)
+        } else {
+            None
+        };
         Some(Self {
+            settles_at,
             id: record.id.clone(),
             version: record.version.clone(),
             at: facts.newest_evidence()?.started_at,
-            standing: Standing::of(facts)?,
+            standing,
             next: next_word(&step).to_owned(),
             is_finishable: is_final && facts.handed_back().is_none(),
         })
@@ -168,5 +201,45 @@ impl Split {
             }
             None => self.unasked += 1,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use guard::samples::record_facts;
+    use payments::samples::{found, hit, paid, stuck};
+
+    use super::*;
+
+    fn standing(charge: Observed, paid_by: Option<&str>) -> Standing {
+        let mut detail = stuck();
+        detail
+            .siblings
+            .extend(paid_by.map(|id| paid("pay_other", id)));
+        Standing::of(&record_facts(detail, vec![found(5, vec![charge])])).unwrap()
+    }
+
+    #[test]
+    fn a_charge_on_an_order_that_another_charge_paid_is_counted_apart() {
+        let charge = || hit("ch_1", Class::Succeeded);
+        assert_eq!(standing(charge(), None), Standing::Charged);
+        assert_eq!(standing(charge(), Some("ch_1")), Standing::NotKnown);
+        assert_eq!(standing(charge(), Some("ch_2")), Standing::ChargedAgain);
+    }
+
+    #[test]
+    fn only_a_full_refund_counts_as_refunded() {
+        let mut charge = hit("ch_1", Class::Reversed);
+        charge.money.captured = Some(charge.money.amount);
+        charge.money.refunded = Some(charge.money.amount);
+        assert_eq!(standing(charge.clone(), None), Standing::Refunded);
+        charge.money.refunded = Some(1);
+        assert_eq!(standing(charge.clone(), None), Standing::NotKnown);
+        charge.money.refunded = None;
+        charge
+            .details
+            .caveats
+            .push("The amount is not shown.".to_owned());
+        assert_eq!(standing(charge, None), Standing::NotKnown);
     }
 }

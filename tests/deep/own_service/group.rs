@@ -187,7 +187,12 @@ async fn the_report_is_closed_only_when_every_payment_agrees_with_the_provider()
     );
     assert_eq!(ran.code, 0, "{ran:?}");
     let markdown = operator.run(&["report"]).await;
-    for words in ["Closed", "dana", "The workers died after the call"] {
+    for words in [
+        "Closed",
+        "dana",
+        "The workers died after the call",
+        "changes are not listed",
+    ] {
         assert!(markdown.said.contains(words), "{markdown:?}");
     }
 
@@ -280,8 +285,105 @@ async fn one_approval_covers_the_plan_and_shows_the_same_totals() {
         second.wait_for("(?s)The run has ended.*30 +approved");
 
         console.press(Key::Char('n'));
-        finish_all(&mut console);
+        type_phrase(&mut console);
         console.wait_for("(?s)ok DONE.*30 +done");
     });
     assert_each_ended_once(&mut shop, &operator, 30).await;
+}
+
+const RECEIPT_RULE: &str = "-- id: T1
+-- sentence: Every paid payment has a receipt.
+-- severity: critical
+-- cadence: 10s
+-- next: Issue the receipt.
+SELECT p.id AS payment_id, 'no receipt' AS detail FROM payments p WHERE ";
+
+/// Applies a plan for 12 payments, with a rule of the team that the rows matching `violated` violate.
+async fn apply_with_rule(violated: &str) -> (Ran, String) {
+    let rules = tempfile::tempdir().unwrap();
+    std::fs::write(
+        rules.path().join("receipt.sql"),
+        format!("{RECEIPT_RULE}{violated}"),
+    )
+    .unwrap();
+    let mut shop = incident(
+        12,
+        &format!("[rules]\nfolder = '{}'\n", rules.path().display()),
+    )
+    .await;
+    let operator = shop.operator("dana").await;
+    let (plan, _) = plan_all(&operator).await;
+    let ran = operator.run(&apply(&plan)).await;
+    let ended = "SELECT count(*)::text FROM payments WHERE amount >= 5000 AND status IN ('succeeded', 'failed')";
+    (ran, shop.text(ended).await)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_canary_that_violates_a_rule_stops_the_run() {
+    // Marking as failed has a canary of its own, after that of marking as paid.
+    for (violated, changed) in [
+        ("p.status = 'succeeded'", "1"),
+        ("p.status = 'failed'", "2"),
+    ] {
+        let (ran, ended) = apply_with_rule(violated).await;
+        assert_eq!((ran.code, ended.as_str()), (1, changed), "{ran:?}");
+        assert!(ran.said.contains("violates rule T1"), "{ran:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_violation_that_the_canary_did_not_cause_does_not_stop_the_run() {
+    let (ran, ended) = apply_with_rule("p.amount > 0").await;
+    assert_eq!((ran.code, ended.as_str()), (0, "12"), "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_live_charge_finishes_a_payment_in_staging_only_if_that_is_allowed() {
+    const FINISH: &str = "[schemas.service.finish]";
+    let schema = Schema::WithAttempt;
+    for allowed in ["test", "test_or_live"] {
+        let configuration = schema
+            .configuration()
+            .replace(FINISH, &format!("{FINISH}\nstaging_charges = '{allowed}'"));
+        let mut shop = Shop::with_configuration(schema, &configuration).await;
+        shop.provider.go_live();
+        shop.crash_after_charge().await;
+        let operator = shop.operator("dana").await;
+        if allowed == "test" {
+            operator
+                .propose()
+                .await
+                .assert_not_planned("refuse", "wrong mode");
+        } else {
+            let plan = operator.plan("adopt").await;
+            operator.apply(&plan).await.assert_result("done", 0);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_approved_plan_ends_the_double_charges_that_were_refunded() {
+    let mut shop = incident(4, "").await;
+    for nth in 0..4 {
+        shop.service
+            .post(&format!("k-retry-{nth}"), &purchase(nth))
+            .await
+            .unwrap();
+    }
+    (0..3).for_each(|nth| shop.provider.refund(&key(nth)));
+    let operator = shop.operator("dana").await;
+    let approver = shop.member("lee", "unstuck_approver").await;
+    let (plan, planned) = plan_all(&operator).await;
+    let steps = planned["steps"].as_array().unwrap().iter();
+    let steps: Vec<_> = steps.map(|one| one["step"].as_str().unwrap()).collect();
+    assert_eq!(steps, ["reverse", "reverse", "reverse", "refuse"]);
+
+    let failed = "SELECT count(*)::text FROM payments WHERE status = 'failed'";
+    assert_eq!(operator.run(&apply(&plan)).await.code, 1);
+    assert_eq!(shop.text(failed).await, "0");
+    let approved = approver.run(&["resume", "--approve", &plan, "--act"]).await;
+    assert_eq!(approved.code, 0, "{approved:?}");
+    let applied = operator.run(&apply(&plan)).await;
+    assert_eq!(applied.code, 0, "{applied:?}");
+    assert_eq!(shop.text(failed).await, "3");
 }

@@ -43,7 +43,9 @@ pub async fn work(job: &Job, database: &mut PgConnection) -> Result<Response, Di
                 json!({ "id": charge.id, "amount": charge.amount }),
             )
         }
-        ChargeStatus::Declined => ("failed", 402, json!({ "error": charge.failure_code })),
+        ChargeStatus::Declined | ChargeStatus::Refunded => {
+            ("failed", 402, json!({ "error": charge.failure_code }))
+        }
     };
     let body = demo::sql::literal(&body.to_string());
     let record = format!(

@@ -29,6 +29,7 @@ pub struct ChargeRequest {
 pub enum ChargeStatus {
     Succeeded,
     Declined,
+    Refunded,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -101,6 +102,14 @@ impl Provider {
             .filter(|charge| charge.amount == amount && charge.status == ChargeStatus::Succeeded)
             .map(|charge| charge.id.clone())
             .collect()
+    }
+
+    pub fn refund(&self, key: &str) {
+        let charges = &mut self.shared.account.lock().unwrap().charges;
+        let charge = charges
+            .iter_mut()
+            .find(|charge| charge.idempotency_key.ends_with(key));
+        charge.unwrap().status = ChargeStatus::Refunded;
     }
 
     pub fn count_requests(&self, key: &str) -> usize {

@@ -89,7 +89,17 @@ impl Group {
     }
 
     pub(super) fn is_expired(&self, now: Now) -> bool {
-        matches!(&self.job, Job::Finish { plan: Some(plan), .. } if plan.is_expired(now))
+        !self.awaits_approval()
+            && matches!(&self.job, Job::Finish { plan: Some(plan), .. } if plan.is_expired(now))
+    }
+
+    /// Whether the last run of this operator's plan has left requests for an approver.
+    fn awaits_approval(&self) -> bool {
+        !self.is_review()
+            && self
+                .results
+                .iter()
+                .any(|report| report.result.status == Status::AwaitingApproval)
     }
 
     fn counts(&self) -> BTreeMap<Status, usize> {
@@ -134,6 +144,11 @@ impl Group {
             }
             (Command::Row(RowCommand::Back), _) if steps.is_over() => {
                 Out::from(Effect::PollNow).closing()
+            }
+            // Planning a large group again can take longer than its approval lasts.
+            (Command::Guard(GuardCommand::Again), Phase::Result) if self.awaits_approval() => {
+                steps.go(Phase::Phrase);
+                Out::none()
             }
             (Command::Guard(GuardCommand::Again), _) => match &self.job {
                 Job::Finish { ids, .. } => {
@@ -225,6 +240,9 @@ impl Group {
             (Phase::Reason | Phase::Phrase, _) if steps.on_screen.can_be_answered(now) => {
                 match self.confirm(steps, world, now) {
                     Ok(task) => {
+                        self.results.clear();
+                        self.failure = None;
+                        steps.wish = Wish::GoOn;
                         steps.go(Phase::Acting);
                         return Effect::Group(steps.run, task).into();
                     }

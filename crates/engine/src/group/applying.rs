@@ -1,4 +1,4 @@
-//! Carries out a confirmed plan: a canary first, and then batches.
+//! Carries out a confirmed plan: a canary for each kind of step, and the others in batches.
 //!
 //! Each payment is read, looked up at the provider, planned again, changed under its own lock and
 //! read back. A payment that has changed is skipped. A result that contradicts the plan ends the run
@@ -18,6 +18,7 @@ use payments::evidence::LookupOutcome;
 use payments::ids::{LogId, PlanHash, RecordId};
 
 use super::BATCH;
+use super::canary::SatisfiedRules;
 use crate::clock;
 use crate::executor::EvidenceStorage;
 use crate::session::{Session, Stopped};
@@ -32,15 +33,6 @@ const STOPPED: &str = "An earlier step did not end as planned, so the run stoppe
 const PROVIDER_IS_DOWN: &str =
     "The provider did not answer about any payment of a batch, so the run stopped.";
 
-/// The progress of a run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
-    /// No change has been verified yet, so the next one is sent alone.
-    Canary,
-    Batches,
-    Halted(&'static str),
-}
-
 pub struct Applying<'a> {
     session: &'a Session,
     plan: &'a Confirmed,
@@ -48,7 +40,10 @@ pub struct Applying<'a> {
     rest: &'a [SavedStep],
     /// The steps that earlier runs carried out.
     applied: BTreeSet<PlanHash>,
-    stage: Stage,
+    /// The kinds of step, such as `adopt`, whose canary was verified. Each kind writes other rows.
+    verified: BTreeSet<&'a str>,
+    /// The reason why the run has stopped.
+    halted: Option<&'static str>,
 }
 
 /// A step of the current batch, and its result once it has one.
@@ -65,26 +60,25 @@ impl<'a> Applying<'a> {
             plan,
             rest: plan.steps(),
             applied,
-            stage: Stage::Canary,
+            verified: BTreeSet::new(),
+            halted: None,
         })
     }
 
     /// Ends the run. The next batch reports all remaining steps as not attempted.
     pub fn halt(&mut self, why: &'static str) {
-        if !matches!(self.stage, Stage::Halted(_)) {
-            self.stage = Stage::Halted(why);
-        }
+        self.halted.get_or_insert(why);
     }
 
     /// Carries out the next steps and returns their results, or `None` if none were left.
     pub async fn next_batch(&mut self) -> Option<Vec<StepReport>> {
         let first = self.rest.first()?;
-        let size = match self.stage {
-            Stage::Halted(_) => self.rest.len(),
+        let size = match self.halted {
+            Some(_) => self.rest.len(),
             // A command can take long, and the look-ups of a batch would grow old meanwhile.
-            _ if promised_command(&first.promises).is_some() => 1,
-            Stage::Canary if self.rest.len() == self.plan.steps().len() => FIRST_BATCH,
-            Stage::Canary | Stage::Batches => BATCH,
+            None if promised_command(&first.promises).is_some() => 1,
+            None if self.rest.len() == self.plan.steps().len() => FIRST_BATCH,
+            None => BATCH,
         };
         let (steps, rest) = self.rest.split_at(size.min(self.rest.len()));
         self.rest = rest;
@@ -92,7 +86,7 @@ impl<'a> Applying<'a> {
             .iter()
             .map(|step| Slot { step, result: None })
             .collect();
-        if !matches!(self.stage, Stage::Halted(_)) {
+        if self.halted.is_none() {
             Box::pin(self.run(&mut slots)).await;
         }
         if slots
@@ -102,11 +96,7 @@ impl<'a> Applying<'a> {
         {
             self.halt(STOPPED);
         }
-        let why = if let Stage::Halted(why) = self.stage {
-            why
-        } else {
-            STOPPED
-        };
+        let why = self.halted.unwrap_or(STOPPED);
         let report = |Slot { step, result }: Slot<'_>| StepReport {
             id: step.id.clone(),
             step: step.step.clone(),
@@ -220,25 +210,44 @@ impl<'a> Applying<'a> {
         let mut together = Vec::new();
         for (slot, armed) in changes {
             let is_plain = promised_command(&slot.step.promises).is_none();
-            match self.stage {
-                Stage::Halted(_) => return,
-                Stage::Batches if is_plain => {
+            match self.halted {
+                Some(_) => break,
+                None if is_plain && self.verified.contains(slot.step.step.as_str()) => {
                     slots.push(slot);
                     together.push(armed);
                 }
-                Stage::Canary | Stage::Batches => {
-                    let result = Box::pin(self.change_alone(slot.step, armed)).await;
+                None => {
+                    // The team's command may write its rows in several steps, so the rules cannot judge it at once.
+                    let result = if is_plain && self.plan.steps().len() > 1 {
+                        Box::pin(self.change_canary(slot.step, armed)).await
+                    } else {
+                        Box::pin(self.change_alone(slot.step, armed)).await
+                    };
                     if result.status.stops_the_run() {
                         self.halt(STOPPED);
                     } else if result.status != Status::Skipped {
-                        self.stage = Stage::Batches;
+                        self.verified.insert(&slot.step.step);
                     }
                     slot.result = Some(result);
                 }
             }
         }
+        if self.halted.is_some() {
+            return;
+        }
         let outcomes = self.session.store.act_on_many(together).await;
         self.verify(slots, outcomes, completion).await;
+    }
+
+    /// Makes one change, and checks that it violates no rule that the record satisfied before.
+    async fn change_canary(&self, step: &SavedStep, armed: Armed) -> StepResult {
+        let satisfied = SatisfiedRules::read(self.session, &step.id).await;
+        let result = Box::pin(self.change_alone(step, armed)).await;
+        if result.status != Status::Done {
+            return result;
+        }
+        let violation = satisfied.new_violation(self.session, &step.id).await;
+        violation.map_or(result, |why| StepResult::new(Status::Contradicted, why))
     }
 
     /// Makes one change after one more check with the provider, and reads it back.

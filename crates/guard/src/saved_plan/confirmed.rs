@@ -4,7 +4,7 @@ use super::summary::total;
 use super::{Origin, PlanId, SavedPlan, SavedStep};
 use crate::action::Request;
 use crate::approval::{ApprovalAction, ApprovalProgress, ApprovalRequest, ApprovalState};
-use crate::plan::{Armed, EXPIRED, Phrase, Refused, Words, draw, letters};
+use crate::plan::{Armed, Phrase, Refused, Words, draw, letters};
 use crate::record_facts::RecordFacts;
 use payments::policy::{Context, Policy};
 use payments::time::{self, Instant, Now};
@@ -89,16 +89,14 @@ impl SavedPlan {
         })
     }
 
-    /// Confirms a plan that this process has just made, and that is on the screen.
+    /// Confirms a plan that this process has made, and that is on the screen. Its expiry applies
+    /// to each step, as with [`Self::confirm_by_id`].
     pub fn confirm_by_phrase(
         self,
         words: Words,
         context: &Context,
         now: Now,
     ) -> Result<Confirmed, Refused> {
-        if self.is_expired(now) {
-            return Err(Refused::new(EXPIRED, PLAN_AGAIN));
-        }
         if !self.phrase(context).is(&words.phrase) {
             return Err(Refused::new(
                 "The confirmation phrase does not match.",

@@ -103,12 +103,12 @@ impl Proposal {
                 (
                     "wait",
                     format!(
-                        "{why} Run resume again after {again}. A look-up is stored only with \
+                        "{why} Plan again after {again}. A look-up is stored only with \
                      --act."
                     ),
                 )
             }
-            Step::LookUpFirst { why } => ("wait", format!("{why} Run resume again.")),
+            Step::LookUpFirst { why } => ("wait", format!("{why} Plan again.")),
             Step::Refuse(_)
             | Step::Adopt { .. }
             | Step::FinishAsFailed { .. }
@@ -158,7 +158,7 @@ impl Proposal {
         let promises: Vec<String> = plan.promises().iter().map(PlanLine::asked).collect();
         let batch = if matches!(change, Change::Adopt { .. }) {
             Batch::Adopt
-        } else if matches!(change, Change::Fail { .. }) {
+        } else if change.can_be_batched() {
             Batch::Fail
         } else {
             Batch::Alone
@@ -197,7 +197,7 @@ impl Proposal {
     }
 }
 
-/// Takes out of the plan what must not be done in bulk: every step but `adopt` and `fail`, adopts that share an
+/// Takes out of the plan what must not be done in bulk: every step but `adopt`, `fail` and `reverse`, adopts that share an
 /// order, and steps that share a charge.
 pub fn restrict_to_batch(proposals: &mut [Proposal]) {
     let mut orders: BTreeMap<OrderId, usize> = BTreeMap::new();
@@ -223,7 +223,7 @@ pub fn restrict_to_batch(proposals: &mut [Proposal]) {
         } else if let Some(charge) = shared_charge {
             proposal.refuse(&format!("Another record also uses charge {charge}."));
         } else if proposal.batch == Batch::Alone && proposal.planned.take().is_some() {
-            "A plan for many payments only marks them as paid or as failed. Plan this step separately with \
+            "A plan for many payments only marks them as paid, failed or reversed. Plan this step separately with \
              unstuck resume SCOPE KEY"
                 .clone_into(&mut proposal.why);
         }

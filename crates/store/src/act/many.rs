@@ -3,7 +3,6 @@
 //! Each record gets the same log rows, locks and checks as when it is sent alone, in transactions
 //! of its own. Only the messages are shared.
 
-use guard::action::Change;
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
 use guard::plan::{Armed, Command};
@@ -28,12 +27,11 @@ struct LookUp<'a> {
 }
 
 impl PgStore {
-    /// Marks payments as paid or as failed, and returns the outcomes in the same order.
+    /// Marks payments as paid, failed or reversed, and returns the outcomes in the same order.
     pub async fn act_on_many(&self, all: Vec<Armed>) -> Vec<Outcome> {
-        let is_allowed =
-            |armed: &Armed| matches!(armed.change(), Change::Adopt { .. } | Change::Fail { .. });
-        if !all.iter().all(is_allowed) {
-            let why = "A batch can only mark payments as paid or as failed. Nothing was sent.";
+        if !all.iter().all(|armed| armed.change().can_be_batched()) {
+            let why =
+                "A batch can only mark payments as paid, failed or reversed. Nothing was sent.";
             return vec![
                 Outcome::Refused {
                     why: why.to_owned()

@@ -149,9 +149,9 @@ impl Group {
             ),
         }];
         lines.extend(self.tally());
-        let next = if counts.contains_key(&Status::AwaitingApproval) && !self.is_review() {
+        let next = if self.awaits_approval() {
             Some(
-                "An approver finds the plan on tab 8. When it is approved, press n here or F on tab 1.",
+                "An approver finds the plan on tab 8. When it is approved, press n here to carry it out.",
             )
         } else if counts.contains_key(&Status::Approved) {
             Some("The plan's author can now carry it out.")
@@ -299,7 +299,7 @@ fn plan_page(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line> {
             ),
             row(
                 "THE FIRST (CANARY)",
-                "runs alone; the others follow in batches",
+                "runs alone and is checked against the rules",
             ),
             row(
                 "THE RUN STOPS ON",

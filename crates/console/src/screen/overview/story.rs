@@ -469,7 +469,8 @@ impl Story {
                 RuleState::Holds { .. } | RuleState::Off { .. } => {}
             }
         }
-        if agrees && split.shares.contains_key(&Standing::Charged) {
+        let charged = [Standing::Charged, Standing::ChargedAgain];
+        if agrees && charged.iter().any(|one| split.shares.contains_key(one)) {
             self.push(
                 Line::plain("   apart from the open payments above, the charges match"),
                 None,

@@ -32,9 +32,12 @@ impl Story {
             .fold(2, usize::max);
         for (standing, share) in &split.shares {
             let role = match standing {
-                Standing::Charged => Role::Critical,
+                Standing::ChargedAgain | Standing::Charged => Role::Critical,
                 Standing::NotKnown => Role::Unknown,
-                Standing::Declined | Standing::Abandoned | Standing::NoCharge => Role::Normal,
+                Standing::Refunded
+                | Standing::Declined
+                | Standing::Abandoned
+                | Standing::NoCharge => Role::Normal,
             };
             let line = Line::new(Role::Heading, format!("{:>digits$} ", share.count))
                 .and(role, format!("{:<24}", standing.label()))
@@ -58,6 +61,11 @@ impl Story {
         }
         let line = if split.finishable > 0 {
             finish(world, split.finishable, waiting)
+        } else if split.unasked > 0 && snapshot.survey.is_some() {
+            Line::new(Role::Key, "Enter").then(format!(
+                "  list the payments while unstuck asks {}",
+                provider_name(world)
+            ))
         } else if split.unasked > 0 {
             ask(world, snapshot, waiting)
         } else {
