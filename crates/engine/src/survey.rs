@@ -168,12 +168,8 @@ impl Surveyor {
                 OPEN_WAIT
             };
             let wait = Seconds(age.0 / 10).clamp(least, LONGEST_WAIT);
-            // Only the first look-up is repeated early, because some declines never become final.
-            let settles_at = result
-                .settles_at
-                .filter(|_| !self.known.contains_key(&target.id));
-            let due = settles_at.into_iter().fold(wait.after(now), Instant::min);
-            self.known.insert(target.id.clone(), (result, due));
+            self.known
+                .insert(target.id.clone(), (result, wait.after(now)));
         }
         let all = self.known.values().map(|(result, _)| result.clone());
         self.published
@@ -190,6 +186,5 @@ fn not_known(target: &Target, at: Instant) -> Surveyed {
         standing: Standing::NotKnown,
         next: "lookup".to_owned(),
         is_finishable: false,
-        settles_at: None,
     }
 }

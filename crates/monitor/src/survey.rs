@@ -112,8 +112,6 @@ pub struct Surveyed {
     pub next: String,
     /// Whether a plan for many payments can finish it.
     pub is_finishable: bool,
-    /// The time from which a declined payment may be marked as failed, if it has to wait for that.
-    pub settles_at: Option<Instant>,
 }
 
 impl Surveyed {
@@ -125,20 +123,11 @@ impl Surveyed {
             step,
             Step::Adopt { .. } | Step::FinishAsFailed { .. } | Step::FinishAsReversed { .. }
         );
-        let standing = Standing::of(facts)?;
-        let settles_at = if let Step::Wait { look_again, .. } = step
-            && standing == Standing::Declined
-        {
-            Some(look_again)
-        } else {
-            None
-        };
         Some(Self {
-            settles_at,
             id: record.id.clone(),
             version: record.version.clone(),
             at: facts.newest_evidence()?.started_at,
-            standing,
+            standing: Standing::of(facts)?,
             next: next_word(&step).to_owned(),
             is_finishable: is_final && facts.handed_back().is_none(),
         })
