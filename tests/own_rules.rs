@@ -244,3 +244,19 @@ async fn a_rule_that_is_switched_off_is_shown_as_off_and_raises_no_alarm() {
     let doctor = run(&off, &["doctor"]);
     assert_prints(&doctor, "I1: listed under `off` in [rules], unstuck.toml:3");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn hundreds_of_violations_are_all_counted() {
+    let _log = LogGuard::over(shared().await);
+    let (database, address) = shop().await;
+    let paid_twice = "INSERT INTO payments
+        SELECT g, 'twice-' || g / 2, 1000, 'EUR', 'paid', now() - interval '1 hour' FROM generate_series(100, 999) g";
+    run_sql(&database, paid_twice).await;
+    let own = rule("T1", "SELECT id AS payment_id FROM payments");
+    let place = configured(FOLDER, &[("all.sql", &own)]).with("UNSTUCK_DATABASE_URL", &address);
+
+    let check = place.run(&["check", "--audit", "--json"]);
+    assert_prints(&check, "450 orders");
+    assert_prints(&check, "EUR 4,500.00");
+    assert_prints(&check, "903 rows");
+}

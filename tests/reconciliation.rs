@@ -91,7 +91,7 @@ fn what_is_not_known_is_never_zero() {
     assert!(!row.contains("settlement break"), "{row}");
     let unstated = at_six(with(Reconciliation {
         reports: matching().reports.split_off(1),
-        breaks: vec![],
+        ..Reconciliation::default()
     }));
     shows(&unstated, "the report states no total");
     shows(&unstated, "ok No breaks.");
@@ -352,4 +352,13 @@ fn a_recording_from_before_reports_were_asked_for_still_plays() {
 
 fn settlement(console: &Console) -> &console::screen::reconciliation::State {
     console.screen(ScreenId::SETTLEMENT)
+}
+
+#[test]
+fn a_truncated_list_is_counted_as_a_lower_bound() {
+    let console = at_six(with(Reconciliation {
+        is_truncated: true,
+        ..breaks()
+    }));
+    shows(&console, "4+ breaks");
 }

@@ -25,4 +25,4 @@ SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.provider_ref AS ref, p.
 FROM paid p
 WHERE p.nth = p.n
 ORDER BY p.changed_at DESC, p.order_id
-LIMIT 200
+LIMIT 10000

@@ -78,4 +78,4 @@ FROM (
   FROM paid p
 ) b
 ORDER BY b.at DESC, b.scope, b.key, b.payment_id
-LIMIT 200
+LIMIT 10000

@@ -30,4 +30,4 @@ SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.provider_ref AS ref, p.
 FROM claims p
 WHERE p.n > 1 AND p.nth = 1
 ORDER BY p.changed_at DESC, p.provider, p.provider_ref
-LIMIT 200
+LIMIT 10000

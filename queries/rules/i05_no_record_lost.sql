@@ -67,4 +67,4 @@ WHERE p.created_at > (SELECT now() - interval '1 second' * ($3::jsonb ->> 'reten
   AND p.created_at <= (SELECT now() - interval '1 second' * coalesce(($3::jsonb ->> 'grace_s')::bigint, 0))
   AND p.needs_record AND (k.key IS NULL OR again.at IS NOT NULL)
 ORDER BY p.changed_at DESC, p.id
-LIMIT 200
+LIMIT 10000

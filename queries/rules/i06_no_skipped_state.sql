@@ -51,4 +51,4 @@ WHERE t.at_raw > {$1 as transitions.at} AND t.at_raw <= {$2 as transitions.at}
     OR (before.to_status IS NOT NULL AND before.to_status IS DISTINCT FROM t.from_status)
   )
 ORDER BY t.at DESC, t.place DESC
-LIMIT 200
+LIMIT 10000

@@ -49,4 +49,4 @@ WHERE a.started_at_raw > {$1 as attempts.started_at} AND a.started_at_raw <= {$2
     FROM provider_calls c WHERE c.at_raw > {$1 as provider_calls.at} AND c.at_raw <= {($2::timestamptz + interval '10 minutes') as provider_calls.at})
   AND a.lease_until - a.started_at < interval '1 millisecond' * coalesce(used.timeout_ms, ($3::jsonb ->> 'provider_timeout_s')::bigint * 1000)
 ORDER BY a.started_at DESC, a.id_raw DESC
-LIMIT 200
+LIMIT 10000

@@ -28,4 +28,4 @@ LEFT JOIN near_payments p ON p.id_raw = {r.answered_payment as payments.id}
 WHERE r.at_raw > {$1 as api_requests.at} AND r.at_raw <= {$2 as api_requests.at}
   AND (r.answered_scope <> r.scope OR (p.has_record AND p.scope <> r.scope))
 ORDER BY r.at DESC, r.id DESC
-LIMIT 200
+LIMIT 10000

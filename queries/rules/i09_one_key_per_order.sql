@@ -73,4 +73,4 @@ LEFT JOIN LATERAL (
 ) pay ON true
 WHERE i.at - i.at_before <= interval '1 second' * ($3::jsonb ->> 'retry_window_s')::bigint
 ORDER BY i.at DESC, i.order_id, i.scope, i.key
-LIMIT 200
+LIMIT 10000

@@ -30,7 +30,7 @@ late AS (
   FROM outbox b
   WHERE b.is_unsent AND b.created_at_raw < {($3::jsonb ->> 'outbox_limit_s') seconds before outbox.created_at}
   ORDER BY b.created_at_raw
-  LIMIT 200
+  LIMIT 10000
 )
 -- if distributed
 , near_payments AS MATERIALIZED (
@@ -49,4 +49,4 @@ FROM (
   LEFT JOIN near_payments p ON p.id_raw = {l.payment_id as payments.id}
 ) f
 ORDER BY f.at, f.payment_id, f.detail
-LIMIT 200
+LIMIT 10000

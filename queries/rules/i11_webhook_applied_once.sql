@@ -43,4 +43,4 @@ LEFT JOIN LATERAL (
   LIMIT 1
 ) p ON true
 ORDER BY t.at DESC, t.provider, t.event_id
-LIMIT 200
+LIMIT 10000

@@ -69,4 +69,4 @@ WHERE s.type = 'charge' AND s.imported_at_raw > {$1 as settlement_lines.imported
   AND (ours.n <> 1 OR charged.amount > first_of.amount OR upper(first_of.currency) <> upper(s.currency)
     OR (first_of.status = 'failed' AND charged.returned < charged.amount))
 ORDER BY s.at DESC, s.place DESC
-LIMIT 200
+LIMIT 10000

@@ -54,4 +54,4 @@ LEFT JOIN LATERAL (
 WHERE (t.undone IS NOT NULL AND t.at > $1::timestamptz AND t.at <= $2::timestamptz)
   OR (t.undone IS NULL AND t.waiting IS NOT NULL AND t.at < now() - interval '1 second' * ($3::jsonb ->> 'saga_limit_s')::bigint)
 ORDER BY t.at DESC, t.saga_id
-LIMIT 200
+LIMIT 10000

@@ -36,4 +36,4 @@ FROM near_payments p
 {timed_out_call}
 WHERE p.is_failed AND p.provider_ref IS NULL AND {$1 touched payments.changed_at}
 ORDER BY p.changed_at DESC, p.id
-LIMIT 200
+LIMIT 10000

@@ -21,4 +21,4 @@ WHERE r.status = 422 AND r.is_replayed IS NOT TRUE
     AND r.at_raw > {$1 as api_requests.at} AND r.at_raw <= {$2 as api_requests.at}
 GROUP BY r.scope, r.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency
 ORDER BY max(r.at) DESC, r.scope, r.key, p.id
-LIMIT 200
+LIMIT 10000

@@ -51,4 +51,4 @@ WITH odd AS (
 SELECT o.scope, o.key, o.order_id, o.payment_id, NULL::text AS ref, o.amount, o.currency, o.at, o.detail
 FROM odd o
 ORDER BY o.at DESC, o.scope, o.key, o.payment_id
-LIMIT 200
+LIMIT 10000

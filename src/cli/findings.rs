@@ -67,6 +67,10 @@ impl Compared {
 
     /// Returns why there may be more findings than are listed.
     fn doubt(&self) -> Option<String> {
+        let settlement = self.snapshot.reconciliation.value();
+        if settlement.is_some_and(|all| all.is_truncated) {
+            return Some("only the oldest settlement breaks were read".to_owned());
+        }
         if self.snapshot.live.is_empty() {
             return Some("no provider is configured. Add [providers.NAME]".to_owned());
         }

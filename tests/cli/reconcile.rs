@@ -178,3 +178,17 @@ async fn a_withdrawn_report_counts_nowhere_and_nothing_is_removed() {
     );
     assert_eq!(withdraw(hash, &["--act", "--name", "bank"]).code, 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hundreds_of_breaks_are_all_counted() {
+    let (_ground, place) = shop().await;
+    let orphans: Vec<_> = (0..350)
+        .map(|n| format!("other_{n},charge,1.00,EUR,2020-11-17 09:30:00,T-{n}\n"))
+        .collect();
+    load(&place, "a.csv", &[REPORT, &orphans.concat()].concat());
+    let check = place.run(&["check", "--json"]);
+    assert!(
+        check.said.contains("350 settlement breaks are open"),
+        "{check:?}"
+    );
+}

@@ -102,7 +102,7 @@ const GROUPS: &[(&str, &[Limit])] = &[
                 "MOST_ROWS",
             ),
             (
-                "Violations that are read for one rule. More are shown as `200+`.",
+                "Violations that are read for one rule. More are shown as `10000+`.",
                 Count,
                 "crates/payments/src/rule.rs",
                 "MOST_BREACHES",

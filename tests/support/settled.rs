@@ -35,7 +35,7 @@ pub fn matching() -> Reconciliation {
     first.stated = Some(of(120_632_734));
     Reconciliation {
         reports: vec![first, second],
-        breaks: vec![],
+        ..Reconciliation::default()
     }
 }
 

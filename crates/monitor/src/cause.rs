@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::alarm::decided;
 use crate::snapshot::{ChangeEvent, Signal, Snapshot};
-use payments::ids::RecordId;
+use payments::ids::{Key, RecordId, Scope};
 use payments::money::Count;
 use payments::money::Totals;
 use payments::payment::PaymentStatus;
@@ -163,6 +163,9 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
     let mut by_reason: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
     let exit_events: Vec<_> = exit_events(snapshot).collect();
     let decided = decided::operations(snapshot);
+    let short_leases = short_leases(snapshot)
+        .filter_map(|breach| breach.scope.as_ref().zip(breach.key.as_ref()))
+        .collect();
     for record in waiting {
         if decided.contains(&record.id) {
             by_reason
@@ -176,7 +179,7 @@ pub fn groups(snapshot: &Snapshot, waiting: &[&Record]) -> Vec<Group> {
             .copied()
             .find(|change| is_exit_of_holder(change, record));
         by_reason
-            .entry(cause_of(record, ended, waiting, snapshot))
+            .entry(cause_of(record, ended, waiting, &short_leases, snapshot))
             .or_default()
             .push(record);
     }
@@ -270,6 +273,7 @@ fn cause_of(
     record: &Record,
     ended: Option<&ChangeEvent>,
     all: &[&Record],
+    short_leases: &HashSet<(&Scope, &Key)>,
     snapshot: &Snapshot,
 ) -> String {
     let is_old = |record: &Record| DAY.after(record.created_at) < snapshot.db_now;
@@ -285,9 +289,7 @@ fn cause_of(
     let alike = all
         .iter()
         .filter(|other| other.provider == record.provider && !is_old(other));
-    let has_short_lease = short_leases(snapshot).any(|breach| {
-        breach.scope.as_ref().zip(breach.key.as_ref()) == Some((&record.id.scope, &record.id.key))
-    });
+    let has_short_lease = short_leases.contains(&(&record.id.scope, &record.id.key));
     match (ended, &record.provider) {
         (Some(change), Some(provider)) if was_called => {
             format!("{}, after calling {provider}", change.what)

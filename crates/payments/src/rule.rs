@@ -9,7 +9,7 @@ use super::time::{Instant, Seconds};
 
 /// The maximum number of violations that are read for one rule, as limited by its query. There may
 /// be more.
-pub const MOST_BREACHES: usize = 200;
+pub const MOST_BREACHES: usize = 10_000;
 
 #[derive(
     Debug,
@@ -138,7 +138,7 @@ impl RuleReport {
         }
     }
 
-    /// Returns the number of violations that were read, such as `3` or `200+`. Only a query stops at
+    /// Returns the number of violations that were read, such as `3` or `10000+`. Only a query stops at
     /// that limit; the findings of live reconciliation are complete.
     pub fn count(&self) -> String {
         match self.breaches().len() {

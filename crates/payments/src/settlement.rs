@@ -106,4 +106,15 @@ pub struct Report {
 pub struct Reconciliation {
     pub reports: Vec<Report>,
     pub breaks: Vec<Break>,
+    /// Whether the query reached its row limit, so that more breaks may be open.
+    #[serde(default)]
+    pub is_truncated: bool,
+}
+
+impl Reconciliation {
+    /// Formats the number of open breaks, such as `3`, or `10000+` if there may be more.
+    pub fn count(&self) -> String {
+        let more = if self.is_truncated { "+" } else { "" };
+        format!("{}{more}", self.breaks.len())
+    }
 }

@@ -9,6 +9,7 @@ pub(super) mod doubt;
 mod lists;
 pub(super) mod rates;
 pub(super) mod rules;
+mod settlement;
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -24,13 +25,11 @@ use super::{clock, locked, rows};
 use guard::approval::MOST_DECISIONS;
 use monitor::backlog::MOST_ROWS;
 use monitor::snapshot::{Attention, Cost, Snapshot};
-use monitor::store_error::StoreError;
 
 use counts::{CountQuery, Counts};
 use lists::{ListQuery, Lists};
 use payments::ids::ProviderName;
 use payments::live::OpenPayments;
-use payments::settlement::Reconciliation;
 use payments::time::Seconds;
 use rates::RatesBook;
 use rules::RuleBook;
@@ -70,6 +69,7 @@ pub(super) struct PollState {
     slow: Option<(Instant, Snapshot)>,
     counts: Option<Counts>,
     lists: Option<Lists>,
+    breaks: Option<settlement::LongResult>,
 }
 
 /// What polls and the work beside them share.
@@ -159,6 +159,7 @@ pub(super) async fn poll(
     if std::mem::take(&mut locked(books).has_written) {
         state.slow = None;
         state.counts = None;
+        state.breaks = None;
         state.lists.iter_mut().for_each(Lists::expire);
     }
     let spent_before = asking.reading.spent;
@@ -220,7 +221,10 @@ pub(super) async fn poll(
     let rates = asking.answer(rates);
     let (due, slow) = match kept_slow {
         Some(known) => known,
-        None => (clock() + SLOW, slow_queries.read(asking).await),
+        None => (
+            clock() + SLOW,
+            slow_queries.read(asking, options, state).await,
+        ),
     };
     state.slow = Some((due, slow.clone()));
     rules::windows(&options.policy.rules, asking, books).await;
@@ -252,20 +256,6 @@ pub(super) async fn poll(
         cost,
         ..slow
     }
-}
-
-/// The reports and what is open of them: known together or not at all.
-async fn reconciliation(
-    asking: &mut Asking<'_>,
-    page: &[Given],
-) -> Result<Reconciliation, StoreError> {
-    let reports = asking.ask(Question::Reports, page).await?;
-    let breaks = if reports.is_empty() {
-        Vec::new()
-    } else {
-        asking.ask(Question::Breaks, page).await?
-    };
-    Ok(Reconciliation { reports, breaks })
 }
 
 /// The parameters of the panels that are read less often.
@@ -315,9 +305,14 @@ impl SlowQueries {
             .collect()
     }
 
-    async fn read(&self, asking: &mut Asking<'_>) -> Snapshot {
+    async fn read(
+        &self,
+        asking: &mut Asking<'_>,
+        options: &StoreOptions,
+        state: &mut PollState,
+    ) -> Snapshot {
         let recoverer = asking.ask(Question::Recoverer, &[]).await.and_then(only);
-        let reconciliation = reconciliation(asking, &self.page).await;
+        let reconciliation = settlement::read(asking, options, &mut state.breaks).await;
         let guesses = asking.bound.schema.mapping.guesses();
         Snapshot {
             recoverer: asking.answer(recoverer),

@@ -34,7 +34,7 @@ pub(super) const METRICS: [(&str, &str); 5] = [
     ),
     (
         "settlement_mismatches",
-        "The number of open breaks in the loaded settlement reports. Counting stops at 200.",
+        "The number of open breaks in the loaded settlement reports. Counting stops at 10,000, or earlier if the query is slow.",
     ),
 ];
 

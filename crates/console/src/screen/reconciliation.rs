@@ -105,12 +105,8 @@ impl Screen for State {
             Some((Answer::Known { value, .. }, _)) if value.reports.is_empty() => {
                 (String::new(), Role::Normal)
             }
-            Some((Answer::Known { value, .. }, Some((1.., _)))) => {
-                (value.breaks.len().to_string(), Role::Caution)
-            }
-            Some((Answer::Known { value, .. }, _)) => {
-                (value.breaks.len().to_string(), Role::Normal)
-            }
+            Some((Answer::Known { value, .. }, Some((1.., _)))) => (value.count(), Role::Caution),
+            Some((Answer::Known { value, .. }, _)) => (value.count(), Role::Normal),
             Some((Answer::Off { .. }, _)) => ("-".into(), Role::Dim),
             Some((Answer::NotKnown { .. }, _)) | None => ("?".into(), Role::Unknown),
         }

@@ -10,7 +10,8 @@ const KEY: &str = "settlement";
 /// Returns the alarm for open settlement breaks, if there are any. It is critical if a charge has
 /// no payment row, and otherwise a caution, because timing or fees can explain other breaks.
 pub(super) fn alarm(snapshot: &Snapshot) -> Option<Alarm> {
-    let open = &snapshot.reconciliation.value()?.breaks;
+    let all = snapshot.reconciliation.value()?;
+    let open = &all.breaks;
     let since = open
         .iter()
         .map(|one| one.at.unwrap_or(one.first_seen))
@@ -23,7 +24,7 @@ pub(super) fn alarm(snapshot: &Snapshot) -> Option<Alarm> {
     };
     let what = match open.len() {
         1 => "1 settlement break is open".to_owned(),
-        several => format!("{several} settlement breaks are open"),
+        _ => format!("{} settlement breaks are open", all.count()),
     };
     let next = "See tab 6. Correct the payment, or acknowledge the break with :acknowledge.";
     let money = |one: &Break| one.theirs.clone().or_else(|| one.ours.clone());

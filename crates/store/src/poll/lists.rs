@@ -31,7 +31,7 @@ pub(super) const LONGEST_REUSE: Duration = Duration::from_mins(3);
 const LONG_LISTS_REST: u32 = 50;
 
 /// The lists may take this fraction of the time of a poll.
-const SHARE_OF_POLL: u32 = 3;
+pub(super) const SHARE_OF_POLL: u32 = 3;
 
 /// The lists as they were last read.
 #[derive(Clone)]
@@ -151,7 +151,7 @@ impl ListQuery {
 }
 
 /// Returns the number of rows that can be read in `allowed`, if `page` rows took `took`.
-fn grown(page: i64, took: Duration, allowed: Duration) -> i64 {
+pub(super) fn grown(page: i64, took: Duration, allowed: Duration) -> i64 {
     let factor = allowed.as_micros() / took.as_micros().max(1);
     page.saturating_mul(i64::try_from(factor).unwrap_or(i64::MAX).max(1))
 }

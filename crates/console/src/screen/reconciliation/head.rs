@@ -97,8 +97,12 @@ fn breaks_line(all: &Reconciliation, at: Instant) -> Line {
     } else {
         ("  ", Role::Normal)
     };
-    let count = all.breaks.len();
-    let noun = if count == 1 { "break" } else { "breaks" };
+    let count = all.count();
+    let noun = if all.breaks.len() == 1 {
+        "break"
+    } else {
+        "breaks"
+    };
     Line::new(role, format!("{sign} {count} {noun}")).then(format!(
         " · {} · oldest {} · {share}",
         in_question(all.breaks.iter()),

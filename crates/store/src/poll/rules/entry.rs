@@ -1,5 +1,7 @@
 //! The state of one rule: the rows that were checked, and the violations found.
 
+use std::collections::HashSet;
+use std::hash::Hash;
 use std::time::Duration;
 
 use chrono::DateTime;
@@ -62,13 +64,18 @@ struct Seen {
     at: Instant,
 }
 
-/// What makes two sightings the same breach: a detail such as "for 12 s" changes with every look.
-fn same(a: &Breach, b: &Breach) -> bool {
-    let ids = (&a.scope, &a.key, &a.order, &a.payment, &a.reference);
+/// Identifies a violation across checks. A detail such as "for 12 s" changes with every check.
+fn identity(breach: &Breach) -> impl Eq + Hash {
+    let ids = (
+        &breach.scope,
+        &breach.key,
+        &breach.order,
+        &breach.payment,
+        &breach.reference,
+    );
     // A team's own rule may return no id at all. Only the detail tells its rows apart.
     let has_id = ids != (&None, &None, &None, &None, &None);
-    ids == (&b.scope, &b.key, &b.order, &b.payment, &b.reference)
-        && (has_id || a.detail == b.detail)
+    (ids, (!has_id).then_some(&breach.detail))
 }
 
 #[derive(Default)]
@@ -130,7 +137,7 @@ impl Entry {
                     self.back_to = Some(stretch.since);
                 }
                 self.read_to = Some(stretch.until);
-                self.answered(stretch, found, now);
+                self.answered(stretch, &found, now);
             }
             Err(why) => {
                 // It only grows with each try. Slices have more time, and a budget.
@@ -219,7 +226,7 @@ impl Entry {
             }
         };
         self.slice_failed = None;
-        self.answered(stretch, found, now);
+        self.answered(stretch, &found, now);
         if slice == Slice::Again(stretch) {
             return;
         }
@@ -234,24 +241,37 @@ impl Entry {
     }
 
     /// Takes an answer: what the stretch showed before and does not show now is repaired.
-    fn answered(&mut self, stretch: Stretch, found: Vec<Breach>, now: Instant) {
+    fn answered(&mut self, stretch: Stretch, found: &[Breach], now: Instant) {
         if found.len() < MOST_BREACHES {
             self.seen.retain(|seen| !stretch.contains(seen.stretch));
         }
-        for breach in found {
-            self.seen.retain(|seen| !same(&seen.breach, &breach));
-            self.seen.push(Seen {
-                breach,
-                stretch,
-                at: now,
-            });
-        }
+        self.merge(stretch, found, now);
         let excess = self.seen.len().saturating_sub(MOST_BREACHES);
         self.seen.drain(..excess);
         let earliest = self.seen.iter().filter_map(|seen| seen.breach.at).min();
         let known = self.since.unwrap_or(now);
         self.since =
             (!self.seen.is_empty()).then(|| earliest.map_or(known, |earliest| earliest.min(known)));
+    }
+
+    /// Adds the violations. Each replaces any earlier one with the same identity.
+    fn merge(&mut self, stretch: Stretch, found: &[Breach], at: Instant) {
+        if found.is_empty() {
+            return;
+        }
+        self.seen.extend(found.iter().cloned().map(|breach| Seen {
+            breach,
+            stretch,
+            at,
+        }));
+        let mut is_latest: Vec<bool> = {
+            let mut identities = HashSet::new();
+            let newest_first = self.seen.iter().rev();
+            newest_first
+                .map(|seen| identities.insert(identity(&seen.breach)))
+                .collect()
+        };
+        self.seen.retain(|_| is_latest.pop() == Some(true));
     }
 
     pub(super) fn state(&self) -> RuleState {
@@ -453,6 +473,18 @@ mod tests {
             entry.next_slice(EVERY, at(140)),
             Some(Slice::Further(stretch(20, 80)))
         );
+    }
+
+    #[test]
+    fn a_violation_that_is_found_again_counts_once() {
+        let mut entry = Entry::default();
+        entry.window(stretch(0, 10), Ok(["a", "b"].map(breach).into()), at(10));
+        entry.window(
+            stretch(5, 20),
+            Ok(["c", "a", "c"].map(breach).into()),
+            at(20),
+        );
+        assert_eq!(orders(&entry), ["c", "a", "b"]);
     }
 
     #[test]
