@@ -216,3 +216,22 @@ fn the_same_lists_are_judged_anew_when_a_change_is_learned() {
             .starts_with("pod-b was killed")
     );
 }
+
+#[test]
+fn a_short_terminal_drops_old_change_markers_and_keeps_the_chart() {
+    let changes = [
+        (50, "deploy", "release 1"),
+        (40, "deploy", "release 2"),
+        (30, "deploy", "release 3"),
+        (20, "deploy", "release 4"),
+        (10, "deploy", "release 5"),
+    ];
+    let console = Console::showing(picture(Vec::new(), &changes));
+    let shortest_with_chart = (10..60)
+        .map(|height| words(&draw(&console.model, 130, height, console.now)))
+        .find(|screen| screen.contains("by start time"))
+        .unwrap();
+    let legend = shortest_with_chart.split_once("by start time").unwrap().1;
+    assert!(legend.contains("release 5"), "{shortest_with_chart}");
+    assert!(!legend.contains("release 1"), "{shortest_with_chart}");
+}

@@ -17,6 +17,10 @@ use payments::time::{clock, since};
 const NUMBERS: [&str; 5] = ["①", "②", "③", "④", "⑤"];
 /// The maximum height of one chart.
 const TALLEST: u16 = 6;
+/// The minimum height of one chart.
+const SHORTEST: u16 = 2;
+/// The rows of a chart's title, its axis and the times under it.
+const FRAME: u16 = 3;
 
 /// Draws the charts. `refused` is the style of the 409 chart.
 pub fn view(
@@ -27,14 +31,16 @@ pub fn view(
     area: Rect,
 ) {
     let width = usize::from(area.width).saturating_sub(SCALE + 1);
-    let marks = marks(snapshot, axis, width);
+    // Each marker takes a row of the legend, so older ones are left out until the chart fits.
+    let legend_rows = area.height.saturating_sub(FRAME + SHORTEST + 1);
+    let marks = marks(snapshot, axis, width, usize::from(legend_rows));
     let legend = legend(&marks, usize::from(area.width));
-    let fixed = 3 + u16::from(!marks.is_empty()) + u16::try_from(legend.len()).unwrap_or(0);
+    let fixed = FRAME + u16::from(!marks.is_empty()) + u16::try_from(legend.len()).unwrap_or(0);
     let one = area.height.saturating_sub(fixed);
     let two = one.saturating_sub(2) / 2;
-    let rates = snapshot.rates.value().filter(|_| two >= 2);
+    let rates = snapshot.rates.value().filter(|_| two >= SHORTEST);
     let rows = if rates.is_some() { two } else { one }.min(TALLEST);
-    if rows < 2 {
+    if rows < SHORTEST {
         return;
     }
     let mut lines = waiting(world, snapshot, axis, width, usize::from(rows));
@@ -103,14 +109,19 @@ fn waiting(world: &World, snapshot: &Snapshot, axis: Axis, width: usize, rows: u
     lines
 }
 
-/// Returns the newest changes within the axis, each with its column.
-fn marks(snapshot: &Snapshot, axis: Axis, width: usize) -> Vec<(usize, &ChangeEvent)> {
+/// Returns up to `limit` of the newest changes within the axis, each with its column.
+fn marks(
+    snapshot: &Snapshot,
+    axis: Axis,
+    width: usize,
+    limit: usize,
+) -> Vec<(usize, &ChangeEvent)> {
     let place = |change: &'_ ChangeEvent| axis.place(change.at, width);
     let mut marks: Vec<(usize, &ChangeEvent)> = cause::relevant_changes(snapshot)
         .filter_map(|change| Some((place(change)?, change)))
         .collect();
     marks.sort_by_key(|(_, change)| change.at);
-    let more = marks.len().saturating_sub(NUMBERS.len());
+    let more = marks.len().saturating_sub(limit.min(NUMBERS.len()));
     marks.drain(..more);
     marks
 }
