@@ -397,7 +397,11 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
         })
     });
     assert!(one.waits.len() >= 15 && one.waits.len() == two.waits.len());
-    // The first screen is seen while the first answers still arrive.
+    // Until the Overview offers to finish, the screen depends on which background look-ups have returned.
+    let settled = waits
+        .iter()
+        .position(|wait| wait.contains("finish 5 of the 6"))
+        .unwrap();
     // The second incident is left out, because the causes of its 400 payments depend on the machine's speed.
     let first_incident = waits.iter().position(|wait| *wait == "2 Stuck 5").unwrap() + 1;
     for ((line, first), (_, second)) in one
@@ -405,7 +409,7 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
         .iter()
         .zip(&two.waits)
         .take(first_incident)
-        .skip(1)
+        .skip(settled)
     {
         let (first, second) = (timeless(first), timeless(second));
         let differing: Vec<(&str, &str)> = first
