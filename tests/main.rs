@@ -37,6 +37,8 @@ mod linked;
 #[cfg(test)]
 mod live;
 #[cfg(test)]
+mod lower_bounds;
+#[cfg(test)]
 mod mapped;
 #[cfg(test)]
 mod own_rules;

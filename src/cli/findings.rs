@@ -57,6 +57,11 @@ impl Compared {
         reports.map_or(&[], |all| &all.breaks)
     }
 
+    fn are_mismatches_truncated(&self) -> bool {
+        let reports = self.snapshot.reconciliation.value();
+        reports.is_some_and(|all| all.is_truncated)
+    }
+
     /// Every open finding, with the id that names it on the command line.
     fn subjects(&self) -> impl Iterator<Item = (String, Subject)> {
         let live = self.snapshot.live.iter().flat_map(|one| &one.findings);
@@ -67,8 +72,7 @@ impl Compared {
 
     /// Returns why there may be more findings than are listed.
     fn doubt(&self) -> Option<String> {
-        let settlement = self.snapshot.reconciliation.value();
-        if settlement.is_some_and(|all| all.is_truncated) {
+        if self.are_mismatches_truncated() {
             return Some("only the oldest settlement breaks were read".to_owned());
         }
         if self.snapshot.live.is_empty() {
@@ -156,6 +160,7 @@ fn as_json(database: &Compared) -> Value {
         "environment": database.console.setup.context.environment.name,
         "live_reconciliation": live.collect::<Value>(),
         "settlement_mismatches": database.mismatches().iter().map(mismatch).collect::<Value>(),
+        "settlement_mismatches_truncated": database.are_mismatches_truncated(),
     })
 }
 

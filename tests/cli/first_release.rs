@@ -74,6 +74,22 @@ async fn a_query_file_replaces_the_built_in_one_or_is_named_in_a_warning() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replaced_rule_that_stops_at_200_rows_gives_a_lower_bound() {
+    let ground = Ground::new(Tables::Installed).await;
+    let rows: Vec<String> = (0..350).map(|n| format!("({n})")).collect();
+    let rule = format!(
+        "SELECT 'shop' AS scope, column1::text AS key FROM (VALUES {}) AS broken
+         WHERE $1::timestamptz IS NOT NULL AND $2::jsonb IS NOT NULL LIMIT 200",
+        rows.join(", ")
+    );
+    let place = Place::new().with("UNSTUCK_DATABASE_URL", &ground.url());
+    std::fs::create_dir_all(place.path().join("q/reference/rules")).unwrap();
+    let place = place.file("q/reference/rules/i02_done_has_answer.sql", &rule);
+    let check = place.run(&["--queries", "q", "check", "--json"]);
+    assert!(check.said.contains("200+"), "{check:?}");
+}
+
 const RECORDING: &str = r#"{"format":"unstuck recording","version":1,"tool":"0.1.0","started_at":"2026-12-26T13:52:39Z","environment":{"name":"prod","kind":"production"},"operator":"ada"}
 {"against":"nothing","event":{"polled":{"result":{"Ok":{"pulse":{"value":[{"count":8,"signal":"stuck"}]},"stuck":{"value":[{"id":{"key":"k-2","scope":"shop"},"money":{"currency":"EUR","minor":4200},"order":"A2","payment_status":"unknown","status":"processing"}]}}}}},"ms":900}
 {"event":"drawn","ms":1000}

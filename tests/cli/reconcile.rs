@@ -192,3 +192,21 @@ async fn hundreds_of_breaks_are_all_counted() {
         "{check:?}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn findings_say_whether_the_list_of_breaks_is_truncated() {
+    for (count, is_truncated) in [(3, false), (10_050, true)] {
+        let (_ground, place) = shop().await;
+        let orphans: Vec<_> = (0..count)
+            .map(|n| format!("other_{n},charge,1.00,EUR,2020-11-17 09:30:00,T-{n}\n"))
+            .collect();
+        load(&place, "a.csv", &[REPORT, &orphans.concat()].concat());
+        let findings = place.run(&["findings", "--json"]);
+        let json: serde_json::Value = serde_json::from_str(&findings.said).unwrap();
+        assert_eq!(
+            json["databases"][0]["settlement_mismatches_truncated"], is_truncated,
+            "{count} breaks: {}",
+            findings.complained
+        );
+    }
+}

@@ -11,6 +11,9 @@ use super::time::{Instant, Seconds};
 /// be more.
 pub const MOST_BREACHES: usize = 10_000;
 
+/// The limit in the rule files of release 18f6d9d, which teams can still load with `--queries`.
+const FIRST_RELEASE_LIMIT: usize = 200;
+
 #[derive(
     Debug,
     Clone,
@@ -138,13 +141,15 @@ impl RuleReport {
         }
     }
 
-    /// Returns the number of violations that were read, such as `3` or `10000+`. Only a query stops at
-    /// that limit; the findings of live reconciliation are complete.
+    /// Whether the query may have stopped at its row limit, so that there may be more violations.
+    pub fn may_be_truncated(&self) -> bool {
+        matches!(self.breaches().len(), FIRST_RELEASE_LIMIT | MOST_BREACHES)
+    }
+
+    /// Formats the number of violations, such as `3`, or `10000+` if there may be more.
     pub fn count(&self) -> String {
-        match self.breaches().len() {
-            MOST_BREACHES => format!("{MOST_BREACHES}+"),
-            all => all.to_string(),
-        }
+        let more = if self.may_be_truncated() { "+" } else { "" };
+        format!("{}{more}", self.breaches().len())
     }
 
     /// Returns the total amount of the violations that were read, by currency.

@@ -69,7 +69,7 @@ pub(super) struct PollState {
     slow: Option<(Instant, Snapshot)>,
     counts: Option<Counts>,
     lists: Option<Lists>,
-    breaks: Option<settlement::LongResult>,
+    breaks: Option<settlement::CachedBreaks>,
 }
 
 /// What polls and the work beside them share.

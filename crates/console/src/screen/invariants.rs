@@ -234,7 +234,7 @@ const COLUMNS: &[Column] = &[
     Column::words("ID", 3, 0),
     Column::words("RULE IN WORDS", 41, 1).up_to(80),
     Column::words("STATE", 9, 1),
-    Column::numbers("ROWS", 4, 2),
+    Column::numbers("ROWS", 6, 2),
     Column::words("CHECKED", 8, 3),
 ];
 
@@ -284,6 +284,8 @@ fn head(world: &World, snapshot: &Snapshot, now: Now) -> Vec<Line> {
             let money = first.money();
             let money = if money.is_empty() {
                 String::new()
+            } else if first.may_be_truncated() {
+                format!("At least {money} · ")
             } else {
                 format!("{money} · ")
             };

@@ -3,6 +3,7 @@
 
 use super::{Alarm, Level};
 use crate::snapshot::Snapshot;
+use payments::money::Totals;
 use payments::settlement::{Break, BreakKind};
 
 const KEY: &str = "settlement";
@@ -28,8 +29,15 @@ pub(super) fn alarm(snapshot: &Snapshot) -> Option<Alarm> {
     };
     let next = "See tab 6. Correct the payment, or acknowledge the break with :acknowledge.";
     let money = |one: &Break| one.theirs.clone().or_else(|| one.ours.clone());
+    let money: Totals = open.iter().filter_map(money).collect();
+    let consequence = if all.is_truncated && !money.is_empty() {
+        format!("At least {money} is affected.")
+    } else {
+        String::new()
+    };
     Some(Alarm {
-        money: open.iter().filter_map(money).collect(),
+        consequence,
+        money,
         since: Some(since),
         ..Alarm::new(KEY, level, what, next)
     })

@@ -14,10 +14,10 @@ use crate::question::Question;
 use crate::reading::Given;
 
 /// A list of more than one page is reused for this long, unless its first page or a report changes.
-const REUSE: Duration = Duration::from_mins(1);
+const CACHE_LIFETIME: Duration = Duration::from_mins(1);
 
 /// A result with more than one page of breaks.
-pub(super) struct LongResult {
+pub(super) struct CachedBreaks {
     value: Reconciliation,
     read_at: Instant,
 }
@@ -27,9 +27,11 @@ pub(super) struct LongResult {
 pub(super) async fn read(
     asking: &mut Asking<'_>,
     options: &StoreOptions,
-    last: &mut Option<LongResult>,
+    last: &mut Option<CachedBreaks>,
 ) -> Result<Reconciliation, StoreError> {
-    let recent = last.take().filter(|last| clock() < last.read_at + REUSE);
+    let recent = last
+        .take()
+        .filter(|last| clock() < last.read_at + CACHE_LIFETIME);
     let page = [Given::Int(options.page)];
     let reports = asking.ask(Question::Reports, &page).await?;
     if reports.is_empty() {
@@ -62,7 +64,7 @@ pub(super) async fn read(
         value.breaks = breaks;
     }
     let read_at = clock();
-    Ok(last.insert(LongResult { value, read_at }).value.clone())
+    Ok(last.insert(CachedBreaks { value, read_at }).value.clone())
 }
 
 fn reaches(breaks: &[Break], limit: i64) -> bool {

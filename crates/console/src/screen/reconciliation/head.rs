@@ -103,8 +103,9 @@ fn breaks_line(all: &Reconciliation, at: Instant) -> Line {
     } else {
         "breaks"
     };
+    let at_least = if all.is_truncated { "at least " } else { "" };
     Line::new(role, format!("{sign} {count} {noun}")).then(format!(
-        " · {} · oldest {} · {share}",
+        " · {at_least}{} · oldest {} · {share}",
         in_question(all.breaks.iter()),
         words(age(oldest, at))
     ))
@@ -158,7 +159,7 @@ fn order_line(world: &World, all: &Reconciliation, state: &State) -> Line {
             format!(
                 " (o)   {} of {}, rows stay in place",
                 state.list.order().len(),
-                all.breaks.len()
+                all.count()
             ),
         )
 }
