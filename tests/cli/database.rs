@@ -76,8 +76,10 @@ async fn the_owner_of_a_database_installs_without_a_superuser() {
         ]);
         assert_eq!(done.code, 0, "{done:?}");
     }
-    // It keeps no way into the functions, or to what they may write.
-    let left = "SELECT count(*) FROM pg_auth_members m WHERE m.member = $1::regrole AND m.roleid::regrole::text LIKE 'unstuck%'";
+    // The owner keeps no membership that lets it use our roles. From version 16, the server gives
+    // the creator of a role a membership that only allows administering it.
+    let left = "SELECT count(*) FROM pg_auth_members m WHERE m.member = $1::regrole AND m.roleid::regrole::text LIKE 'unstuck%' \
+        AND NOT to_jsonb(m) @> jsonb_build_object('inherit_option', false, 'set_option', false)";
     let left: i64 = sqlx::query_scalar(left)
         .bind(&role)
         .fetch_one(&mut admin)

@@ -13,12 +13,6 @@ fn console(ground: &Ground) -> Place {
     Place::new().with("UNSTUCK_DATABASE_URL", &ground.url())
 }
 
-async fn major_version(ground: &mut Ground) -> i64 {
-    ground
-        .number("SELECT current_setting('server_version_num')::bigint / 10000")
-        .await
-}
-
 fn install(address: &str) -> Ran {
     let place = Place::new().with("UNSTUCK_INSTALL_DATABASE_URL", address);
     place.run(&[
@@ -41,7 +35,7 @@ async fn doctor_names_privileges_beyond_reading_and_how_to_lose_them() {
         "{said}"
     );
     assert!(!said.contains("connect as a role"), "{said}");
-    if major_version(&mut ground).await >= 17 {
+    if ground.major_version().await >= 17 {
         ground.run("GRANT MAINTAIN ON payments TO PUBLIC").await;
         let said = console(&ground).run(&["doctor"]).said;
         assert!(said.contains("MAINTAIN on public.payments"), "{said}");
@@ -122,7 +116,7 @@ async fn an_owner_can_take_over_a_superusers_install_in_a_second_database() {
                 .replace("payments_owner", &owner.name),
         )
         .await;
-    if major_version(&mut ground).await >= 16 {
+    if ground.major_version().await >= 16 {
         let refused = install(&address).complained;
         ground.run(refused.split("to run: ").nth(1).unwrap()).await;
     }

@@ -133,7 +133,8 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
         .parent()
         .unwrap()
         .to_owned();
-    let ground = Ground::on_cluster(&cluster, Tables::Installed).await;
+    let mut ground = Ground::on_cluster(&cluster, Tables::Installed).await;
+    let psql_reads_ip_names = ground.major_version().await >= 15;
     let folder = tempfile::tempdir().unwrap();
     let office = Office(folder.path().to_owned());
     for (file, name, rest) in [
@@ -262,7 +263,10 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
         let ours = reached(address(&text, &[("HOME", &home)])).await;
         let theirs = psql(&programs, &text, &home);
         let case = format!("{certificate} {host} {mode} {authority}: {ours:?}, psql {theirs:?}");
-        assert_eq!(ours.is_ok(), theirs.is_ok(), "{case}");
+        let needs_ip_name = (certificate, host, mode) == ("new", "127.0.0.1", "verify-full");
+        if psql_reads_ip_names || !needs_ip_name {
+            assert_eq!(ours.is_ok(), theirs.is_ok(), "{case}");
+        }
         assert_eq!(ours.is_ok(), reason.is_none(), "{case}");
         assert!(
             reason.is_none_or(|reason| ours.is_err_and(|why| why.contains(reason))),

@@ -42,6 +42,10 @@ impl Tables {
             .await
             .expect("a connection");
         sql::run(&mut admin, schema).await.expect("the tables");
+        // PostgreSQL 14 grants this by default, and the console reports it as an excess privilege.
+        sql::run(&mut admin, "REVOKE CREATE ON SCHEMA public FROM PUBLIC")
+            .await
+            .expect("the default privileges of PostgreSQL 15");
         admin.close().await.expect("a goodbye");
         if self == Self::Installed {
             install_unstuck(database).await;
@@ -114,6 +118,11 @@ impl Ground {
             login,
             _log: LogGuard::over(cluster),
         }
+    }
+
+    pub async fn major_version(&mut self) -> i64 {
+        self.number("SELECT current_setting('server_version_num')::bigint / 10000")
+            .await
     }
 
     /// Runs a statement as the superuser.
