@@ -5,7 +5,7 @@ use sqlx::ConnectOptions as _;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
-use crate::support::cluster::{fresh_database, shared};
+use crate::support::cluster::{self, fresh_database};
 use crate::support::command::Place;
 use crate::support::proof::LogGuard;
 
@@ -48,10 +48,13 @@ async fn install_needs_an_administrator_and_is_whole_or_nothing() {
     assert_eq!(named, "eu-1");
 }
 
+/// Roles belong to the server, and from version 16 only their creator may manage them. This test
+/// therefore has a server of its own.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_owner_of_a_database_installs_without_a_superuser() {
-    let _log = LogGuard::over(shared().await);
-    let mut database = fresh_database("cli_owner").await;
+    let cluster = cluster::own().await;
+    let _log = LogGuard::over(&cluster);
+    let mut database = cluster.create_database("cli_owner").await.unwrap();
     let owner = database.create_login("owner", &[]).await.unwrap();
     let mut admin = database.admin_options().connect().await.unwrap();
     let (name, role) = (sql::ident(database.name()), sql::ident(&owner.name));
@@ -65,15 +68,16 @@ async fn the_owner_of_a_database_installs_without_a_superuser() {
     schema(&mut owned).await;
     let url = database.login_options(&owner).to_url_lossy().to_string();
     let place = Place::new().with("UNSTUCK_INSTALL_DATABASE_URL", &url);
+    let install = [
+        "install",
+        "--apply",
+        "--environment",
+        "eu-1",
+        "--kind",
+        "production",
+    ];
     for _ in 0..2 {
-        let done = place.run(&[
-            "install",
-            "--apply",
-            "--environment",
-            "eu-1",
-            "--kind",
-            "production",
-        ]);
+        let done = place.run(&install);
         assert_eq!(done.code, 0, "{done:?}");
     }
     // The owner keeps no membership that lets it use our roles. From version 16, the server gives
@@ -111,6 +115,17 @@ async fn the_owner_of_a_database_installs_without_a_superuser() {
     )
     .await
     .unwrap();
+    // From version 16 that also revoked the memberships that the owner had granted.
+    let url = database.admin_options().to_url_lossy().to_string();
+    let place = Place::new().with("UNSTUCK_INSTALL_DATABASE_URL", &url);
+    let done = place.run(&install);
+    assert_eq!(done.code, 0, "{done:?}");
+    let reads = "SELECT has_table_privilege('unstuck_operator', 'unstuck.action_log', 'SELECT')";
+    let reads: bool = sqlx::query_scalar(reads)
+        .fetch_one(&mut admin)
+        .await
+        .unwrap();
+    assert!(reads);
 }
 
 async fn schema(admin: &mut sqlx::PgConnection) {

@@ -139,7 +139,7 @@ fn environment(facts: &ServerFacts, settings: &Settings) -> Finding {
             format!("add [environments.{theirs}] with its kind to unstuck.toml"),
         ),
         (None, _) => Finding::not_known(
-            "environment: no environment name is installed in the database",
+            "environment: no environment name could be read from the database",
             "have an administrator run unstuck install --apply --environment NAME --kind KIND",
         ),
     }
